@@ -51,6 +51,7 @@ let swiftProtobuf = Target.Dependency.product(name: "SwiftProtobuf", package: "s
 let x509 = Target.Dependency.product(name: "X509", package: "swift-certificates")
 let asn1 = Target.Dependency.product(name: "SwiftASN1", package: "swift-asn1")
 let crypto = Target.Dependency.product(name: "Crypto", package: "swift-crypto")
+let cryptoExtras = Target.Dependency.product(name: "CryptoExtras", package: "swift-crypto")
 let grpcCore = Target.Dependency.product(name: "GRPCCore", package: "grpc-swift-2")
 let grpcProtobuf = Target.Dependency.product(name: "GRPCProtobuf", package: "grpc-swift-protobuf")
 let grpcTransport = Target.Dependency.product(name: "GRPCNIOTransportHTTP2Posix", package: "grpc-swift-nio-transport")
@@ -69,9 +70,10 @@ let yams = Target.Dependency.product(name: "Yams", package: "Yams")
 
 /// What the harnesses of each folder of Fuzzing/ decode with.
 let fuzzers: [(folder: String, dependencies: [Target.Dependency])] = [
-  ("CommitLog", ["CommitLog", nioCore]),
+  ("CommitLog", ["CommitLog", "Compression", "RecordCompression", nioCore]),
+  ("KafkaProtocol", ["KafkaProtocol", nioCore]),
   ("RPCServer", ["Compression", "RPCServer", nioCore, nioEmbedded, nioHTTP2, nioHPACK, logging]),
-  ("Logd", ["Basics", "Logd", "CommitLog", "KafkaProtocol", "Raft", "ProgLogAPI", nioCore, swiftProtobuf]),
+  ("Logd", ["Basics", "Logd", "CommitLog", "Raft", "ProgLogAPI", nioCore, swiftProtobuf]),
   ("KubernetesClient", ["KubernetesClient", nioCore]),
   ("Clients", ["ProgLogClient", "Logctl", "ProgLogAPI", grpcCore, swiftProtobuf]),
   ("Operator", ["Operator", "KubernetesClient", nioCore]),
@@ -95,7 +97,8 @@ let fuzzTargets: [Target] =
       .testTarget(
         name: "FuzzCorpusTests",
         dependencies: [
-          "FuzzSupport", "Basics", "Compression", "CommitLog", "KafkaProtocol", "Raft", "RPCServer", "Logd",
+          "FuzzSupport", "Basics", "Compression", "RecordCompression", "CommitLog", "KafkaProtocol", "Raft",
+          "RPCServer", "Logd",
           "ProgLogAPI", "KubernetesClient", "ProgLogClient", "Logctl", "Operator", "Gossip", "Certificates",
           "Authorization", asn1, x509, nioCore, nioEmbedded, nioHTTP2, nioHPACK, logging, swiftProtobuf, grpcCore,
         ], path: "Fuzzing",
@@ -136,7 +139,7 @@ let package = Package(
     // X.509: certificates are made, read and verified with it.
     .package(url: "https://github.com/apple/swift-certificates", from: "1.21.1"),
     .package(url: "https://github.com/apple/swift-asn1", from: "1.7.4"),
-    // Keys of certificates, and the encryption of gossip.
+    // Keys of certificates, the encryption of gossip, and SCRAM.
     .package(url: "https://github.com/apple/swift-crypto", from: "4.5.2"),
     // Messages of the public APIs. No traits: its optional helpers pull in the whole of Foundation.
     .package(url: "https://github.com/apple/swift-protobuf", from: "1.39.0", traits: []),
@@ -217,7 +220,7 @@ let package = Package(
       dependencies: [
         "Compression", "RecordCompression", "CommitLog", "Raft", "Gossip", "KafkaProtocol", "ProgLogAPI", "RPCServer",
         "ProgLogClient", "Certificates", "Authorization", "Telemetry", "TraceExport", "Basics", nioCore, nioPosix,
-        nioTLS,
+        nioTLS, crypto, cryptoExtras,
         swiftProtobuf, collections, argumentParser, logging, metrics, tracing, serviceLifecycle, unixSignals,
         hummingbird, yams,
       ], settings: plantedBugs),
@@ -238,7 +241,8 @@ let package = Package(
     .executableTarget(
       name: "Benchmarks",
       dependencies: ["CAllocationCounter", "CommitLog", "Authorization", "TestSupport", nioCore, unixSignals],
-      path: "Benchmarks", exclude: ["CAllocationCounter", "EchoServer", "Go"], swiftSettings: swiftSettings),
+      path: "Benchmarks", exclude: ["CAllocationCounter", "EchoServer", "Go", "KafkaLoad"], swiftSettings: swiftSettings
+    ),
     // Linked, it counts the allocations of its program.
     .target(name: "CAllocationCounter", path: "Benchmarks/CAllocationCounter"),
     .executableTarget(
@@ -330,7 +334,7 @@ let package = Package(
     // Real processes on loopback.
     .testTarget(
       name: "ClusterTests", dependencies: ["Logd", "Logctl", "ProgLogAPI", "ProgLogClient", "TestSupport"],
-      exclude: ["Go", "Golden", "Python"], swiftSettings: swiftSettings),
+      exclude: ["Go", "Golden", "KafkaPrograms", "Python"], swiftSettings: swiftSettings),
     // A real API server, real pods; run by `make test` with a cluster.
     .testTarget(
       name: "KubernetesTests", dependencies: ["KubernetesClient", "TestSupport", logging], swiftSettings: swiftSettings),

@@ -1,5 +1,7 @@
+import Compression
 import FuzzSupport
 import NIOCore
+import RecordCompression
 
 @testable import CommitLog
 
@@ -86,6 +88,100 @@ extension FuzzTarget {
         encoded(table, producers) == input.dropLast(buffer.readableBytes), "a state has other bytes than it came from")
       return true
     })
+
+  /// Groups and transactions, as entries and as checkpoints have them; the first byte says which.
+  static let coordinatorState = FuzzTarget(
+    "coordinator-state", maximumBytes: 256,
+    seeds: {
+      let (producer, places) = (
+        ProducerEpoch(id: 1, epoch: 2), [PartitionNumber(1): GroupTable.Place(offset: 3, metadata: "m")]
+      )
+      let ofGroups = GroupChanges([
+        ("g", .places(places)), ("g", .generation(ByteBuffer(string: "x"))), ("h", .forget([.log])),
+      ])
+      let changes: [TransactionChange] = [
+        .start(name: "a", producer, previous: nil, timeoutMilliseconds: 1),
+        .add(name: "a", partitions: [PartitionNumber(1)], places: ["g": places]),
+      ]
+      var (groups, transactions) = (GroupTable(), TransactionTable())
+      groups.apply(ofGroups, at: Samples.time)
+      for change in changes { _ = transactions.apply(change, at: Samples.time) }
+      transactions.aborts[PartitionNumber(1)] = Aborts(horizon: Offset(1), ranges: [1: [Offset(1)..<Offset(3)]])
+      let parts: [(UInt8, ByteBuffer)] =
+        [(0, ofGroups.encoded()), (2, bytes(groups.encode)), (3, bytes(transactions.encode))]
+        + changes.map { (1, $0.encoded()) }
+      return parts.map { [$0] + Array(buffer: $1) }
+    },
+    run: { input in
+      func survives<Value: Equatable>(
+        _ decode: (inout ByteBuffer) throws -> Value, _ encode: (Value) -> ByteBuffer
+      ) throws -> Bool {
+        var buffer = ByteBuffer(bytes: input.dropFirst())
+        guard let value = try? decode(&buffer) else { return false }
+        buffer = encode(value)
+        try require(try decode(&buffer) == value, "a value does not decode to itself")
+        return true
+      }
+      switch (input.first ?? 0) % 4 {
+      case 0: return try survives({ try GroupChanges(decoding: $0) }, { $0.encoded() })
+      case 1: return try survives({ try TransactionChange(decoding: $0) }, { $0.encoded() })
+      case 2: return try survives({ try GroupTable(from: &$0) }, { bytes($0.encode) })
+      default: return try survives({ try TransactionTable(from: &$0) }, { bytes($0.encode) })
+      }
+    })
+
+  /// A message of Kafka's format 1 behind its checksum, which is made right, and the same bytes as a whole set of messages.
+  static let messageSet = FuzzTarget(
+    "message-set", maximumBytes: 128,
+    seeds: {
+      let plain = bytes {
+        MessageSet.write(TopicRecord(value: ByteBuffer(string: "v"), timestamp: Samples.time), at: Offset(0), to: &$0)
+      }
+      let zipped = bytes { Gzip.compress(plain, into: &$0) }
+      let wrapper = bytes {
+        $0.writeMultipleIntegers(UInt8(1), UInt8(1), Int64(0), Int32(-1), Int32(zipped.readableBytes))
+      }
+      return [Array(plain.readableBytesView.dropFirst(16)), Array(buffer: wrapper) + Array(buffer: zipped)]
+    },
+    run: { input in
+      var (messages, room) = (ByteBuffer(), 256)
+      messages.writeMultipleIntegers(Int64(0), Int32(4 + input.count), CRC32.checksum(ByteBuffer(bytes: input)))
+      messages.writeBytes(input)
+      _ = try? MessageSet.batch(of: ByteBuffer(bytes: input), room: &room)
+      guard var converted = try? MessageSet.batch(of: messages, room: &room).buffer else { return false }
+      _ = try TopicBatch(decoding: &converted)
+      try require(room >= 0, "more was decompressed than there is room for")
+      return true
+    })
+
+  /// Our framing and limits around snappy, lz4 and zstd; the first byte says which. Each seed is the letter a.
+  static let recordCodecs = FuzzTarget(
+    "record-codecs", maximumBytes: 128,
+    seeds: {
+      [
+        [0, 1, 0, 0x61],
+        [0, 0x82, 0x53, 0x4E, 0x41, 0x50, 0x50, 0x59, 0, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 3, 1, 0, 0x61],
+        [1, 0x04, 0x22, 0x4D, 0x18, 0x60, 0x40, 0x82, 1, 0, 0, 0x80, 0x61, 0, 0, 0, 0],
+        [2, 0x28, 0xB5, 0x2F, 0xFD, 0x20, 1, 9, 0, 0, 0x61],
+      ]
+    },
+    run: { input in
+      let (payload, limit) = (ByteBuffer(bytes: input.dropFirst()), 256)
+      let output =
+        switch (input.first ?? 0) % 3 {
+        case 0: try? Snappy.decompress(payload, maximumBytes: limit)
+        case 1: try? LZ4.decompress(payload, maximumBytes: limit)
+        default: try? Zstandard.decompress(payload, maximumBytes: limit)
+        }
+      try require(output?.readableBytes ?? 0 <= limit, "more came out than the limit allows")
+      return output != nil
+    })
+
+  private static func bytes(_ encode: (inout ByteBuffer) -> Void) -> ByteBuffer {
+    var buffer = ByteBuffer()
+    encode(&buffer)
+    return buffer
+  }
 
   private static func name(_ text: String) -> TopicName {
     do throws(TopicNameError) { return try TopicName(text) } catch { preconditionFailure("\(error)") }

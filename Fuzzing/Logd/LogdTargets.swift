@@ -3,5 +3,5 @@ import FuzzSupport
 let logdTargets: [FuzzTarget] = [
   .produceRequest, .consumeRequest, .logResponses, .httpBodies, .configurationFile, .settings,
   .peerGreeting, .peerFrames,
-  .kafkaRequest,
+  .kafkaLogin,
 ]

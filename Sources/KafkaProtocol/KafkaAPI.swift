@@ -14,41 +14,79 @@ package enum KafkaAPI: Int16, CaseIterable, Sendable {
   case syncGroup = 14
   case describeGroups = 15
   case listGroups = 16
+  case saslHandshake = 17
   case apiVersions = 18
   case createTopics = 19
   case deleteTopics = 20
+  case deleteRecords = 21
   case initProducerID = 22
+  case offsetForLeaderEpoch = 23
+  case addPartitionsToTxn = 24
+  case addOffsetsToTxn = 25
+  case endTxn = 26
+  case txnOffsetCommit = 28
   case describeConfigs = 32
+  case alterConfigs = 33
+  case saslAuthenticate = 36
   case createPartitions = 37
   case deleteGroups = 42
   case incrementalAlterConfigs = 44
+  case offsetDelete = 47
+  case describeCluster = 60
+  case describeProducers = 61
+  case describeTransactions = 65
+  case listTransactions = 66
 
-  /// Those that are answered.
-  package var versions: ClosedRange<Int16> {
+  private var row: (name: String, versions: ClosedRange<Int16>, firstFlexible: Int16, request: any KafkaRequest.Type) {
     switch self {
-    // Before 3, records are in formats of before Kafka 0.11.
-    case .produce: 3...11
-    // The same before 4. From 13 on topics are named by their IDs alone.
-    case .fetch: 4...12
-    // 7 asks for the record with the latest time, which no index finds.
-    case .listOffsets: 1...6
-    case .metadata: 0...12
-    // 9 is for groups that their coordinator assigns (KIP-848).
-    case .offsetCommit: 2...8
-    case .offsetFetch: 1...8
-    case .findCoordinator, .heartbeat, .apiVersions: 0...4
-    case .joinGroup: 0...9
-    case .leaveGroup, .syncGroup, .describeGroups, .listGroups: 0...5
-    // 5 is for transactions as of KIP-890.
-    case .initProducerID: 0...4
-    case .deleteGroups: 0...2
-    case .createTopics: 2...7
-    case .deleteTopics: 1...6
-    case .describeConfigs: 1...4
-    case .createPartitions: 0...3
-    case .incrementalAlterConfigs: 0...1
+    // Before 2, records are in the format of before Kafka 0.10.
+    case .produce: ("Produce", 2...11, 9, ProduceRequest.self)
+    // The same. From 13 on, topics are named by their IDs alone.
+    case .fetch: ("Fetch", 2...12, 12, FetchRequest.self)
+    // Later ones are for tiered storage.
+    case .listOffsets: ("ListOffsets", 1...7, 6, ListOffsetsRequest.self)
+    case .metadata: ("Metadata", 0...12, 9, MetadataRequest.self)
+    // sarama 1.22 sends 1. From 9 on, the coordinator assigns partitions (KIP-848).
+    case .offsetCommit: ("OffsetCommit", 1...8, 8, OffsetCommitRequest.self)
+    case .offsetFetch: ("OffsetFetch", 1...8, 6, OffsetFetchRequest.self)
+    case .findCoordinator: ("FindCoordinator", 0...4, 3, FindCoordinatorRequest.self)
+    case .joinGroup: ("JoinGroup", 0...9, 6, JoinGroupRequest.self)
+    case .heartbeat: ("Heartbeat", 0...4, 4, HeartbeatRequest.self)
+    case .leaveGroup: ("LeaveGroup", 0...5, 4, LeaveGroupRequest.self)
+    case .syncGroup: ("SyncGroup", 0...5, 4, SyncGroupRequest.self)
+    case .describeGroups: ("DescribeGroups", 0...5, 5, DescribeGroupsRequest.self)
+    case .listGroups: ("ListGroups", 0...5, 3, ListGroupsRequest.self)
+    case .saslHandshake: ("SaslHandshake", 0...1, .max, SaslHandshakeRequest.self)
+    case .apiVersions: ("ApiVersions", 0...4, 3, ApiVersionsRequest.self)
+    case .createTopics: ("CreateTopics", 0...7, 5, CreateTopicsRequest.self)
+    case .deleteTopics: ("DeleteTopics", 0...6, 4, DeleteTopicsRequest.self)
+    case .deleteRecords: ("DeleteRecords", 0...2, 2, DeleteRecordsRequest.self)
+    // Later versions of the requests for transactions are those of KIP-890.
+    case .initProducerID: ("InitProducerId", 0...4, 2, InitProducerIDRequest.self)
+    case .offsetForLeaderEpoch: ("OffsetForLeaderEpoch", 2...4, 4, OffsetForLeaderEpochRequest.self)
+    case .addPartitionsToTxn: ("AddPartitionsToTxn", 0...3, 3, AddPartitionsToTxnRequest.self)
+    case .addOffsetsToTxn: ("AddOffsetsToTxn", 0...3, 3, AddOffsetsToTxnRequest.self)
+    case .endTxn: ("EndTxn", 0...3, 3, EndTxnRequest.self)
+    case .txnOffsetCommit: ("TxnOffsetCommit", 0...3, 3, TxnOffsetCommitRequest.self)
+    case .describeConfigs: ("DescribeConfigs", 0...4, 4, DescribeConfigsRequest.self)
+    case .alterConfigs: ("AlterConfigs", 0...2, 2, AlterConfigsRequest.self)
+    case .saslAuthenticate: ("SaslAuthenticate", 0...2, 2, SaslAuthenticateRequest.self)
+    case .createPartitions: ("CreatePartitions", 0...3, 2, CreatePartitionsRequest.self)
+    case .deleteGroups: ("DeleteGroups", 0...2, 2, DeleteGroupsRequest.self)
+    case .incrementalAlterConfigs: ("IncrementalAlterConfigs", 0...1, 1, IncrementalAlterConfigsRequest.self)
+    case .offsetDelete: ("OffsetDelete", 0...0, .max, OffsetDeleteRequest.self)
+    case .describeCluster: ("DescribeCluster", 0...1, 0, DescribeClusterRequest.self)
+    case .describeProducers: ("DescribeProducers", 0...0, 0, DescribeProducersRequest.self)
+    case .describeTransactions: ("DescribeTransactions", 0...0, 0, DescribeTransactionsRequest.self)
+    case .listTransactions: ("ListTransactions", 0...0, 0, ListTransactionsRequest.self)
     }
   }
+
+  /// As Kafka's documentation calls it.
+  package var name: String { row.name }
+  /// Those that are answered.
+  package var versions: ClosedRange<Int16> { row.versions }
+  package var request: any KafkaRequest.Type { row.request }
 
   /// What clients are told.
   package var advertisedVersions: ClosedRange<Int16> {
@@ -56,47 +94,6 @@ package enum KafkaAPI: Int16, CaseIterable, Sendable {
     self == .produce ? 0...versions.upperBound : versions
   }
 
-  /// From which version on a message is flexible (``FieldCoder``).
-  private var firstFlexibleVersion: Int16 {
-    switch self {
-    case .produce, .metadata: 9
-    case .fetch: 12
-    case .offsetCommit: 8
-    case .listOffsets, .offsetFetch, .joinGroup: 6
-    case .describeGroups, .createTopics: 5
-    case .heartbeat, .leaveGroup, .syncGroup, .deleteTopics, .describeConfigs: 4
-    case .findCoordinator, .listGroups, .apiVersions: 3
-    case .initProducerID, .deleteGroups, .createPartitions: 2
-    case .incrementalAlterConfigs: 1
-    }
-  }
-
-  package func isFlexible(_ version: Int16) -> Bool { version >= firstFlexibleVersion }
-
-  /// As Kafka's documentation calls it.
-  package var name: String {
-    switch self {
-    case .produce: "Produce"
-    case .fetch: "Fetch"
-    case .listOffsets: "ListOffsets"
-    case .metadata: "Metadata"
-    case .offsetCommit: "OffsetCommit"
-    case .offsetFetch: "OffsetFetch"
-    case .findCoordinator: "FindCoordinator"
-    case .joinGroup: "JoinGroup"
-    case .heartbeat: "Heartbeat"
-    case .leaveGroup: "LeaveGroup"
-    case .syncGroup: "SyncGroup"
-    case .describeGroups: "DescribeGroups"
-    case .listGroups: "ListGroups"
-    case .apiVersions: "ApiVersions"
-    case .initProducerID: "InitProducerId"
-    case .deleteGroups: "DeleteGroups"
-    case .createTopics: "CreateTopics"
-    case .deleteTopics: "DeleteTopics"
-    case .describeConfigs: "DescribeConfigs"
-    case .createPartitions: "CreatePartitions"
-    case .incrementalAlterConfigs: "IncrementalAlterConfigs"
-    }
-  }
+  /// See ``FieldCoder``.
+  package func isFlexible(_ version: Int16) -> Bool { version >= row.firstFlexible }
 }

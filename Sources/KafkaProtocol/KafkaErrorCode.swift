@@ -27,9 +27,11 @@ package enum KafkaErrorCode: Int16, Error, Sendable {
   case invalidCommitOffsetSize = 28
   case topicAuthorizationFailed = 29
   case groupAuthorizationFailed = 30
+  case unsupportedSaslMechanism = 33
   case unsupportedVersion = 35
   case topicAlreadyExists = 36
   case invalidPartitions = 37
+  case invalidReplicationFactor = 38
   case invalidConfig = 40
   /// Ask the controller.
   case notController = 41
@@ -38,16 +40,28 @@ package enum KafkaErrorCode: Int16, Error, Sendable {
   case policyViolation = 44
   case outOfOrderSequence = 45
   case invalidProducerEpoch = 47
+  case invalidTransactionState = 48
+  case invalidProducerIDMapping = 49
+  case invalidTransactionTimeout = 50
+  case transactionalIDAuthorizationFailed = 53
+  /// Another part of the request was refused.
+  case operationNotAttempted = 55
   case storageError = 56
+  case saslAuthenticationFailed = 58
   case groupNotEmpty = 68
   case groupNotFound = 69
-  case unsupportedCompression = 76
   /// Join again with the ID that comes with it.
   case memberIDRequired = 79
   /// Another one has this member's instance ID now.
   case fencedInstanceID = 82
+  case groupSubscribedToTopic = 86
   case invalidRecord = 87
-  case throttlingQuotaExceeded = 89
+  /// An open transaction is about to move the offset: ask again.
+  case unstableOffsetCommit = 88
+  case producerFenced = 90
+  case unknownTopicID = 100
+  case transactionalIDNotFound = 105
+  case unsupportedEndpointType = 115
 }
 
 /// What came of a part of a request, with room for a sentence about it.
@@ -56,7 +70,9 @@ package protocol ExplainedResult {
   var message: String? { get set }
 }
 
-extension KafkaErrorCode: Scalar, Fields {
+extension KafkaErrorCode: Fields {
+  package static var isScalar: Bool { true }
+
   package init() { self = .none }
 
   package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {

@@ -59,7 +59,7 @@ struct TopicChangeTests {
     arguments: [
       ([2, 1], "format 2 of topic changes"),
       ([1, 5], "topic change 5"),
-      (joined([1, 2], idBytes, [2, 1, 4, 0]), "topic setting 4"),
+      (joined([1, 2], idBytes, [2, 1, 99, 0]), "topic setting 99"),
     ] as [([UInt8], String)])
   func newer(bytes: [UInt8], what: String) {
     let error = #expect(throws: TopicFormatError.self) { try TopicChange(decoding: ByteBuffer(bytes: bytes)) }

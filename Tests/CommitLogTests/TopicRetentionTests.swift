@@ -62,6 +62,15 @@ import Testing
     #expect(try change(audits: oneDay) == starts(log: 0, index: 1, audits: 2))
   }
 
+  @Test func `A compacted topic keeps its records and their segments, unless it may delete, too`() throws {
+    let twoDays = RetentionPolicy(maximumAge: .seconds(2 * 86_400 + 1))
+    var settings = TopicSettings(retentionBytes: 1)
+    settings.cleanup = .compact
+    #expect(try change(audits: settings, cluster: twoDays) == starts(log: 5, index: 1, orders: 10))
+    settings.cleanup = .both
+    #expect(try change(audits: settings, cluster: twoDays) == starts(log: 5, index: 11, orders: 10, audits: 3))
+  }
+
   @Test func `A limit in bytes counts for each partition`() throws {
     #expect(try change(orders: TopicSettings(retentionBytes: 2000)) == starts(log: 0, index: 1, orders: 20))
     #expect(try change(orders: TopicSettings(retentionBytes: 2999)) == starts(log: 0, index: 1, orders: 20))

@@ -22,12 +22,15 @@ package final class PeerAdmissionHandler: ChannelInboundHandler, RemovableChanne
 
   private let verification: PeerVerification
   private let timeout: TimeAmount
+  /// Whether a peer may show no certificate; it has no ``identity`` then.
+  private let admitsGuests: Bool
   private var state = State.handshaking
   private var timer: Scheduled<Void>?
   /// Who the peer is, once the handshake is completed.
   package private(set) var identity: CertificateIdentity?
 
-  init(_ verification: PeerVerification, timeout: TimeAmount) {
+  init(_ verification: PeerVerification, timeout: TimeAmount, admitsGuests: Bool = false) {
+    self.admitsGuests = admitsGuests
     self.verification = verification
     self.timeout = timeout
   }
@@ -86,8 +89,9 @@ package final class PeerAdmissionHandler: ChannelInboundHandler, RemovableChanne
   }
 
   /// The certificate of a completed handshake, which was verified in it unless the session was resumed.
-  private func peer(_ context: ChannelHandlerContext) throws(HandshakeFailure) -> CertificateIdentity {
+  private func peer(_ context: ChannelHandlerContext) throws(HandshakeFailure) -> CertificateIdentity? {
     guard let certificate = (try? context.pipeline.syncOperations.nioSSL_peerCertificate()) ?? nil else {
+      if admitsGuests { return nil }
       throw .noCertificate
     }
     do { return try verification.identity(of: certificate) } catch { throw .refused(error) }

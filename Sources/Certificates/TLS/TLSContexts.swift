@@ -12,6 +12,8 @@ package struct TLSContexts: Sendable {
     case httpClient
     /// The same in a protocol without ALPN, as Kafka's is.
     case kafkaClient
+    /// The same, or somebody without a certificate who is going to log in with a password.
+    case kafkaGuest
     /// A node, in a protocol without ALPN.
     case node
 
@@ -21,7 +23,7 @@ package struct TLSContexts: Sendable {
       switch self {
       case .client: ["h2"]
       case .httpClient: ["http/1.1"]
-      case .kafkaClient, .node: []
+      case .kafkaClient, .kafkaGuest, .node: []
       }
     }
   }
@@ -45,7 +47,8 @@ package struct TLSContexts: Sendable {
     verifier = CertificateVerifier(trust: material.trust)
     var servers: [Caller: NIOSSLContext] = [:]
     for caller in Caller.allCases {
-      let configuration = try material.serverConfiguration(applicationProtocols: caller.applicationProtocols)
+      var configuration = try material.serverConfiguration(applicationProtocols: caller.applicationProtocols)
+      if caller == .kafkaGuest { configuration.certificateVerification = .optionalVerification }
       servers[caller] = try Self.context(configuration, material)
     }
     self.servers = servers
@@ -74,7 +77,8 @@ extension TLSContexts {
     let verification = PeerVerification(verifier, PeerRequirement(caller.profile), clock: clock)
     let tls = NIOSSLServerHandler(
       context: context, customVerificationCallbackWithMetadata: verification.callback)
-    try pipeline.addHandlers(tls, PeerAdmissionHandler(verification, timeout: timeout))
+    try pipeline.addHandlers(
+      tls, PeerAdmissionHandler(verification, timeout: timeout, admitsGuests: caller == .kafkaGuest))
   }
 
   /// TLS for a connection that we open to a node.

@@ -62,6 +62,8 @@ package struct BatchKind: RawRepresentable, Hashable, Sendable {
   package static let topicChange = BatchKind(rawValue: 5)
   /// Who is in consumer groups, and how far they have read.
   package static let groupChanges = BatchKind(rawValue: 6)
+  /// Who holds a transactional ID, and what its open transaction includes.
+  package static let transactionChange = BatchKind(rawValue: 7)
 }
 
 /// How the payload of a batch is compressed.

@@ -6,9 +6,11 @@ extension GroupTable {
   package static let maximumEncodedBytes = headerBytes + maximumBytes
 
   static func encodedBytes(of group: Group, named name: String) -> Int {
-    group.places.values.reduce(2 + name.utf8.count + 8 + 4 + group.generation.readableBytes + 4) {
-      $0 + placeBytes + $1.metadata.utf8.count
-    }
+    2 + name.utf8.count + 8 + 4 + group.generation.readableBytes + encodedBytes(of: group.places)
+  }
+
+  static func encodedBytes(of places: [PartitionNumber: Place]) -> Int {
+    places.values.reduce(4) { $0 + placeBytes + $1.metadata.utf8.count }
   }
 
   private static let placeBytes = 4 + 8 + 4 + 2
@@ -103,57 +105,5 @@ extension GroupChanges {
       return .forget(partitions)
     case .delete: return .delete
     }
-  }
-}
-
-extension ByteBuffer {
-  fileprivate mutating func writeText(_ text: String) {
-    precondition(text.utf8.count <= Int(UInt16.max), "a text of \(text.utf8.count) bytes")
-    writeInteger(UInt16(text.utf8.count), endianness: .little)
-    writeString(text)
-  }
-
-  fileprivate mutating func readText() throws(TopicFormatError) -> String {
-    guard let length = readInteger(endianness: .little, as: UInt16.self), let bytes = readSlice(length: Int(length))
-    else { throw .incomplete }
-    guard let text = String(validating: bytes.readableBytesView, as: UTF8.self) else {
-      throw .invalid("a text is not UTF-8")
-    }
-    return text
-  }
-
-  fileprivate mutating func writeBytes32(_ bytes: ByteBuffer) {
-    writeInteger(UInt32(bytes.readableBytes), endianness: .little)
-    writeImmutableBuffer(bytes)
-  }
-
-  /// A copy: a slice would keep all the bytes alive that were read with it.
-  fileprivate mutating func readBytes32() throws(TopicFormatError) -> ByteBuffer {
-    guard let length = readInteger(endianness: .little, as: UInt32.self), let bytes = readSlice(length: Int(length))
-    else { throw .incomplete }
-    return ByteBuffer(bytes: bytes.readableBytesView)
-  }
-
-  fileprivate mutating func writePlaces(_ places: [PartitionNumber: GroupTable.Place]) {
-    writeInteger(UInt32(places.count), endianness: .little)
-    for (partition, place) in places.sorted(by: { $0.key < $1.key }) {
-      writeMultipleIntegers(partition.rawValue, place.offset, place.leaderEpoch, endianness: .little)
-      writeText(place.metadata)
-    }
-  }
-
-  fileprivate mutating func readPlaces() throws(TopicFormatError) -> [PartitionNumber: GroupTable.Place] {
-    guard let count = readInteger(endianness: .little, as: UInt32.self) else { throw .incomplete }
-    var places: [PartitionNumber: GroupTable.Place] = [:]
-    var last: PartitionNumber?
-    for _ in 0..<count {
-      guard let (number, offset, epoch) = readMultipleIntegers(endianness: .little, as: (UInt32, Int64, Int32).self)
-      else { throw .incomplete }
-      let partition = PartitionNumber(number)
-      guard last.map({ $0 < partition }) ?? true else { throw .invalid("the places of a group are not in order") }
-      last = partition
-      places[partition] = .init(offset: offset, leaderEpoch: epoch, metadata: try readText())
-    }
-    return places
   }
 }

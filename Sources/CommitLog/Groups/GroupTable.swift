@@ -37,26 +37,35 @@ package struct GroupTable: Hashable, Sendable {
 
   package init() {}
 
-  /// Whether there is room for what a change adds.
-  package func hasRoom(for change: GroupChange, of name: String) -> Bool {
+  /// Whether there is room for what changes of different groups add.
+  ///
+  /// - Parameter reserved: bytes that changes which are not applied yet may add.
+  package func hasRoom(for changes: GroupChanges, reserved: Int = 0) -> Bool {
+    let added = changes.changes.reduce(0) { $0 + max(0, growth(by: $1.change, of: $1.name)) }
+    return added == 0 || byteCount + reserved + added <= Self.maximumBytes
+  }
+
+  private func growth(by change: GroupChange, of name: String) -> Int {
+    guard change != .delete else { return 0 }
     var group = groups[name] ?? Group()
-    let before = groups[name] == nil ? 0 : Self.encodedBytes(of: group, named: name)
     group.apply(change)
-    let added = Self.encodedBytes(of: group, named: name) - before
-    return added <= 0 || byteCount + added <= Self.maximumBytes
+    return Self.encodedBytes(of: group, named: name) - storedBytes(of: name)
+  }
+
+  /// By the name that is stored: an equal one may be spelled with other Unicode scalars.
+  private func storedBytes(of name: String) -> Int {
+    groups.index(forKey: name).map { Self.encodedBytes(of: groups[$0].value, named: groups[$0].key) } ?? 0
   }
 
   mutating func apply(_ changes: GroupChanges, at time: Timestamp) {
     for (name, change) in changes.changes {
       // The leader has looked; here it keeps what is encoded within its bound, whatever a defect does.
-      guard hasRoom(for: change, of: name) else { continue }
-      var group = groups.removeValue(forKey: name)
-      if let group { byteCount -= Self.encodedBytes(of: group, named: name) }
+      guard byteCount + growth(by: change, of: name) <= Self.maximumBytes else { continue }
+      byteCount -= storedBytes(of: name)
+      var group = groups.removeValue(forKey: name) ?? Group()
       guard change != .delete else { continue }
-      if group == nil { group = Group() }
-      group?.apply(change)
-      group?.changedAt = time
-      guard let group else { continue }
+      group.apply(change)
+      group.changedAt = time
       insert(group, named: name)
     }
   }
@@ -69,7 +78,7 @@ package struct GroupTable: Hashable, Sendable {
   /// Forgets places in partitions that `table` no longer has. Call it after the deletion of a topic.
   mutating func removeDeleted(from table: TopicTable) {
     for (name, group) in groups {
-      let deleted = group.places.keys.filter { $0 != .log && table.partition($0) == nil }
+      let deleted = group.places.keys.filter { !table.contains($0) }
       guard !deleted.isEmpty else { continue }
       byteCount -= Self.encodedBytes(of: group, named: name)
       var group = group

@@ -23,6 +23,7 @@ package struct DerivedState: Hashable, Sendable {
   package private(set) var topics = TopicTable()
   package private(set) var topicProducers = TopicProducers()
   package private(set) var groups = GroupTable()
+  package private(set) var transactions = TransactionTable()
   /// The latest append time of any batch. Clocks may go back, this does not.
   package private(set) var maximumAppendTime = Timestamp(microseconds: .min)
 
@@ -47,10 +48,15 @@ package struct DerivedState: Hashable, Sendable {
       if case .delete = change {
         topicProducers.removeDeleted(from: topics)
         groups.removeDeleted(from: topics)
+        transactions.removeDeleted(from: topics)
       }
       retainedFrom = max(retainedFrom, topics.logStart)
     case .groupChanges:
       if let changes = batch.groupChanges { groups.apply(changes, at: batch.appendTime) }
+    case .transactionChange:
+      if let change = batch.transactionChange, let committed = transactions.apply(change, at: batch.appendTime) {
+        groups.apply(committed, at: batch.appendTime)
+      }
     default: break
     }
   }
@@ -58,6 +64,11 @@ package struct DerivedState: Hashable, Sendable {
   private mutating func applyTopics(of entry: RecordBatch) {
     for part in entry.topicParts {
       topics.append(to: part.partition, nextOffset: part.batch.nextOffset, bytes: part.batch.byteCount)
+      if part.batch.isTransactional,
+        let committed = transactions.apply(part.batch, to: part.partition, at: entry.appendTime)
+      {
+        groups.apply(committed, at: entry.appendTime)
+      }
       guard let producer = part.batch.producer else { continue }
       topicProducers.apply(
         producer, to: part.partition, count: part.batch.count, baseOffset: part.batch.baseOffset,
@@ -74,7 +85,7 @@ package struct DerivedState: Hashable, Sendable {
     2 * (8 + 4 + maximumConfigurationBytes) + 8 + 4 + 16 * TermHistory.maximumRuns + ProducerTable.maximumEncodedBytes
   static let maximumEncodedBytes =
     maximumLogBytes + 4 + TopicTable.maximumEncodedBytes + TopicProducers.maximumEncodedBytes
-    + GroupTable.maximumEncodedBytes
+    + GroupTable.maximumEncodedBytes + TransactionTable.maximumEncodedBytes
 
   /// Without the append time, which stands in the segment's header.
   func encoded() -> ByteBuffer { encodedWithRows().bytes }
@@ -89,6 +100,7 @@ package struct DerivedState: Hashable, Sendable {
     topics.encode(into: &buffer)
     topicProducers.encode(into: &buffer)
     groups.encode(into: &buffer)
+    transactions.encode(into: &buffer)
     return (buffer, rows)
   }
 
@@ -151,6 +163,7 @@ package struct DerivedState: Hashable, Sendable {
         topics = try TopicTable(from: &buffer)
         topicProducers = try TopicProducers(from: &buffer)
         groups = try GroupTable(from: &buffer)
+        transactions = try TransactionTable(from: &buffer)
       } catch {
         return nil
       }

@@ -83,12 +83,24 @@ extension TopicBatch {
   /// What the producer says is the latest: nothing compares it with the records.
   package var maximumTimestamp: Timestamp { Timestamp(milliseconds: field(at: TopicBatchLayout.maximumTimestamp)) }
 
-  /// nil when the producer does not ask for its retries to be told from new batches.
+  /// nil when the producer does not ask for its retries to be told from new batches, and for a control batch.
   package var producer: TopicProducer? {
     let id: Int64 = field(at: TopicBatchLayout.producerID)
-    guard id != TopicBatchLayout.noProducer else { return nil }
+    guard id != TopicBatchLayout.noProducer, !isControl else { return nil }
     return TopicProducer(
       id: id, epoch: field(at: TopicBatchLayout.producerEpoch), sequence: field(at: TopicBatchLayout.sequence))
+  }
+
+  /// Whether bytes that are not checked yet claim to be the first batch of an idempotent producer.
+  package static func beginsProducer(_ bytes: ByteBuffer) -> Bool {
+    bytes.getInteger(at: bytes.readerIndex + TopicBatchLayout.sequence, as: Int32.self) == 0
+      && bytes.getInteger(at: bytes.readerIndex + TopicBatchLayout.producerID) != TopicBatchLayout.noProducer
+  }
+
+  /// Whether bytes that are not checked yet claim to be a compressed batch.
+  package static func isCompressed(_ bytes: ByteBuffer) -> Bool {
+    let attributes = bytes.getInteger(at: bytes.readerIndex + TopicBatchLayout.attributes, as: UInt16.self)
+    return !TopicBatchAttributes(rawValue: attributes ?? 0).isDisjoint(with: .codec)
   }
 
   /// The records as they are stored, perhaps compressed.
@@ -157,7 +169,9 @@ extension TopicBatch {
     guard id != TopicBatchLayout.noProducer else { return }
     let epoch: Int16 = field(at: TopicBatchLayout.producerEpoch)
     let sequence: Int32 = field(at: TopicBatchLayout.sequence)
-    guard id >= 0, epoch >= 0, sequence >= 0 else { throw .producer(id: id, epoch: epoch, sequence: sequence) }
+    guard id >= 0, epoch >= 0, sequence >= 0 || isControl else {
+      throw .producer(id: id, epoch: epoch, sequence: sequence)
+    }
   }
 }
 
@@ -177,6 +191,18 @@ extension TopicBatch {
     return TopicBatch(wellFormed: bytes)
   }
 
+  /// The same records, not compressed.
+  ///
+  /// - Parameter room: how many bytes may still be decompressed.
+  package func decompressed(room: inout Int) throws(TopicBatchError) -> TopicBatch {
+    guard codec != .none else { return self }
+    var bytes = ByteBuffer(bytes: buffer.readableBytesView.prefix(TopicBatchLayout.payload))
+    room -= bytes.writeImmutableBuffer(try recordPayload(limit: room))
+    bytes.setInteger(attributes.subtracting(.codec).rawValue, at: TopicBatchLayout.attributes)
+    Self.seal(&bytes)
+    return TopicBatch(wellFormed: bytes)
+  }
+
   /// Fills in what depends on all other bytes. In place: a second owner of the buffer would make a copy of it.
   static func seal(_ buffer: inout ByteBuffer) {
     buffer.setInteger(Int32(buffer.readableBytes - TopicBatchLayout.bytesBeforeLength), at: TopicBatchLayout.length)
@@ -191,10 +217,10 @@ extension TopicBatch {
   }
 
   /// The bytes of the records, of which there are as many as the batch says.
-  func recordPayload() throws(TopicBatchError) -> ByteBuffer {
+  func recordPayload(limit: Int = RecordBatch.maximumDecompressedBytes) throws(TopicBatchError) -> ByteBuffer {
     guard codec != .none else { return payload }
     let records: ByteBuffer
-    do throws(PayloadError) { records = try codec.decompress(payload) } catch {
+    do throws(PayloadError) { records = try codec.decompress(payload, limit: limit) } catch {
       throw .compression(codec: codec, error)
     }
     try TopicRecords.validate(records, count: count)
@@ -203,8 +229,7 @@ extension TopicBatch {
 }
 
 extension TopicCodec {
-  fileprivate func decompress(_ payload: ByteBuffer) throws(PayloadError) -> ByteBuffer {
-    let limit = RecordBatch.maximumDecompressedBytes
+  func decompress(_ payload: ByteBuffer, limit: Int) throws(PayloadError) -> ByteBuffer {
     switch self {
     case .none: return payload
     case .gzip:

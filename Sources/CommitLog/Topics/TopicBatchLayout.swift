@@ -24,6 +24,8 @@ enum TopicBatchLayout {
   /// What Kafka's own producers write before a leader has stamped the batch.
   static let noLeaderEpoch: Int32 = -1
   static let noProducer: Int64 = -1
+  /// Of a control batch.
+  static let noSequence: Int32 = -1
 }
 
 /// The attributes of a topic batch. Bit 6 marks what a compaction has been through, and the others have no meaning yet.

@@ -84,9 +84,19 @@ package struct TopicProducers: Hashable, Sendable {
     insert(state, pair)
   }
 
+  /// Those that are remembered, each with the sequence of its last record.
+  package var byPartition: [PartitionNumber: [TopicProducer]] {
+    var found: [PartitionNumber: [TopicProducer]] = [:]
+    for (pair, state) in states {
+      let last = ((state.batches.last?.next ?? 0) &- 1) & .max
+      found[pair.partition, default: []].append(TopicProducer(id: pair.producer, epoch: state.epoch, sequence: last))
+    }
+    return found
+  }
+
   /// Forgets the partitions that `table` no longer has. Call it after the deletion of a topic.
   package mutating func removeDeleted(from table: TopicTable) {
-    let deleted = states.keys.filter { $0.partition != .log && table.partition($0.partition) == nil }
+    let deleted = states.keys.filter { !table.contains($0.partition) }
     for pair in deleted { remove(pair) }
   }
 

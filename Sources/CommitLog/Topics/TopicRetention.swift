@@ -35,7 +35,7 @@ package struct TopicRetention {
     let first = kept(from: cluster.firstKept(of: segments, now: now))
     let log = first == segments.count ? segments[first - 1].end : segments[first].start
     var starts: [PartitionNumber: Offset] = [:]
-    for topic in topics.topicsByName {
+    for topic in topics.topicsByName where topic.settings.cleanup != .compact {
       let firstOfTopic = max(first, firstKept(by: topic.settings))
       for number in topic.partitions {
         guard let partition = topics.partition(number) else { continue }
@@ -54,7 +54,7 @@ package struct TopicRetention {
       }
     }
     // Segments in which everything is of before some start go with those that the cluster does not keep.
-    var needed = first
+    var needed = topics.hasLastingRecords ? 0 : first
     while needed < segments.count - 1, segments[needed].end.nextOffset <= log.nextOffset,
       try isNeedless(table(needed + 1), starts)
     { needed += 1 }

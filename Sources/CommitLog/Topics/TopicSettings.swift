@@ -8,6 +8,29 @@ package struct TopicSettings: Hashable, Sendable {
   package var retentionBytes: UInt64?
   /// Who looks after the topic, in words of its own, which the servers only keep; nil: whoever may. At most ``maximumOwnerBytes``, not empty.
   package var owner: String?
+  package var cleanup = Cleanup.delete
+
+  /// Kafka's `cleanup.policy`: which records a topic may lose.
+  package enum Cleanup: UInt64, Sendable, CaseIterable, CustomStringConvertible {
+    /// Those that retention no longer keeps.
+    case delete = 0
+    /// Only those whose key has a newer value, so retention spares the topic.
+    case compact = 1
+    case both = 2
+
+    package var description: String {
+      switch self {
+      case .delete: "delete"
+      case .compact: "compact"
+      case .both: "compact,delete"
+      }
+    }
+  }
+
+  package var needsKeys: Bool { cleanup != .delete }
+
+  /// What each partition can grow to, in bytes; nil: the topic sets no bound.
+  package var keptBytes: UInt64? { cleanup == .compact ? nil : retentionBytes }
 
   package init(retentionMilliseconds: UInt64? = nil, retentionBytes: UInt64? = nil, owner: String? = nil) {
     self.retentionMilliseconds = retentionMilliseconds
@@ -23,6 +46,7 @@ package struct TopicSettings: Hashable, Sendable {
     case retentionMilliseconds = 1
     case retentionBytes = 2
     case owner = 3
+    case cleanup = 4
   }
 
   /// For people: "retention_bytes 1000, not the cluster's" for each setting that is another one in `wanted`.
@@ -36,6 +60,7 @@ package struct TopicSettings: Hashable, Sendable {
           ("retention_milliseconds", text(retentionMilliseconds), text(wanted.retentionMilliseconds))
         case .retentionBytes: ("retention_bytes", text(retentionBytes), text(wanted.retentionBytes))
         case .owner: ("owner", owner(self), owner(wanted))
+        case .cleanup: ("cleanup.policy", cleanup.description, wanted.cleanup.description)
         }
       return mine == other ? nil : "\(name) \(mine), not \(other)"
     }
@@ -43,14 +68,14 @@ package struct TopicSettings: Hashable, Sendable {
 
   // MARK: Encoding
 
-  static let maximumEncodedBytes = 1 + 2 * (1 + 8) + 1 + 1 + maximumOwnerBytes
+  static let maximumEncodedBytes = 1 + 3 * (1 + 8) + 1 + 1 + maximumOwnerBytes
 
   /// The number of settings that are not nil, then each: its number and its value. That is a u64, and for the owner a text behind a byte with
   /// its length.
   func encode(into buffer: inout ByteBuffer) {
     let numbers = [(Key.retentionMilliseconds, retentionMilliseconds), (.retentionBytes, retentionBytes)]
     let present = numbers.compactMap { key, value in value.map { (key, $0) } }
-    buffer.writeInteger(UInt8(present.count + (owner == nil ? 0 : 1)))
+    buffer.writeInteger(UInt8(present.count + (owner == nil ? 0 : 1) + (cleanup == .delete ? 0 : 1)))
     for (key, value) in present { buffer.writeMultipleIntegers(key.rawValue, value, endianness: .little) }
     if let owner {
       let length = owner.utf8.count
@@ -58,6 +83,7 @@ package struct TopicSettings: Hashable, Sendable {
       buffer.writeMultipleIntegers(Key.owner.rawValue, UInt8(length))
       buffer.writeString(owner)
     }
+    if cleanup != .delete { buffer.writeMultipleIntegers(Key.cleanup.rawValue, cleanup.rawValue, endianness: .little) }
   }
 
   init(from buffer: inout ByteBuffer) throws(TopicFormatError) {
@@ -68,17 +94,17 @@ package struct TopicSettings: Hashable, Sendable {
       guard let key = Key(rawValue: number) else { throw .unknownSetting(number) }
       guard number > last else { throw .invalid("setting \(number) follows setting \(last)") }
       switch key {
-      case .retentionMilliseconds: retentionMilliseconds = try Self.readNumber(from: &buffer)
-      case .retentionBytes: retentionBytes = try Self.readNumber(from: &buffer)
+      case .retentionMilliseconds: retentionMilliseconds = try buffer.readNumber() as UInt64
+      case .retentionBytes: retentionBytes = try buffer.readNumber() as UInt64
       case .owner: owner = try Self.readOwner(from: &buffer)
+      case .cleanup:
+        guard let read = Cleanup(rawValue: try buffer.readNumber()), read != .delete else {
+          throw .invalid("the cleanup policy of a topic is unknown")
+        }
+        cleanup = read
       }
       last = number
     }
-  }
-
-  private static func readNumber(from buffer: inout ByteBuffer) throws(TopicFormatError) -> UInt64 {
-    guard let value = buffer.readInteger(endianness: .little, as: UInt64.self) else { throw .incomplete }
-    return value
   }
 
   private static func readOwner(from buffer: inout ByteBuffer) throws(TopicFormatError) -> String {

@@ -60,6 +60,33 @@ package struct TopicTable: Hashable, Sendable {
     place(of: number).map { rows[$0].partition }
   }
 
+  /// Whether the partition exists; that of `log` always does.
+  package func contains(_ number: PartitionNumber) -> Bool { number == .log || place(of: number) != nil }
+
+  /// The partition that users call so, `log` included.
+  package func number(of index: Int, in topic: String) -> PartitionNumber? {
+    if topic == TopicName.log.rawValue { return index == 0 ? .log : nil }
+    guard let name = try? TopicName(topic), let partitions = self.topic(named: name)?.partitions,
+      partitions.indices.contains(index)
+    else { return nil }
+    return partitions[index]
+  }
+
+  /// What users call those of the partitions that exist, by topic, in order.
+  package func names(
+    of numbers: some Sequence<PartitionNumber>
+  ) -> [(topic: TopicName, partitions: [(index: Int, number: PartitionNumber)])] {
+    var found: [TopicName: [(index: Int, number: PartitionNumber)]] = [:]
+    for number in numbers.sorted() where contains(number) {
+      let topic = topic(of: number)
+      found[topic?.name ?? .log, default: []].append((topic?.partitions.sortedIndex { $0 < number } ?? 0, number))
+    }
+    return found.sorted { $0.key < $1.key }.map { ($0, $1) }
+  }
+
+  /// Whether some topic's records must outlive the cluster's retention.
+  package var hasLastingRecords: Bool { topics.contains { $0.settings.cleanup == .compact } }
+
   /// For a caller who named it, as one who wants to change it does.
   package func existingTopic(named name: TopicName) throws(TopicRefusal) -> Topic {
     guard name != .log else { throw .reserved }

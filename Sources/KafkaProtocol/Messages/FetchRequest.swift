@@ -1,14 +1,16 @@
 /// Reads record batches of partitions.
 package struct FetchRequest: KafkaRequest, Hashable {
   package static let api = KafkaAPI.fetch
+  /// Earlier ones get messages of format 1.
+  package static let firstVersionWithBatches: Int16 = 4
 
   /// Of a broker that copies; -1 for a client.
   package var replica: Int32 = -1
   package var maximumWaitMilliseconds: Int32 = 0
   package var minimumBytes: Int32 = 0
   package var maximumBytes: Int32 = .max
-  /// 1: only what committed transactions wrote.
-  package var isolation: Int8 = 0
+  /// Whether to leave out what open and aborted transactions wrote.
+  package var readsCommitted = false
   private var sessionID: Int32 = 0
   private var sessionEpoch: Int32 = -1
   package var topics: [Topic] = []
@@ -22,8 +24,8 @@ package struct FetchRequest: KafkaRequest, Hashable {
     try coder.code(&replica)
     try coder.code(&maximumWaitMilliseconds)
     try coder.code(&minimumBytes)
-    try coder.code(&maximumBytes)
-    try coder.code(&isolation)
+    if coder.version >= 3 { try coder.code(&maximumBytes) }
+    if coder.version >= 4 { try coder.code(&readsCommitted) }
     if coder.version >= 7 {
       try coder.code(&sessionID)
       try coder.code(&sessionEpoch)
@@ -87,7 +89,7 @@ package struct FetchRequest: KafkaRequest, Hashable {
     /// The same without what open transactions wrote.
     package var lastStableOffset: Int64 = -1
     package var startOffset: Int64 = -1
-    private var abortedTransactions: [AbortedTransaction]?
+    package var abortedTransactions: [AbortedTransaction]?
     /// Where the client is to read instead; -1: here.
     package var preferredReplica: Int32 = -1
     package var records = RecordBytes([])
@@ -98,19 +100,21 @@ package struct FetchRequest: KafkaRequest, Hashable {
       try coder.code(&index)
       try error.code(with: &coder)
       try coder.code(&highWatermark)
-      try coder.code(&lastStableOffset)
+      if coder.version >= 4 { try coder.code(&lastStableOffset) }
       if coder.version >= 5 { try coder.code(&startOffset) }
-      try coder.code(&abortedTransactions)
+      if coder.version >= 4 { try coder.code(&abortedTransactions) }
       if coder.version >= 11 { try coder.code(&preferredReplica) }
       try coder.code(&records)
     }
   }
 
-  private struct AbortedTransaction: Fields, Hashable {
-    var producer: Int64 = 0
-    var firstOffset: Int64 = 0
+  package struct AbortedTransaction: Fields, Hashable {
+    package var producer: Int64 = 0
+    package var firstOffset: Int64 = 0
 
-    mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
+    package init() {}
+
+    package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
       try coder.code(&producer)
       try coder.code(&firstOffset)
     }

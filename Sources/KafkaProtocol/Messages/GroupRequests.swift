@@ -256,7 +256,7 @@ package struct ListGroupsRequest: KafkaRequest, Hashable {
 
   /// Empty: all.
   package var states: [Text] = []
-  private var types: [Text] = []
+  package var types: [Text] = []
 
   package init() {}
 

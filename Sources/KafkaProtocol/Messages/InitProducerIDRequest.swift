@@ -3,7 +3,7 @@ package struct InitProducerIDRequest: KafkaRequest, Hashable {
   package static let api = KafkaAPI.initProducerID
 
   package var transactionalID: String?
-  private var transactionTimeoutMilliseconds: Int32 = 0
+  package var transactionTimeoutMilliseconds: Int32 = 0
   /// What the producer had until now; -1: nothing.
   package var producerID: Int64 = -1
   package var epoch: Int16 = -1

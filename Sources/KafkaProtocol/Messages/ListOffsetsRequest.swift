@@ -5,16 +5,18 @@ package struct ListOffsetsRequest: KafkaRequest, Hashable {
   /// Asked for in place of a time.
   package static let latest: Int64 = -1
   package static let earliest: Int64 = -2
+  /// The record with the largest timestamp.
+  package static let newest: Int64 = -3
 
   package var replica: Int32 = -1
-  package var isolation: Int8 = 0
+  package var readsCommitted = false
   package var topics: [Topic] = []
 
   package init() {}
 
   package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
     try coder.code(&replica)
-    if coder.version >= 2 { try coder.code(&isolation) }
+    if coder.version >= 2 { try coder.code(&readsCommitted) }
     try coder.code(&topics)
   }
 
@@ -66,6 +68,64 @@ package struct ListOffsetsRequest: KafkaRequest, Hashable {
       try coder.code(&time)
       try coder.code(&offset)
       if coder.version >= 4 { try coder.code(&leaderEpoch) }
+    }
+  }
+}
+
+/// Asks after a change of leader whether records that a consumer has read were cut off (KIP-320).
+package struct OffsetForLeaderEpochRequest: KafkaRequest, Hashable {
+  package static let api = KafkaAPI.offsetForLeaderEpoch
+
+  private var replica: Int32 = -1
+  package var topics: [TopicPartitions<Partition>] = []
+
+  package init() {}
+
+  package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
+    if coder.version >= 3 { try coder.code(&replica) }
+    try coder.code(&topics)
+  }
+
+  package struct Partition: Fields, Hashable {
+    package var index: Int32 = 0
+    private var currentLeaderEpoch: Int32 = -1
+    /// Of the last record that the consumer has read.
+    package var leaderEpoch: Int32 = -1
+
+    package init() {}
+
+    package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
+      try coder.code(&index)
+      try coder.code(&currentLeaderEpoch)
+      try coder.code(&leaderEpoch)
+    }
+  }
+
+  package struct Response: Fields, Hashable {
+    private var throttleMilliseconds: Int32 = 0
+    package var topics: [TopicPartitions<PartitionResult>] = []
+
+    package init() {}
+
+    package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
+      try coder.code(&throttleMilliseconds)
+      try coder.code(&topics)
+    }
+  }
+
+  package struct PartitionResult: Fields, Hashable {
+    package var error = KafkaErrorCode.none
+    package var index: Int32 = 0
+    package var leaderEpoch: Int32 = -1
+    package var endOffset: Int64 = -1
+
+    package init() {}
+
+    package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
+      try error.code(with: &coder)
+      try coder.code(&index)
+      try coder.code(&leaderEpoch)
+      try coder.code(&endOffset)
     }
   }
 }

@@ -133,3 +133,61 @@ package struct MetadataRequest: KafkaRequest, Hashable {
     }
   }
 }
+
+/// Asks for the servers alone.
+package struct DescribeClusterRequest: KafkaRequest, Hashable {
+  package static let api = KafkaAPI.describeCluster
+
+  private var includesOperations = false
+  package var endpointType = Self.brokers
+
+  package init() {}
+
+  package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
+    try coder.code(&includesOperations)
+    if coder.version >= 1 { try coder.code(&endpointType) }
+  }
+
+  /// The other type is that of Kafka's controllers.
+  package static let brokers: Int8 = 1
+
+  package struct Response: Fields, Hashable, ExplainedResult {
+    private var throttleMilliseconds: Int32 = 0
+    package var error = KafkaErrorCode.none
+    package var message: String?
+    private var endpointType = DescribeClusterRequest.brokers
+    package var clusterID = ""
+    package var controller: Int32 = -1
+    package var brokers: [Broker] = []
+    private var operations = Int32.min
+
+    package init() {}
+
+    package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
+      try coder.code(&throttleMilliseconds)
+      try error.code(with: &coder)
+      try coder.code(&message)
+      if coder.version >= 1 { try coder.code(&endpointType) }
+      try coder.code(&clusterID)
+      try coder.code(&controller)
+      try coder.code(&brokers)
+      try coder.code(&operations)
+    }
+  }
+
+  package struct Broker: Fields, Hashable {
+    package var id: Int32 = 0
+    package var host = ""
+    package var port: Int32 = 0
+    package var rack: String?
+
+    package init() {}
+
+    package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
+      try coder.code(&id)
+      try coder.code(&host)
+      try coder.code(&port)
+      try coder.code(&rack)
+    }
+  }
+}

@@ -23,10 +23,11 @@ package struct OffsetCommitRequest: KafkaRequest, Hashable {
 
   package typealias Topic = TopicPartitions<Partition>
 
-  package struct Partition: Fields, Hashable {
+  package struct Partition: Fields, Hashable, CommittedOffset {
     package var index: Int32 = 0
     package var offset: Int64 = 0
     package var leaderEpoch: Int32 = -1
+    private var time: Int64 = -1
     package var metadata: String?
 
     package init() {}
@@ -35,6 +36,7 @@ package struct OffsetCommitRequest: KafkaRequest, Hashable {
       try coder.code(&index)
       try coder.code(&offset)
       if coder.version >= 6 { try coder.code(&leaderEpoch) }
+      if coder.version == 1 { try coder.code(&time) }
       try coder.code(&metadata)
     }
   }
@@ -51,17 +53,42 @@ package struct OffsetCommitRequest: KafkaRequest, Hashable {
     }
   }
 
-  package typealias TopicResult = TopicPartitions<PartitionResult>
+  package typealias TopicResult = TopicPartitions<PartitionOutcome>
+}
 
-  package struct PartitionResult: Fields, Hashable {
-    package var index: Int32 = 0
+/// What a commit says of one partition, in a transaction or outside.
+package protocol CommittedOffset: Fields, Hashable {
+  var index: Int32 { get }
+  var offset: Int64 { get }
+  var leaderEpoch: Int32 { get }
+  var metadata: String? { get }
+}
+
+/// Forgets how far a group has read some partitions.
+package struct OffsetDeleteRequest: KafkaRequest, Hashable {
+  package static let api = KafkaAPI.offsetDelete
+
+  package var group = ""
+  package var topics: [TopicPartitions<Number<Int32>>] = []
+
+  package init() {}
+
+  package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
+    try coder.code(&group)
+    try coder.code(&topics)
+  }
+
+  package struct Response: Fields, Hashable {
     package var error = KafkaErrorCode.none
+    private var throttleMilliseconds: Int32 = 0
+    package var topics: [TopicPartitions<PartitionOutcome>] = []
 
     package init() {}
 
     package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
-      try coder.code(&index)
       try error.code(with: &coder)
+      try coder.code(&throttleMilliseconds)
+      try coder.code(&topics)
     }
   }
 }
@@ -72,7 +99,7 @@ package struct OffsetFetchRequest: KafkaRequest, Hashable {
 
   /// One before version 8.
   package var groups: [Group] = []
-  private var requiresStable = false
+  package var requiresStable = false
 
   package init() {}
 

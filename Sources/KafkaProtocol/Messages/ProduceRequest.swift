@@ -1,6 +1,8 @@
 /// Appends record batches to partitions.
 package struct ProduceRequest: KafkaRequest, Hashable {
   package static let api = KafkaAPI.produce
+  /// Earlier ones have messages of format 1.
+  package static let firstVersionWithBatches: Int16 = 3
 
   package var transactionalID: String?
   /// How many copies there are to be before the answer: 0 wants no answer at all, -1 waits for a quorum.
@@ -11,7 +13,7 @@ package struct ProduceRequest: KafkaRequest, Hashable {
   package init() {}
 
   package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
-    try coder.code(&transactionalID)
+    if coder.version >= 3 { try coder.code(&transactionalID) }
     try coder.code(&acks)
     try coder.code(&timeoutMilliseconds)
     try coder.code(&topics)
@@ -54,7 +56,7 @@ package struct ProduceRequest: KafkaRequest, Hashable {
     package var appendTime: Int64 = -1
     /// Of the partition; -1 with an error.
     package var startOffset: Int64 = -1
-    private var recordErrors: [RecordError] = []
+    package var recordErrors: [RecordError] = []
     package var message: String?
 
     package init() {}
@@ -72,12 +74,14 @@ package struct ProduceRequest: KafkaRequest, Hashable {
     }
   }
 
-  /// What is wrong with one record of a batch. Batches are refused as a whole, so there are none.
-  private struct RecordError: Fields, Hashable {
-    var index: Int32 = 0
-    var message: String?
+  /// A record for which its whole batch was refused.
+  package struct RecordError: Fields, Hashable {
+    package var index: Int32 = 0
+    private var message: String?
 
-    mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
+    package init() {}
+
+    package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
       try coder.code(&index)
       try coder.code(&message)
     }

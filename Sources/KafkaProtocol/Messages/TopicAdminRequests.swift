@@ -1,17 +1,3 @@
-/// A setting of a topic by its name in Kafka, such as `retention.ms`.
-package struct ConfigEntry: Fields, Hashable {
-  package var name = ""
-  /// nil: as if nobody had set it.
-  package var value: String?
-
-  package init() {}
-
-  package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
-    try coder.code(&name)
-    try coder.code(&value)
-  }
-}
-
 package struct CreateTopicsRequest: KafkaRequest, Hashable {
   package static let api = KafkaAPI.createTopics
 
@@ -25,14 +11,14 @@ package struct CreateTopicsRequest: KafkaRequest, Hashable {
   package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
     try coder.code(&topics)
     try coder.code(&timeoutMilliseconds)
-    try coder.code(&onlyChecks)
+    if coder.version >= 1 { try coder.code(&onlyChecks) }
   }
 
   package struct Topic: Fields, Hashable {
     package var name = ""
     /// -1: as many as is usual.
     package var partitions: Int32 = -1
-    private var replicationFactor: Int16 = -1
+    package var replicationFactor: Int16 = -1
     /// Where each partition is to be; every member has all here, so that only their number counts.
     package var assignments: [Assignment] = []
     package var configs: [ConfigEntry] = []
@@ -67,7 +53,7 @@ package struct CreateTopicsRequest: KafkaRequest, Hashable {
     package init() {}
 
     package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
-      try coder.code(&throttleMilliseconds)
+      if coder.version >= 2 { try coder.code(&throttleMilliseconds) }
       try coder.code(&topics)
     }
   }
@@ -88,7 +74,7 @@ package struct CreateTopicsRequest: KafkaRequest, Hashable {
       try coder.code(&name)
       if coder.version >= 7 { try coder.code(&id) }
       try error.code(with: &coder)
-      try coder.code(&message)
+      if coder.version >= 1 { try coder.code(&message) }
       guard coder.version >= 5 else { return }
       try coder.code(&partitions)
       try coder.code(&replicationFactor)
@@ -151,7 +137,7 @@ package struct DeleteTopicsRequest: KafkaRequest, Hashable {
     package init() {}
 
     package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
-      try coder.code(&throttleMilliseconds)
+      if coder.version >= 1 { try coder.code(&throttleMilliseconds) }
       try coder.code(&topics)
     }
   }
@@ -240,186 +226,56 @@ package struct CreatePartitionsRequest: KafkaRequest, Hashable {
   }
 }
 
-/// What settings are about.
-package struct ConfigResource: Fields, Hashable {
-  package static let topic: Int8 = 2
-  package static let broker: Int8 = 4
+/// Moves the starts of partitions.
+package struct DeleteRecordsRequest: KafkaRequest, Hashable {
+  package static let api = KafkaAPI.deleteRecords
 
-  package var type: Int8 = 0
-  package var name = ""
-
-  package init() {}
-
-  package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
-    try coder.code(&type)
-    try coder.code(&name)
-  }
-}
-
-package struct DescribeConfigsRequest: KafkaRequest, Hashable {
-  package static let api = KafkaAPI.describeConfigs
-
-  package var resources: [Resource] = []
-  private var includesSynonyms = false
-  private var includesDocumentation = false
+  package var topics: [TopicPartitions<Partition>] = []
+  private var timeoutMilliseconds: Int32 = 0
 
   package init() {}
 
   package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
-    try coder.code(&resources)
-    try coder.code(&includesSynonyms)
-    if coder.version >= 3 { try coder.code(&includesDocumentation) }
+    try coder.code(&topics)
+    try coder.code(&timeoutMilliseconds)
   }
 
-  package struct Resource: Fields, Hashable {
-    package var resource = ConfigResource()
-    /// nil: all settings.
-    package var names: [Text]?
+  package struct Partition: Fields, Hashable {
+    package var index: Int32 = 0
+    /// The first one that stays; -1: the partition's end.
+    package var offset: Int64 = -1
 
     package init() {}
 
     package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
-      try resource.code(with: &coder)
-      try coder.code(&names)
+      try coder.code(&index)
+      try coder.code(&offset)
     }
   }
 
   package struct Response: Fields, Hashable {
-    package var throttleMilliseconds: Int32 = 0
-    package var results: [Result] = []
+    private var throttleMilliseconds: Int32 = 0
+    package var topics: [TopicPartitions<PartitionResult>] = []
 
     package init() {}
 
     package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
       try coder.code(&throttleMilliseconds)
-      try coder.code(&results)
+      try coder.code(&topics)
     }
   }
 
-  package struct Result: Fields, Hashable, ExplainedResult {
+  package struct PartitionResult: Fields, Hashable {
+    package var index: Int32 = 0
+    package var startOffset: Int64 = -1
     package var error = KafkaErrorCode.none
-    package var message: String?
-    package var resource = ConfigResource()
-    package var configs: [Config] = []
 
     package init() {}
 
     package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
+      try coder.code(&index)
+      try coder.code(&startOffset)
       try error.code(with: &coder)
-      try coder.code(&message)
-      try resource.code(with: &coder)
-      try coder.code(&configs)
-    }
-  }
-
-  package struct Config: Fields, Hashable {
-    package static let ofTopic: Int8 = 1
-    package static let byDefault: Int8 = 5
-
-    package var entry = ConfigEntry()
-    package var isReadOnly = false
-    package var source = Self.byDefault
-    private var isSensitive = false
-    private var synonyms: [Synonym] = []
-    /// 0: it is not told whether the value is a number, a text or something else.
-    private var type: Int8 = 0
-    private var documentation: String?
-
-    package init() {}
-
-    package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
-      try entry.code(with: &coder)
-      try coder.code(&isReadOnly)
-      try coder.code(&source)
-      try coder.code(&isSensitive)
-      try coder.code(&synonyms)
-      guard coder.version >= 3 else { return }
-      try coder.code(&type)
-      try coder.code(&documentation)
-    }
-  }
-
-  private struct Synonym: Fields, Hashable {
-    var entry = ConfigEntry()
-    var source: Int8 = 0
-
-    mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
-      try entry.code(with: &coder)
-      try coder.code(&source)
-    }
-  }
-}
-
-package struct IncrementalAlterConfigsRequest: KafkaRequest, Hashable {
-  package static let api = KafkaAPI.incrementalAlterConfigs
-
-  package var resources: [Resource] = []
-  package var onlyChecks = false
-
-  package init() {}
-
-  package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
-    try coder.code(&resources)
-    try coder.code(&onlyChecks)
-  }
-
-  package struct Resource: Fields, Hashable {
-    package var resource = ConfigResource()
-    package var configs: [Config] = []
-
-    package init() {}
-
-    package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
-      try resource.code(with: &coder)
-      try coder.code(&configs)
-    }
-  }
-
-  package struct Config: Fields, Hashable {
-    package enum Operation: Int8 {
-      case set = 0
-      case delete = 1
-      case append = 2
-      case subtract = 3
-    }
-
-    package var name = ""
-    /// An ``Operation``, if it is known.
-    package var operation: Int8 = 0
-    package var value: String?
-
-    package init() {}
-
-    package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
-      try coder.code(&name)
-      try coder.code(&operation)
-      try coder.code(&value)
-    }
-  }
-
-  package struct Response: Fields, Hashable {
-    package var throttleMilliseconds: Int32 = 0
-    package var results: [Result] = []
-
-    package init() {}
-
-    package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
-      try coder.code(&throttleMilliseconds)
-      try coder.code(&results)
-    }
-  }
-
-  package struct Result: Fields, Hashable, ExplainedResult {
-    package var error = KafkaErrorCode.none
-    package var message: String?
-    package var resource = ConfigResource()
-
-    package init() {}
-
-    package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
-      try error.code(with: &coder)
-      try coder.code(&message)
-      try resource.code(with: &coder)
     }
   }
 }

@@ -5,6 +5,8 @@ package struct TopicPartitions<Partition: Fields & Hashable>: Fields, Hashable {
 
   package init() {}
 
+  package init(name: String, partitions: [Partition]) { (self.name, self.partitions) = (name, partitions) }
+
   package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
     try coder.code(&name)
     try coder.code(&partitions)
@@ -12,8 +14,27 @@ package struct TopicPartitions<Partition: Fields & Hashable>: Fields, Hashable {
 
   /// What came of each, in the same order.
   package func map<Result: Fields & Hashable>(_ result: (Partition) -> Result) -> TopicPartitions<Result> {
-    var results = TopicPartitions<Result>()
-    (results.name, results.partitions) = (name, partitions.map(result))
-    return results
+    TopicPartitions<Result>(name: name, partitions: partitions.map(result))
+  }
+}
+
+/// What came of a partition, where an answer says no more than that.
+package struct PartitionOutcome: Fields, Hashable {
+  package var index: Int32 = 0
+  package var error = KafkaErrorCode.none
+
+  package init() {}
+  package init(_ index: Int32, _ error: KafkaErrorCode) { (self.index, self.error) = (index, error) }
+
+  package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
+    try coder.code(&index)
+    try error.code(with: &coder)
+  }
+}
+
+extension [TopicPartitions<PartitionOutcome>] {
+  /// With that error for each partition that has none of its own.
+  package func failing(with error: KafkaErrorCode) -> Self {
+    map { $0.map { $0.error == .none ? PartitionOutcome($0.index, error) : $0 } }
   }
 }

@@ -48,12 +48,15 @@ extension FieldCoder {
 
 /// What a list can hold, and a message itself.
 package protocol Fields: Sendable {
+  /// Whether a list holds it without tagged fields behind it.
+  static var isScalar: Bool { get }
   init()
   mutating func code(with coder: inout some FieldCoder) throws(MalformedFields)
 }
 
 /// A number in a list. It is no structure, so nothing follows it.
 package struct Number<Value: FixedWidthInteger & Sendable>: Fields, Hashable, ExpressibleByIntegerLiteral {
+  package static var isScalar: Bool { true }
   package var value: Value
 
   package init() { value = 0 }
@@ -65,6 +68,7 @@ package struct Number<Value: FixedWidthInteger & Sendable>: Fields, Hashable, Ex
 
 /// A text in a list.
 package struct Text: Fields, Hashable {
+  package static var isScalar: Bool { true }
   package var value: String
 
   package init() { value = "" }
@@ -72,11 +76,6 @@ package struct Text: Fields, Hashable {
 
   package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) { try coder.code(&value) }
 }
-
-/// What a list holds without tagged fields behind it.
-protocol Scalar {}
-extension Number: Scalar {}
-extension Text: Scalar {}
 
 /// A UUID, as the ID of a topic is one. All zeros stand for none.
 package struct KafkaID: Hashable, Sendable {
@@ -106,4 +105,15 @@ package struct MalformedFields: Error, Hashable, CustomStringConvertible {
   package var description: String
 
   package init(_ description: String) { self.description = description }
+}
+
+extension Fields {
+  package static var isScalar: Bool { false }
+
+  /// One whose fields have their defaults, but for those that `fill` sets.
+  package static func with(_ fill: (inout Self) -> Void) -> Self {
+    var fields = Self()
+    fill(&fields)
+    return fields
+  }
 }

@@ -68,6 +68,8 @@ package struct FieldReader: FieldCoder {
 
   private mutating func readText() throws(MalformedFields) -> String? {
     guard let length = try readLength(as: Int16.self) else { return nil }
+    // A flexible version could say more, but Kafka allows no more there either.
+    guard length <= Int16.max else { throw MalformedFields("a text has \(length) bytes, more than \(Int16.max)") }
     guard let slice = bytes.readSlice(length: length) else { throw incomplete() }
     guard let text = String(validating: slice.readableBytesView, as: UTF8.self) else {
       throw MalformedFields("a text is not UTF-8\(place)")
@@ -87,7 +89,7 @@ package struct FieldReader: FieldCoder {
     list.reserveCapacity(count)
     for _ in 0..<count {
       var element = Element()
-      if Element.self is any Scalar.Type { try element.code(with: &self) } else { try code(&element) }
+      if Element.isScalar { try element.code(with: &self) } else { try code(&element) }
       list.append(element)
     }
     return list

@@ -51,7 +51,7 @@ package struct FieldWriter: FieldCoder {
   package mutating func code<Element: Fields>(_ list: inout [Element]) throws(MalformedFields) {
     writeLength(list.count, as: Int32.self)
     for var element in list {
-      if Element.self is any Scalar.Type { try element.code(with: &self) } else { try code(&element) }
+      if Element.isScalar { try element.code(with: &self) } else { try code(&element) }
     }
   }
 

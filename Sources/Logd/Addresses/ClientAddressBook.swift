@@ -11,7 +11,7 @@ package struct ClientAddressBook: Sendable, Hashable {
   /// As `.example.svc`: any host below it.
   private let internalSuffixes: [String]
   /// `host:port` for everybody else, by the members' names.
-  private let members: [String: String]
+  let members: [String: String]
 
   /// - Parameters:
   ///   - internalHosts: host names and addresses, without ports; one with a leading dot stands for any host below it.

@@ -81,20 +81,10 @@ struct NodeService: Service {
       path: configuration.clientAddressesFile,
       ownHost: (configuration.advertiseRPCAddress ?? configuration.bindAddress).host)
     let limiter = TopicsPreview.limitsFile.map { UsageLimiter(path: $0) }
-    let files =
-      [
-        EditedFileReloader(
-          addresses.file, "clients' addresses", failures: "proglog_client_addresses_failed_reloads_total",
-          readers: readers, logger: logger
-        ) { ["members": "\($0.memberCount)"] }
-      ]
-      + (limiter.map { limiter in
-        [
-          EditedFileReloader(
-            limiter.file, "limits", failures: "proglog_limits_failed_reloads_total", readers: readers, logger: logger
-          ) { ["users": "\($0.users.count)", "topics": "\($0.topics.count)"] }
-        ]
-      } ?? [])
+    let kafkaAddresses = KafkaAddresses()
+    let kafka =
+      TopicsPreview.isOn ? try await makeKafkaListener(replica, security, limiter, addresses: kafkaAddresses) : nil
+    let files = reloaders(addresses, limiter, kafka?.handlers, readers: readers)
     for file in files { await file.reloadIfChanged(.poll) }
     let answers = HTTPAnswers(
       access: security?.access, limiter: limiter, addresses: addresses, values: configuration.httpValues,
@@ -119,12 +109,7 @@ struct NodeService: Service {
     }.get()
     let rpc = RPCService(
       configuration: configuration, security: security, limiter: limiter, addresses: addresses, replica: replica,
-      peers: peers,
-      loops: loops, board: board, tracer: tracer, logger: logger)
-    let kafkaAddresses = KafkaAddresses()
-    let kafka =
-      TopicsPreview.isOn
-      ? try await makeKafkaListener(replica, security, limiter, addresses: kafkaAddresses, eventLoop: loop) : nil
+      kafka: kafka?.handlers, peers: peers, loops: loops, board: board, tracer: tracer, logger: logger)
     let contact = GossipContact()
     var services: [any Service] = [
       ReplicaService(replica: replica, peers: peers),
@@ -153,18 +138,45 @@ struct NodeService: Service {
     try await ServiceGroup(configuration: .init(services: services, logger: logger.quietened())).run()
   }
 
+  /// Of the files that may change while the node runs, beside certificates and rules.
+  private func reloaders(
+    _ addresses: ClientAddresses, _ limiter: UsageLimiter?, _ kafka: KafkaHandlers?, readers: NIOThreadPool
+  ) -> [EditedFileReloader] {
+    func reloader<Contents>(
+      _ file: EditedFile<Contents>?, _ what: String, _ failures: String,
+      _ describe: @escaping @Sendable (Contents) -> Logger.Metadata
+    ) -> EditedFileReloader? {
+      file.map {
+        EditedFileReloader($0, what, failures: failures, readers: readers, logger: logger, describe: describe)
+      }
+    }
+    let addressFailures = "proglog_client_addresses_failed_reloads_total"
+    return [
+      reloader(addresses.file, "clients' addresses", addressFailures) { ["members": "\($0.memberCount)"] },
+      reloader(kafka?.externalAddresses, "Kafka clients' addresses", addressFailures) {
+        ["members": "\($0.memberCount)"]
+      },
+      reloader(kafka?.users, "users", "proglog_kafka_users_failed_reloads_total") { ["users": "\($0.users.count)"] },
+      reloader(limiter?.file, "limits", "proglog_limits_failed_reloads_total") {
+        ["users": "\($0.users.count)", "topics": "\($0.topics.count)"]
+      },
+    ].compactMap(\.self)
+  }
+
   private func makeKafkaListener(
-    _ replica: Replica, _ security: NodeSecurity?, _ limiter: UsageLimiter?, addresses: KafkaAddresses,
-    eventLoop: any EventLoop
+    _ replica: Replica, _ security: NodeSecurity?, _ limiter: UsageLimiter?, addresses: KafkaAddresses
   ) async throws -> KafkaListener {
-    let settings = try KafkaSettings.load()
-    let groups = try await eventLoop.submit { [logger] in
-      NIOLoopBound(GroupCoordinator(topics: replica, control: replica, logger: logger), eventLoop: eventLoop)
+    let (settings, eventLoop) = (try KafkaSettings.load(), replica.eventLoop)
+    if settings.usersFile != nil, security == nil {
+      logger.warning(
+        "without TLS, passwords protect Kafka's port only, and every user may do everything",
+        metadata: ["what_to_do": "set up TLS and access rules: see docs/security.md"])
+    }
+    let handlers = try await eventLoop.submit {
+      KafkaHandlers(
+        replica: replica, addresses: addresses, access: KafkaAccess(control: security?.access), limiter: limiter,
+        settings: settings, configuration: configuration, tracer: tracer, logger: logger)
     }.get()
-    let handlers = KafkaHandlers(
-      directory: TopicDirectory(log: replica, topics: replica), control: replica, addresses: addresses,
-      access: KafkaAccess(control: security?.access), limiter: limiter, groups: groups, settings: settings,
-      maximumBatchBytes: configuration.maximumBatchBytes, logger: logger)
     return KafkaListener(
       handlers: handlers, settings: settings, host: configuration.bindAddress.host,
       advertisedHost: (configuration.advertiseRPCAddress ?? configuration.bindAddress).host, security: security,
@@ -267,7 +279,7 @@ struct LeadershipService: Service {
 
 extension NodeConfiguration {
   /// Of this node as a client of others: it shows what it shows them as a peer.
-  fileprivate var clientSecurity: ClientSecurity {
+  var clientSecurity: ClientSecurity {
     guard let server = serverTLS, let peer = peerTLS else { return .plaintext }
     return .tls(
       TLSFiles(authorities: server.authorities, certificate: peer.certificate, privateKey: peer.key))

@@ -19,6 +19,8 @@ struct RPCService: Service {
   let limiter: UsageLimiter?
   let addresses: ClientAddresses
   let replica: Replica
+  /// nil: this node has no topics.
+  let kafka: KafkaHandlers?
   let peers: NIOLoopBound<PeerHub>
   let loops: any EventLoopGroup
   let board: ListenerBoard
@@ -73,14 +75,17 @@ struct RPCService: Service {
   }
 
   private var topicMethods: [RPCMethod] {
-    guard TopicsPreview.isOn else { return [] }
+    guard let kafka else { return [] }
     let access = TopicAccess(control: security?.access)
     let service = TopicService(
       directory: TopicDirectory(log: replica, topics: replica), access: access, limiter: limiter,
       addresses: addresses, tracer: tracer)
     let admin = TopicAdminService(
-      topics: replica, access: access, limiter: limiter, addresses: addresses, logger: logger)
-    return service.methods + admin.methods
+      topics: replica, access: access, limiter: limiter, createsOnFirstUse: kafka.firstUse != nil, addresses: addresses,
+      logger: logger)
+    let groupService = GroupService(
+      replica: replica, coordinator: kafka.groups, access: access, addresses: addresses, logger: logger)
+    return service.methods + admin.methods + groupService.methods
   }
 
   private func listen() async throws -> Listener {

@@ -134,7 +134,7 @@ struct HTTPAnswers: Sendable {
     switch error {
     case .recordTooLarge, .batchTooLarge: .contentTooLarge
     case .invalidBatch: .badRequest
-    case .overloaded, .shuttingDown, .leadershipLost, .notReady, .tooManyProducers, .groupsFull:
+    case .overloaded, .shuttingDown, .leadershipLost, .notReady, .tooManyProducers, .groupsFull, .transaction:
       .serviceUnavailable
     case .noTopics: .notImplemented
     case .partitionDeleted: .notFound

@@ -46,12 +46,14 @@ struct TopicsAPI {
 
   private func list(_ context: APIRequestContext) async throws -> any Encodable & Sendable {
     try await directory.log.confirmEnd()
-    let table = try await loop.submit { [topics = directory.topics] in topics.topics }.get()
-    guard let table else { throw EndUnconfirmed.noLeader }
+    let (table, transactions) = try await loop.submit { [topics = directory.topics] in
+      (topics.topics, topics.transactions)
+    }.get()
+    guard let table, let transactions else { throw EndUnconfirmed.noLeader }
     var listed: [TopicJSON.Topics.Topic] = []
     for topic in table.topicsByName
     where await answers.permits([.consume, .produce, .admin], on: topic.name.rawValue, context) {
-      listed.append(TopicJSON.Topics.Topic(topic, in: table))
+      listed.append(TopicJSON.Topics.Topic(topic, in: table, transactions))
     }
     return TopicJSON.Topics(topics: listed)
   }
@@ -132,12 +134,12 @@ struct TopicsAPI {
 }
 
 extension TopicJSON.Topics.Topic {
-  init(_ topic: Topic, in table: TopicTable) {
+  init(_ topic: Topic, in table: TopicTable, _ transactions: TransactionTable) {
     let partitions = topic.partitions.enumerated().compactMap { place, number in
       table.partition(number).map { partition in
         Partition(
           partition: UInt32(place), startOffset: partition.startOffset.rawValue,
-          endOffset: partition.nextOffset.rawValue)
+          endOffset: transactions.stableEnd(of: partition).rawValue)
       }
     }
     self.init(name: topic.name.rawValue, partitions: partitions)
@@ -168,6 +170,10 @@ extension PartitionReader {
     var read: ReadRecords = ([], offset, end ?? extent.end)
     var bytes = 0
     for batch in batches {
+      if batch.isHidden {
+        read.next = max(read.next, batch.nextOffset)
+        continue
+      }
       // The caller's thread may take its time to decompress; an event loop's may not.
       var records = try batch.open()
       while let next = records.next() {

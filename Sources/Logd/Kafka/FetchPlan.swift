@@ -72,7 +72,8 @@ struct FetchPlan<Batch> {
       guard
         isFirst || bytes + size <= limits.maximumBytes && partitions[turn].bytes + size <= partitions[turn].maximumBytes
       else {
-        partitions[turn].isDone = true
+        // Waiting would bring nothing more of this partition, which has enough.
+        (partitions[turn].isDone, answersAtOnce) = (true, true)
         break
       }
       partitions[turn].batches.append(batch)
@@ -89,9 +90,6 @@ struct FetchPlan<Batch> {
     partitions[partition].isDone = true
     answersAtOnce = true
   }
-
-  /// The same records in another form.
-  mutating func replace(_ partition: Int, _ batches: [Batch]) { partitions[partition].batches = batches }
 
   /// The time is over.
   mutating func expire() { answersAtOnce = true }

@@ -7,41 +7,55 @@ import Synchronization
 /// The members as Kafka's clients are told of them.
 struct KafkaCluster: Hashable, Sendable {
   var id: String?
-  /// Of those whose address is known.
+  /// Those that can be reached. Clients ask each of them for some lists, and would wait for one that is down.
   var brokers: [MetadataRequest.Broker] = []
+  /// All members.
+  private(set) var replicas: [Int32] = []
   /// Where this node leads: those that have what it has, or nearly.
   private var followers: Set<Int32> = []
   /// nil: nobody leads, or nobody knows where.
   var leader: Int32?
   var leaderEpoch: Int32
 
-  /// - Parameter addresses: where members listen for Kafka's clients, by their names. One that does not say so, for it was joined by its RPC
-  ///   address and nobody met it in gossip, is taken to have this node's port.
-  init(_ status: NodeStatus, addresses: [String: HostPort], racks: [String: String] = [:]) {
+  /// - Parameters:
+  ///   - addresses: where members listen for Kafka's clients, by their names.
+  ///   - usualPort: of a member without an address, which was joined by its RPC address and not met in gossip; nil: it is left out.
+  ///   - failed: members that gossip takes for dead.
+  init(
+    _ status: NodeStatus, addresses: [String: HostPort], usualPort: Int? = nil, racks: [String: String] = [:],
+    failed: Set<String> = []
+  ) {
     id = status.clusterID
     // Clients ignore what comes from an epoch before one that they know, so a term beyond 32 bits must not wrap.
     leaderEpoch = Int32(clamping: status.raft.role.term.rawValue)
     let own = status.peer.id.name
     let members = status.configuration?.members.map { ($0.peer.id.name, $0.address) } ?? [(own, status.address)]
     for (name, registered) in members {
-      let guess = HostPort(registered).flatMap { rpc in
-        addresses[own].map { HostPort(host: rpc.host, port: $0.port) }
-      }
-      guard let address = addresses[name] ?? guess else { continue }
-      brokers.append(
-        .init(id: Self.number(of: name), host: address.host, port: Int32(address.port), rack: racks[name]))
-    }
-    let readers = status.raft.followers.filter { $0.isActive && $0.isReplicating && !$0.refusesEntries }
-    followers = Set(readers.map { Self.number(of: $0.peer.id.name) })
-    leader = status.leader.map { Self.number(of: $0.peer.id.name) }.flatMap { number in
-      brokers.contains { $0.id == number } ? number : nil
+      // `east-1` and `west-1` cannot both have 1.
+      let number = replicas.contains(Self.number(of: name)) ? Self.hashedNumber(of: name) : Self.number(of: name)
+      replicas.append(number)
+      let guess = HostPort(registered).flatMap { rpc in usualPort.map { HostPort(host: rpc.host, port: $0) } }
+      let follower = status.raft.followers.first { $0.peer.id.name == name }
+      let leads = name == status.leader?.peer.id.name
+      guard let address = addresses[name] ?? guess,
+        leads || name == own || follower?.isActive == true || !failed.contains(name)
+      else { continue }
+      brokers.append(.init(id: number, host: address.host, port: Int32(address.port), rack: racks[name]))
+      if leads { leader = number }
+      if let follower, follower.isActive, follower.isReplicating, !follower.refusesEntries { followers.insert(number) }
     }
   }
 
-  /// Who has the records near a consumer (KIP-392); nil: whoever is asked.
-  func nearest(to rack: String) -> Int32? {
-    guard !rack.isEmpty, brokers.first(where: { $0.id == leader })?.rack != rack else { return nil }
-    return brokers.first { $0.rack == rack && followers.contains($0.id) }?.id
+  /// The follower that a consumer is to read from (KIP-392), in its own rack if a member is there; nil: whoever is asked.
+  ///
+  /// A consumer without a rack stays: some clients ignore being sent on, and those that stop at the end expect the leader's.
+  ///
+  /// - Parameter turn: spreads consumers over followers that are equally near.
+  func nearest(to rack: String, turn: Int = 0) -> Int32? {
+    let readers = brokers.filter { followers.contains($0.id) || $0.id == leader }
+    let near = readers.filter { $0.rack == rack }
+    let chosen = (near.isEmpty ? readers : near).filter { $0.id != leader }
+    return rack.isEmpty || chosen.isEmpty ? nil : chosen[turn % chosen.count].id
   }
 
   /// The number by which clients know a member. It follows from the name alone, so that it stays for as long as the member: `log-2` has 2,
@@ -53,7 +67,11 @@ struct KafkaCluster: Hashable, Sendable {
     {
       return number
     }
-    // FNV-1a, in the upper half of what a positive number can be.
+    return hashedNumber(of: name)
+  }
+
+  /// FNV-1a, in the upper half of what a positive number can be.
+  private static func hashedNumber(of name: String) -> Int32 {
     let hash = name.utf8.reduce(UInt32(2_166_136_261)) { ($0 ^ UInt32($1)) &* 16_777_619 }
     return Int32(1 << 30 | hash & ((1 << 30) - 1))
   }
@@ -70,6 +88,7 @@ final class KafkaAddresses: Sendable {
     var ownRack: String?
     var others: [String: HostPort] = [:]
     var racks: [String: String] = [:]
+    var failed: Set<String> = []
   }
 
   private let state = Mutex(State())
@@ -94,17 +113,22 @@ final class KafkaAddresses: Sendable {
     }
     state.withLock { state in
       state.others.merge(found) { $1 }
+      state.failed = Set(state.others.keys).subtracting(members.map(\.name))
       for member in members { state.racks[member.name] = member.tags[Self.rackTag] }
     }
   }
 
   /// The members as they are told to clients.
-  func cluster(_ status: NodeStatus) -> KafkaCluster {
+  ///
+  /// - Parameter outside: for a client that came to the external port.
+  func cluster(_ status: NodeStatus, outside: ClientAddressBook?) -> KafkaCluster {
     let own = status.peer.id.name
     return state.withLock { state in
       var (addresses, racks) = (state.others, state.racks)
       (addresses[own], racks[own]) = (state.own, state.ownRack)
-      return KafkaCluster(status, addresses: addresses, racks: racks)
+      return KafkaCluster(
+        status, addresses: outside?.members.compactMapValues { HostPort($0) } ?? addresses,
+        usualPort: outside == nil ? state.own?.port : nil, racks: racks, failed: state.failed)
     }
   }
 }

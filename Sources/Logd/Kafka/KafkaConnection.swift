@@ -1,9 +1,5 @@
-import Authorization
-import Basics
-import CoreMetrics
 import DequeModule
 import KafkaProtocol
-import Logging
 import NIOCore
 
 /// A client of Kafka: takes its requests from the socket one after the other, and answers them in their order.
@@ -14,15 +10,20 @@ final class KafkaConnection: ChannelDuplexHandler {
   typealias OutboundIn = Never
   typealias OutboundOut = ByteBuffer
 
-  struct Answer {
-    /// nil: the client wants none.
-    var parts: [ByteBuffer]?
-    /// The client is read from no earlier than after this.
-    var pause = TimeAmount.zero
-  }
+  private typealias Answer = KafkaCall.Answer
+
+  /// What a client may send before it is known: enough for a login, and within ``ConnectionBudget/freeBytes``.
+  private static let maximumLoginBytes = 4 << 10
+  /// For the TLS handshake and the login together.
+  private static let loginTimeout = TimeAmount.seconds(30)
+  /// A request must be whole so long after its first byte.
+  private static let requestTimeout = TimeAmount.minutes(1)
+  /// As Kafka's brokers: clients know it, and connect again when they need to.
+  private static let idleTimeout = TimeAmount.minutes(10)
 
   private let handlers: KafkaHandlers
-  private let identify: () -> Caller?
+  private let session: KafkaSession
+  private let onHold: (_ bytes: Int, _ madeProgress: Bool) -> Void
   private var assembler: FrameAssembler
   private var context: ChannelHandlerContext?
   private var order = RequestOrder<Answer>()
@@ -31,18 +32,27 @@ final class KafkaConnection: ChannelDuplexHandler {
   private var calls: [UInt64: KafkaCall] = [:]
   private var pausedUntil: NIODeadline?
   private var holdsRead = false
+  /// The client sends no more. A producer that wants no answers may leave while its requests still wait.
+  private var isInputClosed = false
   private var isClosing = false
   private var isAdvancing = false
-  private var frameTimer: Scheduled<Void>?
+  private let opened = NIODeadline.now()
+  /// When a request last began to arrive, or the socket took an answer.
+  private var lastActive = NIODeadline.now()
+  /// Of `frames`, and of answers that the socket has not taken.
+  private var queuedBytes = 0
 
-  /// - Parameter identify: says who the client is, once it has shown that.
-  init(handlers: KafkaHandlers, identify: @escaping () -> Caller?) {
+  /// - Parameter onHold: is told how much memory the connection holds.
+  init(handlers: KafkaHandlers, session: KafkaSession, onHold: @escaping (_ bytes: Int, _ madeProgress: Bool) -> Void) {
     self.handlers = handlers
-    self.identify = identify
-    assembler = FrameAssembler(maximumFrameBytes: handlers.maximumRequestBytes, endianness: .big)
+    self.session = session
+    self.onHold = onHold
+    assembler = FrameAssembler(maximumFrameBytes: Self.maximumLoginBytes, endianness: .big)
   }
 
   func handlerAdded(context: ChannelHandlerContext) { self.context = context }
+
+  func errorCaught(context: ChannelHandlerContext, error: any Error) { context.close(promise: nil) }
 
   func handlerRemoved(context: ChannelHandlerContext) { end() }
 
@@ -54,10 +64,16 @@ final class KafkaConnection: ChannelDuplexHandler {
   private func end() {
     context = nil
     frames = []
-    frameTimer?.cancel()
+    assembler = FrameAssembler(maximumFrameBytes: 0)
+    onHold(0, true)
     let open = calls.values
     calls = [:]
     for call in open { call.end() }
+  }
+
+  private func account(madeProgress: Bool) {
+    if madeProgress { lastActive = .now() }
+    if context != nil { onHold(assembler.partialCapacity + queuedBytes + order.bytes, madeProgress) }
   }
 
   // MARK: Reading
@@ -70,9 +86,16 @@ final class KafkaConnection: ChannelDuplexHandler {
 
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {
     guard !isClosing else { return }
+    if assembler.partialBytes == 0 { lastActive = .now() }
     assembler.append(unwrapInboundIn(data))
+    if handlers.knows(session) { assembler.maximumFrameBytes = handlers.maximumRequestBytes }
+    var madeProgress = false
     do {
-      while let frame = try assembler.next() { frames.append(frame) }
+      while let frame = try assembler.next() {
+        frames.append(frame)
+        queuedBytes += frame.readableBytes
+        madeProgress = true
+      }
     } catch {
       // The first bytes of a TLS handshake, taken for a length.
       if error.length >> 16 == 0x1603 {
@@ -80,20 +103,8 @@ final class KafkaConnection: ChannelDuplexHandler {
       }
       return refuse("a request of \(error.length) bytes: at most \(error.maximum) are accepted", "too_large")
     }
-    watchPartialFrame(context)
     advance()
-  }
-
-  /// Who begins a request and does not end it may not keep the memory for it.
-  private func watchPartialFrame(_ context: ChannelHandlerContext) {
-    if assembler.partialBytes == 0 {
-      frameTimer?.cancel()
-      frameTimer = nil
-    } else if frameTimer == nil {
-      frameTimer = context.eventLoop.assumeIsolated().scheduleTask(in: KafkaHandlers.requestTimeout) {
-        self.refuse("a request that began a minute ago and is not whole", "timeout")
-      }
-    }
+    account(madeProgress: madeProgress)
   }
 
   private func advance() {
@@ -104,9 +115,17 @@ final class KafkaConnection: ChannelDuplexHandler {
     while let context, !isClosing, pausedUntil == nil, order.isOpen, context.channel.isWritable,
       let frame = frames.popFirst()
     { begin(frame, context) }
+    if isInputClosed, frames.isEmpty { drain() }
     guard let context, mayRead, holdsRead else { return }
     holdsRead = false
     context.read()
+  }
+
+  func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+    guard case ChannelEvent.inputClosed = event else { return context.fireUserInboundEventTriggered(event) }
+    isInputClosed = true
+    for call in calls.values { call.drain() }
+    advance()
   }
 
   func channelWritabilityChanged(context: ChannelHandlerContext) {
@@ -119,11 +138,17 @@ final class KafkaConnection: ChannelDuplexHandler {
   private func begin(_ frame: ByteBuffer, _ context: ChannelHandlerContext) {
     var body = frame
     body.moveReaderIndex(forwardBy: MemoryLayout<Int32>.size)
-    let header: RequestHeader
-    do { header = try RequestHeader(decoding: &body) } catch { return refuse("\(error)", "malformed") }
+    queuedBytes -= frame.readableBytes
+    var header = RequestHeader(api: .saslAuthenticate, version: 0, correlation: 0)
+    if case .underWay(_, isBare: true) = session.login {
+      // A token behind its length is just what that request has.
+      body = frame
+    } else {
+      do { header = try RequestHeader(decoding: &body) } catch { return refuse("\(error)", "malformed") }
+    }
     let number = order.begin(bytes: frame.readableBytes)
     let call = KafkaCall(
-      header: header, caller: identify(), address: context.channel.remoteAddress, eventLoop: context.eventLoop,
+      header: header, session: session, address: context.channel.remoteAddress, eventLoop: context.eventLoop,
       onHandOver: { [weak self] in
         self?.order.handOver(number)
         self?.advance()
@@ -134,31 +159,33 @@ final class KafkaConnection: ChannelDuplexHandler {
   }
 
   private func send(_ answer: Answer, to number: UInt64) {
-    calls[number] = nil
+    if let call = calls.removeValue(forKey: number) { handlers.metrics.answered(call) }
     guard let context else { return }
-    var writes = false
-    for due in order.answer(number, answer) {
-      for part in due.parts ?? [] {
-        context.write(wrapOutboundOut(part), promise: nil)
-        writes = true
-      }
-      if due.pause > .zero { pause(for: due.pause, context) }
-    }
-    if writes { context.flush() }
+    if answer.closes { isClosing = true }
+    let due = order.answer(number, answer)
+    if let longest = due.map(\.pause).max(), longest > .zero { pause(for: longest, context) }
+    write(due.flatMap { $0.parts ?? [] }, context)
+    account(madeProgress: false)
     if isClosing { closeWhenDone(context) } else { advance() }
   }
 
+  private func write(_ parts: [ByteBuffer], _ context: ChannelHandlerContext) {
+    guard let last = parts.last else { return }
+    let bytes = parts.reduce(0) { $0 + $1.readableBytes }
+    queuedBytes += bytes
+    for part in parts.dropLast() { context.write(wrapOutboundOut(part), promise: nil) }
+    context.writeAndFlush(wrapOutboundOut(last)).assumeIsolated().whenComplete { _ in
+      self.queuedBytes -= bytes
+      self.account(madeProgress: true)
+    }
+  }
+
   private func closeWhenDone(_ context: ChannelHandlerContext) {
-    guard order.isEmpty else { return }
+    guard order.isEmpty, self.context != nil else { return }
     // Behind the answers that are on their way.
     context.writeAndFlush(wrapOutboundOut(ByteBuffer())).assumeIsolated().whenComplete { _ in
       self.context?.close(promise: nil)
     }
-  }
-
-  func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
-    if event is IdleStateHandler.IdleStateEvent, order.isEmpty { context.close(promise: nil) }
-    context.fireUserInboundEventTriggered(event)
   }
 
   private func pause(for time: TimeAmount, _ context: ChannelHandlerContext) {
@@ -174,12 +201,23 @@ final class KafkaConnection: ChannelDuplexHandler {
 
   // MARK: Ending
 
+  func closeIfOverdue(at now: NIODeadline) {
+    if now - opened > Self.loginTimeout, !handlers.knows(session) {
+      refuse("it did not log in within 30 seconds", "login")
+    } else if now - lastActive > Self.requestTimeout, assembler.partialBytes > 0, mayRead {
+      refuse("a request that began a minute ago is not whole", "timeout")
+    } else if now - lastActive > Self.idleTimeout, order.isEmpty || isInputClosed {
+      context?.close(promise: nil)
+    }
+  }
+
   /// Kafka has no answer for what nobody understands, so the connection ends. Clients then try it again, so that the log is the only place that
   /// tells why.
-  private func refuse(_ reason: String, _ label: String) {
-    guard let context, !isClosing else { return }
+  func refuse(_ reason: String, _ label: String) {
+    guard let context else { return }
     isClosing = true
     handlers.report(reason, label, context.channel.remoteAddress)
+    end()
     context.close(promise: nil)
   }
 
@@ -190,64 +228,4 @@ final class KafkaConnection: ChannelDuplexHandler {
     for call in calls.values { call.drain() }
     closeWhenDone(context)
   }
-}
-
-/// A request while it is answered.
-final class KafkaCall {
-  let header: RequestHeader
-  /// nil: nobody knows who calls.
-  let caller: Caller?
-  let address: SocketAddress?
-  let eventLoop: any EventLoop
-  let began = NIODeadline.now()
-  /// The client is gone, or has its answer.
-  private(set) var isEnded = false
-  /// The client is gone.
-  var onEnd: (() -> Void)?
-  /// The server stops: whoever only waits is to answer.
-  var onDrain: (() -> Void)?
-  private let onHandOver: () -> Void
-  private let onAnswer: (KafkaConnection.Answer) -> Void
-
-  init(
-    header: RequestHeader, caller: Caller?, address: SocketAddress?, eventLoop: any EventLoop,
-    onHandOver: @escaping () -> Void, onAnswer: @escaping (KafkaConnection.Answer) -> Void
-  ) {
-    self.header = header
-    self.caller = caller
-    self.address = address
-    self.eventLoop = eventLoop
-    self.onHandOver = onHandOver
-    self.onAnswer = onAnswer
-  }
-
-  /// What the client sends next comes after this.
-  func handOver() { onHandOver() }
-
-  func answer<Request: KafkaRequest>(
-    _ request: Request.Type, _ response: Request.Response, pause: TimeAmount = .zero
-  ) {
-    finish(.init(parts: Request.encode(response, to: header), pause: pause))
-  }
-
-  func answer(parts: [ByteBuffer]) { finish(.init(parts: parts)) }
-
-  /// For a client that wants no answer.
-  func finishSilently(pause: TimeAmount = .zero) { finish(.init(parts: nil, pause: pause)) }
-
-  private func finish(_ answer: KafkaConnection.Answer) {
-    guard !isEnded else { return }
-    isEnded = true
-    (onEnd, onDrain) = (nil, nil)
-    onAnswer(answer)
-  }
-
-  func end() {
-    guard !isEnded else { return }
-    isEnded = true
-    onEnd?()
-    (onEnd, onDrain) = (nil, nil)
-  }
-
-  func drain() { onDrain?() }
 }

@@ -6,8 +6,11 @@ import RecordCompression
 struct KafkaFailure: Error, Hashable {
   var code: KafkaErrorCode
   var message: String
+  /// Places in its batch of the records that are to blame: the first thousand, for there may be millions.
+  var records: [Int32]
 
-  init(_ code: KafkaErrorCode, _ message: String) {
+  init(_ code: KafkaErrorCode, _ message: String, records: [Int32] = []) {
+    self.records = Array(records.prefix(1000))
     self.code = code
     self.message = message
   }
@@ -41,6 +44,7 @@ extension KafkaFailure {
       case .producerFenced: .invalidProducerEpoch
       case .sequenceTooOld, .sequenceGap: .outOfOrderSequence
       case .noTopics, .partitionDeleted: .unknownTopicOrPartition
+      case .transaction(let refusal): KafkaErrorCode(refusal)
       case .groupsFull: .invalidCommitOffsetSize
       }
     self.init(code, error.description)
@@ -67,4 +71,34 @@ extension KafkaFailure {
   }
 
   init(_ error: EndUnconfirmed) { self.init(.notLeaderOrFollower, error.description) }
+}
+
+extension KafkaErrorCode {
+  init(_ refusal: TransactionRefusal) {
+    switch refusal {
+    case .unknownProducer: self = .invalidProducerIDMapping
+    case .fenced: self = .invalidProducerEpoch
+    case .notOpen: self = .invalidTransactionState
+    case .timeout: self = .invalidTransactionTimeout
+    case .tooLarge, .full: self = .policyViolation
+    }
+  }
+
+  /// How the coordinator of groups and transactions answers when it has written something, or could not.
+  init<Value>(ofCoordinator result: Result<Value, ProduceError>) {
+    guard case .failure(let error) = result else {
+      self = .none
+      return
+    }
+    switch KafkaFailure(error).code {
+    case .notLeaderOrFollower: self = .notCoordinator
+    case .requestTimedOut, .storageError, .unknownTopicOrPartition: self = .coordinatorNotAvailable
+    case let code: self = code
+    }
+  }
+
+  /// Whether a producer sends its batch again.
+  var isPassing: Bool {
+    [.corruptMessage, .unknownTopicOrPartition, .notLeaderOrFollower, .requestTimedOut, .storageError].contains(self)
+  }
 }

@@ -2,42 +2,38 @@ import Authorization
 import CommitLog
 import KafkaProtocol
 import NIOCore
+import NIOPosix
 
 extension KafkaHandlers {
   /// What one answer has at most, whatever its client would take: it is held until the client has read it.
-  private static let maximumFetchBytes = 4 << 20
+  fileprivate static let maximumFetchBytes = 4 << 20
 
   func fetch(_ request: FetchRequest, _ call: KafkaCall) {
-    let names = Set(request.topics.map(\.name))
-    var found: [String: Result<TopicDirectory.Found, KafkaFailure>] = [:]
-    for name in names {
-      do throws(KafkaFailure) { try access.check(.consume, on: name, call) } catch {
-        found[name] = .failure(error)
-        if found.count == names.count { start(request, found, call) }
-        continue
-      }
-      directory.find(name) { result in
-        found[name] = result.mapError { KafkaFailure($0) }
-        if found.count == names.count { self.start(request, found, call) }
-      }
-    }
-    if names.isEmpty { start(request, found, call) }
+    awaitTopics(request.topics.map(\.name)) { self.start(request, call, doubt: $0) }
   }
 
-  private func start(
-    _ request: FetchRequest, _ found: [String: Result<TopicDirectory.Found, KafkaFailure>], _ call: KafkaCall
-  ) {
+  private func start(_ request: FetchRequest, _ call: KafkaCall, doubt: KafkaFailure?) {
     guard !call.isEnded else { return }
     let sources = request.topics.flatMap { topic in
-      topic.partitions.map { partition in
-        FetchCall.Source(directory, found[topic.name], partition)
+      topic.partitions.map { wanted in
+        var source = FetchCall.Source(
+          offset: Offset(UInt64(max(0, wanted.offset))), maximumBytes: Int(max(1, wanted.maximumBytes)))
+        do throws(KafkaFailure) {
+          source.number = try partition(wanted.index, of: topic.name, for: .consume, call, doubt: doubt)
+          guard wanted.offset >= 0 else { throw KafkaFailure(.offsetOutOfRange, "the offset is negative") }
+          // A pause holds for one connection; whoever is deep in debt gets nothing on another.
+          source.isThrottled = (try? call.charge(limiter, .consume, bytes: 0, on: topic.name)) == nil
+          source.reader = reader(of: source.number, readsCommitted: request.readsCommitted)
+        } catch { source.failure = error }
+        return source
       }
     }
     let limits = FetchPlan<StoredRecords>.Limits(
-      minimumBytes: Int(request.minimumBytes), maximumBytes: min(Int(request.maximumBytes), Self.maximumFetchBytes))
+      minimumBytes: Int(request.minimumBytes),
+      maximumBytes: max(1, min(Int(request.maximumBytes), Self.maximumFetchBytes)))
     let fetch = FetchCall(request, sources, limits, handlers: self, call)
-    // Clients say where they are from version 11 on. Of the others, which are most, nobody looks who the members are.
-    let nearest = request.rack.isEmpty ? nil : cluster.nearest(to: request.rack)
+    // Most clients name no rack, and for them nobody looks who the members are.
+    let nearest = request.rack.isEmpty ? nil : cluster(for: call).nearest(to: request.rack, turn: call.session.number)
     if let nearest { fetch.send(to: nearest) } else { fetch.start() }
   }
 }
@@ -45,24 +41,13 @@ extension KafkaHandlers {
 /// Reads for one Fetch request until ``FetchPlan`` has enough.
 private final class FetchCall {
   struct Source {
-    var reader: (any PartitionReader)?
-    var failure: KafkaFailure?
     var offset: Offset
     var maximumBytes: Int
-
-    init(
-      _ directory: TopicDirectory, _ found: Result<TopicDirectory.Found, KafkaFailure>?,
-      _ partition: FetchRequest.Partition
-    ) {
-      offset = Offset(UInt64(max(0, partition.offset)))
-      maximumBytes = Int(max(1, partition.maximumBytes))
-      do throws(KafkaFailure) {
-        guard let topic = try found?.get() else { return }
-        do throws(TopicLookupError) {
-          reader = try directory.reader(of: UInt32(bitPattern: partition.index), in: topic)
-        } catch { throw KafkaFailure(error) }
-      } catch { failure = error }
-    }
+    var number = PartitionNumber.log
+    /// nil with a failure.
+    var reader: (any PartitionReader)?
+    var failure: KafkaFailure?
+    var isThrottled = false
   }
 
   private let request: FetchRequest
@@ -70,7 +55,11 @@ private final class FetchCall {
   private var plan: FetchPlan<StoredRecords>
   private let handlers: KafkaHandlers
   private let call: KafkaCall
-  private var waiters: [(partition: Int, waiter: ReadWaiter)] = []
+  private var waiters: [(reader: any PartitionReader, waiter: ReadWaiter)] = []
+  /// Until the first of the waiters runs. One entry may wake several, and only one of them may go on.
+  private var isWaiting = false
+  /// What is sent in place of the stored batches of some partitions.
+  private var converted: [Int: ByteBuffer] = [:]
   private var timer: Scheduled<Void>?
 
   init(
@@ -83,7 +72,7 @@ private final class FetchCall {
     self.call = call
     let partitions = sources.map { source in
       var partition = FetchPlan<StoredRecords>.Partition(from: source.offset, maximumBytes: source.maximumBytes)
-      partition.isDone = source.reader == nil
+      partition.isDone = source.reader == nil || source.isThrottled
       return partition
     }
     plan = FetchPlan(
@@ -112,7 +101,7 @@ private final class FetchCall {
 
   /// A client whose place is out of range forgets it, so nobody is told so who may only be ahead of this node.
   private func checkPlaces(_ next: @escaping () -> Void) {
-    let isAhead = sources.contains { source in source.reader?.extent.map { source.offset > $0.end } ?? false }
+    let isAhead = sources.contains { source in source.reader?.highWatermark.map { source.offset > $0 } ?? false }
     guard isAhead, let reader = sources.lazy.compactMap(\.reader).first else {
       refuseWrongPlaces()
       return next()
@@ -136,7 +125,7 @@ private final class FetchCall {
       return refuse(place, KafkaFailure(.unknownTopicOrPartition, "the topic was deleted"))
     }
     let offset = plan.partitions[place].next
-    guard offset < extent.start || offset > extent.end else { return }
+    guard offset < extent.start || offset > sources[place].reader?.highWatermark ?? extent.end else { return }
     refuse(place, KafkaFailure(.offsetOutOfRange, "offset \(offset) is not in \(extent.start) to \(extent.end)"))
   }
 
@@ -188,42 +177,36 @@ private final class FetchCall {
   // MARK: Waiting
 
   private func wait(for places: [Int]) {
-    for place in places {
-      // One that is there already wakes it at once, and the others are not asked.
-      guard !call.isEnded, let reader = sources[place].reader else { continue }
-      var isThere = false
+    isWaiting = true
+    // One that is there already wakes it at once, and the others are not asked.
+    for place in places where isWaiting {
+      guard let reader = sources[place].reader else { continue }
       let waiter = reader.whenReadable(
         plan.partitions[place].next,
         orElse: { [self] reason in
           refuse(place, KafkaFailure(reason))
           wake()
-        },
-        {
-          isThere = true
-          self.wake()
-        })
-      if isThere { return }
-      waiters.append((place, waiter))
+        }, { self.wake() })
+      waiters.append((reader, waiter))
     }
   }
 
   private func wake() {
+    guard isWaiting else { return }
     cancelWaiters()
     // Not within the call that the log makes: it goes on with what it does first.
     call.eventLoop.assumeIsolated().execute { self.advance() }
   }
 
   private func expire() {
-    guard !call.isEnded else { return }
     plan.expire()
-    guard !waiters.isEmpty else { return }
-    cancelWaiters()
-    advance()
+    wake()
   }
 
   private func cancelWaiters() {
-    for (place, waiter) in waiters { sources[place].reader?.cancel(waiter) }
+    for (reader, waiter) in waiters { reader.cancel(waiter) }
     waiters = []
+    isWaiting = false
   }
 
   private func stopWaiting() {
@@ -236,7 +219,7 @@ private final class FetchCall {
 
   private func answer() {
     stopWaiting()
-    convertLog { [self] in
+    convert { [self] in
       guard !call.isEnded else { return }
       var (response, pause, rest) = (response(), TimeAmount.zero, plan.partitions[...])
       for topic in request.topics {
@@ -272,70 +255,79 @@ private final class FetchCall {
       return result
     }
     let partition = plan.partitions[place]
-    if let extent = sources[place].reader?.extent {
-      result.highWatermark = Int64(max(extent.end, partition.next).rawValue)
-      result.lastStableOffset = result.highWatermark
+    let stable = handlers.reader(of: sources[place].number, readsCommitted: true)
+    if let extent = stable.extent, let end = stable.highWatermark {
+      result.highWatermark = Int64(end.rawValue)
+      result.lastStableOffset = Int64(extent.end.rawValue)
       result.startOffset = Int64(extent.start.rawValue)
     }
-    result.records = RecordBytes(
-      partition.batches.map { stored in
-        switch stored {
-        case .topic(let batch): batch.buffer
-        case .log: preconditionFailure("a batch of topic log was not converted")
-        }
-      })
+    if request.readsCommitted { result.abortedTransactions = partition.batches.abortedTransactions }
+    result.records = RecordBytes(converted[place].map { [$0] } ?? partition.batches.compactMap(\.topicBatch?.buffer))
     return result
   }
 
-  /// Topic `log` is stored in a format of its own. It is written anew where decompression may take its time.
-  private func convertLog(_ next: @escaping () -> Void) {
-    let places = plan.partitions.indices.filter { place in
-      if case .log? = plan.partitions[place].batches.first { true } else { false }
-    }
-    guard let place = places.first else { return next() }
-    convert(plan.partitions[place].batches[...], [], epoch: handlers.cluster.leaderEpoch) { [self] result in
+  /// Topic `log` is stored in a format of its own, and old clients read another. That is written on a thread that may take its time.
+  private func convert(_ next: @escaping () -> Void) {
+    let isOld = call.header.version < FetchRequest.firstVersionWithBatches
+    let jobs = sources.indices.filter { (isOld || sources[$0].number == .log) && !plan.partitions[$0].batches.isEmpty }
+      .map { (place: $0, batches: plan.partitions[$0].batches, offset: sources[$0].offset) }
+    guard !jobs.isEmpty else { return next() }
+    handlers.workers.runIfActive(eventLoop: call.eventLoop) {
+      var room = KafkaHandlers.maximumFetchBytes
+      return try jobs.map { ($0.place, try $0.batches.converted(from: $0.offset, toMessages: isOld, room: &room)) }
+    }.assumeIsolated().whenComplete { [self] result in
       switch result {
-      case .success(let converted): plan.replace(place, converted)
-      case .failure(let error):
-        plan.replace(place, [])
-        refuse(place, KafkaFailure(.storageError, "\(error)"))
+      case .success(let bytes): converted = Dictionary(uniqueKeysWithValues: bytes)
+      case .failure(let error): for job in jobs { refuse(job.place, KafkaFailure(.storageError, "\(error)")) }
       }
-      convertLog(next)
+      next()
     }
-  }
-
-  private func convert(
-    _ batches: ArraySlice<StoredRecords>, _ converted: [StoredRecords], epoch: Int32,
-    _ completion: @escaping (Result<[StoredRecords], any Error>) -> Void
-  ) {
-    var (rest, converted) = (batches, converted)
-    while let stored = rest.popFirst() {
-      guard case .log(let batch) = stored else { preconditionFailure("a batch of a topic in topic log") }
-      if batch.codec == .none {
-        do { converted.append(.topic(TopicBatch(try batch.records, of: batch, epoch: epoch))) } catch {
-          return completion(.failure(error))
-        }
-        continue
-      }
-      return handlers.directory.log.records(of: batch).assumeIsolated().whenComplete { [rest, converted] result in
-        switch result {
-        case .success(let records):
-          self.convert(
-            rest, converted + [.topic(TopicBatch(records, of: batch, epoch: epoch))], epoch: epoch, completion)
-        case .failure(let error): completion(.failure(error))
-        }
-      }
-    }
-    completion(.success(converted))
   }
 }
 
-extension TopicBatch {
-  /// The records of a batch of topic `log`, which have a value only, and the time at which they came.
-  fileprivate init(_ records: Records, of batch: RecordBatch, epoch: Int32) {
-    var builder = Builder(capacity: batch.byteCount)
-    for record in records { builder.append(key: nil, value: record.value, timestamp: batch.appendTime) }
-    self = builder.finish()
-    stamp(baseOffset: batch.baseOffset, term: Term(UInt64(max(0, epoch))))
+extension StoredRecords {
+  fileprivate var topicBatch: TopicBatch? {
+    switch self {
+    case .topic(let batch), .aborted(let batch): batch
+    case .log: nil
+    }
+  }
+}
+
+extension [StoredRecords] {
+  /// As batches of format 2, or as messages of format 1.
+  ///
+  /// - Parameter room: in bytes. Decompressed, they may be many times what was read.
+  fileprivate func converted(from start: Offset, toMessages: Bool, room: inout Int) throws -> ByteBuffer {
+    var bytes = ByteBuffer()
+    for stored in self where !stored.isHidden && bytes.readableBytes < room {
+      var records = try stored.open()
+      if !toMessages, case .log(let original) = stored {
+        var builder = TopicBatch.Builder(capacity: stored.byteCount)
+        while let (_, record) = records.next() { builder.append(record) }
+        var batch = builder.finish()
+        batch.stamp(baseOffset: original.baseOffset, term: original.term)
+        bytes.writeImmutableBuffer(batch.buffer)
+      } else {
+        while let (offset, record) = records.next(), bytes.readableBytes < room {
+          if offset >= start { MessageSet.write(record, at: offset, to: &bytes) }
+        }
+      }
+    }
+    room -= bytes.readableBytes
+    return bytes
+  }
+
+  /// Clients drop a producer's records from such an offset up to its next marker, and expect each transaction once.
+  var abortedTransactions: [FetchRequest.AbortedTransaction] {
+    var (listed, open): ([FetchRequest.AbortedTransaction], Set<Int64>) = ([], [])
+    for stored in self {
+      if case .aborted(let batch) = stored, let producer = batch.producer?.id, open.insert(producer).inserted {
+        listed.append(.with { ($0.producer, $0.firstOffset) = (producer, Int64(batch.baseOffset.rawValue)) })
+      } else if !open.isEmpty, case .topic(let batch) = stored, let marker = batch.marker {
+        open.remove(marker.producer.id)
+      }
+    }
+    return listed
   }
 }

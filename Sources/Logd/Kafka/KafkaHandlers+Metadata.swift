@@ -2,48 +2,77 @@ import Authorization
 import CommitLog
 import KafkaProtocol
 import NIOCore
+import Raft
 
 extension KafkaHandlers {
-  func describeCluster(_ request: MetadataRequest, _ call: KafkaCall) {
-    let missing = (request.topics ?? []).filter { topic in topic.name.map { lookUp($0) == nil } ?? false }
-    guard !missing.isEmpty || request.topics == nil else { return answer(request, call) }
-    // It may have been created a moment ago.
-    directory.topics.confirmEnd { confirmed in
-      guard !call.isEnded else { return }
-      guard case .success = confirmed, self.directory.topics.topics != nil else {
-        // Clients forget topics of which they are told that they are not there. An answer without any server they pass over, and ask another one.
-        return call.answer(MetadataRequest.self, MetadataRequest.Response())
+  func describeCluster(_ request: DescribeClusterRequest, _ call: KafkaCall) {
+    var response = DescribeClusterRequest.Response()
+    if request.endpointType == DescribeClusterRequest.brokers {
+      let cluster = cluster(for: call)
+      (response.clusterID, response.controller) = (cluster.id ?? "", cluster.leader ?? -1)
+      response.brokers = cluster.brokers.map { broker in
+        .with { ($0.id, $0.host, $0.port, $0.rack) = (broker.id, broker.host, broker.port, broker.rack) }
       }
-      self.create(missing.compactMap(\.name), for: request, call) { self.answer(request, call) }
+    } else {
+      response.refuse(
+        KafkaFailure(.unsupportedEndpointType, "there are no separate controllers: use bootstrap.servers"))
+    }
+    call.answer(DescribeClusterRequest.self, response)
+  }
+
+  func describeTopics(_ request: MetadataRequest, _ call: KafkaCall) {
+    // Topics and partitions may have been added or deleted a moment ago. Who has no leader says so at once.
+    guard request.topics?.isEmpty != true, control.nodeStatus.leader != nil else {
+      return answer(request, call, isSure: false)
+    }
+    confirmEnd { doubt in
+      let wanted = doubt == nil && request.createsTopics ? request.topics?.compactMap(\.name) : nil
+      self.createMissing(wanted ?? [], call) { self.answer(request, call, isSure: doubt == nil) }
     }
   }
 
-  /// Creates topics that a client names first, where the settings say so.
-  private func create(
-    _ names: [String], for request: MetadataRequest, _ call: KafkaCall, _ next: @escaping () -> Void
-  ) {
-    guard let partitionsOfNewTopics, request.createsTopics, let name = names.first else { return next() }
-    let rest = Array(names.dropFirst())
-    guard let parsed = try? TopicName(name), lookUp(name) == nil,
-      (try? access.check(.produce, on: name, call)) != nil
-    else { return create(rest, for: request, call, next) }
-    let change = TopicChange.create(
-      id: .random(), name: parsed, partitions: partitionsOfNewTopics, settings: TopicSettings())
-    if let limiter, let table = directory.topics.topics, (try? limiter.check(change, in: table)) == nil {
-      return create(rest, for: request, call, next)
+  private func createMissing(_ names: [String], _ call: KafkaCall, _ next: @escaping () -> Void) {
+    guard let firstUse else { return next() }
+    call.inTurn(names.filter { lookUp($0) == nil }) { (name, done: @escaping (()) -> Void) in
+      guard let name = self.creatable(name, call) else { return done(()) }
+      firstUse.create(name) { done(()) }
+    } then: { _ in
+      next()
     }
-    directory.topics.change(change) { _ in self.create(rest, for: request, call, next) }
   }
 
-  private func answer(_ request: MetadataRequest, _ call: KafkaCall) {
-    guard !call.isEnded else { return }
-    let cluster = cluster
+  /// nil: the topic is there, or is not created on first use.
+  private func creatable(_ text: String?, _ call: KafkaCall) -> TopicName? {
+    guard let firstUse, let text, let name = try? TopicName(text), let table = directory.topics.topics,
+      directory.topics.clusterVersion >= .topics, table.verdict(on: firstUse.change(name)) == .next,
+      access.permits(.produce, on: text, call)
+    else { return nil }
+    do { try limiter?.check(firstUse.change(name), in: table) } catch { return nil }
+    return name
+  }
+
+  /// - Parameter isSure: whether a topic that is missing here is missing everywhere.
+  private func answer(_ request: MetadataRequest, _ call: KafkaCall, isSure: Bool) {
     var response = MetadataRequest.Response()
+    // Clients forget topics that a full list lacks. An answer without any server they pass over, and ask another one.
+    guard request.topics != nil || directory.topics.topics != nil else {
+      return call.answer(MetadataRequest.self, response)
+    }
+    let cluster = cluster(for: call)
     response.brokers = cluster.brokers
     response.clusterID = cluster.id
     response.controller = cluster.leader ?? -1
     if let topics = request.topics {
-      response.topics = topics.map { describe($0, cluster, call) }
+      response.topics = topics.map(\.normalized).distinct(by: \.self).map { wanted in
+        var result = describe(wanted, cluster, call)
+        // Clients ask again after this one.
+        if result.error == .unknownTopicOrPartition,
+          !isSure || request.createsTopics && creatable(wanted.name, call) != nil
+        {
+          result.error = .leaderNotAvailable
+        }
+        return result
+      }
     } else {
       let topics = directory.topics.topics.map { Array($0.topicsByName) } ?? []
       response.topics = ([.log] + topics.map { .topic($0) }).filter { access.shows($0.name.rawValue, to: call) }
@@ -52,30 +81,24 @@ extension KafkaHandlers {
     call.answer(MetadataRequest.self, response)
   }
 
-  private func lookUp(_ name: String) -> TopicDirectory.Found? {
-    if name == TopicName.log.rawValue { return .log }
-    guard let name = try? TopicName(name) else { return nil }
-    return directory.topics.topics?.topic(named: name).map { .topic($0) }
-  }
-
   private func describe(
     _ wanted: MetadataRequest.Topic, _ cluster: KafkaCluster, _ call: KafkaCall
   ) -> MetadataRequest.TopicResult {
-    var result = MetadataRequest.TopicResult()
-    (result.name, result.id) = (wanted.name, wanted.id)
-    let found =
-      wanted.name.map { lookUp($0) }
-      ?? directory.topics.topics?.topic(TopicID(high: wanted.id.high, low: wanted.id.low)).map { .topic($0) }
-    guard let found, access.shows(found.name.rawValue, to: call) else {
-      let isValid = wanted.name.map { (try? TopicName($0)) != nil } ?? true
-      result.error =
-        found != nil ? .topicAuthorizationFailed : isValid ? .unknownTopicOrPartition : .invalidTopic
-      return result
+    func refusal(_ error: KafkaErrorCode) -> MetadataRequest.TopicResult {
+      .with { ($0.name, $0.id, $0.error) = (wanted.name, wanted.id, error) }
+    }
+    guard let name = wanted.name ?? name(of: wanted.id) else { return refusal(.unknownTopicID) }
+    guard access.shows(name, to: call) else { return refusal(.topicAuthorizationFailed) }
+    guard let found = lookUp(name) else {
+      return refusal((try? TopicName(name)) == nil ? .invalidTopic : .unknownTopicOrPartition)
     }
     return describe(found, cluster)
   }
 
-  /// One leader has all partitions, and every member has a copy.
+  func name(of id: KafkaID) -> String? {
+    directory.topics.topics?.topic(TopicID(high: id.high, low: id.low))?.name.rawValue
+  }
+
   private func describe(_ topic: TopicDirectory.Found, _ cluster: KafkaCluster) -> MetadataRequest.TopicResult {
     var result = MetadataRequest.TopicResult()
     result.name = topic.name.rawValue
@@ -84,18 +107,28 @@ extension KafkaHandlers {
       result.id = KafkaID(high: topic.id.high, low: topic.id.low)
       count = topic.partitions.count
     }
+    result.partitions = Self.partitions(count, cluster)
+    return result
+  }
+
+  /// One leader has all partitions, and every member has a copy.
+  private static func partitions(_ count: Int, _ cluster: KafkaCluster) -> [MetadataRequest.PartitionResult] {
     var partition = MetadataRequest.PartitionResult()
     partition.error = cluster.leader == nil ? .leaderNotAvailable : .none
     partition.leader = cluster.leader ?? -1
     partition.leaderEpoch = cluster.leaderEpoch
-    partition.replicas = cluster.brokers.map { Number($0.id) }
-    partition.inSyncReplicas = partition.replicas
-    result.partitions = (0..<count).map { index in
+    partition.replicas = cluster.replicas.map { Number($0) }
+    partition.inSyncReplicas = cluster.brokers.map { Number($0.id) }
+    return (0..<count).map { index in
       partition.index = Int32(index)
       return partition
     }
-    return result
   }
+}
+
+extension MetadataRequest.Topic {
+  /// With its ID or its name, not both. Java sends an empty name beside an ID.
+  fileprivate var normalized: Self { .with { if id == .none { $0.name = name } else { $0.id = id } } }
 }
 
 extension TopicDirectory.Found {

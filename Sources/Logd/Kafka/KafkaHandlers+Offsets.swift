@@ -5,112 +5,147 @@ import NIOCore
 
 extension KafkaHandlers {
   func listOffsets(_ request: ListOffsetsRequest, _ call: KafkaCall) {
-    var response = ListOffsetsRequest.Response()
-    response.topics = request.topics.map { topic in
-      topic.map { partition in
-        var result = ListOffsetsRequest.PartitionResult()
-        result.index = partition.index
-        return result
-      }
-    }
-    let epoch = cluster.leaderEpoch
-    let places = request.topics.indices.flatMap { topic in
-      request.topics[topic].partitions.indices.map { (topic: topic, partition: $0) }
-    }
-    guard !places.isEmpty else { return call.answer(ListOffsetsRequest.self, response) }
     // What was acknowledged before is there, in all partitions.
-    directory.topics.confirmEnd { confirmed in
-      var missing = places.count
-      for place in places {
-        let topic = request.topics[place.topic]
-        self.find(topic.partitions[place.partition], in: topic.name, confirmed, call) { result in
-          switch result {
-          case .success((let offset, let time)):
-            response.topics[place.topic].partitions[place.partition].offset = offset
-            response.topics[place.topic].partitions[place.partition].time = time
-            response.topics[place.topic].partitions[place.partition].leaderEpoch = epoch
-          case .failure(let failure): response.topics[place.topic].partitions[place.partition].error = failure.code
+    confirmEnd { [self] doubt in
+      let epoch = cluster(for: call).leaderEpoch
+      call.inTurn(request.topics.flatMap { topic in topic.partitions.map { (topic.name, $0) } }) {
+        [self] wanted, done in
+        do throws(KafkaFailure) {
+          if let doubt { throw doubt }
+          let number = try partition(wanted.1.index, of: wanted.0, for: .consume, call)
+          find(wanted.1.time, in: reader(of: number, readsCommitted: request.readsCommitted), call, done)
+        } catch { done(.failure(error)) }
+      } then: { (found: [TimeSearch.Found]) in
+        var rest = found[...]
+        let topics = request.topics.map { topic in
+          topic.map { wanted in
+            ListOffsetsRequest.PartitionResult.with { result in
+              result.index = wanted.index
+              switch rest.removeFirst() {
+              case .success((let offset, let time)?):
+                (result.offset, result.time, result.leaderEpoch) = (Int64(offset.rawValue), time, epoch)
+              case .success(nil): break
+              case .failure(let failure): result.error = failure.code
+              }
+            }
           }
-          missing -= 1
-          if missing == 0, !call.isEnded { call.answer(ListOffsetsRequest.self, response) }
         }
+        call.answer(ListOffsetsRequest.self, .with { $0.topics = topics })
       }
     }
   }
 
-  private typealias Found = Result<(offset: Int64, time: Int64), KafkaFailure>
-
   private func find(
-    _ partition: ListOffsetsRequest.Partition, in topic: String, _ confirmed: Result<Void, EndUnconfirmed>,
-    _ call: KafkaCall, _ completion: @escaping (Found) -> Void
+    _ time: Int64, in reader: any PartitionReader, _ call: KafkaCall, _ done: @escaping (TimeSearch.Found) -> Void
   ) {
-    do throws(KafkaFailure) { try access.check(.consume, on: topic, call) } catch { return completion(.failure(error)) }
-    directory.find(topic) { found in
-      let (reader, extent): (any PartitionReader, LogExtent)
-      do throws(KafkaFailure) {
-        do throws(TopicLookupError) {
-          reader = try self.directory.reader(of: UInt32(bitPattern: partition.index), in: try found.get())
-        } catch { throw KafkaFailure(error) }
-        if case .failure(let error) = confirmed { throw KafkaFailure(error) }
-        guard let known = reader.extent else { throw KafkaFailure(.unknownTopicOrPartition, "the topic was deleted") }
-        extent = known
-      } catch { return completion(.failure(error)) }
-      switch partition.time {
-      case ListOffsetsRequest.earliest: completion(.success((Int64(extent.start.rawValue), -1)))
-      case ListOffsetsRequest.latest: completion(.success((Int64(extent.end.rawValue), -1)))
-      case 0...: TimeSearch(reader, partition.time, completion).start()
-      default: completion(.failure(KafkaFailure(.unsupportedVersion, "time \(partition.time) has no meaning here")))
+    guard let extent = reader.extent else { return done(.failure(KafkaFailure(ProduceError.partitionDeleted))) }
+    switch time {
+    case ListOffsetsRequest.earliest: done(.success((extent.start, -1)))
+    case ListOffsetsRequest.latest: done(.success((extent.end, -1)))
+    case ListOffsetsRequest.newest: TimeSearch(reader, extent, for: nil, call, done).start()
+    case 0...: TimeSearch(reader, extent, for: Timestamp(milliseconds: time), call, done).start()
+    default: done(.failure(KafkaFailure(.unsupportedVersion, "time \(time) has no meaning here")))
+    }
+  }
+
+  /// Consumers only ever get what is committed, and no leader takes that back. So every epoch holds up to the partition's confirmed end.
+  func findEpochEnds(_ request: OffsetForLeaderEpochRequest, _ call: KafkaCall) {
+    confirmEnd { [self] doubt in
+      let epoch = cluster(for: call).leaderEpoch
+      let topics = request.topics.map { topic in
+        topic.map { wanted in
+          var result = OffsetForLeaderEpochRequest.PartitionResult.with { $0.index = wanted.index }
+          do throws(KafkaFailure) {
+            if let doubt { throw doubt }
+            let number = try partition(wanted.index, of: topic.name, for: .consume, call)
+            if 0...epoch ~= wanted.leaderEpoch, let end = reader(of: number, readsCommitted: false).highWatermark {
+              (result.leaderEpoch, result.endOffset) = (wanted.leaderEpoch, Int64(end.rawValue))
+            }
+          } catch { result.error = error.code }
+          return result
+        }
       }
+      call.answer(OffsetForLeaderEpochRequest.self, .with { $0.topics = topics })
     }
   }
 }
 
-/// Finds the first record that its producer gave a time, or a later one. The log's index tells when batches came, which is after that unless a
-/// clock is wrong; from there on the records are looked at.
+/// Finds a record by the time that its producer gave it. The log's index only tells when batches were appended; from there on they are read.
 private final class TimeSearch {
+  /// The time is in milliseconds; nil: there is no such record.
+  typealias Found = Result<(offset: Offset, time: Int64)?, KafkaFailure>
+
   private static let readBytes = 1 << 20
+  /// How far a producer's clock may be ahead of the leader's for its records to be found.
+  private static let clockSkew = Duration.seconds(60)
 
   private let reader: any PartitionReader
-  private let time: Timestamp
-  private let completion: (Result<(offset: Int64, time: Int64), KafkaFailure>) -> Void
+  private let extent: LogExtent
+  private let time: Timestamp?
+  private let call: KafkaCall
+  private let completion: (Found) -> Void
+  private var best: (offset: Offset, time: Timestamp)?
 
+  /// - Parameter time: the first record of then or later is wanted; nil: the one with the largest time.
   init(
-    _ reader: any PartitionReader, _ milliseconds: Int64,
-    _ completion: @escaping (Result<(offset: Int64, time: Int64), KafkaFailure>) -> Void
+    _ reader: any PartitionReader, _ extent: LogExtent, for time: Timestamp?, _ call: KafkaCall,
+    _ completion: @escaping (Found) -> Void
   ) {
     self.reader = reader
-    time = Timestamp(milliseconds: milliseconds)
+    self.extent = extent
+    self.time = time
+    self.call = call
     self.completion = completion
   }
 
-  func start() { reader.offset(at: time).assumeIsolated().whenComplete { self.take($0) { self.search(from: $0) } } }
+  func start() {
+    guard let time else { return search(from: extent.start) }
+    after(reader.offset(at: min(time, .now).advanced(by: .zero - Self.clockSkew))) { self.search(from: $0) }
+  }
 
-  private func take<Value>(_ result: Result<Value, any Error>, _ next: (Value) -> Void) {
-    switch result {
-    case .success(let value): next(value)
-    case .failure(let error): completion(.failure(KafkaFailure(.storageError, "\(error)")))
+  private func after<Value: Sendable>(_ work: EventLoopFuture<Value>, _ next: @escaping (Value) -> Void) {
+    work.assumeIsolated().whenComplete { result in
+      switch result {
+      case .success(let value): if !self.call.isEnded { next(value) }
+      case .failure(let error): self.completion(.failure(KafkaFailure(.storageError, "\(error)")))
+      }
     }
   }
+
+  private func finish() { completion(.success(best.map { ($0.offset, $0.time.milliseconds) })) }
 
   private func search(from offset: Offset) {
-    guard let extent = reader.extent, extent.contains(offset) else { return completion(.success((-1, -1))) }
-    reader.read(from: offset, maximumBytes: Self.readBytes).assumeIsolated().whenComplete { result in
-      self.take(result) { self.search(in: $0[...]) }
+    guard offset < extent.end else { return finish() }
+    after(reader.read(from: offset, maximumBytes: Self.readBytes)) { batches in
+      guard let next = batches.last?.nextOffset else {
+        return self.completion(.failure(KafkaFailure(.storageError, "the records were removed during the search")))
+      }
+      self.search(in: batches[...], then: next)
     }
   }
 
-  private func search(in batches: ArraySlice<StoredRecords>) {
-    guard let batch = batches.first else { return completion(.success((-1, -1))) }
-    reader.open(batch).assumeIsolated().whenComplete { result in
-      self.take(result) { records in
-        var records = records
-        while let (offset, record) = records.next() {
-          guard record.timestamp >= self.time else { continue }
-          return self.completion(.success((Int64(offset.rawValue), record.timestamp.milliseconds)))
-        }
-        let rest = batches.dropFirst()
-        if rest.isEmpty { self.search(from: batch.nextOffset) } else { self.search(in: rest) }
+  private func search(in batches: ArraySlice<StoredRecords>, then next: Offset) {
+    guard let place = batches.firstIndex(where: mayHaveBetter) else { return search(from: next) }
+    after(reader.open(batches[place])) { [self] records in
+      var records = records
+      while let (offset, record) = records.next() {
+        guard extent.contains(offset), isBetter(record.timestamp) else { continue }
+        best = (offset, record.timestamp)
+        if time != nil { return finish() }
       }
+      search(in: batches[(place + 1)...], then: next)
+    }
+  }
+
+  private func isBetter(_ found: Timestamp) -> Bool { time.map { found >= $0 } ?? best.map { found > $0.time } ?? true }
+
+  private func mayHaveBetter(_ stored: StoredRecords) -> Bool {
+    switch stored {
+    // sarama leaves the maximum unset.
+    case .topic(let batch):
+      !batch.isControl && (batch.maximumTimestamp < batch.firstTimestamp || isBetter(batch.maximumTimestamp))
+    case .aborted: false
+    case .log(let batch): isBetter(batch.appendTime)
     }
   }
 }

@@ -21,11 +21,15 @@ extension KafkaHandlers {
         guard self.directory.topics.topics?.topic(named: name) == nil, name != .log else {
           throw KafkaFailure(.topicAlreadyExists, "there is a topic \"\(name)\" already")
         }
+        guard topic.replicationFactor == -1 || topic.replicationFactor > 0 else {
+          throw KafkaFailure(
+            .invalidReplicationFactor, "the replication factor must be positive, or -1; every member gets a copy")
+        }
         var settings = TopicSettings()
-        for config in topic.configs { try Self.set(config.name, config.value, in: &settings) }
+        for config in topic.configs { try self.set(config.name, config.value, in: &settings) }
         let partitions =
           topic.assignments.isEmpty
-          ? topic.partitions < 0 ? self.partitionsOfNewTopics ?? 1 : Int(topic.partitions) : topic.assignments.count
+          ? topic.partitions == -1 ? self.firstUse?.partitions ?? 1 : Int(topic.partitions) : topic.assignments.count
         return (
           .create(id: .random(), name: name, partitions: partitions, settings: settings),
           "create topic \(name) with \(partitions) partitions"
@@ -39,7 +43,7 @@ extension KafkaHandlers {
           else { continue }
           response.topics[place].id = KafkaID(high: topic.id.high, low: topic.id.low)
           response.topics[place].partitions = Int32(topic.partitions.count)
-          response.topics[place].replicationFactor = Int16(clamping: self.cluster.brokers.count)
+          response.topics[place].replicationFactor = Int16(clamping: self.cluster(for: call).replicas.count)
         }
         call.answer(CreateTopicsRequest.self, response)
       })
@@ -55,8 +59,10 @@ extension KafkaHandlers {
     carryOut(
       request.topics, call, onlyChecks: false,
       change: { wanted throws(KafkaFailure) in
-        let byID = self.directory.topics.topics?.topic(TopicID(high: wanted.id.high, low: wanted.id.low))
-        let topic = try self.topic(wanted.name ?? byID?.name.rawValue ?? "", call)
+        guard let name = wanted.name ?? self.name(of: wanted.id) else {
+          throw KafkaFailure(.unknownTopicID, "no topic has this ID")
+        }
+        let topic = try self.topic(name, call)
         return (.delete(id: topic.id), "delete topic \(topic.name)")
       },
       completion: { outcomes in
@@ -91,70 +97,169 @@ extension KafkaHandlers {
       })
   }
 
-  func alterConfigs(_ request: IncrementalAlterConfigsRequest, _ call: KafkaCall) {
-    var response = IncrementalAlterConfigsRequest.Response()
-    response.results = request.resources.map { resource in
-      var result = IncrementalAlterConfigsRequest.Result()
-      result.resource = resource.resource
-      return result
+  func deleteRecords(_ request: DeleteRecordsRequest, _ call: KafkaCall) {
+    confirmEnd { [self] doubt in
+      var starts: [PartitionNumber: Offset] = [:]
+      var topics = request.topics.map { topic in
+        topic.map { wanted in
+          var result = DeleteRecordsRequest.PartitionResult.with { $0.index = wanted.index }
+          do throws(KafkaFailure) {
+            if let doubt { throw doubt }
+            let number = try partition(wanted.index, of: topic.name, for: .admin, call)
+            let start = try start(of: number, at: wanted.offset)
+            starts[number] = max(start, starts[number] ?? start)
+            result.startOffset = Int64(start.rawValue)
+          } catch { result.error = error.code }
+          return result
+        }
+      }
+      guard !starts.isEmpty else { return call.answer(DeleteRecordsRequest.self, .with { $0.topics = topics }) }
+      directory.topics.change(.moveStarts(log: Offset(0), index: LogIndex(0), partitions: starts)) { outcome in
+        var refusal: String?
+        if case .failure(let error) = outcome {
+          let failure = KafkaFailure(error)
+          let code = failure.code == .notController ? .notLeaderOrFollower : failure.code
+          refusal = failure.message
+          topics = topics.map {
+            $0.map { old in .with { ($0.index, $0.error) = (old.index, old.error == .none ? code : old.error) } }
+          }
+        }
+        let names = self.directory.topics.topics?.names(of: starts.keys).map(\.topic.rawValue) ?? []
+        self.administration.note(
+          "delete records of \(names.joined(separator: ", "))", of: call.caller, at: call.address, refusal: refusal)
+        call.answer(DeleteRecordsRequest.self, .with { $0.topics = topics })
+      }
     }
+  }
+
+  /// Where a partition starts once the records before `offset` are deleted.
+  private func start(of number: PartitionNumber, at offset: Int64) throws(KafkaFailure) -> Offset {
+    guard let table = directory.topics.topics, let partition = table.partition(number),
+      table.topic(of: number)?.settings.cleanup != .compact
+    else { throw KafkaFailure(.policyViolation, "records of topic log and of compacted topics cannot be deleted") }
+    if offset == ListOffsetsRequest.latest { return partition.nextOffset }
+    guard offset >= 0, offset <= partition.nextOffset.rawValue else {
+      throw KafkaFailure(.offsetOutOfRange, "the partition has no such offset")
+    }
+    return max(partition.startOffset, Offset(UInt64(offset)))
+  }
+
+  // MARK: Settings
+
+  func alterConfigs(_ request: IncrementalAlterConfigsRequest, _ call: KafkaCall) {
+    changeSettings(request.resources.map { ($0.resource, $0.configs) }, call, onlyChecks: request.onlyChecks) {
+      configs, settings throws(KafkaFailure) in
+      for config in configs {
+        switch IncrementalAlterConfigsRequest.Config.Operation(rawValue: config.operation) {
+        case .set: try self.set(config.name, config.value, in: &settings)
+        case .delete: try self.set(config.name, nil, in: &settings)
+        case let operation? where config.name == TopicConfigs.cleanup:
+          let (present, named) = (
+            TopicConfigs.list(settings.cleanup.description), TopicConfigs.list(config.value ?? "")
+          )
+          let wanted = operation == .append ? present.union(named) : present.subtracting(named)
+          try self.set(config.name, wanted.joined(separator: ","), in: &settings)
+        default: throw KafkaFailure(.invalidConfig, "\(config.name) is not a list that something can be added to")
+        }
+      }
+    } then: {
+      call.answer(IncrementalAlterConfigsRequest.self, $0)
+    }
+  }
+
+  func replaceConfigs(_ request: AlterConfigsRequest, _ call: KafkaCall) {
+    changeSettings(request.resources.map { ($0.resource, $0.configs) }, call, onlyChecks: request.onlyChecks) {
+      configs, settings throws(KafkaFailure) in
+      settings = TopicSettings(owner: settings.owner)
+      for config in configs { try self.set(config.name, config.value, in: &settings) }
+    } then: {
+      call.answer(AlterConfigsRequest.self, $0)
+    }
+  }
+
+  private func changeSettings<Configs>(
+    _ wanted: [(resource: ConfigResource, configs: Configs)], _ call: KafkaCall, onlyChecks: Bool,
+    _ change: @escaping (Configs, inout TopicSettings) throws(KafkaFailure) -> Void,
+    then answer: @escaping (IncrementalAlterConfigsRequest.Response) -> Void
+  ) {
     carryOut(
-      request.resources, call, onlyChecks: request.onlyChecks,
+      wanted, call, onlyChecks: onlyChecks,
       change: { wanted throws(KafkaFailure) in
         guard wanted.resource.type == ConfigResource.topic else {
           throw KafkaFailure(.invalidRequest, "settings of servers are those of logd: see 'logd --help'")
         }
         let topic = try self.topic(wanted.resource.name, call)
         var settings = topic.settings
-        for config in wanted.configs {
-          switch IncrementalAlterConfigsRequest.Config.Operation(rawValue: config.operation) {
-          case .set: try Self.set(config.name, config.value, in: &settings)
-          case .delete: try Self.set(config.name, nil, in: &settings)
-          case .append, .subtract, nil:
-            throw KafkaFailure(.invalidConfig, "\(config.name) is not a list that something can be added to")
-          }
-        }
+        try change(wanted.configs, &settings)
         return (.alter(id: topic.id, partitions: nil, settings: settings), "change settings of topic \(topic.name)")
       },
       completion: { outcomes in
+        var response = IncrementalAlterConfigsRequest.Response()
+        response.results = wanted.map { resource, _ in .with { $0.resource = resource } }
         response.results.take(outcomes)
-        call.answer(IncrementalAlterConfigsRequest.self, response)
+        answer(response)
       })
   }
 
   func describeConfigs(_ request: DescribeConfigsRequest, _ call: KafkaCall) {
-    var response = DescribeConfigsRequest.Response()
-    response.results = request.resources.map { wanted in
-      var result = DescribeConfigsRequest.Result()
-      result.resource = wanted.resource
-      var known: [(name: String, value: String, isOwn: Bool)] = []
-      do throws(KafkaFailure) {
-        if wanted.resource.type == ConfigResource.topic {
-          let isLog = wanted.resource.name == TopicName.log.rawValue
-          if isLog { try access.check(.consume, on: wanted.resource.name, call) }
-          known = TopicConfigs.all(
-            of: isLog ? TopicSettings() : try topic(wanted.resource.name, call, for: .consume).settings)
-        }
-      } catch { result.refuse(error) }
-      result.configs = known.filter { config in wanted.names?.contains(Text(config.name)) ?? true }.map { config in
-        var described = DescribeConfigsRequest.Config()
-        (described.entry.name, described.entry.value) = (config.name, config.value)
-        if config.isOwn { described.source = DescribeConfigsRequest.Config.ofTopic }
-        return described
+    confirmEnd { [self] _ in
+      let results = request.resources.distinct(by: \.resource).map { wanted in
+        var result = DescribeConfigsRequest.Result.with { $0.resource = wanted.resource }
+        do throws(KafkaFailure) {
+          let names = wanted.names ?? []
+          result.configs = try configs(of: wanted.resource, call).filter {
+            names.isEmpty || names.contains(Text($0.name))
+          }.map { config in
+            .with {
+              ($0.entry.name, $0.entry.value) = (config.name, config.value)
+              $0.isReadOnly = wanted.resource.type != ConfigResource.topic
+              if Int64(config.value) != nil { $0.type = DescribeConfigsRequest.Config.number }
+              if config.isOwn { $0.source = DescribeConfigsRequest.Config.ofTopic }
+            }
+          }
+        } catch { result.refuse(error) }
+        return result
       }
-      return result
+      call.answer(DescribeConfigsRequest.self, .with { $0.results = results })
     }
-    call.answer(DescribeConfigsRequest.self, response)
+  }
+
+  private func configs(
+    of resource: ConfigResource, _ call: KafkaCall
+  ) throws(KafkaFailure) -> [(name: String, value: String, isOwn: Bool)] {
+    let largest = "\(directory.log.batchLimits.maximumBatchBytes - RecordBatch.topicOverheadBytes)"
+    if resource.type == ConfigResource.broker {
+      return [
+        ("auto.create.topics.enable", "\(firstUse != nil)"),
+        ("default.replication.factor", "\(cluster(for: call).replicas.count)"), ("delete.topic.enable", "true"),
+        ("message.max.bytes", largest), ("num.partitions", "\(firstUse?.partitions ?? 1)"),
+        ("transaction.max.timeout.ms", "\(TransactionPlanner.timeouts.upperBound)"),
+      ].map { ($0, $1, false) }
+    }
+    guard resource.type == ConfigResource.topic else {
+      throw KafkaFailure(.invalidRequest, "only topics and brokers have settings")
+    }
+    if !access.shows(resource.name, to: call) { try access.check(.consume, on: resource.name, call) }
+    guard let found = lookUp(resource.name) else {
+      throw KafkaFailure(.unknownTopicOrPartition, "there is no such topic")
+    }
+    let settings = if case .topic(let topic) = found { topic.settings } else { TopicSettings() }
+    return TopicConfigs.all(of: settings) + [("max.message.bytes", largest, false)]
   }
 
   // MARK: What they share
 
-  private static func set(
+  private func set(
     _ name: String, _ value: String?, in settings: inout TopicSettings
   ) throws(KafkaFailure) {
     do throws(TopicConfigs.Refusal) { try TopicConfigs.set(name, to: value, in: &settings) } catch {
       throw KafkaFailure(.invalidConfig, error.description)
     }
+    guard name == TopicConfigs.cleanup, settings.cleanup == .compact, hasRetention else { return }
+    throw KafkaFailure(
+      .invalidConfig,
+      "a topic with cleanup.policy=compact would keep the cluster's retention from freeing any space; use compact,delete, "
+        + "or a cluster without retention-age and retention-bytes")
   }
 
   private func name(_ text: String, _ call: KafkaCall) throws(KafkaFailure) -> TopicName {
@@ -165,9 +270,9 @@ extension KafkaHandlers {
   }
 
   private func topic(
-    _ text: String, _ call: KafkaCall, for kind: RequestKind = .admin
+    _ text: String, _ call: KafkaCall
   ) throws(KafkaFailure) -> Topic {
-    try access.check(kind, on: text, call)
+    try access.check(.admin, on: text, call)
     guard let name = try? TopicName(text), let table = directory.topics.topics else {
       throw KafkaFailure(.unknownTopicOrPartition, "there is no topic \"\(text)\"")
     }
@@ -183,39 +288,36 @@ extension KafkaHandlers {
     completion: @escaping ([Outcome]) -> Void
   ) {
     // What was created a moment ago is there.
-    directory.topics.confirmEnd { confirmed in
-      if case .failure(let error) = confirmed {
-        return completion(wanted.map { _ in .failure(KafkaFailure(error)) })
-      }
-      self.carryOut(wanted[...], [], call, onlyChecks, change, completion)
+    confirmEnd { doubt in
+      if let doubt { return completion(wanted.map { _ in .failure(KafkaFailure(.notController, doubt.message)) }) }
+      call.inTurn(
+        wanted,
+        { wanted, done in
+          do throws(KafkaFailure) {
+            let (change, deed) = try change(wanted)
+            try self.check(change)
+            if onlyChecks { done(.success(())) } else { self.carryOut(change, deed, call, done) }
+          } catch { done(.failure(error)) }
+        }, then: completion)
     }
   }
 
-  private func carryOut<Wanted>(
-    _ wanted: ArraySlice<Wanted>, _ outcomes: [Outcome], _ call: KafkaCall, _ onlyChecks: Bool,
-    _ change: @escaping (Wanted) throws(KafkaFailure) -> (TopicChange, deed: String),
-    _ completion: @escaping ([Outcome]) -> Void
-  ) {
-    guard let next = wanted.first else { return completion(outcomes) }
-    func goOn(_ outcome: Outcome) {
-      carryOut(wanted.dropFirst(), outcomes + [outcome], call, onlyChecks, change, completion)
+  private func check(_ change: TopicChange) throws(KafkaFailure) {
+    guard let table = directory.topics.topics else { return }
+    if case .refused(let refusal) = table.verdict(on: change) { throw KafkaFailure(TopicChangeError.refused(refusal)) }
+    do throws(UsageRefusal) { try limiter?.check(change, in: table) } catch {
+      throw KafkaFailure(.policyViolation, error.description)
     }
-    do throws(KafkaFailure) {
-      let (change, deed) = try change(next)
-      if let limiter, let table = directory.topics.topics {
-        do throws(UsageRefusal) { try limiter.check(change, in: table) } catch {
-          throw KafkaFailure(.policyViolation, error.description)
-        }
-      }
-      if onlyChecks { return goOn(.success(())) }
-      directory.topics.change(change) { result in
-        let outcome = result.mapError { KafkaFailure($0) }
-        var refusal: String?
-        if case .failure(let failure) = outcome { refusal = failure.message }
-        self.administration.note(deed, of: call.caller, at: call.address, refusal: refusal)
-        goOn(outcome)
-      }
-    } catch { goOn(.failure(error)) }
+  }
+
+  private func carryOut(_ change: TopicChange, _ deed: String, _ call: KafkaCall, _ done: @escaping (Outcome) -> Void) {
+    directory.topics.change(change) { result in
+      let outcome = result.mapError { KafkaFailure($0) }
+      var refusal: String?
+      if case .failure(let failure) = outcome { refusal = failure.message }
+      self.administration.note(deed, of: call.caller, at: call.address, refusal: refusal)
+      done(outcome)
+    }
   }
 }
 
@@ -234,7 +336,7 @@ extension KafkaFailure {
       let failure = KafkaFailure(error)
       // Changes go to the controller, which leads.
       self.init(failure.code == .notLeaderOrFollower ? .notController : failure.code, failure.message)
-    case .unsupported(let version): self.init(TopicLookupError.unsupported(version))
+    case .unsupported(let version): self.init(.policyViolation, TopicLookupError.unsupported(version).description)
     case .refused(let refusal):
       let code: KafkaErrorCode =
         switch refusal {

@@ -5,8 +5,11 @@ import CoreMetrics
 import KafkaProtocol
 import Logging
 import NIOCore
+import NIOPosix
 import Raft
 import Synchronization
+import Telemetry
+import Tracing
 
 /// What answers the requests of Kafka's clients, on the event loop that owns the log.
 final class KafkaHandlers: Sendable {
@@ -20,36 +23,57 @@ final class KafkaHandlers: Sendable {
     var label: String
   }
 
-  /// A request must be whole so long after its first byte.
-  static let requestTimeout = TimeAmount.minutes(1)
-
   let directory: TopicDirectory
   let control: any ClusterControl
   let addresses: KafkaAddresses
   let access: KafkaAccess
   let limiter: UsageLimiter?
   let groups: NIOLoopBound<GroupCoordinator>
-  /// Of topics that are created when a client first names them.
-  let partitionsOfNewTopics: Int?
+  /// nil: a topic that a client names first is an error.
+  let firstUse: FirstUse?
+  /// Whether the cluster's own retention deletes records.
+  let hasRetention: Bool
   let maximumRequestBytes: Int
-  private let metrics = KafkaMetrics()
+  /// nil: nobody can log in with a password.
+  let users: EditedFile<PasswordUsers>?
+  /// What clients of the external port are told.
+  let externalAddresses: EditedFile<ClientAddressBook>?
+  /// For work that takes as long as the records need.
+  let workers: NIOThreadPool
+  let metrics = KafkaMetrics()
+  private let tracer: SpanTracer?
   private let logger: Logger
   private let throttle = Mutex(LogThrottle())
 
+  /// Call it on the replica's event loop.
   init(
-    directory: TopicDirectory, control: any ClusterControl, addresses: KafkaAddresses, access: KafkaAccess,
-    limiter: UsageLimiter?, groups: NIOLoopBound<GroupCoordinator>, settings: KafkaSettings, maximumBatchBytes: Int,
-    logger: Logger
+    replica: Replica, addresses: KafkaAddresses, access: KafkaAccess, limiter: UsageLimiter?, settings: KafkaSettings,
+    configuration: NodeConfiguration, tracer: SpanTracer?, logger: Logger
   ) {
-    self.directory = directory
-    self.control = control
+    directory = TopicDirectory(log: replica, topics: replica)
+    control = replica
+    workers = replica.readers
     self.addresses = addresses
     self.access = access
     self.limiter = limiter
-    self.groups = groups
-    partitionsOfNewTopics = settings.partitionsOfNewTopics
+    groups = NIOLoopBound(
+      GroupCoordinator(topics: replica, control: replica, logger: logger), eventLoop: replica.eventLoop)
+    firstUse = settings.partitionsOfNewTopics.map {
+      FirstUse(partitions: $0, replica: replica, security: configuration.clientSecurity, logger: logger)
+    }
+    hasRetention = configuration.retention != RetentionPolicy()
     // A producer sends a batch of each partition in one request; librdkafka and Java keep such requests to 1 MB unless told otherwise.
-    maximumRequestBytes = max(16 << 20, 2 * maximumBatchBytes)
+    maximumRequestBytes = max(16 << 20, 2 * replica.batchLimits.maximumBatchBytes)
+    users = settings.usersFile.map { path in
+      let secret = (0..<32).map { _ in UInt8.random(in: 0 ... .max) }
+      return EditedFile(
+        path: path, maximumBytes: PasswordUsers.maximumFileBytes, otherwise: PasswordUsers(secret: secret)
+      ) {
+        bytes throws(EditedFileError) in try PasswordUsers(bytes: bytes, secret: secret)
+      }
+    }
+    externalAddresses = settings.external.map { ClientAddresses(path: $0.addressesFile, ownHost: "").file }
+    self.tracer = tracer
     self.logger = logger
   }
 
@@ -64,44 +88,73 @@ final class KafkaHandlers: Sendable {
       if api == .apiVersions { return answerUnknownVersion(call) }
       throw Refusal(
         reason: "version \(header.version) of Kafka's \(api.name) is not supported, but \(api.versions.lowerBound) to "
-          + "\(api.versions.upperBound)\(Self.client(header)); Kafka's clients of 0.11 and later have them",
+          + "\(api.versions.upperBound)\(Self.client(header)); Kafka's clients of 0.10.1 and later have them",
         label: "unknown_version")
     }
-    do throws(MalformedFields) {
-      switch api {
-      case .apiVersions: call.answer(ApiVersionsRequest.self, .all)
-      case .produce: produce(try ProduceRequest(decoding: body, version: header.version), call)
-      case .fetch: fetch(try FetchRequest(decoding: body, version: header.version), call)
-      case .listOffsets: listOffsets(try ListOffsetsRequest(decoding: body, version: header.version), call)
-      case .metadata: describeCluster(try MetadataRequest(decoding: body, version: header.version), call)
-      case .joinGroup: joinGroup(try JoinGroupRequest(decoding: body, version: header.version), call)
-      case .syncGroup: syncGroup(try SyncGroupRequest(decoding: body, version: header.version), call)
-      case .heartbeat: heartbeat(try HeartbeatRequest(decoding: body, version: header.version), call)
-      case .leaveGroup: leaveGroup(try LeaveGroupRequest(decoding: body, version: header.version), call)
-      case .offsetCommit: commitOffsets(try OffsetCommitRequest(decoding: body, version: header.version), call)
-      case .offsetFetch: fetchOffsets(try OffsetFetchRequest(decoding: body, version: header.version), call)
-      case .listGroups: listGroups(try ListGroupsRequest(decoding: body, version: header.version), call)
-      case .describeGroups: describeGroups(try DescribeGroupsRequest(decoding: body, version: header.version), call)
-      case .deleteGroups: deleteGroups(try DeleteGroupsRequest(decoding: body, version: header.version), call)
-      case .createTopics: createTopics(try CreateTopicsRequest(decoding: body, version: header.version), call)
-      case .deleteTopics: deleteTopics(try DeleteTopicsRequest(decoding: body, version: header.version), call)
-      case .createPartitions:
-        createPartitions(try CreatePartitionsRequest(decoding: body, version: header.version), call)
-      case .describeConfigs: describeConfigs(try DescribeConfigsRequest(decoding: body, version: header.version), call)
-      case .incrementalAlterConfigs:
-        alterConfigs(try IncrementalAlterConfigsRequest(decoding: body, version: header.version), call)
-      case .findCoordinator: findCoordinators(try FindCoordinatorRequest(decoding: body, version: header.version), call)
-      case .initProducerID: initProducer(try InitProducerIDRequest(decoding: body, version: header.version), call)
-      }
-    } catch {
+    try admit(api, call.session)
+    if api == .produce || api == .fetch { follow(call, api) }
+    do throws(MalformedFields) { try dispatch(api, call, body) } catch {
       throw Refusal(reason: "\(api.name) is malformed: \(error)\(Self.client(header))", label: "malformed")
+    }
+  }
+
+  private func dispatch(_ api: KafkaAPI, _ call: KafkaCall, _ body: ByteBuffer) throws(MalformedFields) {
+    func serve<Request: KafkaRequest>(_ handler: (Request, KafkaCall) -> Void) throws(MalformedFields) {
+      precondition(Request.api == api, "\(api.name) went to the handler of \(Request.api.name)")
+      handler(try Request(decoding: body, version: call.header.version), call)
+    }
+    switch api {
+    case .apiVersions: call.answer(ApiVersionsRequest.self, .all)
+    case .saslHandshake: try serve(beginLogin)
+    case .saslAuthenticate: try serve(authenticate)
+    case .metadata: try serve(describeTopics)
+    case .describeCluster: try serve(describeCluster)
+    case .produce: try serve(produce)
+    case .fetch: try serve(fetch)
+    case .listOffsets: try serve(listOffsets)
+    case .offsetForLeaderEpoch: try serve(findEpochEnds)
+    case .findCoordinator: try serve(findCoordinators)
+    case .joinGroup: try serve(joinGroup)
+    case .syncGroup: try serve(syncGroup)
+    case .heartbeat: try serve(heartbeat)
+    case .leaveGroup: try serve(leaveGroup)
+    case .offsetCommit: try serve(commitOffsets)
+    case .offsetFetch: try serve(fetchOffsets)
+    case .offsetDelete: try serve(deleteOffsets)
+    case .listGroups: try serve(listGroups)
+    case .describeGroups: try serve(describeGroups)
+    case .deleteGroups: try serve(deleteGroups)
+    case .createTopics: try serve(createTopics)
+    case .deleteTopics: try serve(deleteTopics)
+    case .deleteRecords: try serve(deleteRecords)
+    case .createPartitions: try serve(createPartitions)
+    case .describeConfigs: try serve(describeConfigs)
+    case .alterConfigs: try serve(replaceConfigs)
+    case .incrementalAlterConfigs: try serve(alterConfigs)
+    case .initProducerID: try serve(initProducer)
+    case .addPartitionsToTxn: try serve(addPartitions)
+    case .addOffsetsToTxn: try serve(addOffsets)
+    case .txnOffsetCommit: try serve(commitOffsetsInTransaction)
+    case .endTxn: try serve(endTransaction)
+    case .describeProducers: try serve(describeProducers)
+    case .describeTransactions: try serve(describeTransactions)
+    case .listTransactions: try serve(listTransactions)
+    }
+  }
+
+  /// Kafka's requests carry no trace context, so each one that is sampled begins a trace.
+  private func follow(_ call: KafkaCall, _ api: KafkaAPI) {
+    call.span = tracer?.follow("kafka/\(api.name)", below: nil, kind: .server)
+    call.span?.updateAttributes { attributes in
+      attributes["messaging.system"] = "kafka"
+      if let client = call.header.client { attributes["messaging.client.id"] = String(client.prefix(100)) }
     }
   }
 
   private func answerUnknownVersion(_ call: KafkaCall) {
     var header = call.header
     header.version = 0
-    call.answer(parts: ApiVersionsRequest.encode(.unsupported, to: header))
+    call.finish(.init(parts: ApiVersionsRequest.encode(.unsupported, to: header)))
   }
 
   private static func client(_ header: RequestHeader) -> String {
@@ -109,12 +162,12 @@ final class KafkaHandlers: Sendable {
     header.client.map { " (client \"\($0.prefix(100).filter { !$0.isNewline })\")" } ?? ""
   }
 
-  /// A connection was closed for that.
+  /// For a refusal whose reason the protocol has no room for.
   func report(_ reason: String, _ label: String, _ address: SocketAddress?) {
     metrics.refused(label)
     guard let leftOut = throttle.withLock({ $0.admit(at: .now()) }) else { return }
     logger.notice(
-      "closed a connection of a Kafka client",
+      "refused a Kafka client",
       metadata: [
         "peer": "\(address.map { "\($0)" } ?? "unknown")", "reason": "\(reason)", "left_out": "\(leftOut)",
       ])
@@ -123,25 +176,56 @@ final class KafkaHandlers: Sendable {
   /// Who has changed what.
   var administration: AdministrationLog { AdministrationLog(logger: logger) }
 
-  /// The members as of now.
-  var cluster: KafkaCluster { addresses.cluster(control.nodeStatus) }
+  /// The members as of now, where the caller reaches them.
+  func cluster(for call: KafkaCall) -> KafkaCluster {
+    addresses.cluster(control.nodeStatus, outside: call.session.isExternal ? externalAddresses?.contents : nil)
+  }
 
-  // MARK: Small requests
+  // MARK: Finding topics
 
-  private func initProducer(_ request: InitProducerIDRequest, _ call: KafkaCall) {
-    var response = InitProducerIDRequest.Response()
-    if request.transactionalID == nil {
-      // Nobody has to remember it: two producers with one number are less likely than a broken disk.
-      (response.producerID, response.epoch) = (.random(in: 1...Int64.max), 0)
-    } else {
-      response.error = .invalidRequest
+  /// Goes on once this node knows whether these topics exist: one may have been created a moment ago.
+  ///
+  /// - Parameter next: gets why a topic that is missing here may exist all the same.
+  func awaitTopics(_ names: [String], _ next: @escaping (KafkaFailure?) -> Void) {
+    if names.allSatisfy({ lookUp($0) != nil }) { next(nil) } else { confirmEnd(next) }
+  }
+
+  /// Goes on once this node has all that was acknowledged before, or with why it has not.
+  func confirmEnd(_ next: @escaping (KafkaFailure?) -> Void) {
+    directory.topics.confirmEnd { result in
+      if case .failure(let error) = result { return next(KafkaFailure(error)) }
+      next(self.directory.topics.topics == nil ? KafkaFailure(EndUnconfirmed.noLeader) : nil)
     }
-    call.answer(InitProducerIDRequest.self, response)
+  }
+
+  func lookUp(_ name: String) -> TopicDirectory.Found? {
+    if name == TopicName.log.rawValue { return .log }
+    guard let name = try? TopicName(name) else { return nil }
+    return directory.topics.topics?.topic(named: name).map { .topic($0) }
+  }
+
+  /// A partition that the caller may use in that way.
+  ///
+  /// - Parameter doubt: thrown for one that is missing.
+  func partition(
+    _ index: Int32, of topic: String, for kind: RequestKind, _ call: KafkaCall, doubt: KafkaFailure? = nil
+  ) throws(KafkaFailure) -> PartitionNumber {
+    try access.check(kind, on: topic, call)
+    guard let number = (directory.topics.topics ?? TopicTable()).number(of: Int(index), in: topic) else {
+      throw doubt ?? KafkaFailure(.unknownTopicOrPartition, "there is no such topic, or it has no partition \(index)")
+    }
+    return number
+  }
+
+  func reader(of partition: PartitionNumber, readsCommitted: Bool) -> any PartitionReader {
+    if partition == .log { return LogReader(log: directory.log) }
+    return TopicPartitionReader(
+      log: directory.topics, partition: partition, isolation: readsCommitted ? .readCommitted : .readUncommitted)
   }
 }
 
 extension KafkaCall {
-  /// nil: by the rules of what is said in `refusal`.
+  /// - Returns: how long the client is to wait before it asks for more.
   func charge(
     _ limiter: UsageLimiter?, _ direction: UsageMeter.Direction, bytes: Int, on topic: String
   ) throws(KafkaFailure) -> TimeAmount {
@@ -167,6 +251,10 @@ struct KafkaAccess: Sendable {
     }
   }
 
+  func permits(_ kind: RequestKind, on name: String, _ call: KafkaCall) -> Bool {
+    (try? check(kind, on: name, call)) != nil
+  }
+
   /// Whether the caller is to know that there is such a topic. Without a line in the server's log when not.
   func shows(_ topic: String, to call: KafkaCall) -> Bool {
     guard let control else { return true }
@@ -183,9 +271,20 @@ struct KafkaMetrics: Sendable {
       ($0, Counter(label: "proglog_kafka_requests_total", dimensions: [("api", $0.name)]))
     })
 
+  private let durations: [KafkaAPI: CoreMetrics.Timer] = Dictionary(
+    uniqueKeysWithValues: [KafkaAPI.produce, .fetch, .offsetCommit, .endTxn].map {
+      ($0, CoreMetrics.Timer(label: "proglog_kafka_request_duration_seconds", dimensions: [("api", $0.name)]))
+    })
+  let connections = Gauge(label: "proglog_kafka_connections")
+
+  func answered(_ call: KafkaCall) {
+    KafkaAPI(rawValue: call.header.api).flatMap { durations[$0] }?.recordNanoseconds(
+      (NIODeadline.now() - call.began).nanoseconds)
+  }
+
   func began(_ api: KafkaAPI) { requests[api]?.increment() }
 
   func refused(_ reason: String) {
-    Counter(label: "proglog_kafka_refused_connections_total", dimensions: [("reason", reason)]).increment()
+    Counter(label: "proglog_kafka_refusals_total", dimensions: [("reason", reason)]).increment()
   }
 }

@@ -1,4 +1,5 @@
 import Basics
+import CoreMetrics
 import Glibc
 import Logging
 import NIOCore
@@ -7,9 +8,10 @@ import ServiceLifecycle
 
 /// The port for Kafka's clients.
 struct KafkaListener: Service {
-  private static let maximumConnections = 10_000
-  /// As Kafka's brokers: clients know it, and connect again when they need to.
-  private static let maximumIdleTime = TimeAmount.minutes(10)
+  /// An idle one takes about 4 KiB.
+  private static let maximumConnections = 16_384
+  /// One timer serves all connections: NIO looks through all timers to cancel one, which every Fetch does.
+  private static let sweepInterval = TimeAmount.seconds(5)
   private static let backlog: Int32 = 1024
 
   let handlers: KafkaHandlers
@@ -23,34 +25,53 @@ struct KafkaListener: Service {
   let logger: Logger
 
   func run() async throws {
-    let connections = try await eventLoop.submit { [eventLoop] in
-      NIOLoopBound(KafkaConnections(), eventLoop: eventLoop)
+    let connections = try await eventLoop.submit { [eventLoop, handlers] in
+      NIOLoopBound(KafkaConnections(handlers), eventLoop: eventLoop)
     }.get()
-    let listener: any Channel
-    do {
-      listener = try await bootstrap(connections).bind(host: host, port: settings.port).get()
-    } catch let error as IOError {
-      let reason = String(cString: strerror(error.errnoCode))
-      guard settings.isPortGiven else {
-        return logger.warning(
-          "Kafka's clients cannot reach this node: its port for them is not free",
-          metadata: ["port": "\(settings.port)", "reason": "\(reason)", "what_to_do": "set PROGLOG_KAFKA_PORT"])
-      }
-      throw KafkaListenError(address: HostPort(host: host, port: settings.port), reason: reason)
+    var listeners = [try await listenInside(connections)]
+    if let port = settings.external?.port {
+      listeners.append(try await listen(on: port, connections, isExternal: true))
     }
-    let bound = HostPort(host: host, port: listener.localAddress?.port ?? settings.port)
+    let bound = HostPort(host: host, port: listeners[0].localAddress?.port ?? settings.port)
     let advertised = settings.advertised ?? HostPort(host: advertisedHost, port: bound.port)
     handlers.addresses.listen(at: advertised, rack: settings.rack)
-    logger.info(
-      "serving Kafka's clients", metadata: ["kafka_addr": "\(bound)", "advertised": "\(advertised)"])
+    logger.info("serving Kafka's clients", metadata: ["kafka_addr": "\(bound)", "advertised": "\(advertised)"])
+    let sweep = eventLoop.scheduleRepeatedTask(initialDelay: Self.sweepInterval, delay: Self.sweepInterval) { _ in
+      connections.value.closeOverdue(at: .now())
+    }
     try? await gracefulShutdown()
-    try? await listener.close()
+    sweep.cancel()
+    for listener in listeners { try? await listener.close() }
     try await eventLoop.flatSubmit { [eventLoop, shutdownTimeout] in
       connections.value.drain(within: TimeAmount(shutdownTimeout), eventLoop)
     }.get()
   }
 
-  private func bootstrap(_ connections: NIOLoopBound<KafkaConnections>) -> ServerBootstrap {
+  /// Of several nodes on one machine the first gets the usual port, and tells clients where the others are.
+  private func listenInside(_ connections: NIOLoopBound<KafkaConnections>) async throws -> any Channel {
+    do {
+      return try await listen(on: settings.port, connections, isExternal: false)
+    } catch let error as KafkaListenError where !settings.isPortGiven {
+      logger.warning(
+        "the usual port for Kafka's clients is not free: this node takes another",
+        metadata: ["port": "\(settings.port)", "reason": "\(error.reason)", "what_to_do": "set PROGLOG_KAFKA_PORT"])
+      return try await listen(on: 0, connections, isExternal: false)
+    }
+  }
+
+  private func listen(
+    on port: Int, _ connections: NIOLoopBound<KafkaConnections>, isExternal: Bool
+  ) async throws -> any Channel {
+    do {
+      return try await bootstrap(connections, isExternal: isExternal).bind(host: host, port: port).get()
+    } catch let error as IOError {
+      throw KafkaListenError(
+        address: HostPort(host: host, port: port), reason: String(cString: strerror(error.errnoCode)),
+        variable: isExternal ? "PROGLOG_KAFKA_EXTERNAL_PORT" : "PROGLOG_KAFKA_PORT")
+    }
+  }
+
+  private func bootstrap(_ connections: NIOLoopBound<KafkaConnections>, isExternal: Bool) -> ServerBootstrap {
     ServerBootstrap(group: eventLoop)
       .serverChannelOption(.backlog, value: Self.backlog)
       .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
@@ -61,19 +82,18 @@ struct KafkaListener: Service {
         }
       }
       .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
+      .childChannelOption(.allowRemoteHalfClosure, value: true)
       .childChannelInitializer { [handlers, security] channel in
         channel.eventLoop.makeCompletedFuture {
           guard connections.value.count < Self.maximumConnections else {
             handlers.report("\(Self.maximumConnections) are open already", "too_many", channel.remoteAddress)
             throw ChannelError.eof
           }
-          let certificate = try security?.tls.secureKafkaClient(channel)
-          let connection = KafkaConnection(handlers: handlers) {
+          let certificate = try security?.tls.secureKafkaClient(channel, hasPasswords: handlers.users != nil)
+          let connection = connections.value.add(channel, isExternal: isExternal) {
             certificate?().flatMap { security?.access.caller($0) }
           }
-          try channel.pipeline.syncOperations.addHandlers(
-            IdleStateHandler(allTimeout: Self.maximumIdleTime), connection)
-          connections.value.add(connection, channel)
+          try channel.pipeline.syncOperations.addHandler(connection)
         }
       }
   }
@@ -81,20 +101,44 @@ struct KafkaListener: Service {
 
 /// Those that are open.
 final class KafkaConnections {
-  private var open: [ObjectIdentifier: (connection: KafkaConnection, channel: any Channel)] = [:]
+  /// All connections together may hold so many requests of the largest size: 256 MiB unless batches may be very large.
+  private static let largestRequests = 16
+
+  private let handlers: KafkaHandlers
+  private var open: [Int: (connection: KafkaConnection, channel: any Channel)] = [:] {
+    didSet { handlers.metrics.connections.record(open.count) }
+  }
+  private var lastNumber = 0
+  private var budget: ConnectionBudget
   /// Succeeds when none is left.
   private var drained: EventLoopPromise<Void>?
 
+  init(_ handlers: KafkaHandlers) {
+    self.handlers = handlers
+    budget = ConnectionBudget(maximumBytes: Self.largestRequests * handlers.maximumRequestBytes)
+  }
+
   var count: Int { open.count }
 
-  func add(_ connection: KafkaConnection, _ channel: any Channel) {
-    let id = ObjectIdentifier(channel)
-    open[id] = (connection, channel)
+  func add(_ channel: any Channel, isExternal: Bool, identify: @escaping () -> Caller?) -> KafkaConnection {
+    lastNumber += 1
+    let number = lastNumber
+    let session = KafkaSession(number: number, isExternal: isExternal, identify: identify)
+    let connection = KafkaConnection(handlers: handlers, session: session) { bytes, madeProgress in
+      for stalled in self.budget.note(number, holds: bytes, madeProgress: madeProgress) {
+        self.open[stalled]?.connection.refuse(
+          "connections hold too much memory, and this one has stalled for longest", "memory")
+      }
+    }
+    open[number] = (connection, channel)
     channel.closeFuture.assumeIsolated().whenComplete { _ in
-      self.open[id] = nil
+      self.open[number] = nil
       if self.open.isEmpty { self.drained?.succeed() }
     }
+    return connection
   }
+
+  func closeOverdue(at now: NIODeadline) { for (connection, _) in open.values { connection.closeIfOverdue(at: now) } }
 
   /// Succeeds when all requests that had begun are answered, or the time is over, and no connection is left.
   func drain(within time: TimeAmount, _ eventLoop: any EventLoop) -> EventLoopFuture<Void> {
@@ -116,8 +160,9 @@ final class KafkaConnections {
 struct KafkaListenError: Error, CustomStringConvertible {
   var address: HostPort
   var reason: String
+  var variable: String
 
   var description: String {
-    "cannot listen on \(address) for Kafka's clients: \(reason); choose another port with PROGLOG_KAFKA_PORT"
+    "cannot listen on \(address) for Kafka's clients: \(reason); choose another port with \(variable)"
   }
 }

@@ -8,7 +8,7 @@ struct KafkaSettings: Hashable, Sendable {
 
   /// 0 picks any free one.
   var port = Self.defaultPort
-  /// Whether somebody asked for the port. Else a node serves without it where another program has it.
+  /// Whether somebody asked for the port. Else a node takes any free one where another program has it.
   var isPortGiven = false
   /// Where clients reach the listener; nil: at the host of the gRPC API, and the port that it listens on.
   var advertised: HostPort?
@@ -16,17 +16,29 @@ struct KafkaSettings: Hashable, Sendable {
   var partitionsOfNewTopics: Int?
   /// Where the node is, such as a zone of a cloud: consumers who say the same read from it.
   var rack: String?
+  /// Who may log in with a password; nil: nobody.
+  var usersFile: String?
+  var external: External?
+
+  /// A second port, for clients outside the members' network. Kafka's requests do not say by which address they came.
+  struct External: Hashable {
+    var port: Int
+    /// Where those clients reach each member, as a ``ClientAddressBook``.
+    var addressesFile: String
+  }
 
   /// - Throws: what is wrong with a variable.
   init(_ environment: (String) -> String?) throws(ConfigurationError) {
-    if let text = environment("PROGLOG_KAFKA_PORT") {
-      guard let port = UInt16(text) else {
+    if let port = try Self.port("PROGLOG_KAFKA_PORT", environment) { (self.port, isPortGiven) = (port, true) }
+    if let port = try Self.port("PROGLOG_KAFKA_EXTERNAL_PORT", environment) {
+      guard let file = environment("PROGLOG_KAFKA_ADDRESSES_FILE") else {
         throw ConfigurationError(
-          origin: "PROGLOG_KAFKA_PORT", problem: "\"\(text)\" is not a valid port", allowed: "a number from 0 to 65535")
+          origin: "PROGLOG_KAFKA_EXTERNAL_PORT", problem: "its clients would not find the members",
+          allowed: "set PROGLOG_KAFKA_ADDRESSES_FILE, too")
       }
-      self.port = Int(port)
-      isPortGiven = true
+      external = External(port: port, addressesFile: file)
     }
+    usersFile = environment("PROGLOG_KAFKA_USERS_FILE")
     if let text = environment("PROGLOG_KAFKA_ADVERTISE") {
       guard let address = HostPort(text), address.port != 0 else {
         throw ConfigurationError(
@@ -34,7 +46,8 @@ struct KafkaSettings: Hashable, Sendable {
       }
       advertised = address
     }
-    if let text = environment("PROGLOG_KAFKA_RACK") {
+    // Kubernetes gives an empty one to a pod without a zone.
+    if let text = environment("PROGLOG_KAFKA_RACK"), !text.isEmpty {
       // It goes along in gossip, which has little room.
       guard 1...Self.maximumRackBytes ~= text.utf8.count else {
         throw ConfigurationError(
@@ -51,6 +64,15 @@ struct KafkaSettings: Hashable, Sendable {
       }
       partitionsOfNewTopics = Int(partitions)
     }
+  }
+
+  private static func port(_ variable: String, _ environment: (String) -> String?) throws(ConfigurationError) -> Int? {
+    guard let text = environment(variable) else { return nil }
+    guard let port = UInt16(text) else {
+      throw ConfigurationError(
+        origin: variable, problem: "\"\(text)\" is not a valid port", allowed: "a number from 0 to 65535")
+    }
+    return Int(port)
   }
 
   static func load() throws(ConfigurationError) -> KafkaSettings {

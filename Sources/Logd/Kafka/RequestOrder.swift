@@ -16,7 +16,7 @@ struct RequestOrder<Answer> {
   private var requests: Deque<(state: State, bytes: Int)> = []
   /// Of the oldest.
   private var first: UInt64 = 0
-  private var bytes = 0
+  private(set) var bytes = 0
 
   var isEmpty: Bool { requests.isEmpty }
 

@@ -6,9 +6,10 @@ import CommitLog
 enum TopicConfigs {
   private static let age = "retention.ms"
   private static let bytes = "retention.bytes"
+  static let cleanup = "cleanup.policy"
   /// Each has one value that says what is so anyway.
   private static let fixed = [
-    "cleanup.policy": "delete", "compression.type": "producer", "message.timestamp.type": "CreateTime",
+    "compression.type": "producer", "message.timestamp.type": "CreateTime",
   ]
   /// How Kafka's brokers keep their files and replicas.
   private static let ignored: Set<String> = [
@@ -28,6 +29,15 @@ enum TopicConfigs {
     switch name {
     case age: settings.retentionMilliseconds = try number(name, value)
     case bytes: settings.retentionBytes = try number(name, value)
+    case cleanup:
+      guard
+        let policy = TopicSettings.Cleanup.allCases.first(where: { list($0.description) == list(value ?? "delete") })
+      else {
+        throw Refusal(description: "\(name) is \"\(value ?? "")\": write delete, compact, or both with a comma")
+      }
+      settings.cleanup = policy
+    // Consumers get the same records, whoever compresses them.
+    case "compression.type" where ["uncompressed", "gzip", "snappy", "lz4", "zstd"].contains(value): return
     case _ where ignored.contains(name): return
     default:
       guard let only = fixed[name] else { throw Refusal(description: "there is no setting \(name) of a topic") }
@@ -37,10 +47,12 @@ enum TopicConfigs {
     }
   }
 
+  static func list(_ value: String) -> Set<Substring> { Set(value.split { $0 == "," || $0 == " " }) }
+
   /// -1 stands for no limit of the topic's own.
   private static func number(_ name: String, _ value: String?) throws(Refusal) -> UInt64? {
     guard let value, value != "-1" else { return nil }
-    guard let number = UInt64(value) else {
+    guard let number = UInt64(value), number <= Int64.max else {
       throw Refusal(description: "\(name) is \"\(value)\": write a number, or -1 for no limit")
     }
     return number
@@ -51,6 +63,9 @@ enum TopicConfigs {
     let limits = [(age, settings.retentionMilliseconds), (bytes, settings.retentionBytes)].map { name, value in
       (name: name, value: value.map(String.init) ?? "-1", isOwn: value != nil)
     }
-    return (limits + fixed.map { (name: $0.key, value: $0.value, isOwn: false) }).sorted { $0.name < $1.name }
+    let policy = (name: cleanup, value: settings.cleanup.description, isOwn: settings.cleanup != .delete)
+    return (limits + [policy] + fixed.map { (name: $0.key, value: $0.value, isOwn: false) }).sorted {
+      $0.name < $1.name
+    }
   }
 }

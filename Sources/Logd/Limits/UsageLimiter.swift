@@ -48,13 +48,13 @@ extension UsageLimits {
     let (before, after): (Topic?, Usage)
     switch change {
     case .create(_, let name, let partitions, let settings):
-      (before, after) = (nil, Usage(name: name, partitions: partitions, keeps: settings.retentionBytes))
+      (before, after) = (nil, Usage(name: name, partitions: partitions, keeps: settings.keptBytes))
     case .alter(let id, let partitions, let settings):
       guard let topic = table.topic(id) else { return }
       before = topic
       after = Usage(
         name: topic.name, partitions: partitions ?? topic.partitions.count,
-        keeps: (settings ?? topic.settings).retentionBytes)
+        keeps: (settings ?? topic.settings).keptBytes)
     case .delete, .moveStarts: return
     }
     for (scope, limit) in limits(on: after.name.rawValue) {
@@ -93,7 +93,7 @@ extension UsageLimits {
     }
 
     init(_ topic: Topic) {
-      self.init(name: topic.name, partitions: topic.partitions.count, keeps: topic.settings.retentionBytes)
+      self.init(name: topic.name, partitions: topic.partitions.count, keeps: topic.settings.keptBytes)
     }
 
     var keptBytes: UInt64? {

@@ -41,7 +41,11 @@ enum MetricDescriptions {
     .init("proglog_raft_follower_refusing", "1 for a member that answers but accepts no entries."),
     .init("proglog_raft_missing_entries", "Entries that the leader has and this node does not receive."),
     .init("proglog_kafka_requests_total", "Requests of Kafka's clients, by API."),
-    .init("proglog_kafka_refused_connections_total", "Connections of Kafka's clients that were closed, by reason."),
+    .init("proglog_kafka_request_duration_seconds", "Time until a request of a Kafka client is answered, by API."),
+    .init("proglog_kafka_connections", "Open connections of Kafka's clients."),
+    .init(
+      "proglog_kafka_refusals_total", "Connections, logins and transactions of Kafka's clients refused, by reason."),
+    .init("proglog_kafka_users_failed_reloads_total", "Times the file of users and passwords could not be used."),
     .init("proglog_peer_connections", "Open connections to other nodes, by lane and direction."),
     .init("proglog_peer_sent_messages_total", "Messages sent to other nodes."),
     .init("proglog_peer_sent_bytes_total", "Bytes sent to other nodes."),

@@ -31,6 +31,7 @@ package enum ProduceError: Error, Sendable {
   case partitionDeleted
   /// There is no room for more of consumer groups.
   case groupsFull
+  case transaction(TransactionRefusal)
   /// No other producer can be remembered for a while.
   case tooManyProducers(retryAfter: Duration)
 }
@@ -65,12 +66,15 @@ extension ProduceError: CustomStringConvertible {
     case .groupsFull:
       "consumer groups may have \(GroupTable.maximumBytes) bytes in all, and one change of them a batch's: delete some that are "
         + "not used, or give them fewer members, partitions or metadata"
+    case .transaction(let refusal): refusal.description
     case .tooManyProducers(let wait): "\(TopicProducers.Verdict.full(retryAfter: wait))"
     }
   }
 }
 
 extension ProduceError {
+  static let keysMissing = invalidBatch("the topic is compacted, so every record needs a key")
+
   /// Who can help instead.
   var leader: LeaderHint? {
     switch self {

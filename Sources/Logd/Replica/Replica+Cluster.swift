@@ -85,6 +85,7 @@ extension Replica: ClusterControl {
     correctAddress()
     continueNewCluster()
     noteClusterBegun()
+    expireTransactions()
   }
 
   private func recordProgress() {

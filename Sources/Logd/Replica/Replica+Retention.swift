@@ -30,7 +30,8 @@ extension Replica {
   func removeSegments(of segments: [SegmentSummary], due: LogEnd) {
     noteCommitted()
     let end = state.readable.end
-    let isFull = if case .noSpace? = state.disk.refusal { true } else { false }
+    // The policy does not know of topics that it has to spare.
+    let isFull = if case .noSpace? = state.disk.refusal { !state.topics.readable.hasLastingRecords } else { false }
     let agreed = state.ledger.logStart
     let limit = min(isFull ? max(due.nextOffset, agreed.offset) : agreed.offset, end.nextOffset)
     let last = max(

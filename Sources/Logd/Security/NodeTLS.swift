@@ -29,8 +29,8 @@ package struct NodeTLS: Sendable {
   /// For a client of Kafka.
   ///
   /// - Returns: who that is, once the handshake is through.
-  func secureKafkaClient(_ channel: any Channel) throws -> () -> CertificateIdentity? {
-    try secure(channel, server.current, for: .kafkaClient, port: .kafka)
+  func secureKafkaClient(_ channel: any Channel, hasPasswords: Bool) throws -> () -> CertificateIdentity? {
+    try secure(channel, server.current, for: hasPasswords ? .kafkaGuest : .kafkaClient, port: .kafka)
   }
 
   /// For one who calls the HTTP API.

@@ -69,7 +69,8 @@ final class ConsumeCall<Session: ConsumeSession> {
       session.writeOffsets(to: &$0)
       bytes = $0.readableBytes
     }
-    guard let meter, let wait = try? meter.charge(bytes, call), wait > .zero else {
+    // Who is refused for its debt has been served already, and waits the longest.
+    guard let wait = meter.map({ (try? $0.charge(bytes, call)) ?? UsageMeter.longestWait }), wait > .zero else {
       return kind == .unary ? call.finish(.ok) : ()
     }
     // Nothing is read until what was sent is within the limits.

@@ -5,6 +5,8 @@ import NIOCore
 protocol PartitionReader: Sendable {
   /// nil: the partition is gone.
   var extent: LogExtent? { get }
+  /// Behind the last record, though an open transaction may keep this reader from it for now.
+  var highWatermark: Offset? { get }
   /// nil when the offset is not in memory.
   func readCached(from offset: Offset, maximumBytes: Int) -> [StoredRecords]?
   func read(from offset: Offset, maximumBytes: Int) -> EventLoopFuture<[StoredRecords]>
@@ -21,25 +23,36 @@ protocol PartitionReader: Sendable {
 /// A batch as it is stored.
 enum StoredRecords: Sendable {
   case topic(TopicBatch)
+  /// Of a transaction that was aborted; only ``Isolation/readCommitted`` tells them apart.
+  case aborted(TopicBatch)
   case log(RecordBatch)
+
+  /// Whether it takes offsets and has nothing for consumers.
+  var isHidden: Bool {
+    switch self {
+    case .topic(let batch): batch.isControl
+    case .aborted: true
+    case .log: false
+    }
+  }
 
   var nextOffset: Offset {
     switch self {
-    case .topic(let batch): batch.nextOffset
+    case .topic(let batch), .aborted(let batch): batch.nextOffset
     case .log(let batch): batch.nextOffset
     }
   }
 
   var isCompressed: Bool {
     switch self {
-    case .topic(let batch): batch.codec != .none
+    case .topic(let batch), .aborted(let batch): batch.codec != .none
     case .log(let batch): batch.codec != .none
     }
   }
 
   var byteCount: Int {
     switch self {
-    case .topic(let batch): batch.byteCount
+    case .topic(let batch), .aborted(let batch): batch.byteCount
     case .log(let batch): batch.byteCount
     }
   }
@@ -47,7 +60,7 @@ enum StoredRecords: Sendable {
   /// The records. Takes as long as their bytes need when they are compressed.
   func open() throws -> OpenedRecords {
     switch self {
-    case .topic(let batch): .topic(try batch.records)
+    case .topic(let batch), .aborted(let batch): .topic(try batch.records)
     case .log(let batch): .log(try batch.records.makeIterator(), batch.appendTime)
     }
   }
@@ -72,19 +85,40 @@ enum OpenedRecords: Sendable {
 
 /// A partition of a topic.
 struct TopicPartitionReader: PartitionReader {
+  /// Read at a time in search of a marker, which is seldom far.
+  private static let searchBytes = 256 << 10
+
   let log: any TopicLog
   let partition: PartitionNumber
+  let isolation: Isolation
 
-  var extent: LogExtent? {
-    log.topics?.partition(partition).map { LogExtent(start: $0.startOffset, end: $0.nextOffset) }
-  }
+  var extent: LogExtent? { log.extent(of: partition, isolation) }
+  var highWatermark: Offset? { log.extent(of: partition, .readUncommitted)?.end }
 
   func readCached(from offset: Offset, maximumBytes: Int) -> [StoredRecords]? {
-    log.readCached(partition, from: offset, maximumBytes: maximumBytes)?.map { .topic($0) }
+    guard let batches = log.readCached(partition, from: offset, maximumBytes: maximumBytes) else { return nil }
+    guard isolation == .readCommitted else { return batches.map { .topic($0) } }
+    return search(in: batches).flatMap { $0.next == nil ? $0.stored : nil }
   }
 
   func read(from offset: Offset, maximumBytes: Int) -> EventLoopFuture<[StoredRecords]> {
-    log.read(partition, from: offset, maximumBytes: maximumBytes).map { $0.map { .topic($0) } }
+    let read = log.read(partition, from: offset, maximumBytes: maximumBytes)
+    guard isolation == .readCommitted else { return read.map { $0.map { .topic($0) } } }
+    return read.flatMap { finish(search(in: $0)) }
+  }
+
+  /// nil: the partition is gone.
+  private func search(in batches: [TopicBatch]) -> AbortSearch? {
+    guard let end = extent?.end, let aborts = log.transactions?.aborts(in: partition) else { return nil }
+    return AbortSearch(batches.prefix { $0.baseOffset < end }, aborts)
+  }
+
+  private func finish(_ search: AbortSearch?) -> EventLoopFuture<[StoredRecords]> {
+    guard let search, let next = search.next else { return log.eventLoop.makeSucceededFuture(search?.stored ?? []) }
+    return log.read(partition, from: next, maximumBytes: Self.searchBytes).flatMap { batches in
+      // With none, retention has removed them meanwhile.
+      finish(batches.isEmpty ? nil : batches.reduce(into: search) { $0.pass($1) })
+    }
   }
 
   func open(_ stored: StoredRecords) -> EventLoopFuture<OpenedRecords> {
@@ -92,7 +126,9 @@ struct TopicPartitionReader: PartitionReader {
     return log.records(of: batch).map { .topic($0) }
   }
 
-  func offset(at time: Timestamp) -> EventLoopFuture<Offset> { log.offset(of: partition, at: time) }
+  func offset(at time: Timestamp) -> EventLoopFuture<Offset> {
+    log.offset(of: partition, at: time).map { min($0, extent?.end ?? $0) }
+  }
 
   func confirmEnd(completion: @escaping (Result<Void, EndUnconfirmed>) -> Void) {
     log.confirmEnd(completion: completion)
@@ -101,10 +137,14 @@ struct TopicPartitionReader: PartitionReader {
   func whenReadable(
     _ offset: Offset, orElse giveUp: ((EndUnconfirmed) -> Void)?, _ action: @escaping () -> Void
   ) -> ReadWaiter {
-    log.whenReadable(partition, offset, orElse: giveUp, action)
+    log.whenReadable(partition, offset, isolation, orElse: giveUp, action)
   }
 
   func cancel(_ waiter: ReadWaiter) { log.cancel(waiter, of: partition) }
+}
+
+extension AbortSearch {
+  fileprivate var stored: [StoredRecords] { batches.map { $1 ? .aborted($0) : .topic($0) } }
 }
 
 /// The one partition of topic `log`.
@@ -112,6 +152,7 @@ struct LogReader: PartitionReader {
   let log: any RecordLog
 
   var extent: LogExtent? { log.extent }
+  var highWatermark: Offset? { log.extent.end }
 
   func readCached(from offset: Offset, maximumBytes: Int) -> [StoredRecords]? {
     log.readCached(from: offset, maximumBytes: maximumBytes).map(Self.stored)

@@ -28,7 +28,12 @@ struct ReadableTopics {
   /// The same without a copy of all the rest.
   var topics: TopicTable? { isKnown ? known.topics : nil }
   var groups: GroupTable? { isKnown ? known.groups : nil }
+  var transactions: TransactionTable? { isKnown ? known.transactions : nil }
+  var producers: TopicProducers? { isKnown ? known.topicProducers : nil }
   var clusterVersion: ClusterVersion? { isKnown ? known.clusterVersion : nil }
+
+  /// By what was last known, which a node without a leader has, too.
+  var hasLastingRecords: Bool { known.topics.hasLastingRecords }
 
   private var isKnown: Bool { index <= readable && !isLost }
 
@@ -86,7 +91,7 @@ struct ReadableTopics {
       index = first.index
       if first.holdsTopics {
         partitions += first.topicParts.lazy.map(\.partition)
-      } else if first.kind != .groupChanges {
+      } else if first.kind != .groupChanges, first.kind != .transactionChange {
         isChanged = true
       }
     }
@@ -99,7 +104,7 @@ extension RecordBatch {
   fileprivate var changesTopics: Bool {
     switch kind {
     case .records: holdsTopics
-    case .topicChange, .groupChanges, .clusterVersion: true
+    case .topicChange, .groupChanges, .transactionChange, .clusterVersion: true
     default: false
     }
   }

@@ -1,5 +1,6 @@
 package import CommitLog
 import CoreMetrics
+import Logging
 package import NIOCore
 import NIOPosix
 import Raft
@@ -19,6 +20,7 @@ struct TopicState {
 
   struct Waiter {
     var offset: Offset
+    var isolation: Isolation
     var action: () -> Void
     var giveUp: ((EndUnconfirmed) -> Void)?
   }
@@ -33,6 +35,10 @@ extension Replica: TopicLog {
   package var topics: TopicTable? { state.topics.readable.topics }
 
   package var groups: GroupTable? { state.topics.readable.groups }
+
+  package var transactions: TransactionTable? { state.topics.readable.transactions }
+
+  package var producers: TopicProducers? { state.topics.readable.producers }
 
   package var clusterVersion: ClusterVersion { state.topics.readable.clusterVersion ?? .log }
 
@@ -106,6 +112,12 @@ extension Replica: TopicLog {
       metrics.rejected.increment(by: Int64(count))
       completion(.failure(error))
     }
+    if let name = write.transactionalID,
+      let refusal = state.ledger.state?.transactions.refusal(of: producer, named: name, in: write.partition)
+    {
+      // Only a leader that can still commit knows that this is final.
+      return commit([.transactionChange(.none, timestamp: .now)]) { refuse($0 ?? .transaction(refusal)) }
+    }
     guard let producers = state.ledger.state?.topicProducers else { return refuse(.notReady) }
     switch producers.verdict(on: producer, to: write.partition, count: count, at: .now) {
     case .next: append([write], trace, completion)
@@ -167,9 +179,12 @@ extension Replica: TopicLog {
     if let refusal = refusalToProduce { return completion(.failure(refusal)) }
     guard let ledger = state.ledger.state else { return completion(.failure(.notReady)) }
     guard ledger.clusterVersion >= .topics else { return completion(.failure(.noTopics)) }
-    guard ledger.groups.hasRoom(for: change, of: group) else { return completion(.failure(.groupsFull)) }
-    let entry = RecordBatch.groupChanges(GroupChanges([(group, change)]), timestamp: .now)
-    guard entry.byteCount <= configuration.maximumBatchBytes else { return completion(.failure(.groupsFull)) }
+    let changes = GroupChanges([(group, change)])
+    // A change adds less to the groups than its entry has.
+    let reserved = state.proposals.turn.batches.reduce(0) { $0 + ($1.kind == .groupChanges ? $1.byteCount : 0) }
+    guard ledger.groups.hasRoom(for: changes, reserved: reserved) else { return completion(.failure(.groupsFull)) }
+    let entry = RecordBatch.groupChanges(changes, timestamp: .now)
+    guard entry.byteCount <= batchLimits.maximumBatchBytes else { return completion(.failure(.groupsFull)) }
     if let overload = overload(adding: entry.byteCount) { return completion(.failure(overload)) }
     state.proposals.turn.append(entry, [{ completion($0.map { _ in }) }])
     proposeLater()
@@ -189,17 +204,58 @@ extension Replica: TopicLog {
 
   /// Answers when the entry can be read here, so that who asks next sees what it did.
   private func propose(_ entry: RecordBatch, _ completion: @escaping (Result<Void, ProduceError>) -> Void) {
-    state.proposals.turn.append(
-      entry,
-      [
-        { result in
-          switch result {
-          case .success: self.confirmEnd { completion($0.mapError { $0.produceError }) }
-          case .failure(let error): completion(.failure(error))
-          }
-        }
-      ])
+    commit([entry]) { error in
+      if let error { return completion(.failure(error)) }
+      self.confirmEnd { completion($0.mapError { $0.produceError }) }
+    }
+  }
+
+  /// Proposes entries at once, so that whatever is decided next knows of them.
+  ///
+  /// - Parameter completion: gets nil when all are committed.
+  private func commit(_ entries: [RecordBatch], _ completion: @escaping (ProduceError?) -> Void) {
+    let finish: ReplicaState.Completion = { result in
+      if case .failure(let error) = result { completion(error) } else { completion(nil) }
+    }
+    for (place, entry) in entries.enumerated() {
+      state.proposals.turn.append(entry, place == entries.count - 1 ? [finish] : [])
+    }
     proposeTurn()
+  }
+
+  // MARK: Transactions
+
+  package func transact(
+    _ request: TransactionRequest, of name: String, completion: @escaping (Result<ProducerEpoch, ProduceError>) -> Void
+  ) {
+    // Markers come behind the records that were taken before.
+    proposeTurn()
+    do throws(ProduceError) {
+      let (entries, answer) = try plan(request, of: name)
+      commit(entries) { completion($0.map { .failure($0) } ?? answer.mapError { .transaction($0) }) }
+    } catch { completion(.failure(error)) }
+  }
+
+  private func plan(_ request: TransactionRequest, of name: String) throws(ProduceError) -> TransactionPlanner.Plan {
+    if let refusal = refusalToProduce { throw refusal }
+    // Callers that were answered during the last proposal may have appended more already.
+    guard state.topics.open.isEmpty, state.proposals.turn.batches.isEmpty, let ledger = state.ledger.state else {
+      throw .notReady
+    }
+    guard ledger.clusterVersion >= .topics else { throw .noTopics }
+    return TransactionPlanner(ledger, now: .now, maximumEntryBytes: batchLimits.maximumBatchBytes).plan(
+      request, of: name)
+  }
+
+  /// Aborts transactions that have timed out, for consumers wait behind them.
+  func expireTransactions() {
+    guard state.isLeader else { return }
+    for name in state.ledger.state?.transactions.overdue(at: .now) ?? [] {
+      if state.ledger.state?.transactions.sessions[name]?.phase == .open {
+        logger.notice("aborting a transaction that timed out", metadata: ["transactional_id": "\(name)"])
+      }
+      transact(.expire, of: name) { _ in }
+    }
   }
 
   // MARK: Reading
@@ -240,14 +296,15 @@ extension Replica: TopicLog {
   }
 
   package func whenReadable(
-    _ partition: PartitionNumber, _ offset: Offset, orElse giveUp: ((EndUnconfirmed) -> Void)?,
+    _ partition: PartitionNumber, _ offset: Offset, _ isolation: Isolation, orElse giveUp: ((EndUnconfirmed) -> Void)?,
     _ action: @escaping () -> Void
   ) -> ReadWaiter {
     let waiter = state.readers.makeWaiter()
-    if topics?.partition(partition).map({ offset < $0.nextOffset }) ?? (topics != nil) {
+    if extent(of: partition, isolation).map({ offset < $0.end }) ?? (topics != nil) {
       action()
     } else {
-      state.topics.waiters[partition, default: [:]][waiter] = .init(offset: offset, action: action, giveUp: giveUp)
+      state.topics.waiters[partition, default: [:]][waiter] = .init(
+        offset: offset, isolation: isolation, action: action, giveUp: giveUp)
     }
     return waiter
   }
@@ -280,9 +337,9 @@ extension Replica: TopicLog {
   /// Those whose record is there, or whose partition is not.
   private func wakeWaiters(of partition: PartitionNumber) {
     guard let waiters = state.topics.waiters[partition] else { return }
-    let end = topics?.partition(partition)?.nextOffset
+    let (end, stableEnd) = (extent(of: partition, .readUncommitted)?.end, extent(of: partition, .readCommitted)?.end)
     let rest = waiters.filter { waiter, wait in
-      if let end, wait.offset >= end { return true }
+      if let end = wait.isolation == .readCommitted ? stableEnd : end, wait.offset >= end { return true }
       deliver(wait.action)
       return false
     }

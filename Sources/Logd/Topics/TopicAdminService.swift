@@ -13,6 +13,8 @@ struct TopicAdminService: Sendable {
   let topics: any TopicLog
   let access: TopicAccess
   var limiter: UsageLimiter?
+  /// Then other members may create topics, for clients whose rights they have checked.
+  var createsOnFirstUse = false
   let addresses: ClientAddresses
   let logger: Logger
 
@@ -53,12 +55,12 @@ struct TopicAdminService: Sendable {
         {
           throw refusal
         }
-        response.topics.append(Proglog_Admin_V1_Topic(try topic(named: name, in: table), in: table))
+        response.topics.append(Proglog_Admin_V1_Topic(try topic(named: name, in: table), in: topics))
       }
       return response
     }
     response.topics = table.topicsByName.filter { access.permits(Self.readers, on: $0.name.rawValue, to: call) }
-      .map { Proglog_Admin_V1_Topic($0, in: table) }
+      .map { Proglog_Admin_V1_Topic($0, in: topics) }
     return response
   }
 
@@ -79,7 +81,8 @@ struct TopicAdminService: Sendable {
 
   @Sendable private func create(_ request: Proglog_Admin_V1_CreateTopicRequest, _ call: RPCCall) throws(RPCStatus) {
     let name = try TopicName(field: request.name)
-    try authorize(name, call)
+    let isOfMember = (call.peer.identity as? Caller)?.identity.profile == .node
+    if !(createsOnFirstUse && isOfMember) { try authorize(name, call) }
     let partitions = request.partitions == 0 ? 1 : Int(request.partitions)
     let change = TopicChange.create(
       id: .random(), name: name, partitions: partitions,
@@ -98,6 +101,7 @@ struct TopicAdminService: Sendable {
     // Of settings and owner, one stays as it is when only the other is given.
     var settings = topic.settings
     if request.hasSettings { settings = try TopicSettings(request.settings, owner: settings.owner ?? "") }
+    settings.cleanup = topic.settings.cleanup
     if request.hasOwner { settings.owner = try TopicSettings.owner(request.owner) }
     let change = TopicChange.alter(
       id: topic.id, partitions: request.partitions == 0 ? nil : Int(request.partitions),
@@ -113,23 +117,21 @@ struct TopicAdminService: Sendable {
     let name = try TopicName(field: request.name)
     try authorize(name, call)
     guard name != .log else { throw RPCStatus(TopicRefusal.reserved) }
-    let id: TopicID
-    if request.id.isEmpty {
-      // Repeating a deletion succeeds.
-      guard let topic = try table().topic(named: name) else {
-        return finish(call, "delete topic \(name)", .success(Proglog_Admin_V1_DeleteTopicResponse()))
-      }
-      id = topic.id
-    } else {
-      guard let given = TopicID(request.id) else {
-        throw RPCStatus(
-          .invalidArgument,
-          "id: \"\(request.id.prefix(64))\" is not a topic's id; use the 32 hexadecimal digits that ListTopics shows")
-      }
-      id = given
+    let id = TopicID(request.id)
+    guard id != nil || request.id.isEmpty else {
+      throw RPCStatus(
+        .invalidArgument,
+        "id: \"\(request.id.prefix(64))\" is not a topic's id; use the 32 hexadecimal digits that ListTopics shows")
     }
-    carryOut(.delete(id: id), "delete topic \(name)", call) { () throws(RPCStatus) in
-      Proglog_Admin_V1_DeleteTopicResponse()
+    let deed = "delete topic \(name)"
+    topics.confirmEnd { confirmed in
+      var result = confirmed.map { Proglog_Admin_V1_DeleteTopicResponse() }.mapError { RPCStatus($0) }
+      if topics.topics == nil { result = .failure(RPCStatus(EndUnconfirmed.noLeader)) }
+      // The caller's right is to the name, so the id may only narrow it. Repeating a deletion succeeds.
+      guard case .success(let response) = result, let topic = topics.topics?.topic(named: name),
+        id ?? topic.id == topic.id
+      else { return finish(call, deed, result) }
+      carryOut(.delete(id: topic.id), deed, call) { () throws(RPCStatus) in response }
     }
   }
 
@@ -139,7 +141,7 @@ struct TopicAdminService: Sendable {
 
   private func message(for name: TopicName) throws(RPCStatus) -> Proglog_Admin_V1_Topic {
     let table = try table()
-    return Proglog_Admin_V1_Topic(try topic(named: name.rawValue, in: table), in: table)
+    return Proglog_Admin_V1_Topic(try topic(named: name.rawValue, in: table), in: topics)
   }
 
   private func carryOut(
@@ -201,16 +203,18 @@ extension TopicSettings {
 }
 
 extension Proglog_Admin_V1_Topic {
-  init(_ topic: Topic, in table: TopicTable) {
+  init(_ topic: Topic, in log: any TopicLog) {
     self.init()
     name = topic.name.rawValue
     id = "\(topic.id)"
     partitions = topic.partitions.enumerated().map { place, number in
       var message = Partition()
       message.partition = UInt32(place)
-      guard let partition = table.partition(number) else { return message }
-      message.startOffset = partition.startOffset.rawValue
-      message.endOffset = partition.nextOffset.rawValue
+      guard let partition = log.topics?.partition(number), let extent = log.extent(of: number, .readCommitted) else {
+        return message
+      }
+      message.startOffset = extent.start.rawValue
+      message.endOffset = extent.end.rawValue
       message.appendedBytes = partition.bytes
       return message
     }

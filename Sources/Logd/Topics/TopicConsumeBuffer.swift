@@ -29,6 +29,8 @@ struct TopicConsumeBuffer {
   mutating func prepare() throws -> ConsumeNeed<StoredRecords> {
     if upcoming != nil { return .nothing }
     guard let first = batches.first else { return .batches }
+    // The answer tells the consumer that it has got past it.
+    if first.isHidden { return .nothing }
     guard !first.isCompressed else { return .decompression(of: first) }
     begin(try first.open())
     return .nothing
@@ -52,8 +54,8 @@ struct TopicConsumeBuffer {
     return TopicMessages.maximumOffsetsBytes + min(limits.bytes, held + held / 4)
   }
 
-  /// Writes an answer without the partition's offsets: as much as the limits allow of what is at hand, one record at least. Only when
-  /// nothing is needed.
+  /// Writes an answer without the partition's offsets: as much as the limits allow of what is at hand, one record at least unless all are
+  /// hidden. Only when nothing is needed.
   mutating func writeAnswer(to buffer: inout ByteBuffer) {
     let start = buffer.writerIndex
     var count = 0
@@ -73,6 +75,7 @@ struct TopicConsumeBuffer {
 
   /// Goes on to the next batch, unless that needs something first.
   private mutating func isAtRecord() -> Bool {
-    if case .nothing = try? prepare() { true } else { false }
+    while batches.first?.isHidden == true { next = batches.removeFirst().nextOffset }
+    return if case .nothing = try? prepare() { true } else { false }
   }
 }

@@ -54,6 +54,9 @@ extension TopicDirectory {
   private func append(
     _ request: TopicMessages.ProduceRequest, to topic: Topic, _ trace: TraceContext?, _ completion: @escaping Completion
   ) {
+    if topic.settings.needsKeys, request.records.contains(where: { $0.key == nil }) {
+      return completion(.failure(.log(.keysMissing)))
+    }
     let writes: [TopicWrite]
     do throws(TopicLookupError) {
       writes = try TopicWrite.writes(of: request, to: topic)

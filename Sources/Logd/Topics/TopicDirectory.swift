@@ -35,13 +35,15 @@ struct TopicDirectory: Sendable {
   }
 
   /// What to read a partition from.
-  func reader(of place: UInt32, in found: Found) throws(TopicLookupError) -> any PartitionReader {
+  func reader(
+    of place: UInt32, in found: Found, _ isolation: Isolation = .readCommitted
+  ) throws(TopicLookupError) -> any PartitionReader {
     switch found {
     case .log:
       guard place == 0 else { throw .unknownPartition(place, topic: .log, count: 1) }
       return LogReader(log: log)
     case .topic(let topic):
-      return TopicPartitionReader(log: topics, partition: try topic.partition(at: place))
+      return TopicPartitionReader(log: topics, partition: try topic.partition(at: place), isolation: isolation)
     }
   }
 }

@@ -13,6 +13,8 @@ package protocol TopicLog: AnyObject, Sendable {
   var topics: TopicTable? { get }
   /// The consumer groups that are committed; nil as for ``topics``.
   var groups: GroupTable? { get }
+  var transactions: TransactionTable? { get }
+  var producers: TopicProducers? { get }
   /// What the cluster can do. Before ``ClusterVersion/topics`` there are none, and none can be created.
   var clusterVersion: ClusterVersion { get }
 
@@ -21,6 +23,10 @@ package protocol TopicLog: AnyObject, Sendable {
 
   /// Changes a consumer group. `completion` runs once: when that is committed, or with why not.
   func change(_ change: GroupChange, of group: String, completion: @escaping (Result<Void, ProduceError>) -> Void)
+
+  /// Does what a transactional producer asks for. `completion` runs once: with who holds the name when that is committed, or with why not.
+  func transact(
+    _ request: TransactionRequest, of name: String, completion: @escaping (Result<ProducerEpoch, ProduceError>) -> Void)
 
   /// Appends records to partitions, all of them or none. `completion` runs once: with where each write went when all are durable, or with
   /// why they are not.
@@ -47,12 +53,29 @@ package protocol TopicLog: AnyObject, Sendable {
   /// Runs `action` once, when the record at `offset` can be read, or the partition is gone; `giveUp` in its place when this node does not
   /// get what others have.
   func whenReadable(
-    _ partition: PartitionNumber, _ offset: Offset, orElse giveUp: ((EndUnconfirmed) -> Void)?,
+    _ partition: PartitionNumber, _ offset: Offset, _ isolation: Isolation, orElse giveUp: ((EndUnconfirmed) -> Void)?,
     _ action: @escaping () -> Void
   ) -> ReadWaiter
 
   /// The action will not run any more.
   func cancel(_ waiter: ReadWaiter, of partition: PartitionNumber)
+}
+
+/// What a reader sees of transactions.
+package enum Isolation: Sendable {
+  /// Every record, as soon as a quorum has it.
+  case readUncommitted
+  /// Nothing from the first open transaction on, and nothing that was aborted.
+  case readCommitted
+}
+
+extension TopicLog {
+  /// What can be read of a partition; nil: it is gone, or this node does not know.
+  func extent(of number: PartitionNumber, _ isolation: Isolation) -> LogExtent? {
+    guard let partition = topics?.partition(number) else { return nil }
+    let stableEnd = isolation == .readCommitted ? transactions?.stableEnd(of: partition) : nil
+    return LogExtent(start: partition.startOffset, end: stableEnd ?? partition.nextOffset)
+  }
 }
 
 /// Records for one partition.
@@ -67,6 +90,8 @@ package struct TopicWrite: Sendable {
   package var contents: Contents
   /// Of a producer that numbers its records.
   package var producer: TopicProducer?
+  /// Of a batch that is part of a transaction.
+  package var transactionalID: String?
 
   package init(partition: PartitionNumber, records: [TopicRecord], producer: TopicProducer? = nil) {
     self.partition = partition
@@ -74,9 +99,10 @@ package struct TopicWrite: Sendable {
     self.producer = producer
   }
 
-  /// - Parameter batch: whose records were checked, if they are compressed (``TopicLog/records(of:)``).
-  package init(partition: PartitionNumber, batch: TopicBatch) {
+  /// - Parameter batch: whose records were checked, if they are compressed.
+  package init(partition: PartitionNumber, batch: TopicBatch, transactionalID: String? = nil) {
     self.partition = partition
+    self.transactionalID = transactionalID
     contents = .batch(batch)
     producer = batch.producer
   }

@@ -69,6 +69,7 @@ struct BatchGenerator: Sendable {
     if Int.random(in: 0..<6, using: &random) == 0 {
       return .groupChanges(groupChanges(partitions, &random), timestamp: timestamp)
     }
+    if Int.random(in: 0..<3, using: &random) == 0 { return transactionEntry(after: state, timestamp, &random) }
     guard !partitions.isEmpty, Int.random(in: 0..<5, using: &random) > 0 else {
       return topicChange(in: state.topics, &random).map { .topicChange($0, timestamp: timestamp) }
     }
@@ -89,6 +90,32 @@ struct BatchGenerator: Sendable {
       parts.append((partition, batch))
     }
     return RecordBatch(topics: parts)
+  }
+
+  /// The next step of a transactional producer.
+  private func transactionEntry(
+    after state: DerivedState, _ timestamp: Timestamp, _ random: inout SeededGenerator
+  ) -> RecordBatch? {
+    func entry(_ request: TransactionRequest) -> RecordBatch? {
+      TransactionPlanner(state, now: timestamp, maximumEntryBytes: .max).plan(request, of: "writer").entries.first
+    }
+    guard let session = state.transactions.sessions["writer"] else {
+      return entry(.start(current: nil, timeoutMilliseconds: 1, unusedID: 1))
+    }
+    let producer = session.producer
+    guard let partition = session.partitions.sorted().randomElement(using: &random).flatMap(state.topics.partition)
+    else {
+      return entry(.add(producer, Set(state.topics.partitions.prefix(2).map(\.number))))
+    }
+    switch Int.random(in: 0..<6, using: &random) {
+    case 0, 1: return entry(.end(producer, commits: Bool.random(using: &random)))
+    case 2: return entry(.move(producer, group: "group0", [partition.number: .init(offset: Int64(number))]))
+    default:
+      var builder = TopicBatch.Builder(producer: TopicProducer(id: producer.id, epoch: producer.epoch, sequence: 0))
+      builder.append(TopicRecord(value: ByteBuffer(string: "\(number)"), timestamp: timestamp))
+      return RecordBatch(
+        topics: [(partition.number, builder.finish().transactional)], baseOffsets: [partition.nextOffset])
+    }
   }
 
   private func groupChanges(_ partitions: [PartitionNumber], _ random: inout SeededGenerator) -> GroupChanges {

@@ -208,6 +208,44 @@ import Testing
     #expect(world.heartbeat("a") == .none)
   }
 
+  @Test func `A rebalance ends when the last member that it waits for leaves`() {
+    var world = World()
+    world.settle()
+    world.join("a")
+    world.leave("b")
+    #expect(world.news() == ["a joined 2 by range, leads a"])
+  }
+
+  @Test func `A group whose members all die in a rebalance becomes empty and can be joined`() {
+    var world = World()
+    world.settle()
+    world.join("a")
+    for _ in 0..<2 { world.advance(by: .seconds(31)) }
+    #expect(world.group.state == "Empty" && world.group.deadline == nil)
+    _ = world.news()
+    world.join("c")
+    world.advance(by: .seconds(1))
+    #expect(world.news() == ["c joined 4 by range, leads c"])
+  }
+
+  @Test func `A static member comes back with new timeouts`() {
+    var world = World()
+    world.join("a", instance: "left")
+    world.advance(by: .seconds(1))
+    var request = JoinGroupRequest()
+    (request.sessionTimeoutMilliseconds, request.protocolType, request.instance) = (99_000, "consumer", "left")
+    request.protocols = [GroupProtocol("range", metadata: ByteBuffer())]
+    _ = world.group.join(request, version: 5, client: "a", host: "", newID: "new", 7, now: world.now)
+    #expect(world.group.members.map(\.sessionTimeout) == [.seconds(99)])
+    // It does not join the next generation, so it cannot lead that.
+    _ = world.news()
+    world.join("b")
+    world.advance(by: .seconds(90))
+    _ = world.group.heartbeat(.with { ($0.member, $0.generation) = ("new", 2) }, now: world.now)
+    world.advance(by: .seconds(10))
+    #expect(world.news() == ["b joined 3 by range, leads ? b"])
+  }
+
   @Test func `Another coordinator goes on with the group as it was`() throws {
     var world = World()
     world.settle()

@@ -23,11 +23,25 @@ import Testing
     let addresses = [
       "log-0": HostPort(host: "log-0.svc", port: 9092), "log-2": HostPort(host: "203.0.113.9", port: 19092),
     ]
-    let cluster = KafkaCluster(status(at: 0), addresses: addresses)
+    let cluster = KafkaCluster(status(at: 0), addresses: addresses, usualPort: 9092)
     #expect(cluster.brokers.map(\.id) == [0, 1, 2] && cluster.leader == 0 && cluster.leaderEpoch == 3)
     let found = cluster.brokers.map { "\($0.host):\($0.port)" }
     #expect(found == ["log-0.svc:9092", "log-1.svc:9092", "203.0.113.9:19092"])
     #expect(KafkaCluster(status(at: 0, leader: nil), addresses: [:]).leader == nil)
+  }
+
+  @Test func `A member that is down is a replica, but no broker`() {
+    let cluster = KafkaCluster(status(at: 1), addresses: [:], usualPort: 9092, failed: ["log-2"])
+    #expect(cluster.brokers.map(\.id) == [0, 1] && cluster.replicas == [0, 1, 2])
+  }
+
+  @Test func `Members whose names end alike have different numbers`() {
+    let peers = ["east-1", "west-1"].map { Peer(id: NodeID($0), incarnation: LogIncarnation(high: 0, low: 1)) }
+    let members = Raft.Configuration(
+      clusterID: "c", members: peers.map { Member(peer: $0, address: "h:1", role: .voter) })
+    let cluster = KafkaCluster(
+      .make(peers[0], address: "h:1", configuration: members, leader: peers[1]), addresses: [:], usualPort: 1)
+    #expect(Set(cluster.replicas).count == 2 && cluster.leader == cluster.replicas[1])
   }
 
   @Test func `A consumer is sent to a follower in its rack, if one has the records`() {
@@ -35,7 +49,8 @@ import Testing
     let racks = ["log-0": "a", "log-1": "b", "log-2": "b"]
     let leader = KafkaCluster(status(at: 0), addresses: addresses, racks: racks)
     #expect(leader.nearest(to: "b") == 1)
-    #expect(leader.nearest(to: "a") == nil && leader.nearest(to: "x") == nil && leader.nearest(to: "") == nil)
+    #expect(leader.nearest(to: "a") == nil && leader.nearest(to: "") == nil)
+    for rack in ["b", "x"] { #expect((0..<3).map { leader.nearest(to: rack, turn: $0) } == [1, 2, 1]) }
     let without = KafkaCluster(status(at: 0, absent: ["log-1"]), addresses: addresses, racks: racks)
     #expect(without.nearest(to: "b") == 2)
     // Only the leader knows who has what, and a follower sends nobody on.

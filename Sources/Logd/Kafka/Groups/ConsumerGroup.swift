@@ -44,8 +44,8 @@ struct ConsumerGroup {
     case storing
   }
 
-  /// From Kafka's `group.min.session.timeout.ms` to its `group.max.session.timeout.ms`.
-  private static let sessionTimeouts = 6_000...1_800_000
+  /// In milliseconds, up to Kafka's `group.max.session.timeout.ms`.
+  private static let sessionTimeouts = 1_000...1_800_000
   static let newGroupDelay = TimeAmount.seconds(1)
 
   private(set) var members: [Member] = []
@@ -63,6 +63,35 @@ struct ConsumerGroup {
 
   /// Nobody is in it, or about to be.
   var isEmpty: Bool { members.isEmpty && promised.isEmpty }
+
+  /// About what it holds in memory.
+  var byteCount: Int {
+    members.reduce(promised.count * Self.memberBytes) {
+      $0 + Self.bytes(of: $1.protocols) + $1.assignment.readableBytes
+    }
+  }
+
+  /// For a member's names and times, and as much for each protocol beside its metadata.
+  private static let memberBytes = 512
+
+  static func bytes(of protocols: [GroupProtocol]) -> Int {
+    protocols.reduce(memberBytes) { $0 + memberBytes + $1.name.utf8.count + $1.metadata.readableBytes }
+  }
+
+  /// What its members read; nil where they are not consumers, whose metadata begins with a version and these topics.
+  var subscribedTopics: Set<String>? {
+    guard members.isEmpty || protocolType == "consumer" else { return nil }
+    var topics: Set<String> = []
+    for offer in members.flatMap(\.protocols) {
+      var (reader, version, names) = (FieldReader(offer.metadata, version: 0, isFlexible: false), Int16(0), [Text]())
+      do {
+        try reader.code(&version)
+        try reader.code(&names)
+      } catch { return nil }
+      topics.formUnion(names.map(\.value))
+    }
+    return topics
+  }
 
   /// As Kafka's tools show it.
   var state: String {
@@ -191,6 +220,7 @@ struct ConsumerGroup {
     for place in members.indices {
       guard let call = members[place].syncing else { continue }
       members[place].syncing = nil
+      members[place].expiry = now + members[place].sessionTimeout
       actions.append(.sync(call, response))
     }
     let longest = members.map(\.rebalanceTimeout).max() ?? .zero
@@ -211,14 +241,17 @@ struct ConsumerGroup {
       phase = .stable
       return [.store]
     }
-    if place(of: leader) == nil { leader = first.id }
+    // A leader that is away would assign nothing.
+    if place(of: leader).flatMap({ members[$0].joining }) == nil {
+      leader = (members.first { $0.joining != nil } ?? first).id
+    }
     protocolName = chosenProtocol
     let longest = members.map(\.rebalanceTimeout).max() ?? .zero
     phase = .syncing(until: now + longest)
     var actions: [Action] = []
     for place in members.indices {
-      members[place].expiry = now + members[place].sessionTimeout
       guard let call = members[place].joining else { continue }
+      members[place].expiry = now + members[place].sessionTimeout
       members[place].joining = nil
       actions.append(.join(call, joined(members[place])))
     }
@@ -380,7 +413,10 @@ extension ConsumerGroup.Member {
     rebalanceTimeout =
       request.rebalanceTimeoutMilliseconds < 0
       ? sessionTimeout : .milliseconds(Int64(request.rebalanceTimeoutMilliseconds))
-    protocols = request.protocols
+    // Copies: slices would keep alive all that was read with them.
+    protocols = request.protocols.map { offer in
+      .with { ($0.name, $0.metadata) = (offer.name, ByteBuffer(bytes: offer.metadata.readableBytesView)) }
+    }
   }
 }
 

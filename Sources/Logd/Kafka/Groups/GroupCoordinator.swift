@@ -13,8 +13,10 @@ final class GroupCoordinator {
   private static let retention = Duration.seconds(7 * 24 * 3600)
   /// Between looks for groups that nobody has used for so long.
   private static let expiryInterval = TimeAmount.minutes(10)
-  /// Members of a group, and of all: what they say is kept in memory and in the log.
-  private static let maximumMembers = 10_000
+  /// What the members of all groups may hold in memory: more than the log keeps of them.
+  private static let maximumBytes = 8 * GroupTable.maximumBytes
+  /// Of the name that a client gives itself, in characters.
+  private static let longestClient = 255
 
   private enum Waiting {
     case join((JoinGroupRequest.Response) -> Void)
@@ -69,6 +71,14 @@ final class GroupCoordinator {
     }
   }
 
+  /// The same for an answer that has to reflect all that was acknowledged before.
+  func confirm(_ next: @escaping (KafkaErrorCode) -> Void) {
+    guard leadingTerm != nil else { return prepare(next) }
+    topics.confirmEnd { result in
+      if case .success = result { self.prepare(next) } else { next(.coordinatorLoading) }
+    }
+  }
+
   private var leadingTerm: Term? {
     let role = control.nodeStatus.raft.role
     return role.role == .leader ? role.term : nil
@@ -110,8 +120,11 @@ final class GroupCoordinator {
     _ request: JoinGroupRequest, version: Int16, client: String, host: String,
     _ answer: @escaping (JoinGroupRequest.Response) -> Void
   ) {
-    let isNew = groups[request.group]?.members.contains { $0.id == request.member } != true
-    guard !isNew || groups.values.reduce(0, { $0 + $1.members.count }) < Self.maximumMembers else {
+    let client = String(client.unicodeScalars.prefix(Self.longestClient))
+    let known = groups[request.group]?.members.first { $0.id == request.member }
+    let added = ConsumerGroup.bytes(of: request.protocols) - (known.map { ConsumerGroup.bytes(of: $0.protocols) } ?? 0)
+    guard added <= 0 || groups.reduce(added, { $0 + $1.key.utf8.count + $1.value.byteCount }) <= Self.maximumBytes
+    else {
       return Waiting.join(answer).refuse(.coordinatorNotAvailable)
     }
     let call = wait(for: request.group, .join(answer))

@@ -5,17 +5,24 @@ import NIOCore
 
 /// Requests of members. Whoever may consume what has the name of the group may use the group.
 extension KafkaHandlers {
-  private var coordinator: GroupCoordinator { groups.value }
+  var coordinator: GroupCoordinator { groups.value }
 
   func findCoordinators(_ request: FindCoordinatorRequest, _ call: KafkaCall) {
-    let cluster = cluster
+    let cluster = cluster(for: call)
     let leader = cluster.brokers.first { $0.id == cluster.leader }
     var response = FindCoordinatorRequest.Response()
     response.coordinators = request.keys.map { key in
       var coordinator = FindCoordinatorRequest.Coordinator()
       coordinator.key = key.value
-      guard request.kind == FindCoordinatorRequest.Kind.group.rawValue else {
-        (coordinator.error, coordinator.message) = (.invalidRequest, "this server has no transactions yet")
+      guard FindCoordinatorRequest.Kind(rawValue: request.kind) != nil else {
+        (coordinator.error, coordinator.message) = (
+          .invalidRequest, "only groups and transactions have coordinators here"
+        )
+        return coordinator
+      }
+      if directory.topics.topics != nil, directory.topics.clusterVersion < .topics {
+        (coordinator.error, coordinator.message) = (.coordinatorNotAvailable, ProduceError.noTopics.description)
+        report(ProduceError.noTopics.description, "version", call.address)
         return coordinator
       }
       guard let leader else {
@@ -29,9 +36,9 @@ extension KafkaHandlers {
   }
 
   /// Goes on with `.none` when this node coordinates groups and the caller may use this one.
-  private func withCoordinator(of group: String, _ call: KafkaCall, _ next: @escaping (KafkaErrorCode) -> Void) {
+  func withCoordinator(of group: String, _ call: KafkaCall, _ next: @escaping (KafkaErrorCode) -> Void) {
     guard !group.isEmpty else { return next(.invalidGroupID) }
-    guard (try? access.check(.consume, on: group, call)) != nil else { return next(.groupAuthorizationFailed) }
+    guard access.permits(.consume, on: group, call) else { return next(.groupAuthorizationFailed) }
     coordinator.prepare { error in if !call.isEnded { next(error) } }
   }
 
@@ -93,123 +100,124 @@ extension KafkaHandlers {
 
   func commitOffsets(_ request: OffsetCommitRequest, _ call: KafkaCall) {
     withCoordinator(of: request.group, call) { [self] error in
-      var response = OffsetCommitRequest.Response()
-      var places: [PartitionNumber: GroupTable.Place] = [:]
-      let refusal = error == .none ? coordinator.checkCommit(request) : error
-      response.topics = request.topics.map { topic in
-        topic.map { partition in
-          var answer = OffsetCommitRequest.PartitionResult()
-          answer.index = partition.index
-          do throws(KafkaFailure) {
-            guard refusal == .none else { throw KafkaFailure(refusal, "") }
-            places[try number(of: partition.index, in: topic.name, call)] = try Self.place(partition)
-          } catch { answer.error = error.code }
-          return answer
-        }
-      }
-      guard !places.isEmpty else { return call.answer(OffsetCommitRequest.self, response) }
+      let (places, outcomes) = places(
+        in: request.topics, call, refusal: error == .none ? coordinator.checkCommit(request) : error)
+      guard !places.isEmpty else { return call.answer(OffsetCommitRequest.self, .with { $0.topics = outcomes }) }
       directory.topics.change(.places(places), of: request.group) { result in
-        if case .failure(let error) = result {
-          // The coordinator is elsewhere now.
-          let code = KafkaFailure(error).code
-          let told = code == .notLeaderOrFollower ? .notCoordinator : code
-          for topic in response.topics.indices {
-            for partition in response.topics[topic].partitions.indices
-            where response.topics[topic].partitions[partition].error == .none {
-              response.topics[topic].partitions[partition].error = told
-            }
-          }
-        }
-        call.answer(OffsetCommitRequest.self, response)
+        call.answer(
+          OffsetCommitRequest.self, .with { $0.topics = outcomes.failing(with: KafkaErrorCode(ofCoordinator: result)) })
       }
     }
   }
 
-  private static func place(_ partition: OffsetCommitRequest.Partition) throws(KafkaFailure) -> GroupTable.Place {
-    let metadata = partition.metadata ?? ""
-    guard metadata.utf8.count <= maximumMetadataBytes else { throw KafkaFailure(.offsetMetadataTooLarge, "") }
-    return .init(offset: partition.offset, leaderEpoch: partition.leaderEpoch, metadata: metadata)
+  /// Those of a commit that can be kept, and what is wrong with the others.
+  func places(
+    in topics: [TopicPartitions<some CommittedOffset>], _ call: KafkaCall, refusal: KafkaErrorCode
+  ) -> (places: [PartitionNumber: GroupTable.Place], outcomes: [TopicPartitions<PartitionOutcome>]) {
+    var places: [PartitionNumber: GroupTable.Place] = [:]
+    let outcomes = topics.map { topic in
+      topic.map { wanted in
+        let metadata = wanted.metadata ?? ""
+        guard refusal == .none else { return PartitionOutcome(wanted.index, refusal) }
+        guard metadata.utf8.count <= Self.maximumMetadataBytes else {
+          return PartitionOutcome(wanted.index, .offsetMetadataTooLarge)
+        }
+        do throws(KafkaFailure) {
+          let number = try partition(wanted.index, of: topic.name, for: .consume, call)
+          places[number] = .init(offset: wanted.offset, leaderEpoch: wanted.leaderEpoch, metadata: metadata)
+          return PartitionOutcome(wanted.index, .none)
+        } catch { return PartitionOutcome(wanted.index, error.code) }
+      }
+    }
+    return (places, outcomes)
   }
 
-  private func number(
-    of index: Int32, in topic: String, _ call: KafkaCall
-  ) throws(KafkaFailure) -> PartitionNumber {
-    try access.check(.consume, on: topic, call)
-    if topic == TopicName.log.rawValue, index == 0 { return .log }
-    guard let name = try? TopicName(topic), let found = directory.topics.topics?.topic(named: name),
-      found.partitions.indices.contains(Int(index))
-    else { throw KafkaFailure(.unknownTopicOrPartition, "") }
-    return found.partitions[Int(index)]
+  func deleteOffsets(_ request: OffsetDeleteRequest, _ call: KafkaCall) {
+    func refuse(_ error: KafkaErrorCode) { call.answer(OffsetDeleteRequest.self, .with { $0.error = error }) }
+    withCoordinator(of: request.group, call) { [self] error in
+      guard error == .none else { return refuse(error) }
+      guard let group = coordinator.group(named: request.group) else { return refuse(.groupNotFound) }
+      guard let subscribed = group.subscribedTopics else { return refuse(.groupNotEmpty) }
+      var forgotten: [PartitionNumber] = []
+      let outcomes = request.topics.map { topic in
+        topic.map { index in
+          do throws(KafkaFailure) {
+            let number = try partition(index.value, of: topic.name, for: .consume, call)
+            guard !subscribed.contains(topic.name) else {
+              return PartitionOutcome(index.value, .groupSubscribedToTopic)
+            }
+            forgotten.append(number)
+            return PartitionOutcome(index.value, .none)
+          } catch { return PartitionOutcome(index.value, error.code) }
+        }
+      }
+      directory.topics.change(.forget(forgotten), of: request.group) { result in
+        call.answer(
+          OffsetDeleteRequest.self, .with { ($0.error, $0.topics) = (KafkaErrorCode(ofCoordinator: result), outcomes) })
+      }
+    }
   }
 
   func fetchOffsets(_ request: OffsetFetchRequest, _ call: KafkaCall) {
-    coordinator.prepare { [self] prepared in
-      // Another node may lead, and know of later places.
-      directory.topics.confirmEnd { confirmed in
-        guard !call.isEnded else { return }
-        var response = OffsetFetchRequest.Response()
-        response.groups = request.groups.map { group in
-          var result = OffsetFetchRequest.GroupResult()
-          result.name = group.name
-          result.error = prepared
-          if case .failure = confirmed, prepared == .none { result.error = .notCoordinator }
-          if (try? self.access.check(.consume, on: group.name, call)) == nil {
-            result.error = .groupAuthorizationFailed
-          }
-          result.topics = self.places(of: group, result.error, call)
-          return result
+    coordinator.confirm { [self] error in
+      let groups = request.groups.distinct(by: \.name).map { group in
+        OffsetFetchRequest.GroupResult.with {
+          $0.name = group.name
+          $0.error = access.permits(.consume, on: group.name, call) ? error : .groupAuthorizationFailed
+          $0.topics = places(of: group, $0.error, call, requiresStable: request.requiresStable)
         }
-        call.answer(OffsetFetchRequest.self, response)
       }
+      call.answer(OffsetFetchRequest.self, .with { $0.groups = groups })
     }
   }
 
   /// Of version 1 the answer has no error of its own, so each partition has it.
   private func places(
-    of group: OffsetFetchRequest.Group, _ error: KafkaErrorCode, _ call: KafkaCall
+    of group: OffsetFetchRequest.Group, _ error: KafkaErrorCode, _ call: KafkaCall, requiresStable: Bool
   ) -> [OffsetFetchRequest.TopicResult] {
     let known = error == .none ? directory.topics.groups?.groups[group.name]?.places ?? [:] : [:]
-    guard let topics = group.topics else { return allPlaces(known) }
-    return topics.map { topic in
-      topic.map { index in
-        var answer = OffsetFetchRequest.PartitionResult(known: nil, index: index.value)
-        answer.error = error
-        guard error == .none else { return answer }
+    let pending = requiresStable ? directory.topics.transactions?.pendingPlaces(of: group.name) ?? [] : []
+    return (group.topics ?? visible(known.keys, call)).distinct(by: \.name).map { topic in
+      TopicPartitions(name: topic.name, partitions: topic.partitions.distinct(by: \.value)).map { index in
+        var result = OffsetFetchRequest.PartitionResult.with { ($0.index, $0.error) = (index.value, error) }
+        guard error == .none else { return result }
         do throws(KafkaFailure) {
-          return .init(known: known[try number(of: index.value, in: topic.name, call)], index: index.value)
+          let number = try partition(index.value, of: topic.name, for: .consume, call)
+          if pending.contains(number) {
+            result.error = .unstableOffsetCommit
+          } else if let place = known[number] {
+            (result.offset, result.leaderEpoch, result.metadata) = (place.offset, place.leaderEpoch, place.metadata)
+          }
         } catch {
           // A topic that is not there was not read.
-          answer.error = error.code == .topicAuthorizationFailed ? error.code : .none
-          return answer
+          if error.code == .topicAuthorizationFailed { result.error = error.code }
         }
+        return result
       }
     }
   }
 
-  private func allPlaces(_ known: [PartitionNumber: GroupTable.Place]) -> [OffsetFetchRequest.TopicResult] {
-    var results: [String: OffsetFetchRequest.TopicResult] = [:]
-    for (number, place) in known {
-      let topic = directory.topics.topics?.topic(of: number)
-      let name = number == .log ? TopicName.log.rawValue : topic?.name.rawValue
-      guard let name, let index = number == .log ? 0 : topic?.partitions.firstIndex(of: number) else { continue }
-      results[name, default: .init()].name = name
-      results[name]?.partitions.append(.init(known: place, index: Int32(index)))
+  /// Those of the partitions that the caller is to know of, by their names.
+  func visible(_ partitions: some Sequence<PartitionNumber>, _ call: KafkaCall) -> [TopicPartitions<Number<Int32>>] {
+    (directory.topics.topics?.names(of: partitions) ?? []).filter { access.shows($0.topic.rawValue, to: call) }.map {
+      topic, partitions in
+      TopicPartitions(name: topic.rawValue, partitions: partitions.map { Number(Int32($0.index)) })
     }
-    return results.values.sorted { $0.name < $1.name }
   }
 
   // MARK: Looking at groups
 
   func listGroups(_ request: ListGroupsRequest, _ call: KafkaCall) {
-    coordinator.prepare { [self] error in
+    coordinator.confirm { [self] error in
       var response = ListGroupsRequest.Response()
-      response.error = error
-      if error == .none {
+      // Clients ask every server, and put the lists together.
+      response.error = error == .notCoordinator ? .none : error
+      if error == .none, request.types.admits("classic") {
         response.groups = coordinator.names.filter { access.shows($0, to: call) }.compactMap { name in
           guard let group = coordinator.group(named: name) else { return nil }
           var listed = ListGroupsRequest.Group()
           (listed.name, listed.protocolType, listed.state) = (name, group.protocolType, group.state)
-          return request.states.isEmpty || request.states.contains(Text(group.state)) ? listed : nil
+          return request.states.admits(group.state) ? listed : nil
         }
       }
       call.answer(ListGroupsRequest.self, response)
@@ -217,12 +225,12 @@ extension KafkaHandlers {
   }
 
   func describeGroups(_ request: DescribeGroupsRequest, _ call: KafkaCall) {
-    coordinator.prepare { [self] error in
+    coordinator.confirm { [self] error in
       var response = DescribeGroupsRequest.Response()
-      response.groups = request.groups.map { name in
+      response.groups = request.groups.distinct(by: \.value).map { name in
         var result = DescribeGroupsRequest.Group()
         result.name = name.value
-        result.error = (try? access.check(.consume, on: name.value, call)) == nil ? .groupAuthorizationFailed : error
+        result.error = !access.permits(.consume, on: name.value, call) ? .groupAuthorizationFailed : error
         guard result.error == .none, let group = coordinator.group(named: name.value) else {
           result.state = result.error == .none ? "Dead" : ""
           return result
@@ -242,14 +250,14 @@ extension KafkaHandlers {
   }
 
   func deleteGroups(_ request: DeleteGroupsRequest, _ call: KafkaCall) {
-    coordinator.prepare { [self] error in
+    coordinator.confirm { [self] error in
       var response = DeleteGroupsRequest.Response()
       response.results = request.groups.map { name in
         var result = DeleteGroupsRequest.Result()
         result.group = name.value
         let group = error == .none ? coordinator.group(named: name.value) : nil
         result.error =
-          (try? access.check(.consume, on: name.value, call)) == nil
+          !access.permits(.consume, on: name.value, call)
           ? .groupAuthorizationFailed
           : error != .none ? error : group == nil ? .groupNotFound : group?.isEmpty == true ? .none : .groupNotEmpty
         return result
@@ -258,7 +266,7 @@ extension KafkaHandlers {
       guard missing > 0 else { return call.answer(DeleteGroupsRequest.self, response) }
       for place in response.results.indices where response.results[place].error == .none {
         coordinator.delete(response.results[place].group) { result in
-          if case .failure = result { response.results[place].error = .notCoordinator }
+          response.results[place].error = KafkaErrorCode(ofCoordinator: result)
           missing -= 1
           if missing == 0 { call.answer(DeleteGroupsRequest.self, response) }
         }
@@ -267,11 +275,15 @@ extension KafkaHandlers {
   }
 }
 
-extension OffsetFetchRequest.PartitionResult {
-  fileprivate init(known place: GroupTable.Place?, index: Int32) {
-    self.init()
-    self.index = index
-    guard let place else { return }
-    (offset, leaderEpoch, metadata) = (place.offset, place.leaderEpoch, place.metadata)
+extension [Text] {
+  /// As a filter of a list: an empty one admits everything.
+  func admits(_ name: String) -> Bool { isEmpty || contains { $0.value.lowercased() == name.lowercased() } }
+}
+
+extension Array {
+  /// Each once. By naming one large thing again and again, a small request could ask for gigabytes.
+  func distinct<Key: Hashable>(by key: (Element) -> Key) -> Self {
+    var seen: Set<Key> = []
+    return filter { seen.insert(key($0)).inserted }
   }
 }

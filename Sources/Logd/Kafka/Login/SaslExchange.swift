@@ -1,0 +1,94 @@
+import FoundationEssentials
+
+/// The server's side of one login: PLAIN (RFC 4616) or SCRAM (RFC 5802). A value: tokens in, tokens out.
+struct SaslExchange {
+  enum Mechanism: String, CaseIterable {
+    case plain = "PLAIN"
+    case scramSHA256 = "SCRAM-SHA-256"
+    case scramSHA512 = "SCRAM-SHA-512"
+  }
+
+  enum Step: Equatable {
+    case challenge(String)
+    case success(PasswordUsers.User, token: String)
+    case failure(String)
+  }
+
+  /// What SCRAM's first round has settled.
+  private struct Challenge {
+    var name: String
+    /// The GS2 header, which the client repeats under its proof.
+    var header: String
+    var nonce: String
+    var transcript: String
+  }
+
+  /// It does not tell which of the two.
+  static let wrongCredentials = Step.failure("the user name or the password is wrong")
+  private static let impersonation = Step.failure(
+    "acting as another user is not supported; leave the authorization ID out")
+
+  private let mechanism: Mechanism
+  private let nonce: String
+  private var challenge: Challenge?
+
+  /// - Parameter nonce: random, printable, and without commas.
+  init(_ mechanism: Mechanism, nonce: String) {
+    self.mechanism = mechanism
+    self.nonce = nonce
+  }
+
+  private var malformed: Step { .failure("this is not a valid message of \(mechanism.rawValue)") }
+
+  mutating func take(_ token: [UInt8], _ users: PasswordUsers) -> Step {
+    let fields = token.split(separator: mechanism == .plain ? 0 : UInt8(ascii: ","), omittingEmptySubsequences: false)
+    let texts = fields.compactMap { String(validating: $0, as: UTF8.self) }
+    guard texts.count == fields.count else { return malformed }
+    if mechanism == .plain { return checkPassword(texts, users) }
+    guard let challenge else { return makeChallenge(texts, users) }
+    return checkProof(texts, challenge, users)
+  }
+
+  private func checkPassword(_ fields: [String], _ users: PasswordUsers) -> Step {
+    guard fields.count == 3 else { return malformed }
+    guard fields[0].isEmpty || fields[0] == fields[1] else { return Self.impersonation }
+    let digest = users.digest(of: fields[2].utf8)
+    guard let user = users.users[fields[1]], digest.isSameSecret(as: user.digest) else { return Self.wrongCredentials }
+    return .success(user, token: "")
+  }
+
+  private mutating func makeChallenge(_ fields: [String], _ users: PasswordUsers) -> Step {
+    guard fields.count >= 4, ["n", "y"].contains(fields[0]), let escaped = fields[2].value(of: "n"),
+      let clientNonce = fields[3].value(of: "r")
+    else { return malformed }
+    guard fields[1].isEmpty || fields[1].value(of: "a") == escaped else { return Self.impersonation }
+    let name = escaped.replacing("=2C", with: ",").replacing("=3D", with: "=")
+    let token =
+      "r=\(clientNonce)\(nonce),s=\(Data(users.salt(of: name)).base64EncodedString()),i=\(ScramKeys.iterations)"
+    challenge = Challenge(
+      name: name, header: "\(fields[0]),\(fields[1]),", nonce: clientNonce + nonce,
+      transcript: (fields.dropFirst(2) + [token]).joined(separator: ","))
+    return .challenge(token)
+  }
+
+  private func checkProof(_ fields: [String], _ challenge: Challenge, _ users: PasswordUsers) -> Step {
+    // librdkafka before 2.6.1 sends its own part of the nonce twice.
+    guard fields.count >= 3, fields[0].value(of: "c") == Data(challenge.header.utf8).base64EncodedString(),
+      fields[1].value(of: "r")?.hasSuffix(challenge.nonce) == true,
+      let proof = fields.last?.value(of: "p").flatMap({ Data(base64Encoded: $0) })
+    else { return malformed }
+    let hash: ScramHash = mechanism == .scramSHA256 ? .sha256 : .sha512
+    let transcript = ([challenge.transcript] + fields.dropLast()).joined(separator: ",")
+    guard let user = users.users[challenge.name],
+      let signature = user.keys[hash]?.verify(Array(proof), of: Array(transcript.utf8), hash)
+    else { return Self.wrongCredentials }
+    return .success(user, token: "v=\(Data(signature).base64EncodedString())")
+  }
+}
+
+extension String {
+  /// Of a SCRAM attribute, `n=alice`.
+  fileprivate func value(of attribute: String) -> String? {
+    utf8.starts(with: "\(attribute)=".utf8) && utf8.count > 2 ? String(decoding: utf8.dropFirst(2), as: UTF8.self) : nil
+  }
+}

@@ -1,0 +1,241 @@
+import NIOCore
+import TestSupport
+import Testing
+
+@testable import CommitLog
+
+@Suite struct TransactionTests {
+  private static let (first, second) = (PartitionNumber(1), PartitionNumber(2))
+
+  /// A leader's log with one topic of two partitions.
+  private final class World {
+    var state = DerivedState()
+    var now = Timestamp(milliseconds: 1_000_000)
+    var maximumEntryBytes = 1 << 20
+    private(set) var entries: UInt64 = 0
+    private var batches: [PartitionNumber: [TopicBatch]] = [:]
+
+    init() {
+      append(RecordBatch(clusterVersion: .topics))
+      append(
+        .topicChange(.create(id: TopicID(high: 0, low: 1), name: "t", partitions: 2, settings: .init()), timestamp: now)
+      )
+    }
+
+    func append(_ entry: RecordBatch) {
+      entries += 1
+      state.apply(entry.stamped(index: LogIndex(entries), term: Term(1), baseOffset: Offset(0), appendTime: now))
+      for part in entry.topicParts { batches[part.partition, default: []].append(part.batch) }
+    }
+
+    /// - Parameter surviving: how many of the entries are committed before the leader dies.
+    @discardableResult
+    func ask(
+      _ request: TransactionRequest, _ name: String = "a", surviving: Int = .max
+    ) throws(TransactionRefusal) -> ProducerEpoch {
+      let plan = TransactionPlanner(state, now: now, maximumEntryBytes: maximumEntryBytes).plan(request, of: name)
+      #expect(!plan.entries.isEmpty && plan.entries.allSatisfy { $0.byteCount <= maximumEntryBytes })
+      plan.entries.prefix(surviving).forEach(append)
+      return try plan.answer.get()
+    }
+
+    @discardableResult
+    func start(_ name: String = "a", after current: ProducerEpoch? = nil, surviving: Int = .max) throws -> ProducerEpoch
+    {
+      try ask(
+        .start(current: current, timeoutMilliseconds: 60_000, unusedID: Int64(entries)), name, surviving: surviving)
+    }
+
+    func write(_ value: String, to partition: PartitionNumber, by producer: ProducerEpoch, _ name: String = "a") throws
+    {
+      try ask(.add(producer, [partition]), name)
+      var builder = TopicBatch.Builder(producer: TopicProducer(id: producer.id, epoch: producer.epoch, sequence: 0))
+      builder.append(key: nil, value: ByteBuffer(string: value), timestamp: now)
+      let next = try #require(state.topics.partition(partition)).nextOffset
+      append(RecordBatch(topics: [(partition, builder.finish().transactional)], baseOffsets: [next]))
+    }
+
+    /// What a consumer of committed records sees, reading one batch at a time. Each batch has one offset.
+    func read(_ partition: PartitionNumber) throws -> [String] {
+      let (all, end) = (
+        batches[partition] ?? [], state.transactions.stableEnd(of: try #require(state.topics.partition(partition)))
+      )
+      return try all.prefix(Int(end.rawValue)).filter { batch in
+        var search = AbortSearch([batch], state.transactions.aborts(in: partition))
+        while let next = search.next { search.pass(all[Int(next.rawValue)]) }
+        return !batch.isControl && !search.batches[0].isAborted
+      }.flatMap { try $0.records.compactMap { $0.record.value.map(String.init(buffer:)) } }
+    }
+
+    var place: Int64? { state.groups.groups["g"]?.places[first]?.offset }
+  }
+
+  private let world = World()
+
+  @Test(arguments: [true, false])
+  func `One entry ends a transaction in all partitions and groups`(commits: Bool) throws {
+    let producer = try world.start()
+    try world.write("x", to: Self.first, by: producer)
+    try world.write("y", to: Self.second, by: producer)
+    try world.ask(.move(producer, group: "g", [Self.first: .init(offset: 7)]))
+    #expect(try world.read(Self.first) == [] && world.place == nil)
+    #expect(world.state.transactions.pendingPlaces(of: "g") == [Self.first])
+    try world.ask(.end(producer, commits: commits), surviving: 1)
+    #expect(try world.read(Self.first) + world.read(Self.second) == (commits ? ["x", "y"] : []))
+    #expect(world.place == (commits ? 7 : nil) && world.state.transactions.pendingPlaces(of: "g").isEmpty)
+    // A retry writes no second marker, and the opposite is refused.
+    try world.ask(.end(producer, commits: commits))
+    #expect(throws: TransactionRefusal.notOpen) { try world.ask(.end(producer, commits: !commits)) }
+    #expect(world.state.topics.partition(Self.first)?.nextOffset == Offset(2))
+  }
+
+  @Test func `A transaction may have offsets alone`() throws {
+    let producer = try world.start()
+    let move = TransactionRequest.move(producer, group: "g", [Self.first: .init(offset: 3)])
+    #expect(throws: TransactionRefusal.notOpen) { try world.ask(move) }
+    for request in [.add(producer, []), move, .end(producer, commits: true)] { try world.ask(request) }
+    #expect(world.place == 3)
+  }
+
+  @Test func `Records go only where the open transaction of their name has said`() throws {
+    let producer = try world.start()
+    try world.start("b")
+    try world.ask(.add(producer, [Self.first]))
+    func refusal(_ name: String, _ partition: PartitionNumber, epoch: Int16 = 0) -> TransactionRefusal? {
+      world.state.transactions.refusal(
+        of: TopicProducer(id: producer.id, epoch: epoch, sequence: 0), named: name, in: partition)
+    }
+    #expect(refusal("a", Self.first) == nil && refusal("a", Self.second) == .notOpen)
+    #expect(refusal("b", Self.first) == .unknownProducer && refusal("a", Self.first, epoch: 1) == .fenced)
+    try world.ask(.end(producer, commits: false))
+    #expect(refusal("a", Self.first) == .notOpen)
+  }
+
+  @Test(arguments: [1, 2])
+  func `A new instance fences the old one, even if the leader dies halfway`(surviving: Int) throws {
+    let old = try world.start()
+    try world.write("half", to: Self.first, by: old)
+    try world.start(surviving: surviving)
+    #expect(throws: TransactionRefusal.fenced) { try world.ask(.add(old, [Self.second])) }
+    #expect(throws: TransactionRefusal.fenced) { try world.ask(.end(old, commits: true)) }
+    let new = try world.start()
+    #expect(throws: TransactionRefusal.fenced) { try world.start(after: old) }
+    try world.write("whole", to: Self.first, by: new)
+    try world.ask(.end(new, commits: true))
+    #expect(try world.read(Self.first) == ["whole"])
+  }
+
+  @Test func `A producer may ask for its next epoch twice, and gets a new ID after the last`() throws {
+    let old = ProducerEpoch(id: 99, epoch: .max - 2)
+    world.append(
+      .transactionChange(.start(name: "a", old, previous: nil, timeoutMilliseconds: 1), timestamp: world.now))
+    let last = try world.start(after: old)
+    #expect(try world.start(after: old) == last && last == ProducerEpoch(id: 99, epoch: .max - 1))
+    try world.write("x", to: Self.first, by: last)
+    let renewed = try world.start(after: last)
+    #expect(try world.start(after: last) == renewed && renewed.id != 99 && renewed.epoch == 0)
+  }
+
+  @Test(arguments: [Duration.seconds(61), .seconds(-365 * 86_400)])
+  func `A transaction that times out stops holding up others, also when a clock was wrong`(step: Duration) throws {
+    let (slow, other) = (try world.start(), try world.start("b"))
+    try world.write("slow", to: Self.first, by: slow)
+    try world.write("quick", to: Self.first, by: other, "b")
+    try world.ask(.end(other, commits: true), "b")
+    #expect(try world.read(Self.first) == [] && world.state.transactions.overdue(at: world.now) == [])
+    world.now = world.now.advanced(by: step)
+    try world.ask(.expire)
+    #expect(try world.read(Self.first) == ["quick"])
+    #expect(throws: TransactionRefusal.fenced) { try world.ask(.end(slow, commits: true)) }
+    world.now = world.now.advanced(by: .seconds(8 * 86_400))
+    for name in world.state.transactions.overdue(at: world.now) { try world.ask(.expire, name) }
+    #expect(world.state.transactions.sessions.isEmpty && world.state.transactions.byteCount == 0)
+  }
+
+  @Test func `A transaction whose markers would not fit one entry is refused before it writes`() throws {
+    let producer = try world.start()
+    world.maximumEntryBytes = 150
+    try world.ask(.add(producer, [Self.first]))
+    #expect(throws: TransactionRefusal.tooLarge) { try world.ask(.add(producer, [Self.second])) }
+    try world.ask(.end(producer, commits: true))
+  }
+
+  @Test func `A commit whose offsets have no room is refused, not done by half`() throws {
+    let producer = try world.start()
+    try world.write("x", to: Self.first, by: producer)
+    try world.ask(.move(producer, group: "g", [Self.first: .init(offset: 1)]))
+    let filling = GroupChange.generation(ByteBuffer(repeating: 0, count: GroupTable.maximumBytes - 20))
+    world.append(.groupChanges(GroupChanges([("h", filling)]), timestamp: world.now))
+    #expect(throws: TransactionRefusal.full) { try world.ask(.end(producer, commits: true)) }
+    try world.ask(.end(producer, commits: false))
+  }
+
+  @Test func `Idle names make room for new ones after five minutes`() throws {
+    let long = String(repeating: "n", count: 32_700)
+    for number in 0..<128 { try world.start("\(number)\(long)") }
+    #expect(throws: TransactionRefusal.full) { try world.start(long) }
+    world.now = world.now.advanced(by: .seconds(301))
+    try world.start(long)
+    #expect(world.state.transactions.sessions.count == 128)
+  }
+
+  @Test func `A transaction can end after its topic was deleted`() throws {
+    let producer = try world.start()
+    try world.write("x", to: Self.first, by: producer)
+    world.append(.topicChange(.delete(id: TopicID(high: 0, low: 1)), timestamp: world.now))
+    try world.ask(.end(producer, commits: true))
+    #expect(
+      world.state.transactions.firstOffsets.isEmpty && world.state.transactions.sessions["a"]?.phase == .committed)
+  }
+
+  @Test func `Aborts beyond those that are remembered stay hidden`() throws {
+    let producer = try world.start()
+    for number in 0..<TransactionTable.maximumAborts + 3 {
+      try world.write("\(number)", to: Self.first, by: producer)
+      try world.ask(.end(producer, commits: number == 5))
+    }
+    #expect(try world.read(Self.first) == ["5"] && world.state.transactions.abortCount == 2)
+  }
+
+  @Test(arguments: 0..<40 as Range<UInt64>)
+  func `Readers see what a plain list of transactions says, through restarts and forgotten aborts`(seed: UInt64) throws
+  {
+    var random = SeededGenerator(seed: seed)
+    var producers = try (0..<3).map { try world.start("\($0)") }
+    var model: [(value: String, writer: Int, partition: PartitionNumber, commits: Bool?)] = []
+    for step in 0..<80 {
+      let writer = Int.random(in: 0..<3, using: &random)
+      let open = model.indices.filter { model[$0].writer == writer && model[$0].commits == nil }
+      switch Int.random(in: 0..<10, using: &random) {
+      case 0:
+        producers[writer] = try world.start("\(writer)")
+        for place in open { model[place].commits = false }
+      case 1...4 where !open.isEmpty:
+        let commits = Bool.random(using: &random)
+        try world.ask(.end(producers[writer], commits: commits), "\(writer)")
+        for place in open { model[place].commits = commits }
+      default:
+        let partition = Bool.random(using: &random) ? Self.first : Self.second
+        try world.write("\(step)", to: partition, by: producers[writer], "\(writer)")
+        model.append(("\(step)", writer, partition, nil))
+      }
+      #expect(DerivedState(decodingForReplica: world.state.encodedForReplica()) == world.state)
+      if Int.random(in: 0..<20, using: &random) == 0 {
+        // The table is the last part of a checkpoint.
+        var (checkpoint, table) = (world.state.encodedForReplica(), ByteBuffer())
+        var forgetful = world.state.transactions
+        forgetful.encode(into: &table)
+        checkpoint.moveWriterIndex(to: checkpoint.writerIndex - table.readableBytes)
+        forgetful.aborts = forgetful.aborts.mapValues(\.forgotten)
+        forgetful.encode(into: &checkpoint)
+        world.state = try #require(DerivedState(decodingForReplica: checkpoint))
+      }
+      for partition in [Self.first, Self.second] {
+        let expected = model.filter { $0.partition == partition }.prefix { $0.commits != nil }.filter {
+          $0.commits == true
+        }
+        try #require(try world.read(partition) == expected.map(\.value), "seed \(seed), step \(step)")
+      }
+    }
+  }
+}

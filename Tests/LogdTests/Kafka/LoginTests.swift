@@ -1,0 +1,71 @@
+import Authorization
+import Foundation
+import Testing
+
+@testable import Logd
+
+@Suite struct LoginTests {
+  private static func users(_ text: String = "users:\n  ann: 007\n  \"a,b=c\": \"pass word\"\n") throws -> PasswordUsers
+  {
+    try PasswordUsers(bytes: Array(text.utf8), secret: [1])
+  }
+
+  private static func name(_ step: SaslExchange.Step) -> String? {
+    if case .success(let user, _) = step { user.identity.subject.text } else { nil }
+  }
+
+  @Test(arguments: [
+    ("\0ann\0007", true), ("ann\0ann\0007", true), ("\0ann\07", false), ("\0ann\0", false), ("\0bob\0007", false),
+    ("root\0ann\0007", false), ("\0ann\0007\0", false), ("", false),
+  ])
+  func `PLAIN takes the user's own password and nothing else`(token: String, isRight: Bool) throws {
+    var exchange = SaslExchange(.plain, nonce: "n")
+    #expect(Self.name(exchange.take(Array(token.utf8), try Self.users())) == (isRight ? "ann" : nil))
+  }
+
+  @Test func `SCRAM's keys are those of the example in RFC 7677`() throws {
+    func bytes(_ base64: String) throws -> [UInt8] { Array(try #require(Data(base64Encoded: base64))) }
+    let (salt, nonce) = ("W22ZaJ0SNY7soEsUEjb6gQ==", "rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0")
+    let keys = ScramKeys(password: Array("pencil".utf8), salt: try bytes(salt), .sha256)
+    let transcript = Array("n=user,r=rOprNGfwEbeRWgbNEkqO,r=\(nonce),s=\(salt),i=4096,c=biws,r=\(nonce)".utf8)
+    let proof = try bytes("dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ=")
+    #expect(try keys.verify(proof, of: transcript, .sha256) == bytes("6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4="))
+    for wrong in [[], proof + [0], proof.reversed()] { #expect(keys.verify(wrong, of: transcript, .sha256) == nil) }
+  }
+
+  @Test func `A proof counts for one login only`() throws {
+    let (users, hash, first) = (try Self.users(), ScramHash.sha512, "n=a=2Cb=3Dc,r=client")
+    let salt = users.salt(of: "a,b=c")
+    let challenge = "r=clientone,s=\(Data(salt).base64EncodedString()),i=4096"
+    let key = hash.sign(Array("Client Key".utf8), with: hash.derive(Array("pass word".utf8), salt: salt))
+    let signature = hash.sign(Array("\(first),\(challenge),c=biws,r=clientone".utf8), with: hash.digest(of: key))
+    let proof = Data(zip(key, signature).map { $0 ^ $1 }).base64EncodedString()
+    for (nonce, expected) in [("one", "a,b=c"), ("two", nil)] {
+      var exchange = SaslExchange(.scramSHA512, nonce: nonce)
+      _ = exchange.take(Array("n,,\(first)".utf8), users)
+      #expect(Self.name(exchange.take(Array("c=biws,r=client\(nonce),p=\(proof)".utf8), users)) == expected)
+    }
+  }
+
+  @Test func `An unknown user is challenged like any other`() throws {
+    var (one, other) = (SaslExchange(.scramSHA256, nonce: "n"), SaslExchange(.scramSHA256, nonce: "n"))
+    let token = Array("n,,n=ann,r=c".utf8)
+    #expect(try one.take(token, Self.users()) == other.take(token, Self.users("users:")))
+  }
+
+  @Test func `The file may have a BOM and CRLF, or be UTF-16`() throws {
+    let text = "\u{FEFF}users:\r\n  ann: secret\r\n"
+    for bytes in [Array(text.utf8), Array(try #require(text.data(using: .utf16LittleEndian)))] {
+      #expect(try PasswordUsers(bytes: bytes, secret: [1]) == Self.users("users: {ann: secret}"))
+    }
+  }
+
+  @Test(arguments: [
+    "ann: hunter2", "users:\n  ann:hunter2", "users: {ann:hunter2}", "users:\n  ann: [hunter2]",
+    "users:\n  ann: *hunter2",
+  ])
+  func `A wrong file is refused by line, without showing a password`(text: String) throws {
+    let error = try #require(throws: EditedFileError.self) { try Self.users(text) }
+    #expect(error.description.hasPrefix("line ") && !error.description.contains("hunter2"))
+  }
+}
