@@ -30,6 +30,15 @@ struct TopicsCommand: ParsableCommand {
   enum Format: String, CaseIterable, ExpressibleByArgument {
     case table
     case json
+
+    func print(_ objects: [some Encodable & Sendable], _ table: @autoclosure () -> String) throws {
+      var output = Output(isLive: false)
+      switch self {
+      case .table: try output.write(Array(table().utf8))
+      case .json: for object in objects { try output.write(try JSONText.line(object)) }
+      }
+      try output.flush()
+    }
   }
 }
 
@@ -53,12 +62,7 @@ struct TopicsListCommand: AsyncParsableCommand {
   func run() async throws {
     try await self.connection.withClient { client in
       let topics = try await client.topics()
-      var output = Output(isLive: false)
-      switch self.format {
-      case .table: try output.write(Array(Self.table(topics).utf8))
-      case .json: for topic in topics { try output.write(try JSONText.line(JSONTopic(topic))) }
-      }
-      try output.flush()
+      try self.format.print(topics.map(JSONTopic.init), Self.table(topics))
     }
   }
 
@@ -98,14 +102,7 @@ struct TopicsDescribeCommand: AsyncParsableCommand {
 
   func run() async throws {
     try await self.connection.withClient { client in
-      var output = Output(isLive: false)
-      for topic in try await client.topics([self.name]) {
-        switch self.format {
-        case .table: try output.write(Array(Self.text(topic).utf8))
-        case .json: try output.write(try JSONText.line(JSONTopic(topic)))
-        }
-      }
-      try output.flush()
+      for topic in try await client.topics([self.name]) { try self.format.print([JSONTopic(topic)], Self.text(topic)) }
     }
   }
 

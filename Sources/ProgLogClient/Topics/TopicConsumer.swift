@@ -246,7 +246,7 @@ extension ProgLogError {
   }
 
   /// One that says which of several partitions it is about.
-  fileprivate static func ofPartition(
+  package static func ofPartition(
     _ partition: Int, in topic: String, requested: UInt64, range: Range<UInt64>?
   ) -> ProgLogError {
     let metadata = [

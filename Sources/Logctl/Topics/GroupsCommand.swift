@@ -1,0 +1,262 @@
+import ArgumentParser
+import FoundationEssentials
+import ProgLogAPI
+@_spi(Topics) import ProgLogClient
+
+/// Shows and changes consumer groups.
+struct GroupsCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "groups", abstract: "Shows how far consumer groups have read, and moves or deletes them.",
+    discussion: """
+      A group is a name under which readers keep their offsets: the group.id of Kafka's clients. It begins when somebody \
+      uses it, and is forgotten after 7 days without use.
+
+      Examples:
+        logctl groups list
+        logctl groups describe billing
+        logctl groups reset billing --topic orders --to-time 1h
+        logctl groups delete billing
+      """,
+    subcommands: [
+      GroupsListCommand.self, GroupsDescribeCommand.self, GroupsResetCommand.self, GroupsDeleteCommand.self,
+    ])
+}
+
+struct GroupsListCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "list", abstract: "Lists the groups that you may use.",
+    discussion: """
+      LAG counts the offsets that a group has yet to read, in the partitions for which it has committed one.
+
+      Examples:
+        logctl groups list
+        logctl groups list --format json | jq 'select(.lag > 1000)'
+      """)
+
+  @Option(help: "table: for people; json: one object per line.")
+  var format = TopicsCommand.Format.table
+
+  @OptionGroup var connection: ConnectionOptions
+
+  func run() async throws {
+    try await self.connection.withClient { client in
+      let groups = try await client.groups().map(GroupView.init)
+      try self.format.print(groups, GroupView.table(groups))
+    }
+  }
+}
+
+struct GroupsDescribeCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "describe", abstract: "Shows the members of a group, and its lag in each partition.",
+    discussion: """
+      LAG counts the offsets that the group has yet to read; the end of a transaction takes one, too. SECONDS is the age of \
+      the first record that it has not read, by that record's timestamp.
+
+      Examples:
+        logctl groups describe billing
+        logctl groups describe billing --format json
+      """)
+
+  @Argument(help: ArgumentHelp("The group.", valueName: "name"))
+  var name: String
+
+  @Option(help: "table: for people; json: an object.")
+  var format = TopicsCommand.Format.table
+
+  @OptionGroup var connection: ConnectionOptions
+
+  func run() async throws {
+    try await self.connection.withClient { client in
+      var group = try await client.existingGroup(self.name)
+      for (place, partition) in group.partitions.enumerated() {
+        group.partitions[place].lagSeconds = 0
+        guard partition.lag > 0 else { continue }
+        let unread = client.consume(
+          topic: partition.topic, partition: partition.partition, from: .offset(partition.latest - partition.lag),
+          limit: 1)
+        for try await first in unread {
+          group.partitions[place].lagSeconds = first.record.timestamp.map { max(0, Int(Date().timeIntervalSince($0))) }
+        }
+      }
+      try self.format.print([group], group.text)
+    }
+  }
+}
+
+struct GroupsResetCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "reset", abstract: "Sets where a group goes on reading a topic.",
+    discussion: """
+      Stop the group's members first. Prints the old and the new offset of each partition, so that you can undo it.
+
+      Examples:
+        logctl groups reset billing --topic orders --to earliest
+        logctl groups reset billing --topic orders --to-time 1h --dry-run
+        logctl groups reset billing --topic orders --partition 2 --to 1500
+      """)
+
+  @Argument(help: ArgumentHelp("The group; it is created if there is none.", valueName: "name"))
+  var name: String
+
+  @Option(help: ArgumentHelp("The topic.", valueName: "name"))
+  var topic: String
+
+  @Option(help: ArgumentHelp("Only this partition.", valueName: "number"))
+  var partition: UInt32?
+
+  @Option(
+    help: ArgumentHelp("An offset, earliest or latest.", valueName: "position"),
+    transform: ConsumePosition.init(argument:))
+  var to: ConsumePosition?
+
+  @Option(
+    parsing: .unconditional,
+    help: ArgumentHelp("The first record appended at that time or later: \(PointInTime.forms).", valueName: "time"),
+    transform: { try PointInTime(argument: $0) })
+  var toTime: PointInTime?
+
+  @Flag(help: "Only print what would change.")
+  var dryRun = false
+
+  @OptionGroup var connection: ConnectionOptions
+
+  func validate() throws {
+    guard (self.to == nil) != (self.toTime == nil) else {
+      throw ValidationError("say where to go on with either --to or --to-time")
+    }
+  }
+
+  func run() async throws {
+    try await self.connection.withClient { client in
+      let old = try await client.committedOffsets(group: self.name, topic: self.topic)
+      let all = try await client.offsets(topic: self.topic).indices
+      var new: [Int: UInt64] = [:]
+      for partition in self.partition.map({ [Int($0)] }) ?? Array(all) {
+        new[partition] = try await self.offset(in: partition, client)
+      }
+      if !self.dryRun { try await client.commit(new, group: self.name, topic: self.topic) }
+      let rows = new.sorted { $0.key < $1.key }.map { ["\($0)", old[$0].map { "\($0)" } ?? "-", "\($1)"] }
+      try Console.say(String(TextTable.text([["PARTITION", "OLD", "NEW"]] + rows).dropLast()))
+    }
+  }
+
+  private func offset(in partition: Int, _ client: ProgLogClient) async throws -> UInt64 {
+    if let time = self.toTime { return try await client.offset(at: time.date, topic: self.topic, partition: partition) }
+    let range = try await client.offsets(topic: self.topic, partition: partition)
+    guard case .offset(let offset) = self.to else { return self.to == .earliest ? range.lowerBound : range.upperBound }
+    guard range.lowerBound...range.upperBound ~= offset else {
+      throw ProgLogError.ofPartition(partition, in: self.topic, requested: offset, range: range)
+    }
+    return offset
+  }
+}
+
+struct GroupsDeleteCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "delete", abstract: "Deletes a group with its offsets.",
+    discussion: """
+      Stop its members first. No record is deleted. Asks you to type the group's name, unless you give --yes.
+
+      Examples:
+        logctl groups delete billing
+      """)
+
+  @Argument(help: ArgumentHelp("The group.", valueName: "name"))
+  var name: String
+
+  @Flag(help: "Delete it without asking.")
+  var yes = false
+
+  @OptionGroup var connection: ConnectionOptions
+
+  func run() async throws {
+    try await self.connection.withClient { client in
+      _ = try await client.existingGroup(self.name)
+      if !self.yes {
+        try await Confirmation().ask(before: "delete group \(self.name) with its offsets", word: self.name)
+      }
+      try await client.deleteGroup(self.name)
+      try Console.say("group \(self.name) is deleted")
+    }
+  }
+}
+
+extension ProgLogClient {
+  private struct UnknownGroup: Error, CustomStringConvertible {
+    let name: String
+
+    var description: String { "there is no group \"\(self.name)\"; 'logctl groups list' shows those that exist" }
+  }
+
+  fileprivate func existingGroup(_ name: String) async throws -> GroupView {
+    guard let group = try await self.groups(named: name).first else { throw UnknownGroup(name: name) }
+    return GroupView(group)
+  }
+}
+
+/// A group as it is printed.
+struct GroupView: Encodable, Sendable {
+  struct Member: Encodable, Sendable {
+    let id: String
+    let client: String
+    let host: String
+  }
+
+  struct Partition: Encodable, Sendable {
+    let topic: String
+    let partition: Int
+    let offset: UInt64
+    let latest: UInt64
+    let lag: UInt64
+    /// nil: nobody has looked.
+    var lagSeconds: Int?
+
+    private enum CodingKeys: String, CodingKey {
+      case topic, partition, offset, latest, lag
+      case lagSeconds = "lag_seconds"
+    }
+  }
+
+  let name: String
+  let state: String
+  let members: [Member]
+  var partitions: [Partition]
+  let lag: UInt64
+
+  init(_ group: Proglog_Admin_V1_Group) {
+    (self.name, self.state) = (group.name, group.state)
+    self.members = group.members.map { Member(id: $0.id, client: $0.client, host: $0.host) }
+    self.partitions = group.offsets.map { place in
+      // What retention has removed cannot be read any more.
+      let next = min(max(place.offset, place.startOffset), place.endOffset)
+      return Partition(
+        topic: place.topic, partition: Int(place.partition), offset: place.offset, latest: place.endOffset,
+        lag: place.endOffset - next)
+    }
+    self.lag = self.partitions.reduce(0) { $0 + $1.lag }
+  }
+
+  static func table(_ groups: [GroupView]) -> String {
+    TextTable.text(
+      [["NAME", "STATE", "MEMBERS", "LAG"]]
+        + groups.map { [Self.shown($0.name), $0.state, "\($0.members.count)", "\($0.lag)"] })
+  }
+
+  var text: String {
+    let partitions = self.partitions.map {
+      [$0.topic, "\($0.partition)", "\($0.offset)", "\($0.latest)", "\($0.lag)", $0.lagSeconds.map { "\($0)" } ?? "-"]
+    }
+    let tables = [
+      [["TOPIC", "PARTITION", "OFFSET", "LATEST", "LAG", "SECONDS"]] + partitions,
+      [["MEMBER", "CLIENT", "HOST"]] + self.members.map { [$0.id, $0.client, $0.host].map(Self.shown) },
+    ]
+    return ([Self.table([self])] + tables.filter { $0.count > 1 }.map(TextTable.text)).joined(separator: "\n")
+  }
+
+  /// Clients choose these names, and must not be able to steer an administrator's terminal with them.
+  private static func shown(_ name: String) -> String {
+    name.unicodeScalars.map { $0.properties.generalCategory == .control ? $0.escaped(asASCII: true) : String($0) }
+      .joined()
+  }
+}
