@@ -30,7 +30,11 @@ struct TeamTests {
     try await Cluster.withNamespace("log") { home in
       try await Cluster.withNamespace("shop") { shop in
         let log = try ProgLogResource(namespace: home)
+        try await Cluster.kubectl(
+          "create", "secret", "generic", "passwords", "-n", home, "--from-literal=users.yaml=users: {ann: sesame}")
         try await log.apply(spec: [
+          "kafka": ["usersSecret": "passwords"],
+          "acl": ["rules": [["subject": "ann", "object": "shop.*", "actions": ["consume"]]]],
           "replicas": 3, "versionDelay": "0s", "grants": [["namespace": shop, "prefix": "shop."]],
         ])
         let place = ["name": log.name, "namespace": home]
@@ -58,6 +62,22 @@ struct TeamTests {
         }
         let refused = try await logctl("produce", "1 chair")
         #expect(refused.status != 0 && refused.errors.contains("\(shop)/till"), "\(refused)")
+
+        let brokers = try await Cluster.kubectl(
+          "get", "proglog", log.name, "-n", home, "-o", "jsonpath={.status.kafka.externalBootstrapServers}")
+        let logins = [
+          ["security.protocol=ssl", "ssl.certificate.location=\(till.files[3])", "ssl.key.location=\(till.files[5])"],
+          ["security.protocol=sasl_ssl", "sasl.mechanism=SCRAM-SHA-512", "sasl.username=ann", "sasl.password=sesame"],
+        ]
+        for login in logins {
+          try await Cluster.eventually("a Kafka client outside the cluster reads with \(login[0])") { () -> Void? in
+            let read = try await run(
+              "/usr/bin/timeout",
+              ["20", "kcat", "-b", brokers, "-C", "-t", "shop.orders", "-c", "1", "-q"]
+                + (login + ["ssl.ca.location=\(till.files[1])"]).flatMap { ["-X", $0] })
+            return read.output == "2 chairs\n" ? () : nil
+          }
+        }
 
         try await Cluster.kubectl("delete", "plogtopic,ploguser", "--all", "-n", shop)
         try await Cluster.eventually("the Secret went with its user") { () -> Void? in

@@ -95,7 +95,7 @@ import Yams
     "volumeMounts[].name": "other", "volumeMounts[].mountPath": "/other", "versionDelay": "1h",
     "grants": [["namespace": "shop", "prefix": "shop."]], "grants[].namespace": "other", "grants[].prefix": "other",
     "grants[].limits.produceRate": 5, "grants[].limits.consumeRate": 5, "grants[].limits.partitions": 5,
-    "grants[].limits.keptBytes": 5,
+    "grants[].limits.keptBytes": 5, "kafka.usersSecret": "passwords", "kafka.autoCreatePartitions": 3,
   ]
 
   /// The least entry of each list of objects.
@@ -134,7 +134,7 @@ import Yams
 
   @Test("both have the same limits of numbers, and the same choices")
   func limits() throws {
-    #expect(leaves(schema).values.filter { $0["minimum"]?.integer != nil }.count == 13)
+    #expect(leaves(schema).values.filter { $0["minimum"]?.integer != nil }.count == 14)
     #expect(leaves(schema).values.filter { $0["enum"] != nil }.count == 12)
     for (path, leaf) in leaves(schema) {
       let choices = leaf["enum"]?.array ?? []
@@ -220,6 +220,7 @@ import Yams
     ("priorityClassName", ["high", "system.high"], ["High"]),
     ("grants[].namespace", ["shop", "a-1"], ["Shop", "a.b"]),
     ("grants[].prefix", ["shop.", "A_-"], ["shop*", "a b", ""]),
+    ("kafka.usersSecret", ["users", "a.b-1"], ["Users", "a/b"]),
     ("versionDelay", ["0s", "24h"], ["1d", "1"]),
   ]
 

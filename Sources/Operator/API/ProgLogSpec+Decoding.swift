@@ -38,6 +38,9 @@ extension ProgLogSpec {
     versionDelay =
       try reader.seconds("versionDelay", in: 0...10 * 365 * 86_400, allowed: "0s to 87600h, such as 24h")
       ?? versionDelay
+    let kafka = try reader.object("kafka")
+    self.kafka.usersSecret = try kafka.string("usersSecret", allowed: "a Secret's name", where: Syntax.isObjectName)
+    self.kafka.autoCreatePartitions = try kafka.integer("autoCreatePartitions", in: 1...10_000)
     try checkNamesAreShown(reader)
   }
 

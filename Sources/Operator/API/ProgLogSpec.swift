@@ -33,6 +33,14 @@ struct ProgLogSpec: Sendable, Hashable {
   /// For how long all servers must support a newer version of the cluster before it is raised, after which there is no way back to older
   /// servers. In seconds.
   var versionDelay: Int64 = 86_400
+  var kafka = Kafka()
+
+  struct Kafka: Sendable, Hashable {
+    /// The Secret with those who log in with a password.
+    var usersSecret: String?
+    /// Of topics that are created when a client first names them; nil: they are not.
+    var autoCreatePartitions: Int64?
+  }
 
   enum ImagePullPolicy: String, CaseIterable {
     case always = "Always"

@@ -48,8 +48,7 @@ extension ObjectBuilder {
   /// What a user's Secret tells beside certificate and key: where the servers are, and how `logctl` reaches them.
   /// - Parameter data: the Secret's texts, with the certificates.
   func contact(_ data: (String) -> String?) -> [String: String] {
-    let outside = inputs.ordinals.compactMap { inputs.addresses[Names.pod(name, $0)] }
-      .filter { Self.canonical($0.host) != nil }
+    let outside = outsideAddresses.map(\.address)
     let service = "\(Names.clientService(name)).\(identity.namespace).svc"
     let rpc = ["\(service):\(Port.rpc.number)"] + outside.map(\.rpc)
     let http = ["\(service):\(Port.http.number)"] + outside.map(\.http)
@@ -58,7 +57,7 @@ extension ObjectBuilder {
       let lines = (data(key) ?? "").split(separator: "\n").map { "        \($0)\n" }
       return "      \(field): |\n\(lines.joined())"
     }
-    return [
+    var contact = [
       Names.addressesKey: rpc.joined(separator: ","), Names.httpAddressesKey: http.joined(separator: ","),
       Names.logctlKey: """
       # Put it where $LOGCTL_CONFIG says, or into ~/.config/proglog/config.yaml.
@@ -70,6 +69,10 @@ extension ObjectBuilder {
       \(tls.joined())
       """,
     ]
+    if let (inside, outside) = kafkaBootstrap {
+      (contact[Names.kafkaAddressesKey], contact[Names.kafkaExternalAddressesKey]) = (inside, outside)
+    }
+    return contact
   }
 }
 

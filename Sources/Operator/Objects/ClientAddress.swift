@@ -4,10 +4,13 @@ struct ClientAddress: Sendable, Hashable {
   var host: String
   var rpcPort: Int64
   var httpPort: Int64
+  /// nil: its Service has none.
+  var kafkaPort: Int64?
 
   /// `HOST:PORT` of the gRPC API.
   var rpc: String { "\(bracketedHost):\(rpcPort)" }
   var http: String { "\(bracketedHost):\(httpPort)" }
+  var kafka: String? { kafkaPort.map { "\(bracketedHost):\($0)" } }
 
   private var bracketedHost: String { host.contains(":") ? "[\(host)]" : host }
 }

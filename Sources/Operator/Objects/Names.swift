@@ -143,6 +143,8 @@ enum Names {
   /// In users' Secrets: where the servers are, and a configuration of logctl that has all that the Secret has.
   static let addressesKey = "addrs"
   static let httpAddressesKey = "http-addrs"
+  static let kafkaAddressesKey = "kafka-addrs"
+  static let kafkaExternalAddressesKey = "kafka-external-addrs"
   static let logctlKey = "logctl.yaml"
   /// As Kubernetes names them in Secrets of type kubernetes.io/tls.
   static let certificateKey = "tls.crt"
@@ -159,6 +161,11 @@ enum Names {
   static let aclPolicyFile = "acl-policy.csv"
   /// In the ConfigMap: what teams may use. Read again by logd when it changes.
   static let limitsFile = "limits.yaml"
+  static let kafkaAddressesFile = "kafka-addresses.yaml"
+  /// Where the Secret of `spec.kafka.usersSecret` is mounted, and its key.
+  static let kafkaUsersVolume = "proglog-kafka-users"
+  static let kafkaUsersDirectory = "/etc/proglog-kafka-users"
+  static let kafkaUsersFile = "users.yaml"
   static let certificateDirectory = "/etc/proglog-tls"
   static let volumeDirectory = "/var/lib/proglog"
   static let directories = [configurationDirectory, certificateDirectory, volumeDirectory]
@@ -179,6 +186,12 @@ enum Port: String, CaseIterable {
   case gossip
   case http
   case ops
+  case kafka
+  /// Its clients are told the servers' addresses outside the cluster.
+  case kafkaExternal = "kafka-external"
+
+  /// Only servers with topics have these.
+  static let ofKafka = [kafka, kafkaExternal]
 
   var number: Int64 {
     switch self {
@@ -186,6 +199,8 @@ enum Port: String, CaseIterable {
     case .gossip: 8401
     case .http: 8080
     case .ops: 8402
+    case .kafka: 9092
+    case .kafkaExternal: 9094
     }
   }
 }

@@ -7,7 +7,10 @@ extension ObjectBuilder {
       Names.configurationFile: inputs.settingsInForce?.text ?? configurationText(),
       Names.addressesFile: addressesText(),
     ]
-    if inputs.capabilities.hasTeams { files[Names.limitsFile] = limitsText }
+    if inputs.capabilities.hasTeams {
+      files[Names.limitsFile] = limitsText
+      files[Names.kafkaAddressesFile] = header + membersText(\.kafka)
+    }
     if inputs.tlsMode != .disabled {
       let access = grantedAccess
       files[Names.aclModelFile] = access.model

@@ -47,6 +47,13 @@ extension ObjectBuilder {
         "secret": ["secretName": .string(Names.serverSecret(name)), "defaultMode": .integer(Self.secretMode)],
       ])
     }
+    if let secret = kafkaUsersSecret {
+      // While it is missing nobody can log in, and everybody else is served.
+      volumes.append([
+        "name": .string(Names.kafkaUsersVolume),
+        "secret": ["secretName": .string(secret), "defaultMode": .integer(Self.secretMode), "optional": true],
+      ])
+    }
     return .array(volumes + spec.additions.volumes)
   }
 
@@ -91,11 +98,12 @@ extension ObjectBuilder {
       "image": .string(spec.image ?? defaults.image),
       "args": [.string("--config-file=\(Names.configurationDirectory)/\(Names.configurationFile)")],
       "env": environment(),
-      "ports": [
-        containerPort("rpc", .rpc), containerPort("gossip-tcp", .gossip),
-        containerPort("gossip-udp", .gossip, protocol: "UDP"), containerPort("http", .http),
-        containerPort("ops", .ops),
-      ],
+      "ports": .array(
+        [
+          containerPort("rpc", .rpc), containerPort("gossip-tcp", .gossip),
+          containerPort("gossip-udp", .gossip, protocol: "UDP"), containerPort("http", .http),
+          containerPort("ops", .ops),
+        ] + kafkaPorts.map { containerPort($0.rawValue, $0) }),
       // Opening a large log after a crash may take long; nothing else is probed until it is done: up to ten minutes.
       "startupProbe": probe("/startupz", period: 2, failures: 300),
       // A process that answers nothing for a minute is stuck. Liveness never depends on the other servers.
@@ -125,6 +133,11 @@ extension ObjectBuilder {
         "name": .string(Names.certificateVolume), "mountPath": .string(Names.certificateDirectory), "readOnly": true,
       ])
     }
+    if kafkaUsersSecret != nil {
+      mounts.append([
+        "name": .string(Names.kafkaUsersVolume), "mountPath": .string(Names.kafkaUsersDirectory), "readOnly": true,
+      ])
+    }
     return .array(mounts + spec.additions.volumeMounts)
   }
 
@@ -145,6 +158,7 @@ extension ObjectBuilder {
       variables.append(Self.variable(TopicsPreview.variable, TopicsPreview.value))
       variables.append(
         Self.variable(TopicsPreview.limitsVariable, "\(Names.configurationDirectory)/\(Names.limitsFile)"))
+      variables += kafkaVariables
     }
     return .array(variables + spec.additions.environment)
   }
@@ -163,11 +177,11 @@ extension ObjectBuilder {
     ("LOGD_GOSSIP_KEYRING_FILE", Names.gossipKeyring),
   ].map { variable($0, "\(Names.certificateDirectory)/\($1)") }
 
-  private static func variable(_ name: String, _ value: String) -> JSONValue {
+  static func variable(_ name: String, _ value: String) -> JSONValue {
     ["name": .string(name), "value": .string(value)]
   }
 
-  private static func variable(_ name: String, from field: String) -> JSONValue {
+  static func variable(_ name: String, from field: String) -> JSONValue {
     ["name": .string(name), "valueFrom": ["fieldRef": ["fieldPath": .string(field)]]]
   }
 

@@ -7,11 +7,11 @@ extension ObjectBuilder {
   ///   - settings: of which only those are used that the type has: the API server refuses the others.
   ///   - override: what is different for one pod.
   func serviceSpec(
-    _ settings: ProgLogSpec.ServiceSettings, selector: [String: JSONValue],
+    _ settings: ProgLogSpec.ServiceSettings, selector: [String: JSONValue], kafka: [Port],
     override: ProgLogSpec.Access.Override? = nil
   ) -> JSONValue {
     let hasNodePorts = settings.type != .clusterIP
-    let ports: JSONValue = [
+    let ports: [JSONValue] = [
       // gRPC runs over HTTP/2, with which a load balancer that terminates requests must not guess.
       servicePort("rpc", .rpc, application: application("grpc"), nodePort: hasNodePorts ? override?.rpcNodePort : nil),
       // Azure's load balancers would ask an `http` port for `GET /`, which is no question about health; whoever wants to know
@@ -21,7 +21,8 @@ extension ObjectBuilder {
         nodePort: hasNodePorts ? override?.httpNodePort : nil),
     ]
     var service: JSONValue = [
-      "type": .string(settings.type.rawValue), "selector": .object(selector), "ports": ports,
+      "type": .string(settings.type.rawValue), "selector": .object(selector),
+      "ports": .array(ports + kafkaServicePorts(kafka)),
     ]
     if hasNodePorts { service["externalTrafficPolicy"] = settings.externalTrafficPolicy.map { .string($0.rawValue) } }
     guard settings.type == .loadBalancer else { return service }
@@ -62,7 +63,11 @@ extension ObjectBuilder {
   func clientService() -> DesiredObject {
     object(
       .service, Names.clientService(name), .client, labels: spec.service.labels, annotations: spec.service.annotations,
-      body: ["spec": serviceSpec(spec.service, selector: Names.selector(name))])
+      body: [
+        "spec": serviceSpec(
+          spec.service, selector: Names.selector(name), kafka: spec.service.type == .clusterIP ? [.kafka] : Port.ofKafka
+        )
+      ])
   }
 }
 
@@ -76,11 +81,12 @@ extension ObjectBuilder {
           "clusterIP": "None",
           "publishNotReadyAddresses": true,
           "selector": .object(Names.selector(name)),
-          "ports": [
-            servicePort("rpc", .rpc, application: application(nil)), servicePort("gossip-tcp", .gossip),
-            servicePort("gossip-udp", .gossip, protocol: "UDP"),
-            servicePort("http", .http, application: application("http")),
-          ],
+          "ports": .array(
+            [
+              servicePort("rpc", .rpc, application: application(nil)), servicePort("gossip-tcp", .gossip),
+              servicePort("gossip-udp", .gossip, protocol: "UDP"),
+              servicePort("http", .http, application: application("http")),
+            ] + kafkaServicePorts([.kafka])),
         ]
       ])
   }
@@ -101,7 +107,7 @@ extension ObjectBuilder {
     return object(
       .service, Names.podService(name, ordinal), .access, labels: common.labels,
       annotations: common.annotations.merging(override?.annotations ?? [:]) { $1 },
-      body: ["spec": serviceSpec(common, selector: selector, override: override)])
+      body: ["spec": serviceSpec(common, selector: selector, kafka: [.kafkaExternal], override: override)])
   }
 }
 
@@ -110,13 +116,21 @@ extension ObjectBuilder {
   /// are told names inside, all others the addresses outside, where there are any.
   func addressesText() -> String {
     let hosts = internalNames.map { "  - \($0.quotedForYAML)\n" }.joined()
-    let members = inputs.ordinals.compactMap { ordinal -> String? in
-      let pod = Names.pod(name, ordinal)
-      // logd refuses a whole file for one host that is none.
-      guard let address = inputs.addresses[pod], Self.canonical(address.host) != nil else { return nil }
-      return "  \(pod): \(address.rpc.quotedForYAML)\n"
+    return header + "internal:\n\(hosts)" + membersText(\.rpc)
+  }
+
+  func membersText(_ address: (ClientAddress) -> String?) -> String {
+    let members = outsideAddresses.compactMap { pod, outside in
+      address(outside).map { "  \(pod): \($0.quotedForYAML)\n" }
     }
     // `members:` alone would be null.
-    return header + "internal:\n\(hosts)" + (members.isEmpty ? "members: {}\n" : "members:\n\(members.joined())")
+    return members.isEmpty ? "members: {}\n" : "members:\n\(members.joined())"
+  }
+
+  /// In the order of the pods. Only valid hosts: logd refuses a whole file for one that is not.
+  var outsideAddresses: [(pod: String, address: ClientAddress)] {
+    inputs.ordinals.map { Names.pod(name, $0) }.compactMap { pod in
+      inputs.addresses[pod].flatMap { Self.canonical($0.host) == nil ? nil : (pod, $0) }
+    }
   }
 }

@@ -21,13 +21,15 @@ extension ClientAddress {
     switch builder.spec.access.common.type {
     case .loadBalancer:
       return loadBalancer(of: service).map {
-        ClientAddress(host: $0, rpcPort: Port.rpc.number, httpPort: Port.http.number)
+        ClientAddress(
+          host: $0, rpcPort: Port.rpc.number, httpPort: Port.http.number,
+          kafkaPort: observation.capabilities.hasTeams ? Port.kafkaExternal.number : nil)
       }
     case .nodePort:
       guard let rpc = nodePort(.rpc, of: service), let http = nodePort(.http, of: service),
         let host = observation.pod(ordinal)?.status["hostIP"]?.string ?? recordedHost(ordinal, builder, observation)
       else { return nil }
-      return ClientAddress(host: host, rpcPort: rpc, httpPort: http)
+      return ClientAddress(host: host, rpcPort: rpc, httpPort: http, kafkaPort: nodePort(.kafkaExternal, of: service))
     // Nobody outside reaches it; inside, servers are known by names of their own.
     case .clusterIP: return nil
     }

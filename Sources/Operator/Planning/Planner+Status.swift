@@ -90,6 +90,7 @@ extension Planner {
           previous: previous.first { $0["name"]?.string == member.name }, isClusterKnown: !cluster.members.isEmpty)
       })
     describeFirstMember(situation, in: &status)
+    status["kafka"] = situation.builder.kafkaStatus
     describeClusterVersion(situation, in: &status)
     describeRecovery(situation, in: &status)
   }

@@ -50,6 +50,23 @@ import Testing
       policy: SourceFile(name: "policy", text: files["acl-policy.csv"]?.string ?? ""))
   }
 
+  @Test(
+    "Kafka's clients are told each pod's own address, in the status, their Secret and by the servers",
+    arguments: ["LoadBalancer", "NodePort"])
+  func kafka(type: String) async throws {
+    apply(["access": ["type": .string(type)], "kafka": ["usersSecret": "passwords"]])
+    make(.progLogUser, "till", ["rules": [["topics": ["shop.*"]]]])
+    #expect(try await subject.settle())
+    let status = try #require(cluster[.progLog, "log"]?.status["kafka"])
+    #expect(status["bootstrapServers"] == "log.default.svc:9092")
+    let first = try #require(status["externalBootstrapServers"]?.string?.split(separator: ",").first)
+    let port = cluster[.service, "log-0"]?.spec["ports"]?.array?.first { $0["name"] == "kafka-external" }
+    #expect(first.hasSuffix(":\(port?[type == "NodePort" ? "nodePort" : "port"]?.integer ?? 0)"))
+    let file = cluster[.configMap, "log-config"]?.content["data"]?["kafka-addresses.yaml"]?.string
+    #expect(file?.contains("log-0: \"\(first)\"") == true)
+    #expect(cluster[.secret, "till", in: "shop"]?.content["data"]?["kafka-external-addrs"] != nil)
+  }
+
   @Test("a team gets its topic, and a certificate with rights on topics of its prefix alone")
   func team() async throws {
     make(.progLogTopic, "orders", ["topic": "shop.orders", "partitions": 2])

@@ -61,7 +61,36 @@ spec:
     maxLength: 24
     pattern: '^([0-9]{1,5}h)?([0-9]{1,6}m)?([0-9]{1,8}s)?$'
     default: 24h
+  kafka:
+    description: Settings for clients that speak Kafka's protocol.
+    type: object
+    default: {}
+    properties:
+      usersSecret:
+        description: >-
+          A Secret whose key `users.yaml` lists the users who log in with a password (SASL). `spec.acl` says what they may do. Absent means that
+          clients need certificates.
+        type: string
+        minLength: 1
+        maxLength: 253
+        pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'
+      autoCreatePartitions:
+        description: How many partitions a topic gets that a client names first. Absent means that such a topic is an error.
+        type: integer
+        format: int64
+        minimum: 1
+        maximum: 10000
 status:
+  kafka:
+    description: What clients of Kafka take for `bootstrap.servers`.
+    type: object
+    properties:
+      bootstrapServers:
+        description: For clients inside the Kubernetes cluster.
+        type: string
+      externalBootstrapServers:
+        description: For clients outside, through the Service of each pod.
+        type: string
   clusterVersion:
     description: What the cluster can do. Version 2 has topics.
     type: object
