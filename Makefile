@@ -30,7 +30,8 @@ stop: ## End what 'make run' started
 test: deps ## Run all tests; PARTS="unit kube" chooses, FILTER=REGEX narrows
 	@hack/test $(PARTS)
 
-test-long: deps ## Run the tests in full, then all that repeats for hours: what a release has to pass
+test-long: ## Run the tests in full, then all that repeats for hours: what a release has to pass
+	@hack/deps --all
 	PROGLOG_LONG_TESTS=1 hack/test $(PARTS)
 	$(MAKE) simulate WHAT=log SEEDS=20000
 	$(MAKE) simulate WHAT=cluster SEEDS=100000
@@ -65,6 +66,7 @@ else
 endif
 
 bench: ## Build and run the benchmarks; BENCH="NAME..." chooses
+	@hack/deps --all
 	for product in logd logctl EchoServer Benchmarks; do swift build -c release --static-swift-stdlib --product $$product; done
 	sync # what the build has left for the disk to write would be measured
 	.build/release/Benchmarks $(BENCH)

@@ -5,6 +5,8 @@
 # sockets; and so have real processes, which would keep the processors from both, and nodes that watch each other by the clock.
 computing='^(SimulationTests|FuzzCorpusTests|RaftTests|CommitLogTests|CompressionTests|OperatorTests|AuthorizationTests|GossipTests)'
 processes='^ClusterTests'
+# Their clients are many, and would slow all other processes down.
+kafka='^ClusterTests\.ReplicationTests/KafkaTests'
 # Half of what speaks over sockets: all of it at once would keep each other waiting for longer than a client waits.
 servers='^(RPCServerTests|KubernetesClientTests|LogdTests)'
 # An operator that dies at each of its writes: minutes of computing, in which nothing else would get on.
@@ -26,7 +28,8 @@ each_part() {
   PROGLOG_PREVIEW=$preview "$1" unit --skip '^KubernetesTests' --skip "$computing" --skip "$processes" --skip "$servers" &&
     "$1" servers --filter "$servers" &&
     say "real processes" &&
-    "$1" processes --filter "$processes" &&
+    "$1" processes --filter "$processes" --skip "$kafka" &&
+    "$1" kafka --filter "$kafka" &&
     say "gossip, and agents of Serf" &&
     "$1" gossip --filter "$gossip" &&
     say "logic, simulations and the corpus of the fuzzers" &&

@@ -1,187 +1,189 @@
-"""Clients of Kafka against a cluster, unchanged: what they print is what worked.
-
-kafka_clients.py clients ADDRESSES            each client writes and reads a topic
-kafka_clients.py group ADDRESSES              two consumers of a group; somebody ends the leader after each "read"
-kafka_clients.py failover ADDRESSES TOPICS ROUNDS
-                                              a producer for many topics; somebody ends the leader after each "round"
-"""
+"""Python's clients of Kafka against a cluster, unchanged, and what our own clients see of their work."""
 
 import asyncio
-import sys
+import json
 import time
+import unittest
+import urllib.request
 
 import aiokafka
-import confluent_kafka
 import kafka
-from confluent_kafka.admin import AdminClient, NewTopic
+from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
+from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewPartitions, NewTopic, OffsetSpec
 
-PARTITIONS = 3
+from kafka_support import BROKERS, CODECS, HOSTS, PATIENCE, eventually, logctl, new_topic, only, read, settings, unique, values, write
 
-
-def confluent(addresses, topic):
-    reports = []
-    producer = confluent_kafka.Producer({"bootstrap.servers": addresses, "compression.type": "gzip"})
-    for number in range(500):
-        producer.produce(topic, f"confluent {number}", key=str(number % 7), headers={"number": str(number)},
-                         on_delivery=lambda error, message: reports.append(error))
-    assert producer.flush(30) == 0 and reports == [None] * 500, reports[:3]
-    values = read_all(addresses, [topic])
-    assert sum(value.startswith(b"confluent") for records in values.values() for value in records) == 500
+# Long enough that clients compress it.
+TEXT = b"text " * 100
 
 
-def read_all(addresses, topics):
-    """All that is in topics now: the values by topic and partition."""
-    consumer = confluent_kafka.Consumer({"bootstrap.servers": addresses, "group.id": "none", "enable.auto.commit": False})
-    places, missing = [], 0
-    for topic in topics:
-        for partition in range(PARTITIONS):
-            start, end = consumer.get_watermark_offsets(confluent_kafka.TopicPartition(topic, partition), timeout=30)
-            places.append(confluent_kafka.TopicPartition(topic, partition, start))
-            missing += end - start
-    consumer.assign(places)
-    values = {(place.topic, place.partition): [] for place in places}
-    offsets = {(place.topic, place.partition): place.offset for place in places}
-    for _ in range(missing):
-        message = consumer.poll(30)
-        assert message is not None and message.error() is None, message and message.error()
-        place = message.topic(), message.partition()
-        assert message.offset() == offsets[place], f"{place}: offset {message.offset()}, not {offsets[place]}"
-        offsets[place] += 1
-        values[place].append(message.value())
-    consumer.close()
-    return values
+def transactional(name=None, **more):
+    producer = Producer(settings(transactional_id=name or unique(), **more))
+    producer.init_transactions(PATIENCE)
+    return producer
 
 
-def kafka_python(addresses, topic):
-    producer = kafka.KafkaProducer(bootstrap_servers=addresses, compression_type="gzip")
-    began = int(time.time() * 1000)
-    results = [producer.send(topic, b"kafka-python %d" % number) for number in range(100)]
-    assert all(result.get(30).offset >= 0 for result in results)
-    producer.close()
-    consumer = kafka.KafkaConsumer(bootstrap_servers=addresses, auto_offset_reset="earliest")
-    places = [kafka.TopicPartition(topic, partition) for partition in range(PARTITIONS)]
-    consumer.assign(places)
-    missing = sum(consumer.end_offsets(places).values()) - sum(consumer.beginning_offsets(places).values())
-    while missing > 0:
-        missing -= sum(len(records) for records in consumer.poll(30_000).values())
-    assert missing == 0
-    found = consumer.offsets_for_times({place: began for place in places})
-    assert all(place is None or place.timestamp >= began for place in found.values())
-    assert any(found.values())
-    consumer.close()
+def begin(producer, topic, value):
+    producer.begin_transaction()
+    producer.produce(topic, value)
+    assert producer.flush(PATIENCE) == 0
 
 
-async def aio(addresses, topic):
-    producer = aiokafka.AIOKafkaProducer(bootstrap_servers=addresses, enable_idempotence=True)
-    await producer.start()
-    sent = [await producer.send_and_wait(topic, b"aiokafka %d" % number, partition=0) for number in range(20)]
-    await producer.stop()
-    consumer = aiokafka.AIOKafkaConsumer(bootstrap_servers=addresses)
-    await consumer.start()
-    place = aiokafka.TopicPartition(topic, 0)
-    consumer.assign([place])
-    consumer.seek(place, sent[0].offset)
-    for expected in sent:
-        message = await asyncio.wait_for(consumer.getone(), 30)
-        assert message.offset == expected.offset and message.value.startswith(b"aiokafka")
-    await consumer.stop()
+class Libraries(unittest.TestCase):
+    def test_confluent_kafka(self):
+        topic = new_topic()
+        for codec in CODECS:
+            producer = Producer(settings(compression_type=codec, enable_idempotence=True))
+            producer.produce(topic, TEXT, key=codec, headers=[("a", b"1"), ("a", None)])
+            self.assertEqual(producer.flush(PATIENCE), 0)
+        # With a rack it reads from a follower, which may take a moment longer to have them.
+        found = eventually("all are read", lambda: len(found := read(topic, client_rack="elsewhere")[0]) == len(CODECS) and found)
+        self.assertEqual([(m.offset(), m.key().decode(), m.value(), m.headers()) for m in found],
+                         [(offset, codec, TEXT, [("a", b"1"), ("a", None)]) for offset, codec in enumerate(CODECS)])
 
-
-def clients(addresses):
-    confluent(addresses, "orders")
-    print("ok confluent-kafka", flush=True)
-    kafka_python(addresses.split(","), "orders")
-    print("ok kafka-python", flush=True)
-    asyncio.run(aio(addresses.split(","), "orders"))
-    print("ok aiokafka", flush=True)
-
-
-def failover(addresses, count, rounds):
-    """Idempotent records for many topics, of which none may be lost, doubled or out of order."""
-    topics = [f"topic-{number}" for number in range(count)]
-    admin = AdminClient({"bootstrap.servers": addresses})
-    for future in admin.create_topics([NewTopic(topic, PARTITIONS) for topic in topics]).values():
-        future.result(30)
-    sent, errors = [0] * count, []
-    producer = confluent_kafka.Producer({"bootstrap.servers": addresses, "enable.idempotence": True, "linger.ms": 1})
-
-    def produce(number):
-        place = number % count
-        producer.produce(topics[place], str(sent[place]), partition=sent[place] % PARTITIONS,
-                         on_delivery=lambda error, _: error and errors.append(error))
-        sent[place] += 1
-        producer.poll(0.001)
-
-    number = 0
-    for round in range(1, rounds + 1):
-        leader = admin.list_topics(timeout=60).controller_id
-        for number in range(number, number + 500):
-            produce(number)
-        print("round", round, flush=True)
-        while admin.list_topics(timeout=60).controller_id in (leader, -1):
-            for number in range(number + 1, number + 20):
-                produce(number)
-    assert producer.flush(60) == 0 and not errors, errors[:3]
-    values = read_all(addresses, topics)
-    for topic, records in zip(topics, sent):
-        for place in range(PARTITIONS):
-            expected = [str(number).encode() for number in range(place, records, PARTITIONS)]
-            assert values[topic, place] == expected, (topic, place)
-    print(f"ok: {sum(sent)} records are there once, in their order", flush=True)
-
-
-def group(addresses):
-    """Two members read on while somebody ends leaders, and are never told to join again."""
-    rebalances, values = [], []
-    consumers = []
-    for _ in range(2):
-        consumer = confluent_kafka.Consumer({"bootstrap.servers": addresses, "group.id": "readers", "auto.offset.reset": "earliest",
-                                             "enable.auto.commit": False, "session.timeout.ms": 30_000})
-        consumer.subscribe(["orders"], on_assign=lambda _, places: rebalances.append(places),
-                           on_revoke=lambda _, places: rebalances.append(places))
-        consumers.append(consumer)
-    producer = confluent_kafka.Producer({"bootstrap.servers": addresses, "enable.idempotence": True})
-
-    def read(count):
-        for number in range(len(values), count):
-            producer.produce("orders", str(number), partition=number % PARTITIONS)
-        assert producer.flush(60) == 0
-        until = time.monotonic() + 60
-        while len(values) < count and time.monotonic() < until:
-            for consumer in consumers:
-                message = consumer.poll(0.05)
-                if message is not None and message.error() is None:
-                    values.append(int(message.value()))
-        assert sorted(values) == list(range(count)), f"{len(values)} of {count}"
-        for consumer in consumers:
-            consumer.commit(asynchronous=False)
-
-    while sum(len(consumer.assignment()) for consumer in consumers) < PARTITIONS or not all(c.assignment() for c in consumers):
-        for consumer in consumers:
-            consumer.poll(0.05)
-    before = len(rebalances)
-    for round in range(1, 4):
-        read(300 * round)
-        leader = producer.list_topics(timeout=30).controller_id
-        print("read", 300 * round, flush=True)
-        while producer.list_topics(timeout=30).controller_id in (leader, -1):
-            for consumer in consumers:
-                consumer.poll(0.05)
-    read(1200)
-    assert len(rebalances) == before, rebalances[before:]
-    for consumer in consumers:
+    def test_kafka_python(self):
+        topic = new_topic()
+        for number, codec in enumerate(CODECS):
+            producer = kafka.KafkaProducer(bootstrap_servers=BROKERS, compression_type=codec, transactional_id=topic)
+            producer.init_transactions()
+            for end in (producer.abort_transaction, producer.commit_transaction):
+                producer.begin_transaction()
+                producer.send(topic, TEXT, timestamp_ms=1000 + number).get(PATIENCE)
+                end()
+            producer.close()
+        consumer = kafka.KafkaConsumer(topic, bootstrap_servers=BROKERS, group_id=topic, auto_offset_reset="earliest",
+                                       isolation_level="read_committed", consumer_timeout_ms=PATIENCE * 1000)
+        self.assertEqual([(m.offset, m.value) for _, m in zip(CODECS, consumer)], [(offset, TEXT) for offset in (2, 6, 10, 14)])
+        place = kafka.TopicPartition(topic, 0)
+        self.assertEqual(consumer.offsets_for_times({place: 1001})[place][:2], (6, 1001))
         consumer.close()
-    late = confluent_kafka.Consumer({"bootstrap.servers": addresses, "group.id": "readers"})
-    places = late.committed([confluent_kafka.TopicPartition("orders", place) for place in range(PARTITIONS)], timeout=30)
-    assert [place.offset for place in places] == [400] * PARTITIONS, places
-    late.close()
-    print("ok: read once, without a rebalance", flush=True)
+
+    def test_a_client_of_the_older_record_format(self):
+        topic, old = new_topic(), dict(bootstrap_servers=BROKERS, api_version=(0, 10, 1))
+        for codec in (None, "gzip", "snappy", "lz4"):
+            producer = kafka.KafkaProducer(compression_type=codec, enable_idempotence=False, **old)
+            producer.send(topic, TEXT, key=b"old", timestamp_ms=7).get(PATIENCE)
+            producer.close()
+        self.assertEqual([(m.key(), m.value(), m.timestamp()[1]) for m in read(topic)[0]], [(b"old", TEXT, 7)] * 4)
+        write(topic, [TEXT, None], compression_type="zstd")
+        consumer = kafka.KafkaConsumer(topic, auto_offset_reset="earliest", consumer_timeout_ms=PATIENCE * 1000, **old)
+        self.assertEqual([(m.key, m.value) for _, m in zip(range(6), consumer)], [(b"old", TEXT)] * 4 + [(None, TEXT), (None, None)])
+        consumer.close()
+
+    def test_topic_log(self):
+        write("log", [TEXT, TEXT], compression_type="zstd", enable_idempotence=True)
+        logctl("produce", "ours")
+        self.assertEqual(values("log"), [TEXT.decode()] * 2 + ["ours"])
+
+    def test_aiokafka(self):
+        async def work(topic):
+            for codec in CODECS:
+                async with aiokafka.AIOKafkaProducer(bootstrap_servers=BROKERS, compression_type=codec, transactional_id=topic) as producer:
+                    for end in (producer.abort_transaction, producer.commit_transaction):
+                        await producer.begin_transaction()
+                        await producer.send_and_wait(topic, TEXT)
+                        await end()
+            async with aiokafka.AIOKafkaConsumer(topic, bootstrap_servers=BROKERS, group_id=topic, auto_offset_reset="earliest",
+                                                 isolation_level="read_committed") as consumer:
+                return [await consumer.getone() for _ in CODECS]
+
+        found = asyncio.run(asyncio.wait_for(work(new_topic()), PATIENCE))
+        self.assertEqual([(m.offset, m.value) for m in found], [(offset, TEXT) for offset in (2, 6, 10, 14)])
+
+
+class Transactions(unittest.TestCase):
+    def test_every_api_shows_only_what_is_committed(self):
+        topic, producer = new_topic(), transactional()
+        begin(producer, topic, "aborted")
+        producer.abort_transaction()
+        self.assertEqual(logctl("consume", "--topic", topic), "")
+        begin(producer, topic, "committed")
+        producer.commit_transaction()
+        begin(producer, topic, "open")
+        write(topic, ["behind"])
+        self.assertEqual(values(topic), ["committed"])
+        self.assertEqual(values(topic, isolation_level="read_uncommitted"), ["aborted", "committed", "open", "behind"])
+        self.assertEqual(logctl("consume", "--topic", topic), "committed\n")
+        self.assertEqual(json.loads(logctl("topics", "describe", topic, "--format", "json"))["partitions"][0]["latest"], 4)
+        urllib.request.urlopen(f"http://{HOSTS[0]}:8080/topics").close()  # waits until this node has caught up
+        page = json.load(urllib.request.urlopen(f"http://{HOSTS[0]}:8080/topics/{topic}?offset=0&max_records=9"))
+        self.assertEqual(([record["offset"] for record in page["records"]], page["next_offset"]), ([2], 4))
+        producer.commit_transaction()
+        self.assertEqual(logctl("consume", "--topic", topic), "committed\nopen\nbehind\n")
+
+    def test_a_new_instance_fences_the_old_one(self):
+        topic = new_topic()
+        old = transactional(topic)
+        begin(old, topic, "old")
+        new = transactional(topic)
+        self.assertRaisesRegex(KafkaException, "_FENCED", old.commit_transaction)
+        begin(new, topic, "new")
+        new.commit_transaction()
+        self.assertEqual(values(topic), ["new"])
+
+    def test_an_abandoned_transaction_times_out(self):
+        topic, producer = new_topic(), transactional(transaction_timeout_ms=3000)
+        begin(producer, topic, "abandoned")
+        write(topic, ["behind"])
+        self.assertEqual(eventually("it is aborted", lambda: values(topic)), ["behind"])
+
+
+class Administration(unittest.TestCase):
+    def test_topics(self):
+        admin, topic = AdminClient(settings()), unique()
+        resource = ConfigResource("topic", topic)
+        only(admin.create_topics([NewTopic(topic, 1, 3, config={"cleanup.policy": "compact", "segment.ms": "1"})]))
+        logctl("topics", "alter", topic, "--retention-age", "1d")
+        self.assertEqual(only(admin.describe_configs([resource]))["cleanup.policy"].value, "compact")
+        resource.add_incremental_config(ConfigEntry("cleanup.policy", "delete", incremental_operation=AlterConfigOpType.APPEND))
+        only(admin.incremental_alter_configs([resource]))
+        self.assertRaisesRegex(KafkaException, "INVALID_RECORD", write, topic, "a")
+        self.assertRaisesRegex(AssertionError, "needs a key", logctl, "produce", "--topic", topic, "a")
+        logctl("produce", "--topic", topic, "--key", "k", *"abc")
+        self.assertEqual(only(admin.delete_records([TopicPartition(topic, 0, 2)])).low_watermark, 2)
+        self.assertEqual(values(topic), ["c"])
+        only(admin.create_partitions([NewPartitions(topic, 2)]))
+        self.assertEqual(len(admin.list_topics(topic, PATIENCE).topics[topic].partitions), 2)
+        only(admin.delete_topics([topic]))
+        self.assertNotIn(topic, admin.list_topics(timeout=PATIENCE).topics)
+        for wrong, text in [(NewTopic(topic, 10_001), "INVALID_PARTITIONS"), (NewTopic(topic, 1, config={"x": "y"}), "no setting x")]:
+            self.assertRaisesRegex(KafkaException, text, only, admin.create_topics([wrong], validate_only=True))
+
+    def test_lookup_by_time(self):
+        admin, producer, topic, now = AdminClient(settings()), Producer(settings()), new_topic(), int(time.time() * 1000)
+        for stamp in (1000, now + 30_000, 2000):
+            producer.produce(topic, "x", timestamp=stamp)
+        producer.flush(PATIENCE)
+        for wanted, expected in [(OffsetSpec.for_timestamp(5), (0, 1000)), (OffsetSpec.for_timestamp(now + 20_000), (1, now + 30_000)),
+                                 (OffsetSpec.for_timestamp(now + 30_001), (-1, -1)), (OffsetSpec.max_timestamp(), (1, now + 30_000))]:
+            found = only(admin.list_offsets({TopicPartition(topic, 0): wanted}))
+            self.assertEqual((found.offset, found.timestamp), expected)
+
+    def test_groups(self):
+        admin, producer, topic, group = AdminClient(settings()), Producer(settings()), new_topic(), unique()
+        for value in "abcde":
+            producer.produce(topic, value, timestamp=int(time.time() - 3600) * 1000)
+        producer.flush(PATIENCE)
+        reset = ("groups", "reset", group, "--topic", topic, "--to")
+        self.assertEqual(logctl(*reset, "2"), "PARTITION  OLD  NEW\n0          -    2\n")
+        self.assertRaisesRegex(AssertionError, "partition 0 of topic", logctl, *reset, "6")
+        logctl(*reset, "latest", "--dry-run")
+        consumer = Consumer(settings(group_id=group, enable_auto_commit=False, client_id="\x1b[2J"))
+        consumer.subscribe([topic])
+        self.assertEqual(consumer.poll(PATIENCE).value(), b"c")
+        consumer.commit(asynchronous=False)
+        shown = json.loads(logctl("groups", "describe", group, "--format", "json"))
+        self.assertEqual((shown["state"], len(shown["members"]), shown["lag"], shown["partitions"][0]["lag_seconds"] // 3600), ("Stable", 1, 2, 1))
+        self.assertNotIn("\x1b", logctl("groups", "describe", group))
+        listed = admin.list_consumer_groups().result(PATIENCE)
+        self.assertEqual(([found.group_id for found in listed.valid].count(group), listed.errors), (1, []))
+        for change in [(*reset, "earliest"), ("groups", "delete", group, "--yes")]:
+            self.assertRaisesRegex(AssertionError, "has members", logctl, *change)
+        consumer.close()
+        self.assertRegex(logctl("groups", "list"), f"{group} +Empty +0 +2\n")
+        logctl("groups", "delete", group, "--yes")
+        self.assertRaisesRegex(AssertionError, "there is no group", logctl, "groups", "describe", group)
 
 
 if __name__ == "__main__":
-    if sys.argv[1] == "clients":
-        clients(sys.argv[2])
-    elif sys.argv[1] == "group":
-        group(sys.argv[2])
-    else:
-        failover(sys.argv[2], int(sys.argv[3]), int(sys.argv[4]))
+    unittest.main()

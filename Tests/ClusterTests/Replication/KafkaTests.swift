@@ -1,36 +1,117 @@
 import Foundation
+@_spi(Topics) import ProgLogClient
 import TestSupport
 import Testing
 
 extension ReplicationTests {
   /// Programs that speak Kafka's protocol, as people have them.
-  @Suite struct KafkaTests {
+  /// The checks themselves are in Python, beside the clients; docs/kafka.md says which.
+  @Suite(.enabled(if: Python.isInstalled, "run 'make deps'")) struct KafkaTests {
     private static let environment = ["PROGLOG_PREVIEW": "topics"]
+    private static let patience = Duration.seconds(900)
 
-    private func withOrders(_ body: (LogdCluster, _ addresses: String) async throws -> Void) async throws {
-      try await LogdCluster.with(3, environment: Self.environment) { cluster in
+    private func withOrders(
+      nodes: Int = 3, keepsLeader: Bool = true, _ variables: [String: String] = [:], security: ClusterSecurity? = nil,
+      _ body: (LogdCluster, _ addresses: String) async throws -> Void
+    ) async throws {
+      let admin = try await security?.authority.issueAdmin("admin").flags ?? []
+      // A busy machine is no reason for an election where the test speaks to one leader.
+      let arguments = keepsLeader ? ["--election-timeout", "10s"] : []
+      try await LogdCluster.with(
+        nodes, arguments: arguments, environment: Self.environment.merging(variables) { $1 }, security: security
+      ) {
+        cluster in
         for command in [["cluster", "upgrade", "--yes"], ["topics", "create", "orders", "--partitions", "3"]] {
           let result = try await run(
-            Products.path("logctl"), command + ["--addr", cluster.addresses], environment: Self.environment)
+            Products.path("logctl"), command + ["--addr", cluster.addresses] + admin, environment: Self.environment)
           try #require(result.status == 0, "\(result.errors)")
         }
         try await body(cluster, cluster.nodes.map { "\($0.host):9092" }.joined(separator: ","))
       }
     }
 
+    private func start(
+      _ script: String, _ addresses: String, _ variables: [String: String] = [:]
+    ) throws -> ChildProcess {
+      let common = Self.environment.merging(["BROKERS": addresses, "LOGCTL": Products.path("logctl")]) { $1 }
+      return try ChildProcess(
+        Python.path, ["-B", "\(Python.scripts)/kafka_\(script).py"], environment: common.merging(variables) { $1 })
+    }
+
     /// Thrown and not recorded, for then the cluster tells what its nodes have logged.
-    private func expect(_ end: String, at client: ChildProcess) throws {
-      guard client.output.hasSuffix(end) else {
+    private func expectSuccess(of client: ChildProcess) async throws {
+      guard try await client.ended(within: Self.patience) == 0 else {
         throw NeverHappened(
-          description: "the client ended with \(client.output.suffix(200))\(client.errors.suffix(4000))")
+          description: "the client ended with \(client.output.suffix(200))\(client.errors.suffix(6000))")
+      }
+      if let summary = client.output.split(whereSeparator: \.isNewline).last { print(summary) }
+    }
+
+    @Test(arguments: ["clients", "wire"] + (TestLength.isFull ? ["programs"] : []))
+    func `Clients get what Kafka promises`(script: String) async throws {
+      try await withOrders { _, addresses in try await expectSuccess(of: start(script, addresses)) }
+    }
+
+    @Test func `Certificates and passwords get what the rules and limits allow`() async throws {
+      let (security, directory) = (try await ClusterSecurity(), try TemporaryDirectory())
+      let files = [
+        "PROGLOG_KAFKA_USERS_FILE": directory.file("users.yaml"), "PROGLOG_LIMITS_FILE": directory.file("limits.yaml"),
+      ]
+      try await withOrders(nodes: 1, files, security: security) { _, addresses in
+        let variables = files.merging([
+          "CERTIFICATES": security.authority.directory.path, "POLICY": security.policyFile,
+        ]) { $1 }
+        try await expectSuccess(of: start("security", addresses, variables))
+      }
+      withExtendedLifetime(directory) {}
+    }
+
+    @Test func `Any member creates a topic on its first use, for a client that may produce to it`() async throws {
+      let security = try await ClusterSecurity()
+      try (0..<3).map { "p, ann, new-\($0), produce\n" }.joined().appending("p, ann, other, consume\n")
+        .write(toFile: security.policyFile, atomically: true, encoding: .utf8)
+      let ann = try await security.authority.issueClient("ann")
+      let options = [
+        "security.protocol=ssl", "ssl.ca.location=\(ann.authorities)", "ssl.certificate.location=\(ann.certificate)",
+        "ssl.key.location=\(ann.key)",
+      ].map { "-X\($0)" }
+      try await withOrders(["PROGLOG_KAFKA_AUTO_CREATE": "4"], security: security) { cluster, _ in
+        for (number, node) in cluster.nodes.enumerated() {
+          for (topic, partitions) in [("new-\(number)", 4), ("other", 0)] {
+            let listed = try await run("/usr/bin/kcat", ["-b", node.host, "-L", "-m", "60", "-t", topic] + options)
+            #expect(listed.output.contains("topic \"\(topic)\" with \(partitions) partitions"), "\(listed)")
+          }
+        }
       }
     }
 
-    @Test(.enabled(if: Python.isInstalled, "run 'make deps'"))
-    func `Clients of several libraries write and read`() async throws {
-      try await withOrders { _, addresses in
-        let clients = try await run(Python.path, ["\(Python.scripts)/kafka_clients.py", "clients", addresses])
-        #expect(clients.output == "ok confluent-kafka\nok kafka-python\nok aiokafka\n", "\(clients.errors)")
+    @Test func `Deleted records stay deleted through a crash of all nodes, and the client library keeps its place`()
+      async throws
+    {
+      try await withOrders(nodes: 1) { cluster, addresses in
+        let script = """
+          from kafka_support import *
+          write(new_topic(name="short"), "abcd")
+          admin = AdminClient(settings())
+          only(admin.delete_records([confluent_kafka.TopicPartition("short", 0, 2)]))
+          """
+        try await expectSuccess(
+          of: ChildProcess(
+            Python.path, ["-Bc", script], environment: ["BROKERS": addresses, "PYTHONPATH": Python.scripts]))
+        for expected in ["c", "d"] {
+          try await cluster.nodes[0].crash()
+          try await cluster.restart(cluster.nodes[0])
+          try await ProgLogClient.withClient(ClientConfiguration(seeds: [try NodeAddress(parsing: cluster.addresses)]))
+          { client in
+            let offsets = try await client.committedOffsets(group: "reader", topic: "short")
+            var read: [ConsumedRecord] = []
+            for try await record in client.consume(topic: "short", from: .earliest, continuing: offsets, limit: 1) {
+              read.append(record)
+            }
+            #expect(read.map(\.value) == [Array(expected.utf8)])
+            try await client.commit(read, group: "reader")
+          }
+        }
       }
     }
 
@@ -59,40 +140,23 @@ extension ReplicationTests {
       }
     }
 
-    @Test(.enabled(if: Python.isInstalled, "run 'make deps'"))
-    func `A group reads on while leaders die, and no member has to join again`() async throws {
-      try await withOrders { cluster, addresses in
-        let group = try ChildProcess(Python.path, ["\(Python.scripts)/kafka_clients.py", "group", addresses])
-        for count in [300, 600, 900] {
-          try await eventually("\(count) records are read") {
-            group.output.contains("read \(count)\n") || !group.isRunning ? () : nil
-          }
-          let leader = try await cluster.leader()
-          try await leader.crash()
-          try await cluster.restart(leader)
-        }
-        try await group.ended()
-        try expect("ok: read once, without a rebalance\n", at: group)
-      }
-    }
-
-    @Test(.enabled(if: Python.isInstalled, "run 'make deps'"))
-    func `An idempotent producer loses and doubles nothing in 50 topics while leaders die`() async throws {
+    @Test func `While leaders die, nothing is lost or doubled, transactions are whole, and nobody rebalances`()
+      async throws
+    {
       let rounds = ProcessInfo.processInfo.environment["PROGLOG_CLUSTER_ROUNDS"].flatMap { Int($0) } ?? 3
-      try await withOrders { cluster, addresses in
-        let producer = try ChildProcess(
-          Python.path, ["\(Python.scripts)/kafka_clients.py", "failover", addresses, "50", "\(rounds)"])
+      try await withOrders(keepsLeader: false) { cluster, addresses in
+        let clients = try start("failover", addresses)
         for round in 1...rounds {
-          try await eventually("round \(round)") {
-            producer.output.contains("round \(round)\n") || !producer.isRunning ? () : nil
+          try await eventually("round \(round)", within: Self.patience) {
+            clients.output.contains("round \(round)\n") || !clients.isRunning ? () : nil
           }
-          guard producer.isRunning else { break }
+          guard clients.isRunning else { break }
           let leader = try await cluster.leader()
           try await leader.crash()
           try await cluster.restart(leader)
+          clients.send(round < rounds ? SIGUSR1 : SIGUSR2)
         }
-        try await producer.ended()
-        try expect("records are there once, in their order\n", at: producer)
+        try await expectSuccess(of: clients)
       }
     }
   }

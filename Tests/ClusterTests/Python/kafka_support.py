@@ -1,0 +1,88 @@
+"""What the tests of Kafka's clients share. BROKERS names the cluster and LOGCTL the program, both in the environment."""
+
+import os
+import subprocess
+import time
+import uuid
+
+import confluent_kafka
+from confluent_kafka.admin import AdminClient, NewTopic
+
+BROKERS = os.environ["BROKERS"]
+HOSTS = [broker.split(":")[0] for broker in BROKERS.split(",")]
+CODECS = ["gzip", "snappy", "lz4", "zstd"]
+# Seconds. Only a failing test waits that long.
+PATIENCE = 120
+
+
+def settings(**more):
+    return {"bootstrap.servers": BROKERS, "log_level": 0, **{name.replace("_", "."): value for name, value in more.items()}}
+
+
+def unique(prefix="t"):
+    return f"{prefix}-{uuid.uuid4().hex[:8]}"
+
+
+def eventually(what, attempt):
+    """The first true result of `attempt`."""
+    deadline = time.monotonic() + PATIENCE
+    while not (result := attempt()):
+        assert time.monotonic() < deadline, f"never happened: {what}"
+        time.sleep(0.05)
+    return result
+
+
+def only(futures):
+    (future,) = futures.values()
+    return future.result(PATIENCE)
+
+
+def new_topic(partitions=1, name=None):
+    name, admin = name or unique(), AdminClient(settings())
+    only(admin.create_topics([NewTopic(name, partitions)]))
+    return name
+
+
+def write(topic, values, **more):
+    errors, producer = [], confluent_kafka.Producer(settings(**more))
+    for value in values:
+        producer.produce(topic, value, on_delivery=lambda error, _: error and errors.append(error))
+    assert producer.flush(PATIENCE) == 0
+    if errors:
+        raise confluent_kafka.KafkaException(errors[0])
+
+
+def read(topic, partitions=1, **more):
+    """All messages that a topic has now, by partition."""
+    consumer = confluent_kafka.Consumer(
+        settings(group_id=topic, enable_auto_commit=False, enable_partition_eof=True, fetch_wait_max_ms=10, **more))
+    consumer.assign([confluent_kafka.TopicPartition(topic, number, confluent_kafka.OFFSET_BEGINNING) for number in range(partitions)])
+    messages, ended = [[] for _ in range(partitions)], set()
+    try:
+        while len(ended) < partitions:
+            message = consumer.poll(PATIENCE)
+            assert message is not None, f"the end of {topic} was not reached"
+            if not message.error():
+                messages[message.partition()].append(message)
+            elif message.error().code() == confluent_kafka.KafkaError._PARTITION_EOF:
+                ended.add(message.partition())
+            else:
+                raise confluent_kafka.KafkaException(message.error())
+    finally:
+        consumer.close()
+    return messages
+
+
+def values(topic, **more):
+    return [message.value().decode() for message in read(topic, **more)[0]]
+
+
+def run(*command, **options):
+    """What a program prints; an AssertionError with its errors if it fails."""
+    result = subprocess.run(command, capture_output=True, text=True, timeout=5 * PATIENCE, **options)
+    assert result.returncode == 0, result.stdout[-2000:] + result.stderr[-4000:]
+    return result.stdout
+
+
+def logctl(*arguments):
+    return run(os.environ["LOGCTL"], *arguments, "--addr", ",".join(f"{host}:8400" for host in HOSTS))
