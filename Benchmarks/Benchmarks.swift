@@ -11,7 +11,7 @@ enum Benchmarks {
     StreamEchoBenchmark.self, ProduceBenchmark.self, MemoryBenchmark.self, ReplicatedUnaryBenchmark.self,
     ReplicatedStreamBenchmark.self, WrittenBytesBenchmark.self, AllocationBenchmark.self, LaggingFollowerBenchmark.self,
     AuthorizationBenchmark.self, SecureBenchmark.self, TracesBenchmark.self, IdleClusterBenchmark.self,
-    TopicsBenchmark.self,
+    TopicsBenchmark.self, KafkaBenchmark.self,
   ]
 
   static func main() async throws {

@@ -68,7 +68,7 @@ struct TopicsBenchmark: Benchmark {
     return measurement
   }
 
-  private static func logctl(_ arguments: [String], _ addresses: String) async throws {
+  static func logctl(_ arguments: [String], _ addresses: String) async throws {
     let result = try await TestSupport.run(
       Products.path("logctl"), arguments + ["--addr", addresses], environment: ["PROGLOG_PREVIEW": "topics"])
     guard result.status == 0 else {
