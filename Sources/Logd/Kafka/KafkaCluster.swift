@@ -7,8 +7,10 @@ import Synchronization
 /// The members as Kafka's clients are told of them.
 struct KafkaCluster: Hashable, Sendable {
   var id: String?
-  /// Those that can be reached. Clients ask each of them for some lists, and would wait for one that is down.
+  /// Also those that are down. librdkafka retires a broker that an answer lacks, and hangs if that was the coordinator of its transaction's group.
   var brokers: [MetadataRequest.Broker] = []
+  /// Members that are not known to be down.
+  private(set) var alive: [Int32] = []
   /// All members.
   private(set) var replicas: [Int32] = []
   /// Where this node leads: those that have what it has, or nearly.
@@ -37,9 +39,8 @@ struct KafkaCluster: Hashable, Sendable {
       let guess = HostPort(registered).flatMap { rpc in usualPort.map { HostPort(host: rpc.host, port: $0) } }
       let follower = status.raft.followers.first { $0.peer.id.name == name }
       let leads = name == status.leader?.peer.id.name
-      guard let address = addresses[name] ?? guess,
-        leads || name == own || follower?.isActive == true || !failed.contains(name)
-      else { continue }
+      if leads || name == own || follower?.isActive == true || !failed.contains(name) { alive.append(number) }
+      guard let address = addresses[name] ?? guess else { continue }
       brokers.append(.init(id: number, host: address.host, port: Int32(address.port), rack: racks[name]))
       if leads { leader = number }
       if let follower, follower.isActive, follower.isReplicating, !follower.refusesEntries { followers.insert(number) }

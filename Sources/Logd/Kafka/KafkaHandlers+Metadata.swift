@@ -54,11 +54,12 @@ extension KafkaHandlers {
   /// - Parameter isSure: whether a topic that is missing here is missing everywhere.
   private func answer(_ request: MetadataRequest, _ call: KafkaCall, isSure: Bool) {
     var response = MetadataRequest.Response()
-    // Clients forget topics that a full list lacks. An answer without any server they pass over, and ask another one.
-    guard request.topics != nil || directory.topics.topics != nil else {
-      return call.answer(MetadataRequest.self, response)
-    }
     let cluster = cluster(for: call)
+    // Clients forget the brokers and topics that an answer lacks, and the protocol has no "ask another" here. A closed connection says that.
+    guard directory.topics.topics != nil, control.nodeStatus.configuration != nil, !cluster.brokers.isEmpty else {
+      report("this node does not know its cluster's members, addresses or topics yet", "starting", call.address)
+      return call.finish(.init(closes: true))
+    }
     response.brokers = cluster.brokers
     response.clusterID = cluster.id
     response.controller = cluster.leader ?? -1
@@ -118,7 +119,7 @@ extension KafkaHandlers {
     partition.leader = cluster.leader ?? -1
     partition.leaderEpoch = cluster.leaderEpoch
     partition.replicas = cluster.replicas.map { Number($0) }
-    partition.inSyncReplicas = cluster.brokers.map { Number($0.id) }
+    partition.inSyncReplicas = cluster.alive.map { Number($0) }
     return (0..<count).map { index in
       partition.index = Int32(index)
       return partition

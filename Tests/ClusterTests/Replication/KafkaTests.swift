@@ -115,6 +115,18 @@ extension ReplicationTests {
       }
     }
 
+    @Test func `A node that does not know its cluster yet describes none`() async throws {
+      try await withOrders(nodes: 1) { cluster, _ in
+        let stranger = cluster.makeNode()
+        try await stranger.start(["--membership", "managed"] + cluster.joining)
+        try await eventually("it refuses") { () -> Void? in
+          let listed = try await run("/usr/bin/kcat", ["-b", stranger.host, "-L", "-m", "1"])
+          #expect(listed.status != 0)
+          return stranger.log.contains("does not know its cluster's members") ? () : nil
+        }
+      }
+    }
+
     @Test func `kcat lists the cluster, and writes and reads with each codec`() async throws {
       try await withOrders { cluster, addresses in
         func kcat(_ arguments: [String], input: String = "") async throws -> String {

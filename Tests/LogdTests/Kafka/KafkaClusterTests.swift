@@ -30,9 +30,9 @@ import Testing
     #expect(KafkaCluster(status(at: 0, leader: nil), addresses: [:]).leader == nil)
   }
 
-  @Test func `A member that is down is a replica, but no broker`() {
+  @Test func `A member that is down stays a broker, and is not in sync`() {
     let cluster = KafkaCluster(status(at: 1), addresses: [:], usualPort: 9092, failed: ["log-2"])
-    #expect(cluster.brokers.map(\.id) == [0, 1] && cluster.replicas == [0, 1, 2])
+    #expect(cluster.brokers.map(\.id) == [0, 1, 2] && cluster.alive == [0, 1])
   }
 
   @Test func `Members whose names end alike have different numbers`() {
