@@ -230,14 +230,16 @@ struct TopicTableModelTests {
     // The longest names and all settings; one partition each, of which there are 128 times as many at most.
     var table = TopicTable()
     let count = TopicTable.maximumPartitions / 128
+    var settings = TopicSettings(
+      retentionMilliseconds: 1, retentionBytes: 1, owner: String(repeating: "o", count: TopicSettings.maximumOwnerBytes)
+    )
+    settings.cleanup = .compact
     for number in 0..<UInt64(count) {
       let name = TopicName(stringLiteral: String(repeating: "x", count: 246) + String(number + 100))
       table.apply(
         .create(
           id: TopicID(high: 0, low: number), name: name, partitions: 1,
-          settings: TopicSettings(
-            retentionMilliseconds: 1, retentionBytes: 1,
-            owner: String(repeating: "o", count: TopicSettings.maximumOwnerBytes))))
+          settings: settings))
     }
     #expect(table.partitions.count == count)
     let rows = encoded(table).readableBytes - TopicTable.headerBytes

@@ -82,6 +82,9 @@ struct SpecChange: Sendable, CustomTestStringConvertible {
     SpecChange("users", restarts: false) { $0.users = [.init(name: "alice")] },
     SpecChange("grants", restarts: false) { $0.grants = [.init(namespace: "shop", prefix: "shop.")] },
     SpecChange("versionDelay", restarts: false) { $0.versionDelay = 1 },
+    // These reach pods only where servers have topics.
+    SpecChange("kafka.usersSecret", restarts: false) { $0.kafka.usersSecret = "passwords" },
+    SpecChange("kafka.autoCreatePartitions", restarts: false) { $0.kafka.autoCreatePartitions = 3 },
   ]
 
   private static let pods = [
