@@ -8,6 +8,7 @@ import concurrent.futures
 import itertools
 import signal
 import threading
+import time
 
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 
@@ -40,12 +41,16 @@ def write_transactions(topic):
     bystander = Consumer(settings(group_id="counter", **EAGER))
 
     def persist(call, *arguments):
+        deadline = time.monotonic() + 10 * PATIENCE
         while True:
             try:
                 return call(*arguments)
             except KafkaException as error:
-                if not error.args[0].retriable():
+                # A consumer that was idle asks the coordinator that it knew. librdkafka then looks up the new one, but
+                # leaves it to the caller of `committed` to ask again.
+                if not error.args[0].retriable() and error.args[0].code() != KafkaError.NOT_COORDINATOR:
                     raise
+                assert time.monotonic() < deadline, error
 
     persist(producer.init_transactions)
     for number in itertools.takewhile(lambda _: not stop_writing.is_set(), itertools.count()):
@@ -57,7 +62,7 @@ def write_transactions(topic):
         persist(producer.commit_transaction if number % 3 else producer.abort_transaction)
         for partition in range(PARTITIONS if number % 3 else 0):
             written[topic, partition].append(number)
-    assert bystander.committed([TopicPartition(topic, 0)], PATIENCE)[0].offset == written[topic, 0][-1]
+    assert persist(bystander.committed, [TopicPartition(topic, 0)], PATIENCE)[0].offset == written[topic, 0][-1]
 
 
 def poll(consumers):
