@@ -38,6 +38,23 @@ import Testing
     }
   }
 
+  @Test(arguments: [
+    ConsumeShape.record, .records(ConsumeLimits(records: 9, bytes: 999)),
+    .batches(ConsumeLimits(records: 9, bytes: 999)),
+  ])
+  func `Entries of other topics are passed over, and nothing of them is sent`(shape: ConsumeShape) throws {
+    var (own, other) = (RecordBatch.Builder(), TopicBatch.Builder())
+    own.append(ByteBuffer(string: "public"), timestamp: .now)
+    other.append(key: nil, value: ByteBuffer(string: "secret"), timestamp: .now)
+    let ofLog = own.finish()
+    let entries = zip(
+      [ofLog, RecordBatch(topics: [(PartitionNumber(1), other.finish())]), ofLog], [0, 1, 1] as [UInt64])
+    var (buffer, sent) = (ConsumeBuffer(shape: shape, from: Offset(0)), ByteBuffer())
+    buffer.add(entries.map { $0.stamped(index: LogIndex(1), term: Term(1), baseOffset: Offset($1), appendTime: .now) })
+    for _ in 0..<2 { if case .nothing = try buffer.prepare() { buffer.writeAnswer(to: &sent) } }
+    #expect(buffer.next == Offset(2) && !String(buffer: sent).contains("secret"))
+  }
+
   @Test("without limits an answer is one record", arguments: [10, 12, 14, 17] as [UInt64])
   func records(offset: UInt64) throws {
     let answers = try answers(.record, from: offset)

@@ -38,7 +38,8 @@ struct ConsumeBuffer {
 
   /// Takes what was read from `next` on.
   mutating func add(_ read: [RecordBatch]) {
-    batches += read.filter { $0.kind == .records && $0.nextOffset > next }
+    // Entries of other topics lie between those of `log`. They count no records, and are not this consumer's to see.
+    batches += read.filter { $0.count > 0 && $0.nextOffset > next }
     // Asking for it again and again would hold up the event loop for ever.
     precondition(!batches.isEmpty, "a read at offset \(next) gave \(read.count) batches, and none of them holds it")
   }
