@@ -157,7 +157,7 @@ let package = Package(
     .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.13.0"),
     // The HTTP/JSON API and the ops endpoints.
     .package(url: "https://github.com/hummingbird-project/hummingbird", from: "2.28.1"),
-    // The operator's way to the Kubernetes API.
+    // The operator's way to the Kubernetes API, and the archive's to S3.
     .package(url: "https://github.com/swift-server/async-http-client", from: "1.37.0"),
     // Configuration files and kubeconfig.
     .package(url: "https://github.com/jpsim/Yams", from: "6.2.2"),
@@ -171,6 +171,11 @@ let package = Package(
     .target(name: "CCommitLog"),
     .target(
       name: "CommitLog", dependencies: ["CCommitLog", "Compression", "RecordCompression", nioCore],
+      swiftSettings: swiftSettings),
+    // Backups in object storage, and the way back from them.
+    .target(
+      name: "Archive",
+      dependencies: ["Basics", "CommitLog", "Raft", asyncHTTPClient, crypto, nioCore, nioHTTP1, nioPosix, nioSSL],
       swiftSettings: swiftSettings),
     .target(name: "KafkaProtocol", dependencies: [nioCore], swiftSettings: swiftSettings),
     .target(
@@ -218,7 +223,8 @@ let package = Package(
     program(
       "Logd",
       dependencies: [
-        "Compression", "RecordCompression", "CommitLog", "Raft", "Gossip", "KafkaProtocol", "ProgLogAPI", "RPCServer",
+        "Archive", "Compression", "RecordCompression", "CommitLog", "Raft", "Gossip", "KafkaProtocol", "ProgLogAPI",
+        "RPCServer",
         "ProgLogClient", "Certificates", "Authorization", "Telemetry", "TraceExport", "Basics", nioCore, nioPosix,
         nioTLS, crypto, cryptoExtras,
         swiftProtobuf, collections, argumentParser, logging, metrics, tracing, serviceLifecycle, unixSignals,
@@ -227,7 +233,8 @@ let package = Package(
     program(
       "Logctl",
       dependencies: [
-        "CommitLog", "KubernetesClient", "ProgLogAPI", "ProgLogClient", "Certificates", "Authorization", "Telemetry",
+        "Archive", "CommitLog", "KubernetesClient", "ProgLogAPI", "ProgLogClient", "Certificates", "Authorization",
+        "Telemetry",
         "TraceExport", "Basics", nioCore, argumentParser, logging, tracing, hummingbird, yams,
       ], resources: ["html", "css", "js"].map { .embedInCode("Page/console.\($0)") }),
     program(
@@ -241,7 +248,8 @@ let package = Package(
     .executableTarget(
       name: "Benchmarks",
       dependencies: ["CAllocationCounter", "CommitLog", "Authorization", "TestSupport", nioCore, unixSignals],
-      path: "Benchmarks", exclude: ["CAllocationCounter", "EchoServer", "Go", "KafkaLoad"], swiftSettings: swiftSettings
+      path: "Benchmarks", exclude: ["Python", "CAllocationCounter", "EchoServer", "Go", "KafkaLoad"],
+      swiftSettings: swiftSettings
     ),
     // Linked, it counts the allocations of its program.
     .target(name: "CAllocationCounter", path: "Benchmarks/CAllocationCounter"),
@@ -250,7 +258,8 @@ let package = Package(
       swiftSettings: swiftSettings),
     // The world in one process, drawn from a seed: a disk that fails as planned, and what runs on it.
     .target(
-      name: "Simulation", dependencies: ["Basics", "CommitLog", "Raft", "Gossip", "TestSupport", nioCore, collections],
+      name: "Simulation",
+      dependencies: ["Archive", "Basics", "CommitLog", "Raft", "Gossip", "TestSupport", nioCore, collections],
       swiftSettings: swiftSettings + plantedBugs),
     .executableTarget(
       name: "Simulate", dependencies: ["Simulation", "Raft", "Gossip", "TestSupport", argumentParser],
@@ -277,6 +286,9 @@ let package = Package(
       name: "CertificatesTests",
       dependencies: ["Basics", "Certificates", "TestSupport", nioCore, nioPosix, nioSSL, nioTLS, crypto, x509, asn1],
       swiftSettings: swiftSettings),
+    .testTarget(
+      name: "ArchiveTests", dependencies: ["Archive", "CommitLog", "TestSupport", nioCore], swiftSettings: swiftSettings
+    ),
     .testTarget(name: "BasicsTests", dependencies: ["Basics", "TestSupport"], swiftSettings: swiftSettings),
     .testTarget(
       name: "AuthorizationTests", dependencies: ["Authorization", "TestSupport"], swiftSettings: swiftSettings),

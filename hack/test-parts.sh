@@ -7,6 +7,7 @@ computing='^(SimulationTests|FuzzCorpusTests|RaftTests|CommitLogTests|Compressio
 processes='^ClusterTests'
 # Their clients are many, and would slow all other processes down.
 kafka='^ClusterTests\.ReplicationTests/KafkaTests'
+files='^(ArchiveTests|ClusterTests\.ReplicationTests/MergeTests)'
 # Half of what speaks over sockets: all of it at once would keep each other waiting for longer than a client waits.
 servers='^(RPCServerTests|KubernetesClientTests|LogdTests)'
 # An operator that dies at each of its writes: minutes of computing, in which nothing else would get on.
@@ -25,10 +26,11 @@ each_part() {
     return
   fi
   say "unit tests, over sockets too"
-  PROGLOG_PREVIEW=$preview "$1" unit --skip '^KubernetesTests' --skip "$computing" --skip "$processes" --skip "$servers" &&
+  PROGLOG_PREVIEW=$preview "$1" unit --skip '^KubernetesTests' --skip "$computing" --skip "$processes" --skip "$servers" --skip "$files" &&
     "$1" servers --filter "$servers" &&
     say "real processes" &&
-    "$1" processes --filter "$processes" --skip "$kafka" &&
+    "$1" processes --filter "$processes" --skip "$kafka" --skip "$files" &&
+    "$1" files --filter "$files" &&
     "$1" kafka --filter "$kafka" &&
     say "gossip, and agents of Serf" &&
     "$1" gossip --filter "$gossip" &&

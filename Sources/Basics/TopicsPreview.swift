@@ -10,5 +10,8 @@ package enum TopicsPreview {
   package static let limitsVariable = "PROGLOG_LIMITS_FILE"
   package static let limitsFile = isOn ? environment(limitsVariable) : nil
 
-  private static func environment(_ name: String) -> String? { getenv(name).map { String(cString: $0) } }
+  /// An empty variable counts as none.
+  package static func environment(_ name: String) -> String? {
+    getenv(name).flatMap { $0.pointee == 0 ? nil : String(cString: $0) }
+  }
 }

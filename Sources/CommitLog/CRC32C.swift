@@ -1,5 +1,5 @@
 import CCommitLog
-import NIOCore
+package import NIOCore
 
 /// CRC32C (Castagnoli): what storage and networks use, for the processor has an instruction for it.
 package enum CRC32C {
@@ -8,7 +8,7 @@ package enum CRC32C {
     ccommitlog_crc32c(crc, bytes.baseAddress, bytes.count)
   }
 
-  static func checksum(of buffer: ByteBuffer) -> UInt32 {
+  package static func checksum(of buffer: ByteBuffer) -> UInt32 {
     buffer.withUnsafeReadableBytes { checksum($0) }
   }
 }

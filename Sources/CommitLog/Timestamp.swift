@@ -18,11 +18,9 @@ package struct Timestamp: Comparable, Hashable, Sendable, CustomStringConvertibl
     left.microseconds < right.microseconds
   }
 
-  /// No further than the last time that there is.
+  /// No further than the first and the last time that there are.
   package func advanced(by duration: Duration) -> Timestamp {
-    let (seconds, attoseconds) = duration.components
-    let (sum, isTooLate) = microseconds.addingReportingOverflow(seconds * 1_000_000 + attoseconds / 1_000_000_000_000)
-    return Timestamp(microseconds: isTooLate ? .max : sum)
+    Timestamp(microseconds: Int64(clamping: Int128(microseconds) + duration.attoseconds / 1_000_000_000_000))
   }
 
   /// What is later than this has not come yet: clocks that anybody looks after differ by less than a minute.

@@ -234,6 +234,7 @@ struct TopicTableModelTests {
       retentionMilliseconds: 1, retentionBytes: 1, owner: String(repeating: "o", count: TopicSettings.maximumOwnerBytes)
     )
     settings.cleanup = .compact
+    (settings.minimumLagMilliseconds, settings.maximumLagMilliseconds, settings.tombstoneMilliseconds) = (1, 1, 1)
     for number in 0..<UInt64(count) {
       let name = TopicName(stringLiteral: String(repeating: "x", count: 246) + String(number + 100))
       table.apply(

@@ -221,13 +221,15 @@ import Testing
       }
       #expect(DerivedState(decodingForReplica: world.state.encodedForReplica()) == world.state)
       if Int.random(in: 0..<20, using: &random) == 0 {
-        // The table is the last part of a checkpoint.
+        // The table and the manifest are the last parts of a checkpoint.
         var (checkpoint, table) = (world.state.encodedForReplica(), ByteBuffer())
         var forgetful = world.state.transactions
         forgetful.encode(into: &table)
+        world.state.manifest.encode(into: &table)
         checkpoint.moveWriterIndex(to: checkpoint.writerIndex - table.readableBytes)
         forgetful.aborts = forgetful.aborts.mapValues(\.forgotten)
         forgetful.encode(into: &checkpoint)
+        world.state.manifest.encode(into: &checkpoint)
         world.state = try #require(DerivedState(decodingForReplica: checkpoint))
       }
       for partition in [Self.first, Self.second] {

@@ -10,6 +10,8 @@ package enum RequestKind: Sendable, Hashable, CaseIterable {
   case reflection
   /// A node asks to be a member.
   case join
+  /// A node asks another about its merged files.
+  case files
   /// What the cluster is and how it is doing, and changes of it.
   case admin
   /// Something about a topic that the request names: its handler asks again, for `produce`, `consume` or `admin` on that topic.
@@ -31,7 +33,7 @@ package enum RequestKind: Sendable, Hashable, CaseIterable {
     case .admin: .permission(.log, .admin)
     // A node shows by its certificate that it belongs here. A line for each node would have to be written before it
     // comes.
-    case .join: .nodeOrPermission(.log, .admin)
+    case .join, .files: .nodeOrPermission(.log, .admin)
     // Every client asks for the servers first, whatever it may do then; proglog asks for no permission either.
     case .servers: .authenticated
     // Health says nothing of the records, and what asks for it, balancers and probes, should not need lines of a

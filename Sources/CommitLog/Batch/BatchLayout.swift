@@ -64,6 +64,8 @@ package struct BatchKind: RawRepresentable, Hashable, Sendable {
   package static let groupChanges = BatchKind(rawValue: 6)
   /// Who holds a transactional ID, and what its open transaction includes.
   package static let transactionChange = BatchKind(rawValue: 7)
+  /// What is to be merged, and which merged files there are.
+  package static let mergeChange = BatchKind(rawValue: 8)
 }
 
 /// How the payload of a batch is compressed.

@@ -88,6 +88,15 @@ package struct LogInspector: Sendable {
     }
   }
 
+  /// Reads every byte of a merged file; nil: it is sound.
+  package func verify(_ file: MergedFile) -> LogFinding? {
+    var report = SegmentReport(file: directory.path(of: file.name))
+    do throws(LogError) { _ = try MergedFileReader(file.name, in: directory).verify(as: file) } catch {
+      report.add(error)
+    }
+    return report.findings.first
+  }
+
   /// Calls `body` with each batch from the one that holds `offset` on, until it returns false. Stops at the first bad bytes.
   package func forEachBatch(
     from offset: Offset, _ body: (RecordBatch, _ file: String, FilePosition) throws -> Bool

@@ -2,7 +2,12 @@ extension Log {
   /// Flushed batches in order, the first one holding the record at `offset`: as many as fit in `maximumBytes`, but one at
   /// least. Their checksums are verified. The last offset of the log plus one is out of range.
   package func read(from offset: Offset, maximumBytes: Int) throws(LogError) -> [RecordBatch] {
-    try read(.offset(offset), maximumBytes: maximumBytes)
+    try withCatalog { (catalog) throws(LogError) in
+      guard let found = try readMerged(.log, from: offset, maximumBytes: maximumBytes, in: catalog) else {
+        return try read(.offset(offset), maximumBytes: maximumBytes)
+      }
+      return found.batches.compactMap { if case .log(let batch) = $0 { batch } else { nil } }
+    }
   }
 
   /// The same by index: the first batch has that index.
@@ -19,11 +24,16 @@ extension Log {
     cached(.index(index), maximumBytes: maximumBytes)
   }
 
-  func read(_ key: LogKey, maximumBytes: Int) throws(LogError) -> [RecordBatch] {
+  /// As ``read(from:maximumBytes:)``, but from the files even where memory has the batches.
+  package func readStored(from index: LogIndex, maximumBytes: Int) throws(LogError) -> [RecordBatch] {
+    try read(.index(index), maximumBytes: maximumBytes, usesCache: false)
+  }
+
+  func read(_ key: LogKey, maximumBytes: Int, usesCache: Bool = true) throws(LogError) -> [RecordBatch] {
     while true {
       let view = try self.view()
       try view.checkRange(key)
-      if let batches = cached(key, maximumBytes: maximumBytes) { return batches }
+      if usesCache, let batches = cached(key, maximumBytes: maximumBytes) { return batches }
       var outcome: Result<[RecordBatch]?, LogError>
       do throws(LogError) { outcome = .success(try collect(key, maximumBytes, in: view)) } catch {
         outcome = .failure(error)

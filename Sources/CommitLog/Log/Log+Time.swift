@@ -6,12 +6,24 @@ extension Log {
   ///
   /// - Parameter now: by this node's clock.
   package func offset(at time: Timestamp, now: Timestamp = .now) throws(LogError) -> Offset {
-    try place(at: time, now: now).offset
+    try withCatalog { (catalog) throws(LogError) in
+      if let offset = try mergedOffset(of: .log, at: time, in: catalog) { return offset }
+      return try place(at: time, now: now).offset
+    }
   }
 
   /// The same for a partition; nil when nothing of it was appended then or later.
   package func offset(
     of partition: PartitionNumber, at time: Timestamp, now: Timestamp = .now
+  ) throws(LogError) -> Offset? {
+    try withCatalog { (catalog) throws(LogError) in
+      if let offset = try mergedOffset(of: partition, at: time, in: catalog) { return offset }
+      return try offsetInSegments(of: partition, at: time, now: now)
+    }
+  }
+
+  private func offsetInSegments(
+    of partition: PartitionNumber, at time: Timestamp, now: Timestamp
   ) throws(LogError) -> Offset? {
     while true {
       let view = try self.view()

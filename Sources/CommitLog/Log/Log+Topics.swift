@@ -3,10 +3,26 @@ import NIOCore
 /// Reading one partition of the many that share the log.
 extension Log {
   /// Batches of a partition from the one that holds `offset` on: as many as fit in `maximumBytes`, but one at least. Fewer than there are
-  /// at the end of a segment. None when nothing flushed holds the offset.
+  /// at the end of a segment. None when nothing flushed holds the offset. Where compaction has removed it, they begin later.
   package func read(
     _ partition: PartitionNumber, from offset: Offset, maximumBytes: Int
   ) throws(LogError) -> [TopicBatch] {
+    try withCatalog { (catalog) throws(LogError) in
+      try read(partition, from: offset, maximumBytes: maximumBytes, in: catalog)
+    }
+  }
+
+  func read(
+    _ partition: PartitionNumber, from offset: Offset, maximumBytes: Int, in catalog: MergedCatalog
+  ) throws(LogError) -> [TopicBatch] {
+    if let (found, end) = try readMerged(partition, from: offset, maximumBytes: maximumBytes, in: catalog) {
+      if found.isEmpty {
+        // Clients of Kafka's old formats get past a hole only by a record behind it.
+        return [TopicBatch(emptyBefore: end)]
+          + ((try? read(partition, from: end, maximumBytes: maximumBytes, in: catalog)) ?? [])
+      }
+      return found.compactMap { if case .topic(let batch) = $0 { batch } else { nil } }
+    }
     while true {
       let view = try self.view()
       if let batches = readCached(partition, from: offset, maximumBytes: maximumBytes) { return batches }
@@ -34,6 +50,10 @@ extension Log {
     guard let files = try segment.open() else { return nil }
     let found = try files.read(partition, from: offset, maximumBytes: maximumBytes, to: segment.readableEnd)
     if !found.isEmpty { return found }
+    if place == 0, let start = try files.store.nextOffset(of: partition), offset < start {
+      if PlantedMergeFault.absenceIsAFact.isPlanted { return [TopicBatch(emptyBefore: start)] }
+      throw .notFetchedYet
+    }
     // The next segment knows whether the record must have been here, once all of this one is flushed.
     guard place + 1 < view.segments.count, view.segments[place + 1].base.nextIndex <= view.flushed.nextIndex,
       let next = try view.segments[place + 1].open()
@@ -60,8 +80,10 @@ extension Log {
       let segment = view.segments[middle]
       guard let files = try segment.open() else { return nil }
       if segment !== view.segments.last { cache.used(segment) }
-      // Before the partition was there, none of its records was.
-      if try files.store.nextOffset(of: partition) ?? Offset(0) <= offset { low = middle + 1 } else { high = middle }
+      // Before the partition was there, none of its records was; after its deletion, all were.
+      var start = try files.store.nextOffset(of: partition)
+      if start == nil, try files.store.follows(creationOf: partition) { start = Offset(.max) }
+      if start ?? Offset(0) <= offset { low = middle + 1 } else { high = middle }
     }
     return max(low - 1, 0)
   }
@@ -155,44 +177,5 @@ private struct PlacedBatchReader {
     }
     let start = window.readerIndex + Int(position - windowStart)
     return window.getSlice(at: start, length: window.writerIndex - start) ?? ByteBuffer()
-  }
-}
-
-extension Log {
-  /// What retention is to change of the topics: nil when nothing is to go. Reads from the disk.
-  ///
-  /// - Parameters:
-  ///   - index: of the last entry that `topics` knows of.
-  ///   - now: by this node's clock.
-  package func topicRetention(
-    _ topics: TopicTable, asOf index: LogIndex, by policy: RetentionPolicy, now: Timestamp
-  ) throws(LogError) -> TopicChange? {
-    while true {
-      let view = try self.view()
-      let segments = try segments(now: now)
-      guard segments.map(\.start) == view.segments.map(\.base) else { continue }
-      let retention = TopicRetention(segments: segments, topics: topics, asOf: index, cluster: policy, now: now)
-      do throws(TableError) {
-        return try retention.change { (number) throws(TableError) in try Self.table(before: number, in: view) }
-      } catch {
-        guard case .log(let error) = error else { continue }
-        throw error
-      }
-    }
-  }
-
-  private enum TableError: Error {
-    case log(LogError)
-    /// A segment was removed meanwhile.
-    case interrupted
-  }
-
-  private static func table(before segment: Int, in view: View) throws(TableError) -> TopicTable {
-    do throws(LogError) {
-      guard segment < view.segments.count, let files = try view.segments[segment].open() else { throw LogError.closed }
-      return try files.store.checkpoint().topics
-    } catch {
-      throw error == .closed ? .interrupted : .log(error)
-    }
   }
 }

@@ -11,6 +11,7 @@ package final class Log: Sendable {
   package let recovery: RecoveryReport
   /// Up to where the log was committed when the disk was full, at least; nil: not known.
   package let committedWhenFull: LogIndex?
+  package let merged: MergedFiles
   let directory: Directory
   private let metadataSlot: Mutex<LogMetadata>
   private let writer: Mutex<LogState>
@@ -56,6 +57,9 @@ package final class Log: Sendable {
     cache = opened.state.cache
     writer = Mutex(opened.state)
     voteFile = Mutex(opened.vote)
+    merged = MergedFiles(in: directory)
+    // A merge that turns out not to be committed has made files that are as good as those before.
+    serveMergedFiles(of: derivedState)
   }
 
   package var metadata: LogMetadata { metadataSlot.withLock { $0 } }
@@ -69,6 +73,8 @@ package final class Log: Sendable {
   func cached(_ partition: PartitionNumber, from offset: Offset, maximumBytes: Int) -> [TopicBatch]? {
     tail.withLock { $0.read(partition, from: offset, maximumBytes: maximumBytes) }
   }
+
+  func forgetCached(before index: LogIndex) { tail.withLock { $0.remove(before: index) } }
 
   /// The log's first index and offset, and the term before it.
   package var start: LogEnd { published.withLock { $0.start } }
@@ -151,6 +157,7 @@ package final class Log: Sendable {
       let intent = try state.announceReset(to: start, state: reset)
       try state.failing { (state) throws(LogError) in try state.perform(intent) }
       published.withLock { $0.truncations += 1 }
+      serveMergedFiles(of: reset)
       tail.withLock { tail in
         tail = TailCache(limit: configuration.tailCacheBytes, flushed: start.nextIndex)
       }

@@ -22,6 +22,10 @@ package enum LogError: Error, Equatable, Sendable {
   case closed
   /// There is no log to look at.
   case notALog(directory: String)
+  /// This replica cannot read records that the cluster has.
+  case elsewhere(why: String)
+
+  package static let notFetchedYet = elsewhere(why: "it does not have all merged files yet")
 }
 
 extension LogError: CustomStringConvertible {
@@ -45,6 +49,7 @@ extension LogError: CustomStringConvertible {
       "batch of \(bytes) bytes is larger than a segment can hold (\(limit) bytes)"
     case .locked(let directory, let pid):
       "\(directory) is in use by \(pid.map { "process \($0)" } ?? "another process"): stop it or use another directory"
+    case .elsewhere(let why): "this node cannot read the records, for \(why); ask another member"
     case .closed: "the log is closed"
     case .notALog(let directory): "\(directory) is not a log directory: it has no file \(LogMetadata.name)"
     }

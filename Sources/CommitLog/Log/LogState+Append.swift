@@ -106,7 +106,7 @@ extension LogState {
       var builder = run.indexBuilder
       let entry = builder.entry(for: batch, at: run.end)
       let next = run.end.advanced(by: batch.byteCount)
-      let fits = next.rawValue <= limit || (isEmpty && run.batches.isEmpty)
+      let fits = (next.rawValue <= limit && !batch.beginsSegment) || (isEmpty && run.batches.isEmpty)
       guard fits, entry == nil || run.entries.count < room else { break }
       if let entry { run.entries.append(entry) }
       run.batches.append(batch)

@@ -21,7 +21,7 @@ package struct RetentionPolicy: Hashable, Sendable {
   }
 
   /// The number of the first segment that stays; that behind the last one when all are to go.
-  func firstKept(of segments: [SegmentSummary], now: Timestamp) -> Int {
+  private func firstKept(of segments: [SegmentSummary], now: Timestamp) -> Int {
     precondition(!segments.isEmpty, "a log has a segment")
     var bytes = segments.reduce(0) { $0 + $1.bytes }
     var first = 0

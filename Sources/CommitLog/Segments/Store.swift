@@ -128,6 +128,16 @@ final class Store: Sendable {
     return nil
   }
 
+  /// Whether the partition's number had been given before this segment.
+  func follows(creationOf partition: PartitionNumber) throws(LogError) -> Bool {
+    guard header.partitionRows > 0 else { return false }
+    var table = try file.read(
+      at: UInt64(StoreHeader.bytes) + UInt64(header.partitionRows), count: TopicTable.headerBytes)
+    guard let (_, _, nextNumber) = table.readMultipleIntegers(endianness: .little, as: (UInt32, UInt32, UInt32).self)
+    else { return false }
+    return partition.rawValue < nextNumber
+  }
+
   func damaged(at position: FilePosition, _ what: String) -> LogError {
     .damaged(file: file.path, position: position, what: what)
   }

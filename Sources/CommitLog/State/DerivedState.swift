@@ -24,6 +24,7 @@ package struct DerivedState: Hashable, Sendable {
   package private(set) var topicProducers = TopicProducers()
   package private(set) var groups = GroupTable()
   package private(set) var transactions = TransactionTable()
+  package private(set) var manifest = Manifest()
   /// The latest append time of any batch. Clocks may go back, this does not.
   package private(set) var maximumAppendTime = Timestamp(microseconds: .min)
 
@@ -34,7 +35,9 @@ package struct DerivedState: Hashable, Sendable {
     terms.append(batch.term, at: batch.index)
     switch batch.kind {
     case .records where batch.isVersion2: applyTopics(of: batch)
-    case .records: producers.apply(batch)
+    case .records:
+      producers.apply(batch)
+      if clusterVersion >= .topics { manifest.logBytes &+= UInt64(batch.byteCount) }
     case .configuration:
       previousConfiguration = configuration
       // A copy: a slice would keep all the bytes alive that were read with it.
@@ -44,13 +47,10 @@ package struct DerivedState: Hashable, Sendable {
     case .topicChange:
       // Whoever takes entries from others has made sure that it can read them.
       guard let change = batch.topicChange else { return }
-      topics.apply(change)
-      if case .delete = change {
-        topicProducers.removeDeleted(from: topics)
-        groups.removeDeleted(from: topics)
-        transactions.removeDeleted(from: topics)
-      }
-      retainedFrom = max(retainedFrom, topics.logStart)
+      apply(change)
+      if case .alter = change { manifest.revision = batch.index }
+    case .mergeChange:
+      if let change = batch.mergeChange { manifest.apply(change, at: batch.index, to: &topics) }
     case .groupChanges:
       if let changes = batch.groupChanges { groups.apply(changes, at: batch.appendTime) }
     case .transactionChange:
@@ -59,6 +59,16 @@ package struct DerivedState: Hashable, Sendable {
       }
     default: break
     }
+  }
+
+  mutating func apply(_ change: TopicChange) {
+    topics.apply(change)
+    if case .delete = change {
+      topicProducers.removeDeleted(from: topics)
+      groups.removeDeleted(from: topics)
+      transactions.removeDeleted(from: topics)
+    }
+    retainedFrom = max(retainedFrom, topics.logStart)
   }
 
   private mutating func applyTopics(of entry: RecordBatch) {
@@ -85,7 +95,7 @@ package struct DerivedState: Hashable, Sendable {
     2 * (8 + 4 + maximumConfigurationBytes) + 8 + 4 + 16 * TermHistory.maximumRuns + ProducerTable.maximumEncodedBytes
   static let maximumEncodedBytes =
     maximumLogBytes + 4 + TopicTable.maximumEncodedBytes + TopicProducers.maximumEncodedBytes
-    + GroupTable.maximumEncodedBytes + TransactionTable.maximumEncodedBytes
+    + GroupTable.maximumEncodedBytes + TransactionTable.maximumEncodedBytes + Manifest.maximumEncodedBytes
 
   /// Without the append time, which stands in the segment's header.
   func encoded() -> ByteBuffer { encodedWithRows().bytes }
@@ -101,6 +111,7 @@ package struct DerivedState: Hashable, Sendable {
     topicProducers.encode(into: &buffer)
     groups.encode(into: &buffer)
     transactions.encode(into: &buffer)
+    manifest.encode(into: &buffer)
     return (buffer, rows)
   }
 
@@ -136,6 +147,7 @@ package struct DerivedState: Hashable, Sendable {
     var buffer = source
     guard let time = buffer.readInteger(endianness: .little, as: Int64.self) else { return nil }
     self.init(decoding: buffer, maximumAppendTime: Timestamp(microseconds: time))
+    if PlantedMergeFault.shortSnapshot.isPlanted { manifest = Manifest() }
   }
 
   /// nil when the bytes are no state.
@@ -164,6 +176,7 @@ package struct DerivedState: Hashable, Sendable {
         topicProducers = try TopicProducers(from: &buffer)
         groups = try GroupTable(from: &buffer)
         transactions = try TransactionTable(from: &buffer)
+        manifest = try Manifest(from: &buffer)
       } catch {
         return nil
       }

@@ -53,10 +53,12 @@ extension TopicBatch {
   package var leaderEpoch: Int32 { field(at: TopicBatchLayout.leaderEpoch) }
 
   /// nil for a batch without records.
-  package var lastOffset: Offset? { count == 0 ? nil : baseOffset.advanced(by: count - 1) }
+  package var lastOffset: Offset? { count == 0 ? nil : baseOffset.advanced(by: span - 1) }
 
   /// The offset after the last record: the base offset of the next batch.
-  package var nextOffset: Offset { baseOffset.advanced(by: count) }
+  package var nextOffset: Offset { baseOffset.advanced(by: span) }
+  /// How many offsets it takes: more than it has records where compaction has left holes.
+  private var span: UInt32 { field(at: TopicBatchLayout.lastOffsetDelta, as: UInt32.self) &+ 1 }
 }
 
 // What the producer made.
@@ -117,7 +119,9 @@ extension TopicBatch {
   /// Takes one batch from the front of `source`, sharing its bytes. On an error `source` is left as it was.
   ///
   /// Checks everything but records that are compressed; see ``validateRecords()``.
-  package init(decoding source: inout ByteBuffer) throws(TopicBatchError) {
+  ///
+  /// - Parameter mayHaveHoles: whether it may be one that compaction has made.
+  package init(decoding source: inout ByteBuffer, mayHaveHoles: Bool = false) throws(TopicBatchError) {
     let length = try Self.encodedLength(in: source)
     guard source.readableBytes >= length else {
       throw .incomplete(needed: length, available: source.readableBytes)
@@ -126,7 +130,7 @@ extension TopicBatch {
       preconditionFailure("\(source.readableBytes) readable bytes hold no slice of \(length)")
     }
     let batch = TopicBatch(wellFormed: buffer)
-    try batch.validate()
+    try batch.validate(mayHaveHoles: mayHaveHoles)
     source.moveReaderIndex(forwardBy: length)
     self = batch
   }
@@ -145,7 +149,7 @@ extension TopicBatch {
     return encodedLength
   }
 
-  private func validate() throws(TopicBatchError) {
+  private func validate(mayHaveHoles: Bool) throws(TopicBatchError) {
     let expected: UInt32 = field(at: TopicBatchLayout.checksum)
     let found = Self.checksum(of: buffer)
     guard expected == found else { throw .checksum(expected: expected, found: found) }
@@ -154,12 +158,15 @@ extension TopicBatch {
     }
     let count: Int32 = field(at: TopicBatchLayout.count)
     let lastOffsetDelta: Int32 = field(at: TopicBatchLayout.lastOffsetDelta)
-    guard count >= 0, lastOffsetDelta == count - 1 else { throw .count(count, lastOffsetDelta: lastOffsetDelta) }
+    let hasHoles = mayHaveHoles && codec == .none && count > 0 && lastOffsetDelta >= count
+    guard count >= 0, lastOffsetDelta == count - 1 || hasHoles else {
+      throw .count(count, lastOffsetDelta: lastOffsetDelta)
+    }
     try validateProducer()
     let baseOffset: Int64 = field(at: TopicBatchLayout.baseOffset)
-    guard baseOffset >= 0, baseOffset <= .max - Int64(count) else { throw .baseOffset(baseOffset, count: count) }
+    guard baseOffset >= 0, baseOffset <= .max - Int64(span) else { throw .baseOffset(baseOffset, count: count) }
     if codec == .none {
-      try TopicRecords.validate(payload, count: self.count)
+      try TopicRecords.validate(payload, count: self.count, holes: span - self.count)
     }
   }
 

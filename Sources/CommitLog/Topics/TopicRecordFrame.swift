@@ -77,6 +77,7 @@ struct TopicRecordReader {
     readVarint(maximumBytes: Varint.maximumBytes).map { Int64(bitPattern: $0 >> 1) ^ -Int64($0 & 1) }
   }
 
+  @inline(__always)
   mutating func readInt32() -> Int32? {
     guard let value = readVarint(maximumBytes: Varint.maximumBytesOf32Bits), let value = UInt32(exactly: value) else {
       return nil
@@ -86,10 +87,16 @@ struct TopicRecordReader {
 
   @inline(__always)
   private mutating func readVarint(maximumBytes: Int) -> UInt64? {
-    // Most numbers are that short, and a record has six of them.
-    guard position < end, bytes[position] <= 0x7F else { return readLongVarint(maximumBytes: maximumBytes) }
-    defer { position += 1 }
-    return UInt64(bytes[position])
+    // Most numbers have one or two bytes, and a record has six of them.
+    guard position < end else { return nil }
+    let first = UInt64(bytes[position])
+    if first <= 0x7F {
+      position += 1
+      return first
+    }
+    guard position + 1 < end, bytes[position + 1] <= 0x7F else { return readLongVarint(maximumBytes: maximumBytes) }
+    defer { position += 2 }
+    return first & 0x7F | UInt64(bytes[position + 1]) << 7
   }
 
   private mutating func readLongVarint(maximumBytes: Int) -> UInt64? {
@@ -123,6 +130,8 @@ struct TopicRecordFrame {
   let end: Int
   let timestampDelta: Int64
   let offsetDelta: Int32
+  /// Where the key, the value and the headers begin, with their lengths.
+  let fields: Int
   let key: Range<Int>?
   let value: Range<Int>?
   let headerCount: Int
@@ -139,6 +148,7 @@ struct TopicRecordFrame {
     self.timestampDelta = timestampDelta
     guard let offsetDelta = reader.readInt32() else { throw .offsetDelta(nil) }
     self.offsetDelta = offsetDelta
+    fields = reader.position
     key = try reader.readField(orThrow: .key)
     value = try reader.readField(orThrow: .value)
     guard let headerCount = reader.readInt32(), headerCount >= 0 else { throw .headerCount }

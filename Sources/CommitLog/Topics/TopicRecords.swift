@@ -15,7 +15,7 @@ package struct TopicRecords: Sequence, IteratorProtocol, Sendable {
   /// Of the next record, in bytes from the start of the payload.
   private var position = 0
 
-  /// - Parameter payload: not compressed, and checked by ``validate(_:count:)``.
+  /// - Parameter payload: not compressed, and checked by ``validate(_:count:holes:)``.
   init(of batch: TopicBatch, payload: ByteBuffer) {
     baseOffset = batch.baseOffset
     firstTimestamp = batch.field(at: TopicBatchLayout.firstTimestamp)
@@ -76,14 +76,18 @@ package struct TopicRecords: Sequence, IteratorProtocol, Sendable {
     }
   }
 
-  /// Checks that the payload is exactly `count` records, with offsets that follow each other.
-  static func validate(_ payload: ByteBuffer, count: UInt32) throws(TopicBatchError) {
+  /// Checks that the payload is exactly `count` records, with offsets that follow each other but for so many holes before the last.
+  static func validate(_ payload: ByteBuffer, count: UInt32, holes: UInt32 = 0) throws(TopicBatchError) {
     try payload.withUnsafeReadableBytes { bytes throws(TopicBatchError) in
-      var position = 0
+      var (position, skipped) = (0, 0)
       for number in 0..<count {
         do throws(TopicRecordError) {
           let frame = try TopicRecordFrame(in: bytes, at: position)
-          guard frame.offsetDelta == number else { throw .offsetDelta(frame.offsetDelta) }
+          let before = Int(frame.offsetDelta) - Int(number)
+          guard before == holes || (before >= skipped && before < holes && number < count - 1) else {
+            throw .offsetDelta(frame.offsetDelta)
+          }
+          skipped = before
           position = frame.end
         } catch {
           throw .malformedRecord(number: number, error)

@@ -9,6 +9,17 @@ package struct TopicSettings: Hashable, Sendable {
   /// Who looks after the topic, in words of its own, which the servers only keep; nil: whoever may. At most ``maximumOwnerBytes``, not empty.
   package var owner: String?
   package var cleanup = Cleanup.delete
+  /// Compaction leaves younger records alone; nil: 0.
+  package var minimumLagMilliseconds: UInt64?
+  /// Records that have waited this long are compacted, however little it frees.
+  package var maximumLagMilliseconds: UInt64?
+  /// How long a tombstone stays after the values before it are gone: the time that a reader has to get from one to the other.
+  package var tombstoneMilliseconds: UInt64?
+
+  /// A week, after which Kafka ends a segment.
+  package static let defaultMaximumLagMilliseconds: UInt64 = 7 * 86_400_000
+  /// A day, as in Kafka.
+  package static let defaultTombstoneMilliseconds: UInt64 = 86_400_000
 
   /// Kafka's `cleanup.policy`: which records a topic may lose.
   package enum Cleanup: UInt64, Sendable, CaseIterable, CustomStringConvertible {
@@ -47,6 +58,9 @@ package struct TopicSettings: Hashable, Sendable {
     case retentionBytes = 2
     case owner = 3
     case cleanup = 4
+    case minimumLag = 5
+    case maximumLag = 6
+    case tombstones = 7
   }
 
   /// For people: "retention_bytes 1000, not the cluster's" for each setting that is another one in `wanted`.
@@ -61,6 +75,9 @@ package struct TopicSettings: Hashable, Sendable {
         case .retentionBytes: ("retention_bytes", text(retentionBytes), text(wanted.retentionBytes))
         case .owner: ("owner", owner(self), owner(wanted))
         case .cleanup: ("cleanup.policy", cleanup.description, wanted.cleanup.description)
+        case .minimumLag: ("min.compaction.lag.ms", text(minimumLagMilliseconds), text(wanted.minimumLagMilliseconds))
+        case .maximumLag: ("max.compaction.lag.ms", text(maximumLagMilliseconds), text(wanted.maximumLagMilliseconds))
+        case .tombstones: ("delete.retention.ms", text(tombstoneMilliseconds), text(wanted.tombstoneMilliseconds))
         }
       return mine == other ? nil : "\(name) \(mine), not \(other)"
     }
@@ -68,22 +85,30 @@ package struct TopicSettings: Hashable, Sendable {
 
   // MARK: Encoding
 
-  static let maximumEncodedBytes = 1 + 3 * (1 + 8) + 1 + 1 + maximumOwnerBytes
+  static let maximumEncodedBytes = 1 + 6 * (1 + 8) + 1 + 1 + maximumOwnerBytes
 
   /// The number of settings that are not nil, then each: its number and its value. That is a u64, and for the owner a text behind a byte with
   /// its length.
   func encode(into buffer: inout ByteBuffer) {
-    let numbers = [(Key.retentionMilliseconds, retentionMilliseconds), (.retentionBytes, retentionBytes)]
-    let present = numbers.compactMap { key, value in value.map { (key, $0) } }
-    buffer.writeInteger(UInt8(present.count + (owner == nil ? 0 : 1) + (cleanup == .delete ? 0 : 1)))
-    for (key, value) in present { buffer.writeMultipleIntegers(key.rawValue, value, endianness: .little) }
+    let numbers: [(Key, UInt64?)] = [
+      (.retentionMilliseconds, retentionMilliseconds), (.retentionBytes, retentionBytes),
+      (.cleanup, cleanup == .delete ? nil : cleanup.rawValue), (.minimumLag, minimumLagMilliseconds),
+      (.maximumLag, maximumLagMilliseconds), (.tombstones, tombstoneMilliseconds),
+    ]
+    let present = numbers.compactMap { key, value in value.map { (key.rawValue, $0) } }
+    buffer.writeInteger(UInt8(present.count + (owner == nil ? 0 : 1)))
+    for (key, value) in present where key < Key.owner.rawValue {
+      buffer.writeMultipleIntegers(key, value, endianness: .little)
+    }
     if let owner {
       let length = owner.utf8.count
       precondition(1...Self.maximumOwnerBytes ~= length, "a topic's owner has \(length) bytes")
       buffer.writeMultipleIntegers(Key.owner.rawValue, UInt8(length))
       buffer.writeString(owner)
     }
-    if cleanup != .delete { buffer.writeMultipleIntegers(Key.cleanup.rawValue, cleanup.rawValue, endianness: .little) }
+    for (key, value) in present where key > Key.owner.rawValue {
+      buffer.writeMultipleIntegers(key, value, endianness: .little)
+    }
   }
 
   init(from buffer: inout ByteBuffer) throws(TopicFormatError) {
@@ -96,6 +121,9 @@ package struct TopicSettings: Hashable, Sendable {
       switch key {
       case .retentionMilliseconds: retentionMilliseconds = try buffer.readNumber() as UInt64
       case .retentionBytes: retentionBytes = try buffer.readNumber() as UInt64
+      case .minimumLag: minimumLagMilliseconds = try buffer.readNumber() as UInt64
+      case .maximumLag: maximumLagMilliseconds = try buffer.readNumber() as UInt64
+      case .tombstones: tombstoneMilliseconds = try buffer.readNumber() as UInt64
       case .owner: owner = try Self.readOwner(from: &buffer)
       case .cleanup:
         guard let read = Cleanup(rawValue: try buffer.readNumber()), read != .delete else {

@@ -8,7 +8,7 @@ extension TopicTable {
 
   private static let maximumTopicBytes =
     TopicID.encodedBytes + TopicName.maximumEncodedBytes + TopicSettings.maximumEncodedBytes + 4
-  /// 39 MB: each partition is the only one of a topic with the longest name and owner. With names of 20 characters and no owners it is 6 MB.
+  /// 41 MB: each partition is the only one of a topic with the longest name and owner. With names of 20 characters and no owners it is 6 MB.
   package static let maximumEncodedBytes =
     headerBytes + maximumPartitions * (TopicPartition.encodedBytes + maximumTopicBytes + 4)
 

@@ -27,7 +27,7 @@ package struct TopicTable: Hashable, Sendable {
 
   /// Records of topic `log` before it are kept no longer, as the changes of topics say.
   package internal(set) var logStart = Offset(0)
-  /// Entries of the log before it hold nothing that is needed.
+  /// Entries of the log before it hold nothing that is needed, or that is not in merged files.
   package internal(set) var neededFrom = LogIndex(0)
 
   package init() {}
@@ -83,9 +83,6 @@ package struct TopicTable: Hashable, Sendable {
     }
     return found.sorted { $0.key < $1.key }.map { ($0, $1) }
   }
-
-  /// Whether some topic's records must outlive the cluster's retention.
-  package var hasLastingRecords: Bool { topics.contains { $0.settings.cleanup == .compact } }
 
   /// For a caller who named it, as one who wants to change it does.
   package func existingTopic(named name: TopicName) throws(TopicRefusal) -> Topic {

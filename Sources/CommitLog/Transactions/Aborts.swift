@@ -9,7 +9,7 @@ package struct Aborts: Hashable, Sendable {
 
   var forgotten: Aborts { Aborts(horizon: ranges.values.compactMap(\.last?.upperBound).max() ?? horizon) }
 
-  fileprivate func contains(_ offset: Offset, of producer: Int64) -> Bool {
+  func contains(_ offset: Offset, of producer: Int64) -> Bool {
     guard let ranges = ranges[producer] else { return false }
     let place = ranges.sortedIndex { $0.upperBound <= offset }
     return place < ranges.count && ranges[place].contains(offset)

@@ -37,9 +37,13 @@ extension TopicBatch {
   /// The same records as part of their producer's transaction.
   package var transactional: TopicBatch { adding(.transactional) }
 
-  private func adding(_ more: TopicBatchAttributes) -> TopicBatch {
+  var outsideTransaction: TopicBatch { isTransactional ? with(attributes.subtracting(.transactional)) : self }
+
+  private func adding(_ more: TopicBatchAttributes) -> TopicBatch { with(attributes.union(more)) }
+
+  private func with(_ attributes: TopicBatchAttributes) -> TopicBatch {
     var bytes = buffer.slice()
-    bytes.setInteger(attributes.union(more).rawValue, at: TopicBatchLayout.attributes)
+    bytes.setInteger(attributes.rawValue, at: TopicBatchLayout.attributes)
     Self.seal(&bytes)
     return TopicBatch(wellFormed: bytes)
   }

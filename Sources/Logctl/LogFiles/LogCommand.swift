@@ -1,4 +1,5 @@
 import ArgumentParser
+import Basics
 import CommitLog
 
 /// Commands on the files of a log, without a server.
@@ -15,7 +16,8 @@ struct LogCommand: ParsableCommand {
         logctl log dump /var/lib/proglog --from 100 --limit 5
         logctl log repair /var/lib/proglog
       """,
-    subcommands: [LogVerifyCommand.self, LogDumpCommand.self, LogRepairCommand.self])
+    subcommands: [LogVerifyCommand.self, LogDumpCommand.self, LogRepairCommand.self]
+      + (TopicsPreview.isOn ? [LogStatusCommand.self] : []))
 }
 
 /// Ends the process with one line and exit code 1 when `body` fails.

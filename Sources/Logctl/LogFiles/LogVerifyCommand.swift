@@ -1,8 +1,9 @@
 import ArgumentParser
+import Basics
 import CommitLog
 
 /// Reads all of a log and says what is wrong.
-struct LogVerifyCommand: ParsableCommand {
+struct LogVerifyCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "verify",
     abstract: "Reads every byte of a log and checks it.",
@@ -17,12 +18,32 @@ struct LogVerifyCommand: ParsableCommand {
 
       Example:
         logctl log verify /var/lib/proglog
-      """)
+      """
+        + TopicsPreview.help(
+          """
+
+          Without a directory, every member of a running cluster reads its merged files and entries, and their checksums \
+          are compared. A member that finds a merged file damaged fetches it again.
+            logctl log verify --addr node-1:8400
+          """))
 
   @Argument(help: ArgumentHelp("The data directory of the server.", valueName: "directory"))
-  var directory: String
+  var directory: String?
 
-  func run() throws {
+  @OptionGroup(visibility: TopicsPreview.visibility) var connection: ConnectionOptions
+
+  func validate() throws {
+    guard directory != nil || TopicsPreview.isOn else {
+      throw ValidationError("Missing expected argument '<directory>'")
+    }
+  }
+
+  func run() async throws {
+    if let directory { return try verify(directory) }
+    try await connection.withServers { try await ClusterFiles($0, timeout: .seconds(connection.timeout)).verify() }
+  }
+
+  private func verify(_ directory: String) throws {
     var worst: LogFinding.Kind?
     try withLogErrors {
       let inspector = try LogInspector(directory: directory)
@@ -30,6 +51,7 @@ struct LogVerifyCommand: ParsableCommand {
       try output.write(line: "log \(inspector.metadata.incarnation)")
       var batches = 0
       var last: LogEnd?
+      var files: [MergedFile] = []
       try inspector.verify { report in
         try output.write(line: Self.summary(of: report))
         for finding in report.findings {
@@ -38,6 +60,13 @@ struct LogVerifyCommand: ParsableCommand {
         }
         batches += report.batches
         last = report.end ?? last
+        files = report.derived?.manifest.files ?? files
+      }
+      for file in files {
+        try output.write(line: "\(directory)/\(file.name): \(file.bytes) bytes")
+        guard let finding = inspector.verify(file) else { continue }
+        try output.write(line: "  \(finding.kind.label): \(finding)")
+        worst = .damage
       }
       let end = last.map { "ends at offset \($0.nextOffset), index \($0.nextIndex), term \($0.lastTerm)" }
       try output.write(line: "\(batches) batches; the log \(end ?? "has no readable segment")")

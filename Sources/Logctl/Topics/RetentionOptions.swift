@@ -16,10 +16,7 @@ struct RetentionOptions: ParsableArguments {
 
   @Option(
     help: ArgumentHelp(
-      """
-      How long records are kept, such as 7d (d, h, m, s), but never longer than the cluster keeps them; 'cluster' for \
-      the cluster's own setting.
-      """,
+      "How long records are kept, such as 7d (d, h, m, s); 'cluster' for the cluster's own setting.",
       valueName: "time"),
     transform: { text in
       try text == Self.clusterWord ? .cluster : .value(DurationText.duration(argument: text))
@@ -46,6 +43,49 @@ struct RetentionOptions: ParsableArguments {
   }
 }
 
+/// Which records a topic may lose.
+struct CleanupOptions: ParsableArguments {
+  @Option(
+    help: ArgumentHelp(
+      "delete: records go by retention (default); compact: each key keeps its newest record; or compact,delete.",
+      valueName: "policy"),
+    transform: { text in
+      guard let policy = TopicCleanup.Policy(rawValue: text) else {
+        throw ValidationError("write delete, compact or compact,delete")
+      }
+      return policy
+    })
+  var cleanup: TopicCleanup.Policy?
+
+  @Option(
+    help: ArgumentHelp("Compaction leaves younger records alone.", valueName: "time"),
+    transform: { try $0 == "0s" ? .zero : DurationText.duration(argument: $0) })
+  var minCompactionLag: Duration?
+
+  @Option(
+    help: ArgumentHelp(
+      "Records that have waited this long are compacted, however little it frees. Default: 7d.", valueName: "time"),
+    transform: { try DurationText.duration(argument: $0) })
+  var maxCompactionLag: Duration?
+
+  @Option(
+    help: ArgumentHelp(
+      "How long a record without a value stays after the older ones of its key are gone. Default: 1d.",
+      valueName: "time"), transform: { try DurationText.duration(argument: $0) })
+  var tombstoneAge: Duration?
+
+  /// These settings, and the present ones where nothing is said; `nil` if nothing is said at all.
+  func over(_ present: TopicCleanup) -> TopicCleanup? {
+    guard self.cleanup != nil || [self.minCompactionLag, self.maxCompactionLag, self.tombstoneAge] != [nil, nil, nil]
+    else { return nil }
+    var cleanup = TopicCleanup(policy: self.cleanup ?? present.policy)
+    cleanup.minimumLag = self.minCompactionLag ?? present.minimumLag
+    cleanup.maximumLag = self.maxCompactionLag ?? present.maximumLag
+    cleanup.tombstoneAge = self.tombstoneAge ?? present.tombstoneAge
+    return cleanup
+  }
+}
+
 /// Times as people write them.
 enum DurationText {
   private static let units: [(Character, Int64)] = [("d", 86_400), ("h", 3_600), ("m", 60), ("s", 1)]
@@ -62,7 +102,8 @@ enum DurationText {
 
   /// With the largest unit that leaves a whole number.
   static func text(_ duration: Duration) -> String {
-    let milliseconds = Int64(duration / .milliseconds(1))
+    let milliseconds = duration.wholeMilliseconds
+    guard milliseconds < .max else { return "for ever" }
     guard let (unit, seconds) = Self.units.first(where: { milliseconds.isMultiple(of: $0.1 * 1_000) }) else {
       return "\(milliseconds)ms"
     }

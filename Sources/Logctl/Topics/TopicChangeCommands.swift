@@ -14,6 +14,7 @@ struct TopicsCreateCommand: AsyncParsableCommand {
       Examples:
         logctl topics create orders
         logctl topics create orders --partitions 6 --retention-age 7d
+        logctl topics create prices --cleanup compact
       """)
 
   @Argument(
@@ -25,6 +26,7 @@ struct TopicsCreateCommand: AsyncParsableCommand {
   var partitions: UInt32 = 1
 
   @OptionGroup var retention: RetentionOptions
+  @OptionGroup(title: "Compaction Options") var cleanup: CleanupOptions
   @OptionGroup var connection: ConnectionOptions
 
   func validate() throws {
@@ -35,7 +37,8 @@ struct TopicsCreateCommand: AsyncParsableCommand {
     try await self.connection.withLeader { leader in
       let topic = try await leader { client, seed in
         try await client.createTopic(
-          self.name, partitions: Int(self.partitions), retention: self.retention.over(TopicRetention()), at: seed)
+          self.name, partitions: Int(self.partitions), retention: self.retention.over(TopicRetention()),
+          cleanup: self.cleanup.over(TopicCleanup()), at: seed)
       }
       try Console.say(topic.sentence)
     }
@@ -63,12 +66,13 @@ struct TopicsAlterCommand: AsyncParsableCommand {
   var partitions: UInt32?
 
   @OptionGroup var retention: RetentionOptions
+  @OptionGroup(title: "Compaction Options") var cleanup: CleanupOptions
   @OptionGroup var connection: ConnectionOptions
 
   func validate() throws {
     guard self.partitions != 0 else { throw ValidationError("--partitions must be more than 0") }
-    if self.partitions == nil, self.retention.isEmpty {
-      throw ValidationError("say what to change: --partitions, --retention-age or --retention-bytes")
+    if self.partitions == nil, self.retention.isEmpty, self.cleanup.over(TopicCleanup()) == nil {
+      throw ValidationError("say what to change: --partitions, --cleanup, --retention-age or --retention-bytes")
     }
   }
 
@@ -76,9 +80,11 @@ struct TopicsAlterCommand: AsyncParsableCommand {
     try await self.connection.withLeader { leader in
       let topic = try await leader { client, seed in
         // The request replaces all settings.
-        let present = self.retention.isEmpty ? nil : try await client.topics([self.name], at: seed).first?.retention
+        let present = try await client.topics([self.name], at: seed).first
         return try await client.alterTopic(
-          self.name, partitions: self.partitions.map { Int($0) }, retention: present.map(self.retention.over), at: seed)
+          self.name, partitions: self.partitions.map { Int($0) },
+          retention: self.retention.isEmpty ? nil : present.map { self.retention.over($0.retention) },
+          cleanup: present.flatMap { self.cleanup.over($0.cleanup) }, at: seed)
       }
       try Console.say(topic.sentence)
       if let owner = topic.owner { Console.complain("\(owner) looks after this topic and may undo the change") }

@@ -47,7 +47,7 @@ struct TopicsListCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "list", abstract: "Lists the topics that you may see.",
     discussion: """
-      RECORDS are those that can be read now, and WRITTEN is the size of all that were ever appended.
+      RECORDS are those that can be read now, counting those that compaction has removed between them. WRITTEN is the size of all that were ever appended.
 
       Examples:
         logctl topics list
@@ -73,7 +73,7 @@ struct TopicsListCommand: AsyncParsableCommand {
           [
             topic.name, "\(topic.partitions.count)", "\(topic.recordCount)",
             ProduceProgress.size(Int(clamping: topic.partitions.reduce(0) { $0 + $1.appendedBytes })),
-            topic.retention.text,
+            topic.retentionText,
           ]
         })
   }
@@ -107,7 +107,12 @@ struct TopicsDescribeCommand: AsyncParsableCommand {
   }
 
   static func text(_ topic: TopicDescription) -> String {
-    var fields = [["name", topic.name], ["id", topic.id], ["retention", topic.retention.text]]
+    var fields = [["name", topic.name], ["id", topic.id], ["retention", topic.retentionText]]
+    let times = [
+      ("min compaction lag", topic.cleanup.minimumLag), ("max compaction lag", topic.cleanup.maximumLag),
+      ("tombstone age", topic.cleanup.tombstoneAge),
+    ]
+    for case (let name, let time?) in times { fields.append([name, DurationText.text(time)]) }
     if let owner = topic.owner { fields.append(["owner", owner]) }
     let partitions = topic.partitions.enumerated().map { number, partition in
       [
@@ -121,6 +126,14 @@ struct TopicsDescribeCommand: AsyncParsableCommand {
 }
 
 extension TopicDescription {
+  fileprivate var retentionText: String {
+    switch self.cleanup.policy {
+    case .delete: self.retention.text
+    case .compact: "compacted"
+    case .compactAndDelete: "compacted, \(self.retention.text)"
+    }
+  }
+
   /// Those that can be read.
   var recordCount: UInt64 { self.partitions.reduce(0) { $0 + UInt64($1.offsets.count) } }
 }
@@ -154,6 +167,7 @@ struct JSONTopic: Encodable, Sendable {
   let partitions: [Partition]
   let retentionMilliseconds: Int64?
   let retentionBytes: UInt64?
+  let cleanup: String?
   let owner: String?
 
   private enum CodingKeys: String, CodingKey {
@@ -162,6 +176,7 @@ struct JSONTopic: Encodable, Sendable {
     case partitions
     case retentionMilliseconds = "retention_milliseconds"
     case retentionBytes = "retention_bytes"
+    case cleanup
     case owner
   }
 
@@ -173,7 +188,8 @@ struct JSONTopic: Encodable, Sendable {
         partition: number, earliest: partition.offsets.lowerBound, latest: partition.offsets.upperBound,
         appendedBytes: partition.appendedBytes)
     }
-    self.retentionMilliseconds = topic.retention.age.map { Int64($0 / .milliseconds(1)) }
+    self.retentionMilliseconds = topic.retention.age.map(\.wholeMilliseconds)
+    self.cleanup = topic.cleanup.policy == .delete ? nil : topic.cleanup.policy.rawValue
     self.retentionBytes = topic.retention.bytes
     self.owner = topic.owner
   }

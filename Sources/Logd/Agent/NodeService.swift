@@ -1,3 +1,4 @@
+import Archive
 import Basics
 import Certificates
 import CommitLog
@@ -107,9 +108,11 @@ struct NodeService: Service {
       peers.onTwin = twins.found
       return NIOLoopBound(peers, eventLoop: loop)
     }.get()
+    let nodeFiles = TopicsPreview.isOn ? NodeFiles(replica, try FileSettings(), configuration, logger: logger) : nil
     let rpc = RPCService(
       configuration: configuration, security: security, limiter: limiter, addresses: addresses, replica: replica,
-      kafka: kafka?.handlers, peers: peers, loops: loops, board: board, tracer: tracer, logger: logger)
+      kafka: kafka?.handlers, files: nodeFiles, peers: peers, loops: loops, board: board, tracer: tracer, logger: logger
+    )
     let contact = GossipContact()
     var services: [any Service] = [
       ReplicaService(replica: replica, peers: peers),
@@ -133,7 +136,8 @@ struct NodeService: Service {
     services.append(
       FileReloader(security: security, files: files, requests: reloads, readers: readers, logger: logger))
     services.append(LeadershipService(replica: replica))
-    // Stopped from the last to the first: leadership is handed over, then there are no new calls, then the others are told in gossip,
+    if let nodeFiles { services.append(nodeFiles) }
+    // Stopped from the last to the first: merges end, leadership is handed over, then there are no new calls, then the others are told in gossip,
     // then there are no more records, then the log is closed.
     try await ServiceGroup(configuration: .init(services: services, logger: logger.quietened())).run()
   }
@@ -188,6 +192,9 @@ struct NodeService: Service {
       let start = ContinuousClock.now
       let contents = DirectoryContents.inspect(configuration.dataDirectory)
       if contents == .proglog { throw ForeignDirectory(path: configuration.dataDirectory) }
+      guard !SmallFile.exists("\(configuration.dataDirectory)/\(Restore.markerName)") else {
+        throw ArchiveError("a restore into \(configuration.dataDirectory) has not finished: run 'logctl restore' again")
+      }
       let log = try Log(
         directory: configuration.dataDirectory,
         configuration: Log.Configuration(

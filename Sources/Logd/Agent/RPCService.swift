@@ -21,6 +21,7 @@ struct RPCService: Service {
   let replica: Replica
   /// nil: this node has no topics.
   let kafka: KafkaHandlers?
+  let files: NodeFiles?
   let peers: NIOLoopBound<PeerHub>
   let loops: any EventLoopGroup
   let board: ListenerBoard
@@ -85,7 +86,7 @@ struct RPCService: Service {
       logger: logger)
     let groupService = GroupService(
       replica: replica, coordinator: kafka.groups, access: access, addresses: addresses, logger: logger)
-    return service.methods + admin.methods + groupService.methods
+    return service.methods + admin.methods + groupService.methods + (files?.methods ?? [])
   }
 
   private func listen() async throws -> Listener {

@@ -152,6 +152,10 @@ extension Proglog_Admin_V1_GetStatusResponse {
     settings = status.settings.values
     clusterVersion = status.clusterVersion.rawValue
     supportedVersion = status.supportedVersion.rawValue
+    if let archived = status.archive {
+      archive.restorableUntil = (archived.until?.microseconds ?? 0) / 1_000_000
+      archive.problem = archived.problem ?? ""
+    }
     if let security { tls = Proglog_Admin_V1_TLSStatus(security) }
   }
 }

@@ -49,6 +49,8 @@ package struct NodeStatus: Sendable {
   package var clusterVersion = ClusterVersion.log
   /// The newest that this node can be part of.
   package var supportedVersion = ClusterVersion.log
+  /// Of a leader that has an archive.
+  var archive: ArchiveStatus?
   /// Where this node is connected to other members.
   package var reached: [Peer: String] = [:]
 

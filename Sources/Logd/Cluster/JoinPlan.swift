@@ -69,6 +69,7 @@ enum JoinPlan: Equatable {
     switch refusal {
     case .changeInProgress: .wait(.change)
     case .transferring(let target): .wait(.transfer(to: target))
+    case .lacksFiles(let id): .wait(.files(id))
     case .notCaughtUp(_, let missing): .wait(.log(missing: missing))
     case .notLeader, .unknownMember, .alreadyMember, .tooManyMembers, .notLearner, .notVoter, .noQuorum, .lastVoter,
       .transferTimedOut, .alreadyBootstrapped, .lostLeadership:
@@ -85,6 +86,8 @@ enum JoinWait: Equatable, CustomStringConvertible {
   case transfer(to: Peer?)
   /// The node's log.
   case log(missing: UInt64)
+  /// The merged files of that node.
+  case files(NodeID)
   /// A member of the same name, which lives.
   case nameInUse(Member)
 
@@ -94,6 +97,7 @@ enum JoinWait: Equatable, CustomStringConvertible {
     case .transfer(let target): "leadership is being handed to \(target.map { "\($0)" } ?? "another node")"
     case .log(let missing):
       "it lacks \(missing) log entries, or does not answer the leader; a learner becomes a voter once it has nearly all"
+    case .files(let id): "\(id) does not have all merged files yet"
     case .nameInUse(let member):
       "another node named \(member.peer.id) is a member and answers (at \(member.address), incarnation "
         + "\(member.peer.incarnation.hexadecimal)); give one of them another --\(SettingKey.nodeName.rawValue)"

@@ -42,7 +42,7 @@ extension RPCStatus {
           .failedPrecondition, .notVoter,
           "\(id) is a learner, and only voters can lead or be demoted; promote it first if it should lead",
           [AdminMetadata.id: id.name])
-      case .notCaughtUp, .noQuorum, .lastVoter, .transferTimedOut, .alreadyBootstrapped, .lostLeadership:
+      case .notCaughtUp, .lacksFiles, .noQuorum, .lastVoter, .transferTimedOut, .alreadyBootstrapped, .lostLeadership:
         .keepingTheCluster(refusal, status)
       }
   }
@@ -56,6 +56,10 @@ extension RPCStatus {
         "\(id) lacks \(missing) log entries, or does not answer, and as a voter it would delay every write; try again "
           + "when it has caught up",
         [AdminMetadata.id: id.name, AdminMetadata.missing: "\(missing)"])
+    case .lacksFiles(let id):
+      .admin(
+        .unavailable, .notCaughtUp, "\(id) does not have all merged files yet; 'logctl log status' shows how far it is",
+        [AdminMetadata.id: id.name])
     case .noQuorum(let active, let needed):
       .admin(
         .failedPrecondition, .noQuorum,

@@ -109,6 +109,7 @@ struct HTTPAnswers: Sendable {
     } catch let error as UsageRefusal {
       return failure(.tooManyRequests, error.description)
     } catch let error as LogError {
+      if case .elsewhere = error { return failure(.serviceUnavailable, error.description) }
       guard case .outOfRange = error else { return failure(.internalServerError, error.description) }
       return failure(.notFound, error.description)
     } catch {

@@ -255,11 +255,6 @@ extension KafkaHandlers {
     do throws(TopicConfigs.Refusal) { try TopicConfigs.set(name, to: value, in: &settings) } catch {
       throw KafkaFailure(.invalidConfig, error.description)
     }
-    guard name == TopicConfigs.cleanup, settings.cleanup == .compact, hasRetention else { return }
-    throw KafkaFailure(
-      .invalidConfig,
-      "a topic with cleanup.policy=compact would keep the cluster's retention from freeing any space; use compact,delete, "
-        + "or a cluster without retention-age and retention-bytes")
   }
 
   private func name(_ text: String, _ call: KafkaCall) throws(KafkaFailure) -> TopicName {

@@ -31,8 +31,6 @@ final class KafkaHandlers: Sendable {
   let groups: NIOLoopBound<GroupCoordinator>
   /// nil: a topic that a client names first is an error.
   let firstUse: FirstUse?
-  /// Whether the cluster's own retention deletes records.
-  let hasRetention: Bool
   let maximumRequestBytes: Int
   /// nil: nobody can log in with a password.
   let users: EditedFile<PasswordUsers>?
@@ -61,7 +59,6 @@ final class KafkaHandlers: Sendable {
     firstUse = settings.partitionsOfNewTopics.map {
       FirstUse(partitions: $0, replica: replica, security: configuration.clientSecurity, logger: logger)
     }
-    hasRetention = configuration.retention != RetentionPolicy()
     // A producer sends a batch of each partition in one request; librdkafka and Java keep such requests to 1 MB unless told otherwise.
     maximumRequestBytes = max(16 << 20, 2 * replica.batchLimits.maximumBatchBytes)
     users = settings.usersFile.map { path in

@@ -6,6 +6,9 @@ import CommitLog
 enum TopicConfigs {
   private static let age = "retention.ms"
   private static let bytes = "retention.bytes"
+  private static let minimumLag = "min.compaction.lag.ms"
+  private static let maximumLag = "max.compaction.lag.ms"
+  private static let tombstone = "delete.retention.ms"
   static let cleanup = "cleanup.policy"
   /// Each has one value that says what is so anyway.
   private static let fixed = [
@@ -13,22 +16,29 @@ enum TopicConfigs {
   ]
   /// How Kafka's brokers keep their files and replicas.
   private static let ignored: Set<String> = [
-    "delete.retention.ms", "file.delete.delay.ms", "flush.messages", "flush.ms",
+    "file.delete.delay.ms", "flush.messages", "flush.ms",
     "follower.replication.throttled.replicas",
-    "index.interval.bytes", "leader.replication.throttled.replicas", "max.compaction.lag.ms", "max.message.bytes",
+    "index.interval.bytes", "leader.replication.throttled.replicas", "max.message.bytes",
     "message.downconversion.enable", "message.format.version", "message.timestamp.after.max.ms",
     "message.timestamp.before.max.ms", "message.timestamp.difference.max.ms", "min.cleanable.dirty.ratio",
-    "min.compaction.lag.ms", "min.insync.replicas", "preallocate", "segment.bytes", "segment.index.bytes",
+    "min.insync.replicas", "preallocate", "segment.bytes", "segment.index.bytes",
     "segment.jitter.ms", "segment.ms", "unclean.leader.election.enable",
   ]
+
+  private static let forever = UInt64(Int64.max)
 
   struct Refusal: Error, CustomStringConvertible { var description: String }
 
   /// - Parameter value: nil: as if nobody had set it.
   static func set(_ name: String, to value: String?, in settings: inout TopicSettings) throws(Refusal) {
     switch name {
+    // Whoever says so counts on it, whatever the cluster keeps of other topics.
+    case age where value == "-1": settings.retentionMilliseconds = forever
     case age: settings.retentionMilliseconds = try number(name, value)
     case bytes: settings.retentionBytes = try number(name, value)
+    case minimumLag: settings.minimumLagMilliseconds = try number(name, value)
+    case maximumLag: settings.maximumLagMilliseconds = try number(name, value)
+    case tombstone: settings.tombstoneMilliseconds = try number(name, value)
     case cleanup:
       guard
         let policy = TopicSettings.Cleanup.allCases.first(where: { list($0.description) == list(value ?? "delete") })
@@ -60,8 +70,17 @@ enum TopicConfigs {
 
   /// Everything that clients are told of a topic: name, value, and whether it is the topic's own.
   static func all(of settings: TopicSettings) -> [(name: String, value: String, isOwn: Bool)] {
-    let limits = [(age, settings.retentionMilliseconds), (bytes, settings.retentionBytes)].map { name, value in
-      (name: name, value: value.map(String.init) ?? "-1", isOwn: value != nil)
+    let numbers: [(String, UInt64?, String)] = [
+      (age, settings.retentionMilliseconds, "-1"), (bytes, settings.retentionBytes, "-1"),
+      (minimumLag, settings.minimumLagMilliseconds, "0"),
+      (maximumLag, settings.maximumLagMilliseconds, "\(TopicSettings.defaultMaximumLagMilliseconds)"),
+      (tombstone, settings.tombstoneMilliseconds, "\(TopicSettings.defaultTombstoneMilliseconds)"),
+    ]
+    let limits = numbers.map { name, value, otherwise in
+      (
+        name: name, value: name == age && value == forever ? otherwise : value.map(String.init) ?? otherwise,
+        isOwn: value != nil
+      )
     }
     let policy = (name: cleanup, value: settings.cleanup.description, isOwn: settings.cleanup != .delete)
     return (limits + [policy] + fixed.map { (name: $0.key, value: $0.value, isOwn: false) }).sorted {

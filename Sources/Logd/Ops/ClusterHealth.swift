@@ -9,6 +9,7 @@ package final class ClusterHealth: Sendable {
     case noLeader
     /// Nothing comes of what the leader has.
     case behind(missing: UInt64, why: String?)
+    case lacksFiles(String)
     case ready
   }
 
@@ -31,6 +32,7 @@ package final class ClusterHealth: Sendable {
         "the node lacks \(missing) of the leader's entries and receives none: "
           + (why ?? "see the leader's log and 'logctl cluster status'")
       )
+    case .lacksFiles(let lack): .failing("the node is not a full copy: \(lack)")
     case .ready: .passing
     }
   }

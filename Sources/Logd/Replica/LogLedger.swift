@@ -11,14 +11,8 @@ struct LogLedger {
   struct Start: Equatable {
     /// Records of `log` before it are kept no longer.
     var offset: Offset
-    /// Entries before it hold nothing that is needed, of any topic; nil where there are none.
-    var neededFrom: LogIndex?
-
-    /// What there is to remove when that is committed.
-    func lastRemovable(committed: LogIndex) -> LogIndex {
-      guard let neededFrom else { return committed }
-      return min(committed, LogIndex(max(neededFrom.rawValue, 1) - 1))
-    }
+    /// Then segments hold more than `log`, and ``FileKeeping`` removes them.
+    var hasTopics = false
   }
 
   /// nil while a cut is under way.
@@ -84,7 +78,7 @@ struct LogLedger {
     appendedMeanwhile = []
     awaited = nil
     starts = []
-    logStart = Start(offset: max(start, newStart), neededFrom: Start(state).neededFrom)
+    logStart = Start(offset: max(start, newStart), hasTopics: Start(state).hasTopics)
   }
 
   /// The disk refused batches; what is there will be known after the cut that follows.
@@ -99,8 +93,7 @@ struct LogLedger {
     let before = logStart
     while let (_, next) = starts.first, starts[0].index <= index {
       starts.removeFirst()
-      let neededFrom = next.neededFrom.map { max($0, logStart.neededFrom ?? $0) } ?? logStart.neededFrom
-      logStart = Start(offset: max(start, next.offset), neededFrom: neededFrom)
+      logStart = Start(offset: max(start, next.offset), hasTopics: next.hasTopics || logStart.hasTopics)
     }
     return logStart != before ? logStart : nil
   }
@@ -108,8 +101,7 @@ struct LogLedger {
 
 extension LogLedger.Start {
   fileprivate init(_ state: DerivedState) {
-    self.init(offset: state.retainedFrom)
-    if state.clusterVersion >= .topics { neededFrom = state.topics.neededFrom }
+    self.init(offset: state.retainedFrom, hasTopics: state.clusterVersion >= .topics)
   }
 
   /// nil for an entry that says nothing of it.
@@ -117,10 +109,10 @@ extension LogLedger.Start {
     if entry.kind == .records { return nil }
     if let offset = entry.retainedFrom {
       self.init(offset: offset)
-    } else if case .moveStarts(let offset, let index, _)? = entry.topicChange {
-      self.init(offset: offset, neededFrom: index)
+    } else if case .moveStarts(let offset, _, _)? = entry.topicChange {
+      self.init(offset: offset, hasTopics: true)
     } else if entry.clusterVersion != nil {
-      self.init(offset: Offset(0), neededFrom: LogIndex(0))
+      self.init(offset: Offset(0), hasTopics: true)
     } else {
       return nil
     }

@@ -65,7 +65,7 @@ extension Replica {
     }
     fail(state.proposals.pending.takeAll(), .leadershipLost)
     state.readable.reset(to: snapshot.start)
-    state.ledger.reset(to: derived, start: snapshot.start.nextOffset)
+    state.ledger.reset(to: derived, start: configuration.mayMerge ? derived.retainedFrom : snapshot.start.nextOffset)
     state.topics.readable.reset(to: derived, start: snapshot.start)
     publishExtent()
     metrics.snapshotsInstalled.increment()
@@ -139,8 +139,8 @@ extension Replica {
     }
     if let start = state.ledger.committed(through: index) {
       publishExtent()
-      let last = start.lastRemovable(committed: index)
-      submit { (writer) throws(LogWriterError) in try writer.submitRemoval(before: start.offset, committed: last) }
+      guard !start.hasTopics else { return }
+      submit { (writer) throws(LogWriterError) in try writer.submitRemoval(before: start.offset, committed: index) }
     }
   }
 

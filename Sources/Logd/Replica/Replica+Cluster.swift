@@ -9,7 +9,12 @@ extension Replica: ClusterControl {
     var status = NodeStatus(
       peer: peer, address: state.peers.address, clusterID: clusterID, raft: state.core.status, extent: extent,
       leaderless: state.cluster.leaderlessSince.map { Duration(NIODeadline.now() - $0) })
-    status.problem = problem
+    status.problem = problem ?? state.files.lack
+    status.archive = state.isLeader ? state.files.archive : nil
+    // Operators of every release wait for a member that is not replicating.
+    for (place, follower) in status.raft.followers.enumerated() where !isCopy(follower.peer) {
+      status.raft.followers[place].isReplicating = false
+    }
     status.settings = state.peers.settings
     status.clusterVersion = clusterVersion
     status.supportedVersion = configuration.supportedVersion
@@ -49,6 +54,7 @@ extension Replica: ClusterControl {
   }
 
   package func change(_ change: MembershipChange, completion: @escaping (Result<Void, ChangeRefusal>) -> Void) {
+    if let refusal = refusalForFiles(of: change) { return completion(.failure(refusal)) }
     ask(completion) { .change(change, $0) }
   }
 
@@ -129,6 +135,7 @@ extension Replica: ClusterControl {
   func roleChanged(to summary: RoleSummary) {
     let wasLeader = state.isLeader
     state.cluster.role = summary
+    (state.files.reports, state.files.isRoomReserved) = ([:], false)
     state.cluster.leaderlessSince = summary.leader == nil ? state.cluster.leaderlessSince ?? .now() : nil
     if wasLeader {
       // Whether what waits will be committed is for another leader to say.
@@ -166,6 +173,8 @@ extension Replica: ClusterControl {
   private var standing: ClusterHealth.Standing {
     guard state.cluster.members?[peer] != nil else { return clusterID == nil ? .inNoCluster : .notMember }
     guard state.cluster.role.leader != nil else { return .noLeader }
+    // A leader that lacks files hands over if it can; if nobody has them, clients must still get to the rest.
+    if let lack = state.files.lack, !state.isLeader { return .lacksFiles(lack) }
     return state.readers.missing.map { .behind(missing: $0, why: refusalCause) } ?? .ready
   }
 

@@ -46,6 +46,7 @@ extension Replica {
 
   /// What is not proposed yet counts with what is: the core bounds the rest.
   func overload(adding bytes: Int) -> ProduceError? {
+    if state.files.isRoomReserved { return .refused(.noSpace(file: log.path)) }
     let notProposed =
       state.proposals.open.byteCount + state.topics.open.byteCount + state.proposals.turn.bytes
       + state.proposals.admittingBytes

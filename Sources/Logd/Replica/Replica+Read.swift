@@ -12,7 +12,7 @@ extension Replica: RecordLog {
   /// The end is read first: who sees that of a log that was replaced sees its start, too.
   package var extent: LogExtent {
     let end = readableEnd.load(ordering: .acquiring)
-    let start = max(readableStart.load(ordering: .acquiring), log.startOffset.rawValue)
+    let start = max(readableStart.load(ordering: .acquiring), configuration.mayMerge ? 0 : log.startOffset.rawValue)
     return LogExtent(start: Offset(min(start, end)), end: Offset(end))
   }
 
@@ -33,6 +33,11 @@ extension Replica: RecordLog {
     return readers.runIfActive(eventLoop: eventLoop) { [log] in
       // What is flushed but not yet committed is nobody's to see.
       try log.read(from: offset, maximumBytes: maximumBytes).prefix { $0.nextOffset <= extent.end }.map(\.self)
+    }.flatMapErrorThrowing { error in
+      guard case LogError.outOfRange = error else { throw error }
+      let extent = self.extent
+      throw extent.contains(offset)
+        ? LogError.notFetchedYet : .outOfRange(requested: offset, start: extent.start, end: extent.end)
     }
   }
 
@@ -51,8 +56,10 @@ extension Replica: RecordLog {
   }
 
   package func offset(at time: Timestamp) -> EventLoopFuture<Offset> {
-    let end = extent.end
-    return readers.runIfActive(eventLoop: eventLoop) { [log] in min(try log.offset(at: time), end) }
+    let extent = extent
+    return readers.runIfActive(eventLoop: eventLoop) { [log] in
+      min(max(try log.offset(at: time), extent.start), extent.end)
+    }
   }
 
   package func whenReadable(
@@ -207,6 +214,7 @@ extension Replica: RecordLog {
   /// Sends consumers elsewhere that wait at a node to which nothing comes, for longer than it takes to pass by itself.
   func sendWaitersAway() {
     guard let reason = standstill else { return }
+    sendTopicReadersAway(reason)
     for (number, waiter) in state.readers.waiters {
       guard let giveUp = waiter.giveUp else { continue }
       state.readers.waiters[number] = nil

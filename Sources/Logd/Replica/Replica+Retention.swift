@@ -29,36 +29,24 @@ extension Replica {
   ///   - due: where the policy wants the log to start.
   func removeSegments(of segments: [SegmentSummary], due: LogEnd) {
     noteCommitted()
-    let end = state.readable.end
-    // The policy does not know of topics that it has to spare.
-    let isFull = if case .noSpace? = state.disk.refusal { !state.topics.readable.hasLastingRecords } else { false }
-    let agreed = state.ledger.logStart
-    let limit = min(isFull ? max(due.nextOffset, agreed.offset) : agreed.offset, end.nextOffset)
-    let last = max(
-      agreed.lastRemovable(committed: end.lastIndex), isFull ? min(due.lastIndex, end.lastIndex) : LogIndex(0))
-    guard let first = segments.first, first.start != first.end, first.end.lastIndex <= last,
-      first.end.nextOffset <= limit
+    guard !state.topics.readable.hasTopics, !state.ledger.logStart.hasTopics else { return }
+    let (end, agreed) = (state.readable.end, state.ledger.start)
+    let isFull = if case .noSpace? = state.disk.refusal { true } else { false }
+    let limit = min(isFull ? max(due.nextOffset, agreed) : agreed, end.nextOffset)
+    // A segment without records is not worth the work for its own sake.
+    guard let first = segments.first, first.start != first.end, first.end.lastIndex <= end.lastIndex,
+      first.end.nextOffset <= limit, first.start.nextOffset < limit
     else { return }
-    // A segment without records of `log` is not worth the work for its own sake, unless records of topics went with it.
-    let heldTopics = agreed.neededFrom.map { first.end.nextIndex <= $0 } ?? false
-    guard first.start.nextOffset < limit || heldTopics else { return }
-    submit { (writer) throws(LogWriterError) in try writer.submitRemoval(before: limit, committed: last) }
+    submit { (writer) throws(LogWriterError) in try writer.submitRemoval(before: limit, committed: end.lastIndex) }
   }
 
-  /// Proposes what the policy no longer keeps. When it is not committed the next look proposes it again.
+  /// Proposes what the policy no longer keeps. When it is not committed the next look proposes it again. With topics,
+  /// ``MergeLeading`` does that.
   ///
   /// - Parameter due: where the policy wants the log to start.
-  func retain(from due: LogEnd, by policy: RetentionPolicy, now: Timestamp) {
-    guard decidesRetention else { return }
-    guard let topics = state.topics.readable.state, topics.clusterVersion >= .topics else {
-      return due.nextOffset > state.ledger.start ? proposeRetention(from: due.nextOffset) : ()
-    }
-    let index = state.topics.readable.index
-    readers.runIfActive(eventLoop: eventLoop) { [log] in
-      try log.topicRetention(topics.topics, asOf: index, by: policy, now: now)
-    }.assumeIsolated().whenSuccess { change in
-      if let change { self.change(change) { _ in } }
-    }
+  func retain(from due: LogEnd) {
+    guard state.ledger.state?.clusterVersion == .log, due.nextOffset > state.ledger.start else { return }
+    proposeRetention(from: due.nextOffset)
   }
 
   /// Appends an entry for its time alone: when the newest records have one that has not come yet, nothing else would tell how old they are

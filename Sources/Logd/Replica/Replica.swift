@@ -101,7 +101,8 @@ package final class Replica: Sendable {
     let core = RaftCore(
       peer: peer, settings: configuration.raft, restored: try .init(from: log), seed: seed, at: .current)
     let replica = Replica(
-      log: log, peer: peer, state: ReplicaState(core: core, log: log), configuration: configuration,
+      log: log, peer: peer, state: ReplicaState(core: core, log: log, mayMerge: configuration.mayMerge),
+      configuration: configuration,
       eventLoop: eventLoop, readers: readers, metrics: metrics, health: health, spanBuffer: spanBuffer, logger: logger)
     let writer = LogWriter(log: log, maximumQueuedBytes: configuration.maximumStorageBytes) { event in
       replica.eventLoop.execute { replica.handle(event) }
@@ -197,6 +198,9 @@ extension Replica: PeerEvents {
 }
 
 extension Replica.Configuration {
+  /// Then `log` may begin before the segments do, and only the cluster knows where.
+  var mayMerge: Bool { supportedVersion >= .topics }
+
   /// What may wait for the disk: a leader's proposals, and what a leader before it has sent. The core bounds both; this is for the
   /// storage thread's own bound, which must not be met first.
   var maximumStorageBytes: Int {

@@ -21,17 +21,18 @@ final class ReplicaState {
   var disk = FullDisk()
   var topics: TopicState
   var readable: ReadableLog
+  var files = FileState()
   var readers = Readers()
   var peers = Peers()
   var affiliation: Affiliation
   var reports = Reports()
   var shutdown = Shutdown()
 
-  init(core: RaftCore, log: Log) {
+  init(core: RaftCore, log: Log, mayMerge: Bool) {
     self.core = core
     cluster = Cluster(role: core.status.role, members: core.status.configuration?.configuration)
     let (derived, end) = (log.derivedState, log.flushedEnd)
-    ledger = LogLedger(derived, end: end, logStart: log.startOffset)
+    ledger = LogLedger(derived, end: end, logStart: mayMerge ? Offset(0) : log.startOffset)
     readable = ReadableLog(start: log.start, found: end)
     topics = TopicState(readable: ReadableTopics(derived, end: end))
     affiliation = Affiliation(core, log.metadata)

@@ -48,7 +48,7 @@ final class Retention: Sendable {
       let start = self.policy.start(of: segments, now: now)
       self.replica.removeSegments(of: segments, due: start)
       // Whoever leads decides for all.
-      self.replica.retain(from: start, by: self.policy, now: now)
+      self.replica.retain(from: start)
     }
   }
 
@@ -57,6 +57,7 @@ final class Retention: Sendable {
     let (clock, times, leads) = (Timestamp.now, replica.logTimes, replica.decidesRetention)
     let uptime = Duration.nanoseconds(Int64(NIODeadline.now().uptimeNanoseconds))
     let now = seen.value.clock.advance(clock: clock, uptime: uptime, following: leads ? nil : times.newest)
+    replica.state.files.clockError = .microseconds(clock.microseconds - now.microseconds)
     let findings = ClockFinding.findings(clock: clock, believed: now, times)
     for finding in findings where !seen.value.findings.contains(where: finding.isSameMatter) {
       logger.warning("\(finding)")

@@ -30,7 +30,7 @@ enum StoredRecords: Sendable {
   /// Whether it takes offsets and has nothing for consumers.
   var isHidden: Bool {
     switch self {
-    case .topic(let batch): batch.isControl
+    case .topic(let batch): batch.isControl || batch.count == 0
     case .aborted: true
     case .log: false
     }

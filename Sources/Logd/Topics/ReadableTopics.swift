@@ -33,7 +33,8 @@ struct ReadableTopics {
   var clusterVersion: ClusterVersion? { isKnown ? known.clusterVersion : nil }
 
   /// By what was last known, which a node without a leader has, too.
-  var hasLastingRecords: Bool { known.topics.hasLastingRecords }
+  var hasTopics: Bool { known.clusterVersion >= .topics }
+  var manifest: Manifest { known.manifest }
 
   private var isKnown: Bool { index <= readable && !isLost }
 
@@ -91,7 +92,7 @@ struct ReadableTopics {
       index = first.index
       if first.holdsTopics {
         partitions += first.topicParts.lazy.map(\.partition)
-      } else if first.kind != .groupChanges, first.kind != .transactionChange {
+      } else if first.kind == .topicChange || first.kind == .clusterVersion {
         isChanged = true
       }
     }
@@ -104,7 +105,7 @@ extension RecordBatch {
   fileprivate var changesTopics: Bool {
     switch kind {
     case .records: holdsTopics
-    case .topicChange, .groupChanges, .transactionChange, .clusterVersion: true
+    case .topicChange, .groupChanges, .transactionChange, .mergeChange, .clusterVersion, .retention: true
     default: false
     }
   }

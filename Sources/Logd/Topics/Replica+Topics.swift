@@ -213,7 +213,7 @@ extension Replica: TopicLog {
   /// Proposes entries at once, so that whatever is decided next knows of them.
   ///
   /// - Parameter completion: gets nil when all are committed.
-  private func commit(_ entries: [RecordBatch], _ completion: @escaping (ProduceError?) -> Void) {
+  func commit(_ entries: [RecordBatch], _ completion: @escaping (ProduceError?) -> Void) {
     let finish: ReplicaState.Completion = { result in
       if case .failure(let error) = result { completion(error) } else { completion(nil) }
     }
@@ -280,6 +280,10 @@ extension Replica: TopicLog {
     return readers.runIfActive(eventLoop: eventLoop) { [log] in
       // What is flushed but not yet committed is nobody's to see.
       try log.read(partition, from: offset, maximumBytes: maximumBytes).prefix { $0.nextOffset <= end }.map(\.self)
+    }.flatMapErrorThrowing { error in
+      // Retention has removed it meanwhile.
+      guard self.extent(of: partition, .readUncommitted)?.contains(offset) == true else { return [] }
+      throw error
     }
   }
 

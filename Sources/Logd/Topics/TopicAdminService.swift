@@ -86,7 +86,7 @@ struct TopicAdminService: Sendable {
     let partitions = request.partitions == 0 ? 1 : Int(request.partitions)
     let change = TopicChange.create(
       id: .random(), name: name, partitions: partitions,
-      settings: try TopicSettings(request.settings, owner: request.owner))
+      settings: try TopicSettings(request.settings, request.cleanup, owner: request.owner))
     carryOut(change, "create topic \(name) with \(partitions) partitions", call) { () throws(RPCStatus) in
       var response = Proglog_Admin_V1_CreateTopicResponse()
       response.topic = try message(for: name)
@@ -98,14 +98,14 @@ struct TopicAdminService: Sendable {
     let name = try TopicName(field: request.name)
     try authorize(name, call)
     let topic = try topic(named: request.name, in: try table())
-    // Of settings and owner, one stays as it is when only the other is given.
-    var settings = topic.settings
-    if request.hasSettings { settings = try TopicSettings(request.settings, owner: settings.owner ?? "") }
-    settings.cleanup = topic.settings.cleanup
-    if request.hasOwner { settings.owner = try TopicSettings.owner(request.owner) }
+    // What the request leaves out stays as it is.
+    let present = Proglog_Admin_V1_Topic(topic, in: topics)
+    let settings = try TopicSettings(
+      request.hasSettings ? request.settings : present.settings, request.hasCleanup ? request.cleanup : present.cleanup,
+      owner: request.hasOwner ? request.owner : present.owner)
     let change = TopicChange.alter(
       id: topic.id, partitions: request.partitions == 0 ? nil : Int(request.partitions),
-      settings: request.hasSettings || request.hasOwner ? settings : nil)
+      settings: request.hasSettings || request.hasCleanup || request.hasOwner ? settings : nil)
     carryOut(change, "change topic \(name)", call) { () throws(RPCStatus) in
       var response = Proglog_Admin_V1_AlterTopicResponse()
       response.topic = try message(for: name)
@@ -183,10 +183,19 @@ extension TopicID {
 
 extension TopicSettings {
   /// - Parameter owner: empty: nobody.
-  init(_ message: Proglog_Admin_V1_TopicSettings, owner: String) throws(RPCStatus) {
+  init(
+    _ message: Proglog_Admin_V1_TopicSettings, _ cleanup: Proglog_Admin_V1_TopicCleanup, owner: String
+  ) throws(RPCStatus) {
     self.init(
       retentionMilliseconds: message.hasRetentionMilliseconds ? message.retentionMilliseconds : nil,
       retentionBytes: message.hasRetentionBytes ? message.retentionBytes : nil, owner: try Self.owner(owner))
+    guard let policy = UInt64(exactly: cleanup.policy.rawValue).flatMap(Cleanup.init) else {
+      throw RPCStatus(.invalidArgument, "cleanup.policy: use DELETE, COMPACT or COMPACT_AND_DELETE")
+    }
+    self.cleanup = policy
+    if cleanup.hasMinimumLagMilliseconds { minimumLagMilliseconds = cleanup.minimumLagMilliseconds }
+    if cleanup.hasMaximumLagMilliseconds { maximumLagMilliseconds = cleanup.maximumLagMilliseconds }
+    if cleanup.hasTombstoneMilliseconds { tombstoneMilliseconds = cleanup.tombstoneMilliseconds }
   }
 
   static func owner(_ text: String) throws(RPCStatus) -> String? {
@@ -220,6 +229,10 @@ extension Proglog_Admin_V1_Topic {
     }
     if let age = topic.settings.retentionMilliseconds { settings.retentionMilliseconds = age }
     if let bytes = topic.settings.retentionBytes { settings.retentionBytes = bytes }
+    cleanup.policy = .init(rawValue: Int(topic.settings.cleanup.rawValue)) ?? .delete
+    if let time = topic.settings.minimumLagMilliseconds { cleanup.minimumLagMilliseconds = time }
+    if let time = topic.settings.maximumLagMilliseconds { cleanup.maximumLagMilliseconds = time }
+    if let time = topic.settings.tombstoneMilliseconds { cleanup.tombstoneMilliseconds = time }
     owner = topic.settings.owner ?? ""
   }
 }

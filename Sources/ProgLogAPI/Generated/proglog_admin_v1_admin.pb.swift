@@ -183,7 +183,7 @@ package nonisolated struct Proglog_Admin_V1_Progress: Sendable {
   package var isActive: Bool = false
 
   /// Entries are being replicated. If false, the leader is still looking for the point where the logs diverge, or is sending the
-  /// start of the log.
+  /// start of the log, or the member lacks merged files.
   package var isReplicating: Bool = false
 
   /// The member answers but accepts none of the entries it lacks: its disk is full, or its version or settings do not allow them.
@@ -370,11 +370,37 @@ package nonisolated struct Proglog_Admin_V1_GetStatusResponse: @unchecked Sendab
     set {_uniqueStorage()._supportedVersion = newValue}
   }
 
+  /// Set by a leader that has an archive.
+  package var archive: Proglog_Admin_V1_ArchiveStatus {
+    get {_storage._archive ?? Proglog_Admin_V1_ArchiveStatus()}
+    set {_uniqueStorage()._archive = newValue}
+  }
+  /// Returns true if `archive` has been explicitly set.
+  package var hasArchive: Bool {_storage._archive != nil}
+  /// Clears the value of `archive`. Subsequent reads from it will return its default value.
+  package mutating func clearArchive() {_uniqueStorage()._archive = nil}
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
   fileprivate var _storage = _StorageClass.defaultInstance
+}
+
+package nonisolated struct Proglog_Admin_V1_ArchiveStatus: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The newest moment that can be restored, in seconds since 1970; 0 if there is none yet.
+  package var restorableUntil: Int64 = 0
+
+  /// Why the last upload failed; empty if it did not.
+  package var problem: String = String()
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
 }
 
 /// The certificates that a node currently uses; it reloads its files while it runs. All are SHA-256 fingerprints of the DER form,
@@ -919,7 +945,7 @@ nonisolated extension Proglog_Admin_V1_GetStatusRequest: SwiftProtobuf.Message, 
 
 nonisolated extension Proglog_Admin_V1_GetStatusResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GetStatusResponse"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{3}rpc_addr\0\u{3}cluster_id\0\u{1}state\0\u{1}term\0\u{3}leader_id\0\u{3}leader_rpc_addr\0\u{3}first_index\0\u{3}last_index\0\u{3}flushed_index\0\u{3}commit_index\0\u{3}start_offset\0\u{3}end_offset\0\u{1}members\0\u{3}configuration_index\0\u{3}configuration_is_committed\0\u{3}transfer_target\0\u{3}uncommitted_bytes\0\u{3}has_room\0\u{1}version\0\u{1}tls\0\u{3}last_term\0\u{1}problem\0\u{1}settings\0\u{3}log_end_offset\0\u{3}cluster_version\0\u{3}supported_version\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{3}rpc_addr\0\u{3}cluster_id\0\u{1}state\0\u{1}term\0\u{3}leader_id\0\u{3}leader_rpc_addr\0\u{3}first_index\0\u{3}last_index\0\u{3}flushed_index\0\u{3}commit_index\0\u{3}start_offset\0\u{3}end_offset\0\u{1}members\0\u{3}configuration_index\0\u{3}configuration_is_committed\0\u{3}transfer_target\0\u{3}uncommitted_bytes\0\u{3}has_room\0\u{1}version\0\u{1}tls\0\u{3}last_term\0\u{1}problem\0\u{1}settings\0\u{3}log_end_offset\0\u{3}cluster_version\0\u{3}supported_version\0\u{1}archive\0")
 
   fileprivate class _StorageClass {
     var _node: Proglog_Admin_V1_Node? = nil
@@ -949,6 +975,7 @@ nonisolated extension Proglog_Admin_V1_GetStatusResponse: SwiftProtobuf.Message,
     var _logEndOffset: UInt64 = 0
     var _clusterVersion: UInt32 = 0
     var _supportedVersion: UInt32 = 0
+    var _archive: Proglog_Admin_V1_ArchiveStatus? = nil
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -986,6 +1013,7 @@ nonisolated extension Proglog_Admin_V1_GetStatusResponse: SwiftProtobuf.Message,
       _logEndOffset = source._logEndOffset
       _clusterVersion = source._clusterVersion
       _supportedVersion = source._supportedVersion
+      _archive = source._archive
     }
   }
 
@@ -1031,6 +1059,7 @@ nonisolated extension Proglog_Admin_V1_GetStatusResponse: SwiftProtobuf.Message,
         case 25: try { try decoder.decodeSingularUInt64Field(value: &_storage._logEndOffset) }()
         case 26: try { try decoder.decodeSingularUInt32Field(value: &_storage._clusterVersion) }()
         case 27: try { try decoder.decodeSingularUInt32Field(value: &_storage._supportedVersion) }()
+        case 28: try { try decoder.decodeSingularMessageField(value: &_storage._archive) }()
         default: break
         }
       }
@@ -1124,6 +1153,9 @@ nonisolated extension Proglog_Admin_V1_GetStatusResponse: SwiftProtobuf.Message,
       if _storage._supportedVersion != 0 {
         try visitor.visitSingularUInt32Field(value: _storage._supportedVersion, fieldNumber: 27)
       }
+      try { if let v = _storage._archive {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 28)
+      } }()
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -1160,10 +1192,46 @@ nonisolated extension Proglog_Admin_V1_GetStatusResponse: SwiftProtobuf.Message,
         if _storage._logEndOffset != rhs_storage._logEndOffset {return false}
         if _storage._clusterVersion != rhs_storage._clusterVersion {return false}
         if _storage._supportedVersion != rhs_storage._supportedVersion {return false}
+        if _storage._archive != rhs_storage._archive {return false}
         return true
       }
       if !storagesAreEqual {return false}
     }
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Proglog_Admin_V1_ArchiveStatus: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".ArchiveStatus"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}restorable_until\0\u{1}problem\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularInt64Field(value: &self.restorableUntil) }()
+      case 2: try { try decoder.decodeSingularStringField(value: &self.problem) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.restorableUntil != 0 {
+      try visitor.visitSingularInt64Field(value: self.restorableUntil, fieldNumber: 1)
+    }
+    if !self.problem.isEmpty {
+      try visitor.visitSingularStringField(value: self.problem, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: Proglog_Admin_V1_ArchiveStatus, rhs: Proglog_Admin_V1_ArchiveStatus) -> Bool {
+    if lhs.restorableUntil != rhs.restorableUntil {return false}
+    if lhs.problem != rhs.problem {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -29,7 +29,7 @@ package nonisolated struct Proglog_Admin_V1_TopicSettings: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  /// How long records are kept. Never longer than the cluster's own `retention-age`.
+  /// How long records are kept.
   package var retentionMilliseconds: UInt64 {
     get {_retentionMilliseconds ?? 0}
     set {_retentionMilliseconds = newValue}
@@ -57,6 +57,95 @@ package nonisolated struct Proglog_Admin_V1_TopicSettings: Sendable {
   fileprivate var _retentionBytes: UInt64? = nil
 }
 
+/// Which records a topic may lose. A time that is absent has its default.
+package nonisolated struct Proglog_Admin_V1_TopicCleanup: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var policy: Proglog_Admin_V1_TopicCleanup.Policy = .delete
+
+  /// Compaction leaves younger records alone. Default: 0.
+  package var minimumLagMilliseconds: UInt64 {
+    get {_minimumLagMilliseconds ?? 0}
+    set {_minimumLagMilliseconds = newValue}
+  }
+  /// Returns true if `minimumLagMilliseconds` has been explicitly set.
+  package var hasMinimumLagMilliseconds: Bool {self._minimumLagMilliseconds != nil}
+  /// Clears the value of `minimumLagMilliseconds`. Subsequent reads from it will return its default value.
+  package mutating func clearMinimumLagMilliseconds() {self._minimumLagMilliseconds = nil}
+
+  /// Records that have waited this long are compacted, however little it frees. Default: 7 days.
+  package var maximumLagMilliseconds: UInt64 {
+    get {_maximumLagMilliseconds ?? 0}
+    set {_maximumLagMilliseconds = newValue}
+  }
+  /// Returns true if `maximumLagMilliseconds` has been explicitly set.
+  package var hasMaximumLagMilliseconds: Bool {self._maximumLagMilliseconds != nil}
+  /// Clears the value of `maximumLagMilliseconds`. Subsequent reads from it will return its default value.
+  package mutating func clearMaximumLagMilliseconds() {self._maximumLagMilliseconds = nil}
+
+  /// How long a record without a value stays after the older ones of its key are gone. Default: 1 day.
+  package var tombstoneMilliseconds: UInt64 {
+    get {_tombstoneMilliseconds ?? 0}
+    set {_tombstoneMilliseconds = newValue}
+  }
+  /// Returns true if `tombstoneMilliseconds` has been explicitly set.
+  package var hasTombstoneMilliseconds: Bool {self._tombstoneMilliseconds != nil}
+  /// Clears the value of `tombstoneMilliseconds`. Subsequent reads from it will return its default value.
+  package mutating func clearTombstoneMilliseconds() {self._tombstoneMilliseconds = nil}
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package nonisolated enum Policy: SwiftProtobuf.Enum, Swift.CaseIterable {
+    package typealias RawValue = Int
+
+    /// Those that retention no longer keeps.
+    case delete // = 0
+
+    /// Those whose key has a newer record. Every record needs a key, and retention does not apply.
+    case compact // = 1
+    case compactAndDelete // = 2
+    case UNRECOGNIZED(Int)
+
+    package init() {
+      self = .delete
+    }
+
+    package init?(rawValue: Int) {
+      switch rawValue {
+      case 0: self = .delete
+      case 1: self = .compact
+      case 2: self = .compactAndDelete
+      default: self = .UNRECOGNIZED(rawValue)
+      }
+    }
+
+    package var rawValue: Int {
+      switch self {
+      case .delete: return 0
+      case .compact: return 1
+      case .compactAndDelete: return 2
+      case .UNRECOGNIZED(let i): return i
+      }
+    }
+
+    // The compiler won't synthesize support with the UNRECOGNIZED case.
+    package static let allCases: [Proglog_Admin_V1_TopicCleanup.Policy] = [
+      .delete,
+      .compact,
+      .compactAndDelete,
+    ]
+
+  }
+
+  package init() {}
+
+  fileprivate var _minimumLagMilliseconds: UInt64? = nil
+  fileprivate var _maximumLagMilliseconds: UInt64? = nil
+  fileprivate var _tombstoneMilliseconds: UInt64? = nil
+}
+
 package nonisolated struct Proglog_Admin_V1_Topic: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -80,6 +169,15 @@ package nonisolated struct Proglog_Admin_V1_Topic: Sendable {
 
   /// Who looks after the topic, in words of its own, such as a program that would undo what others change. Empty: nobody in particular.
   package var owner: String = String()
+
+  package var cleanup: Proglog_Admin_V1_TopicCleanup {
+    get {_cleanup ?? Proglog_Admin_V1_TopicCleanup()}
+    set {_cleanup = newValue}
+  }
+  /// Returns true if `cleanup` has been explicitly set.
+  package var hasCleanup: Bool {self._cleanup != nil}
+  /// Clears the value of `cleanup`. Subsequent reads from it will return its default value.
+  package mutating func clearCleanup() {self._cleanup = nil}
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -106,6 +204,7 @@ package nonisolated struct Proglog_Admin_V1_Topic: Sendable {
   package init() {}
 
   fileprivate var _settings: Proglog_Admin_V1_TopicSettings? = nil
+  fileprivate var _cleanup: Proglog_Admin_V1_TopicCleanup? = nil
 }
 
 package nonisolated struct Proglog_Admin_V1_ListTopicsRequest: Sendable {
@@ -157,11 +256,21 @@ package nonisolated struct Proglog_Admin_V1_CreateTopicRequest: Sendable {
   /// At most 255 bytes.
   package var owner: String = String()
 
+  package var cleanup: Proglog_Admin_V1_TopicCleanup {
+    get {_cleanup ?? Proglog_Admin_V1_TopicCleanup()}
+    set {_cleanup = newValue}
+  }
+  /// Returns true if `cleanup` has been explicitly set.
+  package var hasCleanup: Bool {self._cleanup != nil}
+  /// Clears the value of `cleanup`. Subsequent reads from it will return its default value.
+  package mutating func clearCleanup() {self._cleanup = nil}
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
   fileprivate var _settings: Proglog_Admin_V1_TopicSettings? = nil
+  fileprivate var _cleanup: Proglog_Admin_V1_TopicCleanup? = nil
 }
 
 package nonisolated struct Proglog_Admin_V1_CreateTopicResponse: Sendable {
@@ -215,12 +324,23 @@ package nonisolated struct Proglog_Admin_V1_AlterTopicRequest: Sendable {
   /// Clears the value of `owner`. Subsequent reads from it will return its default value.
   package mutating func clearOwner() {self._owner = nil}
 
+  /// Replaces the cleanup, if present.
+  package var cleanup: Proglog_Admin_V1_TopicCleanup {
+    get {_cleanup ?? Proglog_Admin_V1_TopicCleanup()}
+    set {_cleanup = newValue}
+  }
+  /// Returns true if `cleanup` has been explicitly set.
+  package var hasCleanup: Bool {self._cleanup != nil}
+  /// Clears the value of `cleanup`. Subsequent reads from it will return its default value.
+  package mutating func clearCleanup() {self._cleanup = nil}
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
   fileprivate var _settings: Proglog_Admin_V1_TopicSettings? = nil
   fileprivate var _owner: String? = nil
+  fileprivate var _cleanup: Proglog_Admin_V1_TopicCleanup? = nil
 }
 
 package nonisolated struct Proglog_Admin_V1_AlterTopicResponse: Sendable {
@@ -312,9 +432,62 @@ nonisolated extension Proglog_Admin_V1_TopicSettings: SwiftProtobuf.Message, Swi
   }
 }
 
+nonisolated extension Proglog_Admin_V1_TopicCleanup: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".TopicCleanup"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}policy\0\u{3}minimum_lag_milliseconds\0\u{3}maximum_lag_milliseconds\0\u{3}tombstone_milliseconds\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularEnumField(value: &self.policy) }()
+      case 2: try { try decoder.decodeSingularUInt64Field(value: &self._minimumLagMilliseconds) }()
+      case 3: try { try decoder.decodeSingularUInt64Field(value: &self._maximumLagMilliseconds) }()
+      case 4: try { try decoder.decodeSingularUInt64Field(value: &self._tombstoneMilliseconds) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    if self.policy != .delete {
+      try visitor.visitSingularEnumField(value: self.policy, fieldNumber: 1)
+    }
+    try { if let v = self._minimumLagMilliseconds {
+      try visitor.visitSingularUInt64Field(value: v, fieldNumber: 2)
+    } }()
+    try { if let v = self._maximumLagMilliseconds {
+      try visitor.visitSingularUInt64Field(value: v, fieldNumber: 3)
+    } }()
+    try { if let v = self._tombstoneMilliseconds {
+      try visitor.visitSingularUInt64Field(value: v, fieldNumber: 4)
+    } }()
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: Proglog_Admin_V1_TopicCleanup, rhs: Proglog_Admin_V1_TopicCleanup) -> Bool {
+    if lhs.policy != rhs.policy {return false}
+    if lhs._minimumLagMilliseconds != rhs._minimumLagMilliseconds {return false}
+    if lhs._maximumLagMilliseconds != rhs._maximumLagMilliseconds {return false}
+    if lhs._tombstoneMilliseconds != rhs._tombstoneMilliseconds {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Proglog_Admin_V1_TopicCleanup.Policy: SwiftProtobuf._ProtoNameProviding {
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0DELETE\0\u{1}COMPACT\0\u{1}COMPACT_AND_DELETE\0")
+}
+
 nonisolated extension Proglog_Admin_V1_Topic: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Topic"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}id\0\u{1}partitions\0\u{1}settings\0\u{1}owner\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}id\0\u{1}partitions\0\u{1}settings\0\u{1}owner\0\u{1}cleanup\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -327,6 +500,7 @@ nonisolated extension Proglog_Admin_V1_Topic: SwiftProtobuf.Message, SwiftProtob
       case 3: try { try decoder.decodeRepeatedMessageField(value: &self.partitions) }()
       case 4: try { try decoder.decodeSingularMessageField(value: &self._settings) }()
       case 5: try { try decoder.decodeSingularStringField(value: &self.owner) }()
+      case 6: try { try decoder.decodeSingularMessageField(value: &self._cleanup) }()
       default: break
       }
     }
@@ -352,6 +526,9 @@ nonisolated extension Proglog_Admin_V1_Topic: SwiftProtobuf.Message, SwiftProtob
     if !self.owner.isEmpty {
       try visitor.visitSingularStringField(value: self.owner, fieldNumber: 5)
     }
+    try { if let v = self._cleanup {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -361,6 +538,7 @@ nonisolated extension Proglog_Admin_V1_Topic: SwiftProtobuf.Message, SwiftProtob
     if lhs.partitions != rhs.partitions {return false}
     if lhs._settings != rhs._settings {return false}
     if lhs.owner != rhs.owner {return false}
+    if lhs._cleanup != rhs._cleanup {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -473,7 +651,7 @@ nonisolated extension Proglog_Admin_V1_ListTopicsResponse: SwiftProtobuf.Message
 
 nonisolated extension Proglog_Admin_V1_CreateTopicRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".CreateTopicRequest"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}partitions\0\u{1}settings\0\u{1}owner\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}partitions\0\u{1}settings\0\u{1}owner\0\u{1}cleanup\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -485,6 +663,7 @@ nonisolated extension Proglog_Admin_V1_CreateTopicRequest: SwiftProtobuf.Message
       case 2: try { try decoder.decodeSingularUInt32Field(value: &self.partitions) }()
       case 3: try { try decoder.decodeSingularMessageField(value: &self._settings) }()
       case 4: try { try decoder.decodeSingularStringField(value: &self.owner) }()
+      case 5: try { try decoder.decodeSingularMessageField(value: &self._cleanup) }()
       default: break
       }
     }
@@ -507,6 +686,9 @@ nonisolated extension Proglog_Admin_V1_CreateTopicRequest: SwiftProtobuf.Message
     if !self.owner.isEmpty {
       try visitor.visitSingularStringField(value: self.owner, fieldNumber: 4)
     }
+    try { if let v = self._cleanup {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -515,6 +697,7 @@ nonisolated extension Proglog_Admin_V1_CreateTopicRequest: SwiftProtobuf.Message
     if lhs.partitions != rhs.partitions {return false}
     if lhs._settings != rhs._settings {return false}
     if lhs.owner != rhs.owner {return false}
+    if lhs._cleanup != rhs._cleanup {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -556,7 +739,7 @@ nonisolated extension Proglog_Admin_V1_CreateTopicResponse: SwiftProtobuf.Messag
 
 nonisolated extension Proglog_Admin_V1_AlterTopicRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".AlterTopicRequest"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}partitions\0\u{1}settings\0\u{1}owner\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}partitions\0\u{1}settings\0\u{1}owner\0\u{1}cleanup\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -568,6 +751,7 @@ nonisolated extension Proglog_Admin_V1_AlterTopicRequest: SwiftProtobuf.Message,
       case 2: try { try decoder.decodeSingularUInt32Field(value: &self.partitions) }()
       case 3: try { try decoder.decodeSingularMessageField(value: &self._settings) }()
       case 4: try { try decoder.decodeSingularStringField(value: &self._owner) }()
+      case 5: try { try decoder.decodeSingularMessageField(value: &self._cleanup) }()
       default: break
       }
     }
@@ -590,6 +774,9 @@ nonisolated extension Proglog_Admin_V1_AlterTopicRequest: SwiftProtobuf.Message,
     try { if let v = self._owner {
       try visitor.visitSingularStringField(value: v, fieldNumber: 4)
     } }()
+    try { if let v = self._cleanup {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -598,6 +785,7 @@ nonisolated extension Proglog_Admin_V1_AlterTopicRequest: SwiftProtobuf.Message,
     if lhs.partitions != rhs.partitions {return false}
     if lhs._settings != rhs._settings {return false}
     if lhs._owner != rhs._owner {return false}
+    if lhs._cleanup != rhs._cleanup {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -21,13 +21,15 @@ extension AdminClient {
 
   /// Creates a topic. One that is already there with the same partitions, settings and owner is left as it is.
   package func createTopic(
-    _ name: String, partitions: Int = 1, retention: TopicRetention = TopicRetention(), owner: String? = nil,
+    _ name: String, partitions: Int = 1, retention: TopicRetention = TopicRetention(), cleanup: TopicCleanup? = nil,
+    owner: String? = nil,
     at address: NodeAddress
   ) async throws -> TopicDescription {
     var request = Proglog_Admin_V1_CreateTopicRequest()
     request.name = name
     request.partitions = UInt32(clamping: partitions)
     request.settings = retention.message
+    if let cleanup { request.cleanup = cleanup.message }
     request.owner = owner ?? ""
     let message = request
     return try await self.callTopics(address) { topics, options in
@@ -42,13 +44,15 @@ extension AdminClient {
   ///   - retention: in place of all settings; `nil`: as they are.
   ///   - owner: whose it is from now on; empty: nobody's; `nil`: as it is.
   package func alterTopic(
-    _ name: String, partitions: Int? = nil, retention: TopicRetention? = nil, owner: String? = nil,
+    _ name: String, partitions: Int? = nil, retention: TopicRetention? = nil, cleanup: TopicCleanup? = nil,
+    owner: String? = nil,
     at address: NodeAddress
   ) async throws -> TopicDescription {
     var request = Proglog_Admin_V1_AlterTopicRequest()
     request.name = name
     request.partitions = UInt32(clamping: partitions ?? 0)
     if let retention { request.settings = retention.message }
+    if let cleanup { request.cleanup = cleanup.message }
     if let owner { request.owner = owner }
     let message = request
     return try await self.callTopics(address) { topics, options in

@@ -133,6 +133,9 @@ package struct NodeReport: Sendable, Hashable {
   /// What its cluster can do, and the newest version that it supports itself: 1 is the log alone, 2 adds topics.
   package var clusterVersion: UInt32 = 1
   package var supportedVersion: UInt32 = 1
+  /// Of a leader that has an archive: the newest moment that can be restored, in seconds since 1970, and why uploads fail.
+  package var restorableUntil: Int64?
+  package var archiveProblem: String?
 
   package init(identity: NodeIdentity, address: String) {
     self.identity = identity
@@ -232,6 +235,8 @@ extension NodeReport {
     self.hasRoom = status.hasRoom_p
     self.version = status.version
     self.problem = status.problem.nonEmpty
+    self.restorableUntil = status.archive.restorableUntil == 0 ? nil : status.archive.restorableUntil
+    self.archiveProblem = status.archive.problem.nonEmpty
     self.settings = status.settings
     self.tls = status.hasTls ? NodeTLSReport(status.tls) : nil
     // A release that knows only version 1 does not say so.

@@ -24,24 +24,28 @@ import ProgLogAPI
   @_spi(Topics) public let partitions: [Partition]
   /// What it keeps.
   @_spi(Topics) public let retention: TopicRetention
+  /// Which records it may lose.
+  @_spi(Topics) public let cleanup: TopicCleanup
   /// Who looks after it, in words of its own: a program that would undo what others change. `nil`: nobody in particular.
   @_spi(Topics) public let owner: String?
 
   /// Creates a description from its parts.
   @_spi(Topics) public init(
-    name: String, id: String, partitions: [Partition], retention: TopicRetention, owner: String? = nil
+    name: String, id: String, partitions: [Partition], retention: TopicRetention,
+    cleanup: TopicCleanup = TopicCleanup(), owner: String? = nil
   ) {
     self.name = name
     self.id = id
     self.partitions = partitions
     self.retention = retention
+    self.cleanup = cleanup
     self.owner = owner
   }
 }
 
 /// How much a topic keeps. What is `nil` is as the cluster is set.
 @_spi(Topics) public struct TopicRetention: Sendable, Hashable {
-  /// How long records are kept, in whole milliseconds. Never longer than the cluster itself keeps them.
+  /// How long records are kept, in whole milliseconds.
   @_spi(Topics) public var age: Duration?
   /// How many bytes each partition keeps.
   @_spi(Topics) public var bytes: UInt64?
@@ -68,6 +72,7 @@ extension TopicDescription {
     }
     self.init(
       name: topic.name, id: topic.id, partitions: partitions, retention: TopicRetention(topic.settings),
+      cleanup: TopicCleanup(topic.cleanup),
       owner: topic.owner.isEmpty ? nil : topic.owner)
   }
 }
@@ -82,7 +87,7 @@ extension TopicRetention {
 
   var message: Proglog_Admin_V1_TopicSettings {
     var settings = Proglog_Admin_V1_TopicSettings()
-    if let age = self.age { settings.retentionMilliseconds = UInt64(max(0, age / .milliseconds(1))) }
+    if let age = self.age { settings.retentionMilliseconds = UInt64(clamping: age.wholeMilliseconds) }
     if let bytes = self.bytes { settings.retentionBytes = bytes }
     return settings
   }

@@ -69,6 +69,8 @@ package enum ChangeRefusal: Error, Hashable, Sendable {
   case notCaughtUp(NodeID, missing: UInt64)
   /// Fewer than a quorum of the voters would answer at the moment.
   case noQuorum(active: Int, needed: Int)
+  /// It lacks merged files, and would count as a copy. The shell refuses that; the core knows no files.
+  case lacksFiles(NodeID)
   case lastVoter
   /// The target did not take over in time.
   case transferTimedOut

@@ -78,7 +78,7 @@ final class ClusterNode: Sendable {
       flags.append("--allow-plaintext-on-network")
     }
     let child = try launch(
-      environment.keys.allSatisfy { $0 == "PROGLOG_PREVIEW" } ? Self.program : Products.path("logd"),
+      environment["PROGLOG_PLANTED_BUG"] == nil ? Self.program : Products.path("logd"),
       flags + arguments + more, environment: environment)
     life.withLock {
       if let last = $0.child { $0.former = String(($0.former + last.errors).suffix(Self.keptLogBytes)) }

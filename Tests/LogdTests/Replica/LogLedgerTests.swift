@@ -107,17 +107,16 @@ import Testing
     #expect(ledger.committed(through: LogIndex(8)) == .init(offset: Offset(5)))
   }
 
-  @Test func `With topics nothing is removed until they say what is not needed`() {
+  @Test func `With topics the start of log no longer says which segments can go`() {
     var ledger = LogLedger(DerivedState(), end: end(1), logStart: Offset(0))
     ledger.appended([batch(1, sequence: 0), stamped(RecordBatch(clusterVersion: .topics), 2)])
-    #expect(ledger.logStart.lastRemovable(committed: LogIndex(1)) == LogIndex(1))
+    #expect(!ledger.logStart.hasTopics)
     let begun = ledger.committed(through: LogIndex(2))
-    #expect(begun?.lastRemovable(committed: LogIndex(2)) == LogIndex(0))
+    #expect(begun?.hasTopics == true)
     let change = TopicChange.moveStarts(log: Offset(1), index: LogIndex(2), partitions: [:])
     ledger.appended([stamped(.topicChange(change, timestamp: Self.time), 3)])
     let moved = ledger.committed(through: LogIndex(3))
-    #expect(moved == .init(offset: Offset(1), neededFrom: LogIndex(2)))
-    #expect(moved?.lastRemovable(committed: LogIndex(3)) == LogIndex(1))
+    #expect(moved == .init(offset: Offset(1), hasTopics: true))
     // An entry for its time says nothing of topics.
     ledger.appended([stamped(.retention(from: Offset(1), timestamp: Self.time), 4)])
     #expect(ledger.committed(through: LogIndex(4)) == nil)

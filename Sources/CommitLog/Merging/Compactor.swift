@@ -1,0 +1,235 @@
+import NIOCore
+
+/// Knows which records of one partition have a successor with the same key, or were aborted.
+struct Compactor {
+  /// The batches from an offset on; at least one.
+  typealias Read = (Offset) throws -> [TopicBatch]
+
+  /// Stands for a key in 128 bits. Each process hashes with a secret of its own, so nobody can choose keys that collide, and a
+  /// collision by chance would not be repeated by a quorum.
+  private struct Digest: Hashable {
+    private let high: Int
+    private let low: Int
+
+    init(_ key: Slice<UnsafeRawBufferPointer>) {
+      var hasher = Hasher()
+      hasher.combine(key.count)
+      hasher.combine(bytes: UnsafeRawBufferPointer(rebasing: key))
+      var second = hasher
+      second.combine(true)
+      (high, low) = (hasher.finalize(), second.finalize())
+    }
+  }
+
+  /// Behind the last batch whose keys are known.
+  private(set) var end: Offset
+  private let tombstoneEnd: Offset
+  private var newest: [Digest: Offset] = [:]
+  /// nil until a transaction is met.
+  private var aborts: Aborts?
+
+  init(_ compaction: MergeJob.Compaction, from start: Offset, maximumKeys: Int, read: Read) throws {
+    end = start
+    tombstoneEnd = PlantedMergeFault.tombstonesGoAtOnce.isPlanted ? compaction.end : compaction.tombstoneEnd
+    var batches: ArraySlice<TopicBatch> = []
+    while end < compaction.end, newest.count < max(1, maximumKeys) {
+      if batches.isEmpty { batches = try read(end)[...] }
+      guard let batch = batches.popFirst() else { throw LogError.notFetchedYet }
+      end = min(batch.nextOffset, compaction.end)
+      guard batch.baseOffset < end, !batch.isControl else { continue }
+      if batch.isTransactional, aborts == nil {
+        aborts = try Self.aborts(in: max(start, batch.baseOffset)..<compaction.end, read)
+      }
+      guard !isAborted(batch) else { continue }
+      try batch.recordPayload().forEachRecord { frame, bytes in
+        if let key = frame.key { newest[Digest(bytes[key])] = batch.baseOffset.advanced(by: frame.offsetDelta) }
+      }
+    }
+  }
+
+  /// Reads on behind the offsets until every transaction in them has met its marker.
+  private static func aborts(in offsets: Range<Offset>, _ read: Read) throws -> Aborts {
+    var (aborts, open, next) = (Aborts(), [Int64: Offset](), offsets.lowerBound)
+    while next < offsets.upperBound || !open.isEmpty {
+      let batches = try read(next)
+      guard let last = batches.last else { throw LogError.notFetchedYet }
+      next = last.nextOffset
+      for batch in batches where batch.isTransactional {
+        if let marker = batch.marker {
+          guard let first = open.removeValue(forKey: marker.producer.id), !marker.commits else { continue }
+          aborts.ranges[marker.producer.id, default: []].append(first..<batch.nextOffset)
+        } else if let producer = batch.producer?.id, open[producer] == nil, batch.baseOffset < offsets.upperBound {
+          open[producer] = batch.baseOffset
+        }
+      }
+    }
+    return aborts
+  }
+
+  func isAborted(_ batch: TopicBatch) -> Bool {
+    guard batch.isTransactional, let producer = batch.producer?.id else { return false }
+    return aborts?.contains(batch.baseOffset, of: producer) ?? false
+  }
+
+  /// A reader that has seen aborted records needs their marker as long as one that has seen a value needs its tombstone.
+  func keepsMarker(at offset: Offset) -> Bool { offset >= tombstoneEnd }
+
+  /// Records without a key are from before the topic was compacted; nothing replaces them.
+  func keeps(_ frame: TopicRecordFrame, in bytes: UnsafeRawBufferPointer, at offset: Offset) -> Bool {
+    guard let key = frame.key else { return true }
+    return (frame.value != nil || offset >= tombstoneEnd) && newest[Digest(bytes[key])] ?? offset <= offset
+  }
+}
+
+/// Makes batches of what compaction leaves.
+///
+/// A batch that loses nothing keeps its records as they are. The rest of others is joined and not compressed, for another version
+/// of a codec could make other bytes. Either is no longer part of a transaction, so that markers can go.
+struct Survivors {
+  typealias Kept = (batch: MergedBatch, tombstone: Offset?)
+
+  /// Well below what any client fetches at once.
+  private static let batchBytes = 32 << 10
+  /// A joined batch has one append time, so only records of the same minute share one.
+  private static let minuteMicroseconds: Int64 = 60_000_000
+
+  private struct Joined {
+    var offsets: Range<Offset>
+    var leaderEpoch: Int32
+    var appendTime: Timestamp
+    /// Of the first record and the latest one, in milliseconds.
+    var timestamps: (first: Int64, maximum: Int64)
+    var count: UInt32 = 0
+    var tombstone: Offset?
+  }
+
+  private let compactor: Compactor
+  private let start: Offset
+  private var joined: Joined?
+  private var payload = ByteBuffer()
+
+  init(_ compactor: Compactor, from start: Offset) { (self.compactor, self.start) = (compactor, start) }
+
+  /// - Returns: the batches that are complete now.
+  mutating func take(_ merged: MergedBatch) throws -> [Kept] {
+    guard case .topic(let batch) = merged.contents else { preconditionFailure("topic `log` is never compacted") }
+    if batch.isControl {
+      return compactor.keepsMarker(at: batch.baseOffset) ? flush() + [(merged, batch.baseOffset)] : []
+    }
+    guard !compactor.isAborted(batch) else { return [] }
+    let records = try batch.recordPayload()
+    var kept: [TopicRecordFrame] = []
+    try records.forEachRecord { frame, bytes in
+      let offset = batch.baseOffset.advanced(by: frame.offsetDelta)
+      if offset >= start, compactor.keeps(frame, in: bytes, at: offset) { kept.append(frame) }
+    }
+    guard kept.count < batch.count else {
+      let tombstone = kept.first(where: \.isTombstone).map { batch.baseOffset.advanced(by: $0.offsetDelta) }
+      return flush() + [
+        (MergedBatch(contents: .topic(batch.outsideTransaction), appendTime: merged.appendTime), tombstone)
+      ]
+    }
+    return records.withUnsafeReadableBytes { bytes in
+      kept.flatMap { join($0, in: bytes, of: batch, appendTime: merged.appendTime) }
+    }
+  }
+
+  mutating func flush() -> [Kept] {
+    guard let joined else { return [] }
+    let batch = TopicBatch(
+      offsets: joined.offsets, leaderEpoch: joined.leaderEpoch, timestamps: joined.timestamps, count: joined.count,
+      records: payload)
+    self.joined = nil
+    payload.clear()
+    return [(MergedBatch(contents: .topic(batch), appendTime: joined.appendTime), joined.tombstone)]
+  }
+
+  private mutating func join(
+    _ frame: TopicRecordFrame, in bytes: UnsafeRawBufferPointer, of batch: TopicBatch, appendTime: Timestamp
+  ) -> [Kept] {
+    let offset = batch.baseOffset.advanced(by: frame.offsetDelta)
+    let timestamp: Int64 =
+      batch.hasAppendTime
+      ? batch.field(at: TopicBatchLayout.maximumTimestamp)
+      : batch.field(at: TopicBatchLayout.firstTimestamp) &+ frame.timestampDelta
+    let rest = bytes[frame.fields..<frame.end]
+    let complete = hasRoom(for: rest.count, at: offset, batch.leaderEpoch, appendTime) ? [] : flush()
+    var open =
+      joined
+      ?? Joined(
+        offsets: offset..<offset, leaderEpoch: batch.leaderEpoch, appendTime: appendTime,
+        timestamps: (timestamp, timestamp))
+    let (timeDelta, offsetDelta) = (
+      timestamp &- open.timestamps.first, Int64(offset.rawValue - open.offsets.lowerBound.rawValue)
+    )
+    let length = 1 + Varint.encodedLength(timeDelta) + Varint.encodedLength(offsetDelta) + rest.count
+    payload.writeWithUnsafeMutableBytes(minimumWritableBytes: 1 + 3 * Varint.maximumBytes) { space in
+      var writer = TopicRecordWriter(to: space)
+      writer.writeVarint(Int64(length))
+      writer.write(0)
+      writer.writeVarint(timeDelta)
+      writer.writeVarint(offsetDelta)
+      return writer.position
+    }
+    payload.writeBytes(UnsafeRawBufferPointer(rebasing: rest))
+    open.offsets = open.offsets.lowerBound..<offset.advanced(by: 1)
+    (open.appendTime, open.timestamps.maximum) = (
+      max(open.appendTime, appendTime), max(open.timestamps.maximum, timestamp)
+    )
+    open.count += 1
+    if frame.isTombstone { open.tombstone = open.tombstone ?? offset }
+    joined = open
+    return complete
+  }
+
+  private func hasRoom(for bytes: Int, at offset: Offset, _ leaderEpoch: Int32, _ time: Timestamp) -> Bool {
+    guard let joined else { return true }
+    let isNear =
+      offset.rawValue - joined.offsets.lowerBound.rawValue < Int32.max || PlantedMergeFault.narrowDifference.isPlanted
+    return isNear && payload.readableBytes + bytes <= Self.batchBytes && joined.leaderEpoch == leaderEpoch
+      && joined.appendTime.microseconds / Self.minuteMicroseconds == time.microseconds / Self.minuteMicroseconds
+  }
+}
+
+extension TopicBatch {
+  /// Takes up offsets whose records are gone, so that a reader gets to `end`. Kafka's brokers leave such batches, too.
+  init(emptyBefore end: Offset) {
+    self.init(
+      offsets: Offset(end.rawValue - 1)..<end, leaderEpoch: TopicBatchLayout.noLeaderEpoch, timestamps: (-1, -1),
+      count: 0,
+      records: ByteBuffer())
+  }
+
+  fileprivate init(
+    offsets: Range<Offset>, leaderEpoch: Int32, timestamps: (first: Int64, maximum: Int64), count: UInt32,
+    records: ByteBuffer
+  ) {
+    var bytes = ByteBufferAllocator().buffer(capacity: TopicBatchLayout.payload + records.readableBytes)
+    let lastDelta = Int32(truncatingIfNeeded: offsets.upperBound.rawValue - offsets.lowerBound.rawValue - 1)
+    bytes.writeMultipleIntegers(
+      offsets.lowerBound.rawValue, Int32(0), leaderEpoch, TopicBatchLayout.format, UInt32(0), UInt16(0))
+    bytes.writeMultipleIntegers(
+      lastDelta, timestamps.first, timestamps.maximum, TopicBatchLayout.noProducer, Int16(-1),
+      TopicBatchLayout.noSequence, count)
+    bytes.writeImmutableBuffer(records)
+    Self.seal(&bytes)
+    self.init(wellFormed: bytes)
+  }
+}
+
+extension TopicRecordFrame {
+  fileprivate var isTombstone: Bool { key != nil && value == nil }
+}
+
+extension ByteBuffer {
+  fileprivate func forEachRecord(_ body: (TopicRecordFrame, UnsafeRawBufferPointer) -> Void) throws {
+    try withUnsafeReadableBytes { bytes in
+      var position = 0
+      while position < bytes.count {
+        let frame = try TopicRecordFrame(in: bytes, at: position)
+        body(frame, bytes)
+        position = frame.end
+      }
+    }
+  }
+}

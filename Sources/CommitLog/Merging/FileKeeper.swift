@@ -1,0 +1,122 @@
+import Synchronization
+
+/// Makes one replica's files what the committed manifest says, in the one order that is safe: new files durable, readers switched,
+/// old files removed. The server, a restore and the simulation all go through it.
+///
+/// Its methods block on the disk. One caller at a time uses them; ``report`` is for any thread.
+package final class FileKeeper: Sendable {
+  /// What is left to the caller.
+  package enum Chore: Hashable, Sendable {
+    /// Copy these from another member.
+    case fetch([MergedFile])
+    /// Segments that end here or before can go.
+    case removeEntries(before: LogIndex)
+  }
+
+  private struct State {
+    var report = FileReport()
+    /// The revision of the manifest by which obsolete files were last removed.
+    var tidied: LogIndex?
+  }
+
+  private let log: Log
+  private let state = Mutex(State())
+
+  package init(_ log: Log) { self.log = log }
+
+  package var report: FileReport {
+    var report = state.withLock { $0.report }
+    if !isComplete { report.completeAt = nil }
+    return report
+  }
+
+  private var isComplete: Bool { log.merged.lacking.isEmpty && log.isContiguous }
+
+  /// - Parameters:
+  ///   - committed: a state that is committed, and flushed in this log.
+  ///   - pace: told of the bytes that a merge reads. It may wait, and makes the merge fail by throwing.
+  package func keep(
+    _ committed: DerivedState, pace: @escaping (Int) throws -> Void = { _ in }
+  ) throws(LogError) -> Chore {
+    let manifest = committed.manifest
+    try follow(committed)
+    if let point = manifest.point, report.point != point.index,
+      manifest.pending != nil || log.merged.lacking.contains(where: { $0.point == point.index })
+    {
+      merge(point, manifest, pace)
+      if PlantedMergeFault.inputsGoBeforeSwitch.isPlanted {
+        return .removeEntries(before: point.job.entries.upperBound)
+      }
+      try follow(committed)
+    }
+    let lacking = log.merged.lacking
+    return lacking.isEmpty ? .removeEntries(before: committed.topics.neededFrom) : .fetch(lacking)
+  }
+
+  /// Lets go of what the manifest has replaced although files are lacking: when there is no room for both, or when what is lacking
+  /// cannot be had and must not keep all else from going.
+  package func removeObsolete(by committed: DerivedState) throws(LogError) {
+    guard state.withLock({ $0.tidied }) != committed.manifest.revision else { return }
+    try log.merged.removeObsolete(by: committed.manifest)
+    state.withLock { $0.tidied = committed.manifest.revision }
+  }
+
+  private func follow(_ committed: DerivedState) throws(LogError) {
+    let catalog = log.merged.catalog
+    if catalog.files != committed.manifest.files || catalog.end != committed.topics.neededFrom
+      || !catalog.missing.isEmpty
+    {
+      log.serveMergedFiles(of: committed)
+    }
+    guard isComplete else { return }
+    try removeObsolete(by: committed)
+    state.withLock { $0.report.completeAt = committed.manifest.generation }
+  }
+
+  private func merge(_ point: MergePoint, _ manifest: Manifest, _ pace: @escaping (Int) throws -> Void) {
+    var merger = Merger(point, files: manifest.filesAtPoint, in: log, pace: pace)
+    let outcome: FileReport.Outcome
+    do { outcome = .made(try merger.run()) } catch { outcome = .failed("\(error)") }
+    state.withLock { ($0.report.point, $0.report.outcome, $0.tidied) = (point.index, outcome, nil) }
+  }
+}
+
+/// What a replica tells its leader of its files.
+package struct FileReport: Hashable, Sendable {
+  package enum Outcome: Hashable, Sendable {
+    /// They are durable.
+    case made([MergedFile])
+    case failed(String)
+  }
+
+  /// The generation of the manifest of which it has every file; nil: it lacks some.
+  package var completeAt: LogIndex?
+  /// The last merge that it has carried out, and what came of it.
+  package var point = LogIndex(0)
+  package var outcome = Outcome.made([])
+
+  package init() {}
+
+  /// Whether it has every file of the manifest, though it may not have heard yet that its last merge is finished.
+  package func isCopy(of manifest: Manifest) -> Bool {
+    guard let completeAt else { return manifest.files.isEmpty }
+    return manifest.files.isEmpty || completeAt >= manifest.generation
+      || (point == manifest.generation && outcome == .made(manifest.files.filter { $0.point == point }))
+  }
+}
+
+extension MergePoint {
+  /// What the leader makes of the voters' reports; nil: it waits for more.
+  ///
+  /// - Parameters:
+  ///   - reports: of the voters that answer.
+  ///   - waitsForAll: whether to give those that are slower than the quorum time, which saves them fetching the files.
+  package func verdict(on reports: [FileReport], quorum: Int, waitsForAll: Bool) -> MergeChange? {
+    let outcomes = reports.filter { $0.point == index }.map(\.outcome)
+    for case .made(let files) in outcomes where outcomes.count(where: { $0 == .made(files) }) >= quorum {
+      let isAnyWorking = reports.contains { $0.point != index && $0.completeAt != nil }
+      return waitsForAll && isAnyWorking ? nil : .finish(point: index, files)
+    }
+    return outcomes.count == reports.count && reports.count >= quorum ? .abandon : nil
+  }
+}

@@ -1,0 +1,113 @@
+/// What each file of a log holds of each partition: all that retention and merging are planned by.
+package struct LogSurvey: Sendable {
+  struct Segment: Sendable {
+    var entries: Range<LogIndex>
+    var bytes: UInt64
+    var times: ClosedRange<Timestamp>
+    var runs: [Run]
+  }
+
+  struct File: Sendable {
+    var file: MergedFile
+    var runs: [Run]
+    /// Its directory can be read, but not all the rest.
+    var isDamaged = false
+  }
+
+  /// Committed. All else is as of its last entry.
+  var state = DerivedState()
+  /// Those whose directory can be read here.
+  var files: [File] = []
+  /// From the one with the first needed entry on. The last one is still being written.
+  var segments: [Segment] = []
+  /// Where the segments begin in topic `log`.
+  var firstLogOffset = Offset(0)
+
+  package init() {}
+
+  /// Whether the entry comes before the segment that is being written.
+  package func isSealed(_ index: LogIndex) -> Bool { segments.last.map { index < $0.entries.lowerBound } ?? false }
+
+  /// Brings the survey up to date. Checkpoints are read only for segments that it did not know as sealed.
+  ///
+  /// - Parameter end: behind the last entry that `committed` knows of.
+  package mutating func update(_ log: Log, _ committed: DerivedState, end: LogEnd, now: Timestamp) throws(LogError) {
+    let all = try log.view().segments
+    let summaries = try log.segments(now: now)
+    let needed = committed.topics.neededFrom
+    guard summaries.map(\.start).starts(with: all.map(\.base)), needed.rawValue == 0 || all[0].base.nextIndex <= needed
+    else { throw .elsewhere(why: "its segments do not begin with entry \(needed)") }
+    let known = Dictionary(segments.dropLast().map { ($0.entries, $0.runs) }) { $1 }
+    var found: [Segment] = []
+    for (place, segment) in all.enumerated() where segment.base.nextIndex <= end.nextIndex {
+      let next = all.dropFirst(place + 1).first.flatMap { $0.base.nextIndex <= end.nextIndex ? $0 : nil }
+      let entries = segment.base.nextIndex..<(next?.base ?? end).nextIndex
+      guard next == nil || entries.upperBound > needed else { continue }
+      let last = summaries[place].maximumAppendTime ?? now
+      // A clock that was behind must not make records older than those before them.
+      let before = segment.header.maximumAppendTime
+      let first = max(try segment.firstAppendTime() ?? last, before <= last ? before : Timestamp(microseconds: .min))
+      var summary = Segment(
+        entries: entries, bytes: summaries[place].bytes, times: min(first, last)...last, runs: known[entries] ?? [])
+      if known[entries] == nil {
+        summary.addRuns(
+          from: try log.checkpoint(of: segment), to: try next.map(log.checkpoint) ?? committed,
+          log: segment.base.nextOffset..<(next?.base ?? end).nextOffset)
+      }
+      for run in summary.runs.indices { summary.runs[run].times = summary.times }
+      found.append(summary)
+    }
+    let lacking = Set(log.merged.lacking)
+    files = committed.manifest.files.compactMap { file in
+      (try? log.merged.runs(of: file)).map { File(file: file, runs: $0.map(\.run), isDamaged: lacking.contains(file)) }
+    }
+    (state, segments, firstLogOffset) = (committed, found, all[0].base.nextOffset)
+  }
+}
+
+extension LogSurvey.Segment {
+  fileprivate mutating func addRuns(from before: DerivedState, to after: DerivedState, log: Range<Offset>) {
+    // Before topics, all of a segment is of `log`. A server's committed state may lag in this count, which the tail's size bounds.
+    add(
+      .log, log,
+      before.clusterVersion >= .topics || !after.topics.partitions.isEmpty
+        ? min(bytes, after.manifest.logBytes &- before.manifest.logBytes) : bytes)
+    for partition in after.topics.partitions {
+      let earlier = before.topics.partition(partition.number)
+      add(
+        partition.number, (earlier?.nextOffset ?? Offset(0))..<partition.nextOffset,
+        partition.bytes &- (earlier?.bytes ?? 0))
+    }
+  }
+
+  private mutating func add(_ partition: PartitionNumber, _ offsets: Range<Offset>, _ bytes: UInt64) {
+    guard !offsets.isEmpty else { return }
+    runs.append(
+      Run(
+        partition: partition, offsets: offsets, times: times, bytes: max(1, bytes), cleanedThrough: offsets.lowerBound))
+  }
+}
+
+extension Log {
+  fileprivate func checkpoint(of segment: Segment) throws(LogError) -> DerivedState {
+    guard let files = try segment.open() else { throw .elsewhere(why: "a segment was removed meanwhile") }
+    if segment !== (try view().segments.last) { cache.used(segment) }
+    return try files.store.checkpoint()
+  }
+
+  /// The latest place at or before `index` for which the log knows the state; its start if there is none.
+  package func checkpoint(before index: LogIndex) throws(LogError) -> (start: LogEnd, state: DerivedState) {
+    let segments = try view().segments
+    let segment = segments.last { $0.base.nextIndex <= index } ?? segments[0]
+    return (segment.base, try checkpoint(of: segment))
+  }
+}
+
+/// What follows from the entries that are committed, and flushed in one replica's log.
+package struct CommittedState: Sendable {
+  package var state: DerivedState
+  /// Behind the last of them.
+  package var end: LogEnd
+
+  package init(_ state: DerivedState, end: LogEnd) { (self.state, self.end) = (state, end) }
+}

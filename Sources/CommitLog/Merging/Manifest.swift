@@ -1,0 +1,151 @@
+/// Which merged files hold the records from before the log's needed entries, and the merge that changes this next.
+///
+/// It follows from the entries alone, so it is replaced in one step, is as durable as the log, and is the same on every replica.
+package struct Manifest: Hashable, Sendable {
+  /// 25 bytes each in every checkpoint. With files of the usual size this is room for 16 TiB.
+  package static let maximumFiles = 65_536
+
+  /// In the order in which they were made.
+  package internal(set) var files: [MergedFile] = []
+  /// The point of the last merge that was finished.
+  package internal(set) var generation = LogIndex(0)
+  /// The newest merge. It stays when it is finished, for replicas that have yet to carry it out.
+  package internal(set) var point: MergePoint?
+  var marks: [PartitionNumber: CleanMark] = [:]
+  /// The last entry that changed this or a topic's settings. A plan that did not know of it is void.
+  package internal(set) var revision = LogIndex(0)
+  /// Of all batches of topic `log` since the cluster has had topics.
+  var logBytes: UInt64 = 0
+
+  package var pending: MergePoint? { point?.index == generation ? nil : point }
+  package var bytes: UInt64 { files.reduce(0) { $0 &+ $1.bytes } }
+
+  /// The files as they were at ``point``.
+  var filesAtPoint: [MergedFile] {
+    guard let point, pending == nil else { return files }
+    return files.filter { $0.point != point.index } + point.job.files
+  }
+
+  /// A change that does not fit what is there changes nothing.
+  mutating func apply(_ change: MergeChange, at index: LogIndex, to topics: inout TopicTable) {
+    revision = index
+    switch change {
+    case .endSegment: break
+    case .begin(let job):
+      guard pending == nil, job.entries.lowerBound == topics.neededFrom, job.entries.upperBound <= index,
+        Set(job.files).intersection(files).count == job.files.count
+      else { return }
+      point = MergePoint(job, at: index, topics)
+    case .finish(let finished, let outputs):
+      guard let point = pending, point.index == finished, outputs.allSatisfy({ $0.point == finished }) else { return }
+      let inputs = Set(point.job.files)
+      guard files.count - inputs.count + outputs.count <= Self.maximumFiles else { return self.point = nil }
+      files = files.filter { !inputs.contains($0) } + outputs
+      generation = finished
+      topics.neededFrom = max(topics.neededFrom, point.job.entries.upperBound)
+    case .abandon: if pending != nil { point = nil }
+    case .mark(let new): marks = marks.merging(new) { $1 }.filter { topics.partition($0.key) != nil }
+    }
+  }
+}
+
+/// Names the content of a merged file, for ever.
+package struct MergedFile: Hashable, Sendable {
+  static let suffix = ".merged"
+
+  /// Of the merge that made it.
+  package var point: LogIndex
+  /// Among the files of that merge.
+  var number: UInt32
+  var retentionClass: RetentionClass
+  package var bytes: UInt64
+  /// Of its directory, which has the checksums of all the rest.
+  package var checksum: UInt32
+
+  package var name: String { Store.name(point, suffix: "-\(number)-\(String(checksum, radix: 16))\(Self.suffix)") }
+
+  /// nil for the name of any other file.
+  package static func point(inName name: some StringProtocol) -> LogIndex? {
+    name.hasSuffix(suffix) ? UInt64(name.prefix { $0 != "-" }).map { LogIndex($0) } : nil
+  }
+}
+
+/// Partitions whose records live about equally long share files, so that most files expire as a whole.
+struct RetentionClass: Hashable, Sendable {
+  let rawValue: UInt8
+
+  static let cluster = RetentionClass(rawValue: 0)
+  static let compacted = RetentionClass(rawValue: 1)
+  static let sized = RetentionClass(rawValue: 2)
+
+  /// Ages share a class within a factor of four.
+  static func of(_ settings: TopicSettings) -> RetentionClass {
+    if settings.needsKeys { return .compacted }
+    if settings.retentionBytes != nil { return .sized }
+    guard let age = settings.retentionMilliseconds else { return .cluster }
+    return RetentionClass(rawValue: 3 + UInt8((age.bitWidth - age.leadingZeroBitCount) / 2))
+  }
+}
+
+/// Since `time`, no record before `offset` has had an older one with its key. Tombstones count their age from then.
+package struct CleanMark: Hashable, Sendable {
+  var offset: Offset
+  var time: Timestamp
+}
+
+/// What a leader asks all replicas to merge. Neither a replica's clock nor its settings have a part in the result.
+package struct MergeJob: Hashable, Sendable {
+  struct Compaction: Hashable, Sendable {
+    /// Records from here on are left alone and replace none. No transaction before it is open.
+    var end: Offset
+    /// Tombstones and transaction markers before it go.
+    var tombstoneEnd: Offset
+  }
+
+  /// Begins with the first entry that is needed; may be empty.
+  package var entries: Range<LogIndex>
+  /// The entries count as appended within these, whatever their leaders' clocks said.
+  var appendTimes: ClosedRange<Timestamp>
+  package var files: [MergedFile] = []
+  var compactions: [PartitionNumber: Compaction] = [:]
+  var now: Timestamp
+  /// A file is ended when it has this many bytes.
+  var fileBytes: UInt64
+  /// Compaction stops in a partition once it has seen this many keys; a later merge goes on from there.
+  var maximumKeys: UInt32
+}
+
+/// A job, and the partitions as they were at its entry.
+package struct MergePoint: Hashable, Sendable {
+  struct Partition: Hashable, Sendable {
+    var start: Offset
+    var retentionClass: RetentionClass
+  }
+
+  package var index: LogIndex
+  package var job: MergeJob
+  /// All that have records, and `log`. They come from the table and not from the plan, so no plan can forget one.
+  var partitions: [PartitionNumber: Partition]
+}
+
+extension MergePoint {
+  fileprivate init(_ job: MergeJob, at index: LogIndex, _ topics: TopicTable) {
+    self.init(index: index, job: job, partitions: [.log: Partition(start: topics.logStart, retentionClass: .cluster)])
+    for partition in topics.partitions where partition.startOffset < partition.nextOffset {
+      guard let topic = topics.topic(of: partition.number) else { continue }
+      partitions[partition.number] = Partition(start: partition.startOffset, retentionClass: .of(topic.settings))
+    }
+    self.job.compactions = job.compactions.filter { partitions[$0.key]?.retentionClass == .compacted }
+  }
+}
+
+/// A change of the manifest, as an entry of the log has it.
+package enum MergeChange: Hashable, Sendable {
+  /// Every replica begins a segment with this entry, so that what is before it can go.
+  case endSegment
+  case begin(MergeJob)
+  /// A quorum has made these files.
+  case finish(point: LogIndex, [MergedFile])
+  case abandon
+  case mark([PartitionNumber: CleanMark])
+}

@@ -1,0 +1,259 @@
+/// What a leader proposes next so that space comes back: new starts, a merge, or the end of a segment. A value without I/O.
+package struct MergePlanner {
+  package struct Limits: Sendable {
+    package var retention: RetentionPolicy
+    package var segmentBytes: UInt64
+    /// What a merge may write, by the fullest member.
+    package var roomBytes = UInt64.max
+    /// A follower or the archive still wants the entries from here on.
+    package var wantedFrom = LogIndex(.max)
+    /// A table of these takes 48 MiB.
+    package var maximumKeys: UInt32 = 1_500_000
+
+    package init(retention: RetentionPolicy, segmentBytes: UInt64) {
+      (self.retention, self.segmentBytes) = (retention, segmentBytes)
+    }
+  }
+
+  /// Bytes are written again once a quarter of them can go. With the room of one merge, that keeps a disk within one and a half
+  /// times what is alive.
+  private static let wasteShare: UInt64 = 4
+  /// One merge writes an eighth of what is alive, and at most this many segments' worth.
+  private static let (jobShare, largestJobSegments): (UInt64, UInt64) = (8, 64)
+  /// The segments of one merge, and the size of the largest file. Sorting takes 24 bytes of memory for each of their batches.
+  private static let segmentsAtOnce: UInt64 = 4
+  /// Segments wait for whoever wants them until there are this many.
+  private static let waitingSegments = 16
+  /// Among this many partitions, reading one takes a seek for each batch; sorting them is then worth a second write.
+  private static let scatteredPartitions = 64
+  /// This many files of about one size are joined, if they are small.
+  private static let smallFiles = 8
+
+  /// What a file or segment has, in bytes.
+  private struct Tally {
+    var live: UInt64 = 0
+    /// Of `live`, what compaction should go through.
+    var dirty: UInt64 = 0
+    var partitions: [PartitionNumber] = []
+    /// A topic's settings ask for compaction by now, whatever it costs.
+    var isOverdue = false
+  }
+
+  private let survey: LogSurvey
+  private let limits: Limits
+  private let now: Timestamp
+  private var histories: [PartitionNumber: PartitionHistory] = [:]
+  private var compactions: [PartitionNumber: MergeJob.Compaction] = [:]
+  private var tallies: [PartitionHistory.Source: Tally] = [:]
+
+  private var topics: TopicTable { survey.state.topics }
+  private var manifest: Manifest { survey.state.manifest }
+
+  package init(_ survey: LogSurvey, _ limits: Limits, now: Timestamp) {
+    (self.survey, self.limits, self.now) = (survey, limits, now)
+    collectHistories()
+    for (number, history) in histories { tally(history, of: number) }
+  }
+
+  /// The entries to propose, in order.
+  package var entries: [RecordBatch] {
+    let starts = starts
+    let marks = histories.reduce(into: [PartitionNumber: CleanMark]()) { marks, entry in
+      if compactions[entry.key] != nil {
+        marks[entry.key] = entry.value.nextMark(after: manifest.marks[entry.key], now: now)
+      }
+    }
+    // First, for any entry before it would make the segment young again.
+    var entries: [RecordBatch] = isTailDue ? [.mergeChange(.endSegment, timestamp: now)] : []
+    // A merge is planned by the starts that come before it.
+    var next = self
+    if topics.verdict(on: starts) == .next {
+      var survey = survey
+      survey.state.apply(starts)
+      next = MergePlanner(survey, limits, now: now)
+      entries.append(.topicChange(starts, timestamp: now))
+    }
+    let changes: [MergeChange?] = [
+      marks.isEmpty ? nil : .mark(marks), next.job.map { .begin($0) },
+    ]
+    return entries + changes.compactMap { change in change.map { .mergeChange($0, timestamp: now) } }
+  }
+
+  /// Of the records between the starts and ends of all partitions.
+  package var liveBytes: UInt64 { histories.values.reduce(0) { $0 + $1.bytes } }
+
+  // MARK: What there is
+
+  private mutating func collectHistories() {
+    // Until the first plan, `log` starts where its segments do.
+    let logStart = max(survey.state.retainedFrom, topics.neededFrom.rawValue == 0 ? survey.firstLogOffset : Offset(0))
+    histories[.log] = PartitionHistory(TopicSettings(), start: logStart)
+    for partition in topics.partitions where partition.startOffset < partition.nextOffset {
+      histories[partition.number] = topics.topic(of: partition.number).map {
+        PartitionHistory($0.settings, start: partition.startOffset)
+      }
+    }
+    let merged = survey.files.enumerated().flatMap { place, file in file.runs.map { (run: $0, place: place) } }
+    for (run, place) in merged.sorted(by: { $0.run.offsets.lowerBound < $1.run.offsets.lowerBound }) {
+      if histories[run.partition] == nil, PlantedMergeFault.deletedTopicStays.isPlanted {
+        histories[run.partition] = PartitionHistory(TopicSettings(), start: Offset(0))
+      }
+      histories[run.partition]?.append(run, in: .file(place), isSound: !survey.files[place].isDamaged)
+    }
+    for (place, segment) in survey.segments.enumerated() {
+      let source: PartitionHistory.Source = place == survey.segments.count - 1 ? .tail : .segment(place)
+      for run in segment.runs { histories[run.partition]?.append(run, in: source, isSound: true) }
+    }
+  }
+
+  private mutating func tally(_ history: PartitionHistory, of number: PartitionNumber) {
+    if history.settings.needsKeys, history.isWhole, let partition = topics.partition(number) {
+      compactions[number] = MergeJob.Compaction(
+        end: history.cleanableEnd(stableEnd: survey.state.transactions.stableEnd(of: partition), now: now),
+        tombstoneEnd: history.tombstoneEnd(by: manifest.marks[number], now: now))
+    }
+    for (run, source) in history.runs {
+      tallies[source, default: Tally()].live += run.bytes
+      tallies[source]?.partitions.append(number)
+      guard let compaction = compactions[number] else { continue }
+      if let first = run.firstTombstone, first < compaction.tombstoneEnd { tallies[source]?.isOverdue = true }
+      guard let backlog = history.backlog(of: run, before: compaction.end) else { continue }
+      if backlog.bytes * Self.wasteShare >= history.bytes { tallies[source]?.dirty += run.bytes }
+      if backlog.since < history.compactionDeadline(now: now) { tallies[source]?.isOverdue = true }
+    }
+  }
+
+  /// The places of the sealed segments that are needed, and that nobody waits for.
+  private var availableSegments: [Int] {
+    survey.segments.indices.dropLast().filter { place in
+      let end = survey.segments[place].entries.upperBound
+      return end > topics.neededFrom
+        && (end <= limits.wantedFrom || survey.segments.count - place > Self.waitingSegments)
+    }
+  }
+
+  // MARK: Retention
+
+  private var starts: TopicChange {
+    let crowdedOut = crowdedOut
+    var starts: [PartitionNumber: Offset] = [:]
+    var firstNeeded = survey.segments.count
+    for (number, history) in histories {
+      let expiries = [history.expiry(by: limits.retention, now: now), history.followsCluster ? crowdedOut : nil]
+      let start = history.start(expiry: expiries.compactMap(\.self).max())
+      if start > history.start || number == .log { starts[number] = start }
+      for case (let run, .segment(let place)) in history.runs where run.offsets.upperBound > start {
+        firstNeeded = min(firstNeeded, place)
+      }
+    }
+    // A merge that is under way needs its entries.
+    let lastNeedless = manifest.pending == nil ? availableSegments.last { $0 < firstNeeded } : nil
+    let index = lastNeedless.map { survey.segments[$0].entries.upperBound } ?? survey.segments.first?.entries.lowerBound
+    let log = starts.removeValue(forKey: .log) ?? topics.logStart
+    return .moveStarts(log: log, index: max(index ?? topics.neededFrom, topics.neededFrom), partitions: starts)
+  }
+
+  /// Runs that ended before this time must go for the rest to fit the cluster's limit in bytes.
+  private var crowdedOut: Timestamp? {
+    guard var room = limits.retention.maximumBytes else { return nil }
+    let runs = histories.values.filter(\.followsCluster).flatMap { $0.runs.map(\.run) }
+    for run in runs.sorted(by: { $0.times.upperBound > $1.times.upperBound }) {
+      guard run.bytes <= room else { return run.times.upperBound.advanced(by: .microseconds(1)) }
+      room -= run.bytes
+    }
+    return nil
+  }
+
+  /// Nothing else ends a segment that few write to.
+  private var isTailDue: Bool {
+    histories.values.contains { history in
+      guard let (run, source) = history.runs.last, source == .tail else { return false }
+      let deadlines = [
+        history.expiry(by: limits.retention, now: now),
+        history.settings.needsKeys ? history.compactionDeadline(now: now) : nil,
+      ]
+      return deadlines.contains { deadline in deadline.map { run.times.lowerBound < $0 } ?? false }
+    }
+  }
+
+  // MARK: Merging
+
+  private var job: MergeJob? {
+    guard manifest.pending == nil else { return nil }
+    let budget = min(max(liveBytes / Self.jobShare, limits.segmentBytes), Self.largestJobSegments * limits.segmentBytes)
+    var job = MergeJob(
+      entries: topics.neededFrom..<topics.neededFrom, appendTimes: now...now, now: now,
+      fileBytes: min(budget, Self.segmentsAtOnce * limits.segmentBytes), maximumKeys: limits.maximumKeys)
+    var written: UInt64 = 0
+    func take(_ sources: [PartitionHistory.Source], within limit: UInt64) -> Bool {
+      let taken = sources.compactMap { tallies[$0] }
+      let bytes = taken.reduce(0) { $0 + $1.live }
+      guard bytes == 0 || (written < limit && written + bytes <= limits.roomBytes) else { return false }
+      written += bytes
+      for number in taken.lazy.flatMap(\.partitions) { job.compactions[number] = compactions[number] }
+      return true
+    }
+    for places in dueFiles(smallBelow: job.fileBytes / UInt64(Self.smallFiles))
+    where take(places.map { .file($0) }, within: budget) {
+      job.files += places.map { survey.files[$0].file }
+    }
+    var read: UInt64 = 0
+    for place in dueSegments {
+      guard read < Self.segmentsAtOnce * limits.segmentBytes, take([.segment(place)], within: .max) else { break }
+      let segment = survey.segments[place]
+      let earliest = job.entries.isEmpty ? segment.times.lowerBound : job.appendTimes.lowerBound
+      job.appendTimes = earliest...max(earliest, segment.times.upperBound)
+      job.entries = job.entries.lowerBound..<segment.entries.upperBound
+      read += segment.bytes
+    }
+    return job.files.isEmpty && job.entries.isEmpty ? nil : job
+  }
+
+  /// Places of files, in groups that are merged together or not at all. The oldest come first, so that each gets its turn.
+  private func dueFiles(smallBelow smallBytes: UInt64) -> [[Int]] {
+    var due: [[Int]] = []
+    var small: [[Int]: [Int]] = [:]
+    for (place, file) in survey.files.enumerated() {
+      let tally = tallies[.file(place)] ?? Tally()
+      guard tally.partitions.isEmpty || !file.isDamaged else { continue }
+      let all = file.runs.reduce(0) { $0 + $1.bytes }
+      let waste = all - min(all, tally.live) + tally.dirty
+      if tally.partitions.isEmpty || tally.isOverdue || (waste > 0 && waste * Self.wasteShare >= all) {
+        due.append([place])
+      } else if file.file.bytes < smallBytes {
+        // Sizes within a factor of eight: a byte is then written again only a few times.
+        small[[Int(file.file.retentionClass.rawValue), file.file.bytes.leadingZeroBitCount / 3], default: []].append(
+          place)
+      }
+    }
+    return due + small.values.filter { $0.count >= Self.smallFiles }.sorted { $0[0] < $1[0] }
+  }
+
+  /// Segments leave from the front only. So they are judged together, and stay as they are unless enough is to be gained.
+  private var dueSegments: [Int] {
+    var (all, waste, scattered): (UInt64, UInt64, UInt64) = (0, 0, 0)
+    var (lastUseful, isOverdue) = (-1, false)
+    for place in availableSegments {
+      let (segment, tally) = (survey.segments[place], tallies[.segment(place)] ?? Tally())
+      let records = segment.runs.reduce(0) { $0 + $1.bytes }
+      // The headers of entries alone are no reason; entries without records are, where they take most of it.
+      let stored = records * Self.wasteShare < segment.bytes ? segment.bytes : records
+      let (gain, isScattered) = (stored - min(stored, tally.live) + tally.dirty, isScattered(tally.partitions))
+      all += stored
+      waste += gain
+      if isScattered { scattered += segment.bytes }
+      if gain > 0 || isScattered || tally.isOverdue { lastUseful = place }
+      isOverdue = isOverdue || tally.isOverdue
+    }
+    // Several at once give each partition a longer run.
+    if scattered > (Self.segmentsAtOnce - 1) * limits.segmentBytes { waste += scattered }
+    return isOverdue || waste * Self.wasteShare >= all ? availableSegments.filter { $0 <= lastUseful } : []
+  }
+
+  /// The partitions of a single topic are mostly read together.
+  private func isScattered(_ partitions: [PartitionNumber]) -> Bool {
+    guard partitions.count >= Self.scatteredPartitions else { return false }
+    let first = topics.topic(of: partitions[0])?.id
+    return partitions.contains { topics.topic(of: $0)?.id != first }
+  }
+}

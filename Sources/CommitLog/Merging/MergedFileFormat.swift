@@ -1,0 +1,202 @@
+import NIOCore
+
+/// Consecutive offsets of one partition in one file, merged or not. Compaction may have left any of them without a record.
+struct Run: Hashable, Sendable {
+  var partition: PartitionNumber
+  var offsets: Range<Offset>
+  /// When its batches were appended.
+  var times: ClosedRange<Timestamp>
+  var bytes: UInt64 = 0
+  /// None of its records has a successor with the same key before this offset. Its own start, or else its end or later.
+  var cleanedThrough: Offset
+  /// Of the tombstones and transaction markers that compaction has seen and kept.
+  var firstTombstone: Offset?
+
+  var isClean: Bool { cleanedThrough >= offsets.upperBound }
+
+  /// What is left of it from `start` on, with its share of the bytes; nil: nothing.
+  func suffix(from start: Offset) -> Run? {
+    guard start < offsets.upperBound else { return nil }
+    guard start > offsets.lowerBound else { return self }
+    let end = offsets.upperBound.rawValue
+    var run = self
+    run.bytes = UInt64(
+      (Double(bytes) * Double(end - start.rawValue) / Double(end - offsets.lowerBound.rawValue)).rounded(.up))
+    run.offsets = start..<offsets.upperBound
+    run.cleanedThrough = max(cleanedThrough, start)
+    return run
+  }
+}
+
+/// A row of a merged file's directory. The run's blocks begin at `position`, and the table of them follows.
+struct StoredRun: Hashable, Sendable {
+  static let encodedBytes = 76
+
+  var run: Run
+  var position: UInt64
+  var blockCount: UInt32
+  var tableChecksum: UInt32
+
+  var tableBytes: Int { Int(blockCount) * Block.encodedBytes }
+
+  func encode(into buffer: inout ByteBuffer) {
+    buffer.writeMultipleIntegers(
+      run.partition.rawValue, run.offsets.lowerBound.rawValue, run.offsets.upperBound.rawValue,
+      run.times.lowerBound.microseconds, run.times.upperBound.microseconds, run.bytes, run.cleanedThrough.rawValue,
+      run.firstTombstone?.rawValue ?? .max, position, blockCount, tableChecksum, endianness: .little)
+  }
+}
+
+extension StoredRun {
+  init(from buffer: inout ByteBuffer) throws(TopicFormatError) {
+    let partition = PartitionNumber(try buffer.readNumber())
+    let (start, end): (Offset, Offset) = try (buffer.readOrdinal(), buffer.readOrdinal())
+    let (first, last) = try (buffer.readTime(), buffer.readTime())
+    guard start < end, first <= last else { throw .invalid("a run ends before it begins") }
+    run = try Run(
+      partition: partition, offsets: start..<end, times: first...last, bytes: buffer.readNumber(),
+      cleanedThrough: buffer.readOrdinal(), firstTombstone: buffer.readOrdinal() as Offset)
+    if run.firstTombstone == Offset(.max) { run.firstTombstone = nil }
+    (position, blockCount, tableChecksum) = try (buffer.readNumber(), buffer.readNumber(), buffer.readNumber())
+  }
+}
+
+/// Batches of a run that are read and checked together, each behind its append time.
+struct Block {
+  static let encodedBytes = 16
+
+  var position: UInt64
+  var nextOffset: Offset
+  var bytes: UInt32
+  var checksum: UInt32
+}
+
+/// A batch as merged files have it.
+struct MergedBatch {
+  enum Contents {
+    case topic(TopicBatch)
+    case log(RecordBatch)
+  }
+
+  var contents: Contents
+  var appendTime: Timestamp
+
+  var buffer: ByteBuffer {
+    switch contents {
+    case .topic(let batch): batch.buffer
+    case .log(let batch): batch.buffer
+    }
+  }
+
+  var offsets: Range<Offset> {
+    switch contents {
+    case .topic(let batch): batch.baseOffset..<batch.nextOffset
+    case .log(let batch): batch.baseOffset..<batch.nextOffset
+    }
+  }
+}
+
+/// An open merged file: runs, their directory, and a trailer. `docs/formats.md` has the tables.
+struct MergedFileReader {
+  /// "PLG" and the format version.
+  static let magic: UInt32 = 0x01_47_4C_50
+  /// The number of runs, the shard, and the magic number.
+  static let trailerBytes = 12
+
+  private let file: any File
+
+  init(_ file: any File) { self.file = file }
+
+  init(_ name: String, in directory: Directory) throws(LogError) { file = try directory.open(name, .reading) }
+
+  func runs(of expected: MergedFile) throws(LogError) -> [StoredRun] {
+    let size = try file.size()
+    guard size == expected.bytes, size >= Self.trailerBytes else {
+      throw damaged(at: min(size, expected.bytes), "it has \(size) bytes instead of \(expected.bytes)")
+    }
+    let end = size - UInt64(Self.trailerBytes)
+    var trailer = try file.read(at: end, count: Self.trailerBytes)
+    guard
+      let (count, shard, magic) = trailer.readMultipleIntegers(endianness: .little, as: (UInt32, UInt32, UInt32).self),
+      magic == Self.magic, shard == 0, Int(count) * StoredRun.encodedBytes <= min(end, UInt64(Int32.max))
+    else { throw damaged(at: end, "its trailer is not valid") }
+    let start = end - UInt64(count) * UInt64(StoredRun.encodedBytes)
+    var rows = try read(at: start, count: Int(size - start), checksum: expected.checksum)
+    var runs: [StoredRun] = []
+    var position: UInt64 = 0
+    for _ in 0..<count {
+      guard let stored = try? StoredRun(from: &rows), stored.position == position, position <= start,
+        stored.run.bytes <= start
+      else { throw damaged(at: start, "its directory is not valid") }
+      position += stored.run.bytes + UInt64(stored.tableBytes)
+      runs.append(stored)
+    }
+    guard position == start else { throw damaged(at: start, "its directory does not cover it") }
+    return runs
+  }
+
+  /// Calls `body` with the batches that end behind `offset`, until it returns false.
+  ///
+  /// - Returns: whether the end of the run was reached.
+  @discardableResult
+  func forEachBatch(of stored: StoredRun, from offset: Offset, _ body: (MergedBatch) -> Bool) throws(LogError) -> Bool {
+    for block in try blocks(of: stored) where block.nextOffset > offset {
+      for batch in try batches(in: block, of: stored.run.partition) where batch.offsets.upperBound > offset {
+        guard body(batch) else { return false }
+      }
+    }
+    return true
+  }
+
+  func blocks(of stored: StoredRun) throws(LogError) -> [Block] {
+    let end = stored.position + stored.run.bytes
+    var table = try read(at: end, count: stored.tableBytes, checksum: stored.tableChecksum)
+    var (blocks, position) = ([Block](), stored.position)
+    while let (next, bytes, checksum) = table.readMultipleIntegers(
+      endianness: .little, as: (UInt64, UInt32, UInt32).self)
+    {
+      blocks.append(Block(position: position, nextOffset: Offset(next), bytes: bytes, checksum: checksum))
+      position += UInt64(bytes)
+    }
+    guard position == end else { throw damaged(at: end, "the blocks of a run do not add up") }
+    return blocks
+  }
+
+  func batches(in block: Block, of partition: PartitionNumber) throws(LogError) -> [MergedBatch] {
+    var bytes = try read(at: block.position, count: Int(block.bytes), checksum: block.checksum)
+    var batches: [MergedBatch] = []
+    do {
+      while bytes.readableBytes > 0 {
+        let time = try bytes.readTime()
+        let contents: MergedBatch.Contents =
+          try partition == .log
+          ? .log(RecordBatch(decoding: &bytes)) : .topic(TopicBatch(decoding: &bytes, mayHaveHoles: true))
+        batches.append(MergedBatch(contents: contents, appendTime: time))
+      }
+    } catch { throw damaged(at: block.position, "\(error)") }
+    return batches
+  }
+
+  /// Checks every byte.
+  func verify(as expected: MergedFile) throws(LogError) -> [StoredRun] {
+    let runs = try runs(of: expected)
+    for run in runs {
+      for block in try blocks(of: run) {
+        _ = try read(at: block.position, count: Int(block.bytes), checksum: block.checksum)
+      }
+    }
+    return runs
+  }
+
+  private func read(at position: UInt64, count: Int, checksum: UInt32) throws(LogError) -> ByteBuffer {
+    let bytes = try file.read(at: position, count: count)
+    guard bytes.readableBytes == count, CRC32C.checksum(of: bytes) == checksum else {
+      throw damaged(at: position, "\(count) bytes fail their checksum")
+    }
+    return bytes
+  }
+
+  private func damaged(at position: UInt64, _ what: String) -> LogError {
+    .damaged(file: file.path, position: FilePosition(position), what: what)
+  }
+}

@@ -1,0 +1,154 @@
+import NIOCore
+
+/// Carries out a merge. Whoever has its inputs makes the same files of them, to the byte.
+struct Merger {
+  /// Told of the bytes that were just read. It may wait, and ends the merge by throwing.
+  typealias Pace = (Int) throws -> Void
+
+  private struct Input {
+    var run: Run
+    /// nil for a run in the segments.
+    var stored: (file: MergedFile, run: StoredRun)?
+    var places: [RawPlace] = []
+  }
+
+  /// Where a segment has a batch. Sorting these instead of the batches keeps memory small.
+  private struct RawPlace {
+    var time: Timestamp
+    var store: UInt32
+    var position: UInt32
+    var bytes: UInt32
+  }
+
+  private let log: Log
+  private let point: MergePoint
+  private let catalog: MergedCatalog
+  private let pace: Pace
+  private var stores: [Store] = []
+
+  /// - Parameter files: all that the manifest had at the point.
+  init(_ point: MergePoint, files: [MergedFile], in log: Log, pace: @escaping Pace) {
+    (self.log, self.point, self.pace) = (log, point, pace)
+    catalog = log.merged.catalog(of: files, end: point.job.entries.lowerBound)
+  }
+
+  mutating func run() throws -> [MergedFile] {
+    let inputs = Dictionary(grouping: try fileInputs() + rawInputs(), by: \.run.partition)
+    let order = point.partitions.sorted {
+      ($0.value.retentionClass.rawValue, $0.key) < ($1.value.retentionClass.rawValue, $1.key)
+    }
+    var writer = MergedFileWriter(point, in: log.directory)
+    for (number, partition) in order {
+      let live = (inputs[number] ?? []).compactMap { input in
+        input.run.suffix(from: partition.start).map { Input(run: $0, stored: input.stored, places: input.places) }
+      }.sorted { $0.run.offsets.lowerBound < $1.run.offsets.lowerBound }
+      guard let dirtyStart = live.map(\.run.cleanedThrough).min() else { continue }
+      let compactor = try point.job.compactions[number].map { compaction in
+        try Compactor(compaction, from: dirtyStart, maximumKeys: Int(point.job.maximumKeys)) { offset in
+          let batches = try log.read(number, from: offset, maximumBytes: StoreCursor.scanWindow, in: catalog)
+          try pace(batches.reduce(0) { $0 + $1.byteCount })
+          return batches
+        }
+      }
+      for input in live { try copy(input, compactor, in: partition.retentionClass, to: &writer) }
+    }
+    return try writer.finish()
+  }
+
+  // MARK: Writing
+
+  /// A run that compaction gets only part of the way through becomes two.
+  private func copy(
+    _ input: Input, _ compactor: Compactor?, in retentionClass: RetentionClass, to writer: inout MergedFileWriter
+  ) throws {
+    var rest: Run? = input.run
+    if let compactor, input.run.isClean || compactor.end > input.run.offsets.lowerBound {
+      var clean = input.run
+      if !clean.isClean { clean.offsets = clean.offsets.lowerBound..<min(compactor.end, clean.offsets.upperBound) }
+      clean.cleanedThrough = max(clean.cleanedThrough, compactor.end)
+      try writer.begin(clean, in: retentionClass)
+      var survivors = Survivors(compactor, from: clean.offsets.lowerBound)
+      try forEachBatch(of: input, within: clean.offsets) { batch in
+        for kept in try survivors.take(batch) { try writer.add(kept.batch, tombstone: kept.tombstone) }
+      }
+      for kept in survivors.flush() { try writer.add(kept.batch, tombstone: kept.tombstone) }
+      rest = input.run.suffix(from: clean.offsets.upperBound)
+    }
+    guard let rest else { return }
+    try writer.begin(rest, in: retentionClass)
+    try forEachBatch(of: input, within: rest.offsets) { try writer.add($0, tombstone: rest.firstTombstone) }
+  }
+
+  // MARK: Reading
+
+  private func forEachBatch(of input: Input, within offsets: Range<Offset>, _ body: (MergedBatch) throws -> Void) throws
+  {
+    func pass(_ batch: MergedBatch) throws {
+      try pace(batch.buffer.readableBytes)
+      if batch.offsets.overlaps(offsets) { try body(batch) }
+    }
+    for place in input.places { try pass(read(place, of: input.run.partition)) }
+    guard let (file, stored) = input.stored else { return }
+    let blocks = try log.merged.reading(file) { (reader) throws(LogError) in try reader.blocks(of: stored) }
+    for block in blocks where block.nextOffset > offsets.lowerBound {
+      try log.merged.reading(file) { (reader) throws(LogError) in
+        try reader.batches(in: block, of: stored.run.partition)
+      }
+      .forEach(pass)
+    }
+  }
+
+  private func read(_ place: RawPlace, of partition: PartitionNumber) throws -> MergedBatch {
+    var bytes = try stores[Int(place.store)].file.read(at: UInt64(place.position), count: Int(place.bytes))
+    let contents: MergedBatch.Contents =
+      try partition == .log
+      ? .log(RecordBatch(decoding: &bytes)) : .topic(TopicParts.Part(decoding: &bytes, at: 0).batch)
+    return MergedBatch(contents: contents, appendTime: place.time)
+  }
+
+  private func fileInputs() throws -> [Input] {
+    try point.job.files.flatMap { file -> [Input] in
+      if PlantedMergeFault.unreadableMeansEmpty.isPlanted, catalog.missing.contains(file) { return [] }
+      return try log.merged.runs(of: file).map { Input(run: $0.run, stored: (file, $0)) }
+    }
+  }
+
+  private mutating func rawInputs() throws -> [Input] {
+    var inputs: [PartitionNumber: Input] = [:]
+    var (next, time) = (point.job.entries.lowerBound, point.job.appendTimes.lowerBound)
+    let partitions = point.partitions
+    func add(_ partition: PartitionNumber, _ offsets: Range<Offset>, _ place: RawPlace) {
+      guard let start = partitions[partition]?.start, offsets.upperBound > start, !offsets.isEmpty else { return }
+      var run =
+        inputs[partition]?.run
+        ?? Run(partition: partition, offsets: offsets, times: time...time, cleanedThrough: offsets.lowerBound)
+      (run.offsets, run.times) = (run.offsets.lowerBound..<offsets.upperBound, run.times.lowerBound...time)
+      inputs[partition, default: Input(run: run)].run = run
+      inputs[partition]?.places.append(place)
+    }
+    while next < point.job.entries.upperBound {
+      // Each replica has its own borders between segments.
+      guard let segment = try log.view().segments.last(where: { $0.base.nextIndex <= next }),
+        let store = try segment.open()?.store
+      else { throw LogError.elsewhere(why: "entry \(next) is not in its segments") }
+      var cursor = store.scan(to: segment.readableEnd)
+      let first = next
+      while next < point.job.entries.upperBound, case .batch(let entry, let position) = try cursor.next() {
+        try pace(entry.byteCount)
+        guard entry.index == next else { continue }
+        (next, time) = (next.advanced(by: 1), min(max(time, entry.appendTime), point.job.appendTimes.upperBound))
+        var place = RawPlace(
+          time: time, store: UInt32(stores.count), position: UInt32(position.rawValue), bytes: UInt32(entry.byteCount))
+        add(.log, entry.baseOffset..<entry.nextOffset, place)
+        for part in entry.topicParts {
+          place.position = UInt32(position.advanced(by: part.position).rawValue)
+          place.bytes = UInt32(BatchLayout.stampBytes + part.batch.byteCount)
+          add(part.partition, part.batch.baseOffset..<part.batch.nextOffset, place)
+        }
+      }
+      guard next > first else { throw store.damaged(at: cursor.position, "entry \(next) cannot be read") }
+      stores.append(store)
+    }
+    return Array(inputs.values)
+  }
+}

@@ -1,0 +1,99 @@
+/// The runs that one partition still has, and what its settings make of them.
+struct PartitionHistory {
+  enum Source: Hashable {
+    /// Places in the survey.
+    case file(Int)
+    case segment(Int)
+    /// The segment that is being written.
+    case tail
+  }
+
+  let settings: TopicSettings
+  let start: Offset
+  /// In the order of their offsets.
+  private(set) var runs: [(run: Run, source: Source)] = []
+  /// The bytes before each run, and of all.
+  private var bytesBefore: [UInt64] = [0]
+  /// Whether no file between the runs is missing or damaged.
+  private(set) var isWhole = true
+
+  init(_ settings: TopicSettings, start: Offset) { (self.settings, self.start) = (settings, start) }
+
+  var bytes: UInt64 { bytesBefore[runs.count] }
+
+  /// Takes what is new of the run: the first segment may still have what is in merged files.
+  mutating func append(_ run: Run, in source: Source, isSound: Bool) {
+    let end = runs.last?.run.offsets.upperBound ?? start
+    guard let live = run.suffix(from: end) else { return }
+    isWhole = isWhole && isSound && live.offsets.lowerBound == end
+    bytesBefore.append(bytes + live.bytes)
+    runs.append((live, source))
+  }
+
+  // MARK: Retention
+
+  /// Whether the cluster's limit in bytes applies to it.
+  var followsCluster: Bool {
+    settings.cleanup != .compact && settings.retentionMilliseconds == nil && settings.retentionBytes == nil
+  }
+
+  /// Records appended before this are too old; nil: none is.
+  func expiry(by cluster: RetentionPolicy, now: Timestamp) -> Timestamp? {
+    guard settings.cleanup != .compact else { return nil }
+    return settings.retentionMilliseconds.map(now.earlier) ?? cluster.maximumAge.map { now.advanced(by: .zero - $0) }
+  }
+
+  /// Where it is to start. As in Kafka, a limit in bytes removes a run only if the rest still has that many.
+  func start(expiry: Timestamp?) -> Offset {
+    var start = start
+    for (place, (run, source)) in runs.enumerated() where run.bytes > 0 {
+      let isSurplus = settings.keptBytes.map { bytes - bytesBefore[place + 1] >= $0 } ?? false
+      guard source != .tail, isSurplus || expiry.map({ run.times.upperBound < $0 }) == true else { break }
+      start = run.offsets.upperBound
+    }
+    return start
+  }
+
+  // MARK: Compaction
+
+  /// Behind the runs that compaction may look at: old enough, and before every open transaction.
+  func cleanableEnd(stableEnd: Offset, now: Timestamp) -> Offset {
+    let youngest = settings.minimumLagMilliseconds.flatMap { $0 > 0 ? now.earlier(milliseconds: $0) : nil }
+    return runs.prefix { run, source in
+      source != .tail && run.offsets.upperBound <= stableEnd && run.times.upperBound <= youngest ?? run.times.upperBound
+    }.last?.run.offsets.upperBound ?? start
+  }
+
+  /// The records before `end` that compaction has not compared a run with: their bytes, and when the first was appended.
+  func backlog(of run: Run, before end: Offset) -> (bytes: UInt64, since: Timestamp)? {
+    let first = runs.sortedIndex { $0.run.offsets.upperBound <= run.cleanedThrough }
+    let last = runs.sortedIndex { $0.run.offsets.upperBound <= end }
+    guard first < last, let oldest = runs[first..<last].first(where: { $0.run.bytes > 0 }) else { return nil }
+    return (bytesBefore[last] - bytesBefore[first], oldest.run.times.lowerBound)
+  }
+
+  /// Records appended before this must not wait for compaction any longer.
+  func compactionDeadline(now: Timestamp) -> Timestamp {
+    now.earlier(milliseconds: settings.maximumLagMilliseconds ?? TopicSettings.defaultMaximumLagMilliseconds)
+  }
+
+  func tombstoneEnd(by mark: CleanMark?, now: Timestamp) -> Offset {
+    let age = settings.tombstoneMilliseconds ?? TopicSettings.defaultTombstoneMilliseconds
+    guard let mark, mark.time <= now.earlier(milliseconds: age) else { return Offset(0) }
+    return mark.offset
+  }
+
+  /// A mark for tombstones that have done their work, once those of the present mark are gone.
+  func nextMark(after mark: CleanMark?, now: Timestamp) -> CleanMark? {
+    guard isWhole, let first = runs.compactMap(\.run.firstTombstone).min(), first >= mark?.offset ?? first,
+      let clean = runs.map(\.run.cleanedThrough).min(), let end = runs.last?.run.offsets.upperBound, first < clean
+    else { return nil }
+    return CleanMark(offset: min(clean, end), time: now)
+  }
+}
+
+extension Timestamp {
+  fileprivate func earlier(milliseconds: UInt64) -> Timestamp {
+    advanced(by: .zero - .milliseconds(milliseconds))
+  }
+}

@@ -1,0 +1,58 @@
+import Archive
+import ArgumentParser
+import Basics
+import CommitLog
+import FoundationEssentials
+
+/// Makes a data directory from an archive.
+struct RestoreCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "restore", abstract: "Makes the data directory of a new cluster from an archive.",
+    discussion: """
+      Restore one directory, start logd on it, and let the other nodes join with empty ones. The new cluster has another \
+      ID: it never speaks to the old one's nodes, and archives into a folder of its own. Topics, consumer groups and \
+      producers are as they were at that time, so offsets after it are given out again.
+
+      A restore that was interrupted begins anew when you repeat the command. \(ArchiveOptions.access)
+
+      Examples:
+        logctl restore s3://backups/orders --data-dir /var/lib/proglog
+        logctl restore s3://backups/orders --data-dir data --to 15m
+      """)
+
+  @OptionGroup var backup: BackupOptions
+
+  @Option(help: ArgumentHelp("Where the log is made; empty, or not there yet.", valueName: "path"))
+  var dataDir: String
+
+  @Option(
+    help: ArgumentHelp(
+      "For scripts that run before every start of every node: succeed without restoring, unless $LOGD_NODE_NAME is this name and the directory has no log.",
+      valueName: "name"))
+  var onlyOn: String?
+
+  func run() async throws {
+    let marker = "\(self.dataDir)/\(Restore.markerName)"
+    let names = ((try? SmallFile.names(in: self.dataDir)) ?? []).filter { $0 != "lost+found" }
+    let isTaken = !names.isEmpty && !names.contains(Restore.markerName)
+    if let onlyOn, isTaken || onlyOn != Environment.process.value("LOGD_NODE_NAME") {
+      return try Console.say("nothing to restore here")
+    }
+    guard !isTaken else { throw ValidationError("--data-dir: \(self.dataDir) is not empty, and was left unchanged") }
+    try await self.backup.withRestore { restore in
+      try FileManager.default.createDirectory(
+        atPath: self.dataDir, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o750])
+      let claim = try DiskFile(marker, .kept)
+      defer { withExtendedLifetime(claim) {} }
+      guard try claim.lock() else { throw ArchiveError("another restore into \(self.dataDir) is running") }
+      try DiskFileSystem().syncDirectory(self.dataDir)
+      for name in names where name != Restore.markerName { try SmallFile.remove("\(self.dataDir)/\(name)") }
+      let (log, id) = (try Log(directory: self.dataDir), UUID().uuidString.lowercased().filter { $0 != "-" })
+      let contents = try await restore.run(showingProgressInto: log)
+      try Restore.beginCluster(id, in: log)
+      try log.close()
+      try SmallFile.remove(marker)
+      try Console.say("restored \(contents); 'logd --data-dir \(self.dataDir)' starts cluster \(id)")
+    }
+  }
+}

@@ -1,0 +1,120 @@
+import Archive
+import ArgumentParser
+import CommitLog
+import ProgLogAPI
+import ProgLogClient
+
+/// Shows what each member has on its disk.
+struct LogStatusCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "status", abstract: "Shows each member's segments and merged files, and how far the archive is.",
+    discussion: """
+      This command asks a running cluster. A member that is LACKING files fetches them from the others, and does not \
+      count as a copy until it has them.
+
+      Example:
+        logctl log status
+      """)
+
+  @OptionGroup var connection: ConnectionOptions
+
+  func run() async throws {
+    try await self.connection.withServers {
+      try await ClusterFiles($0, timeout: .seconds(self.connection.timeout)).printStatus()
+    }
+  }
+}
+
+/// The files of all members of a running cluster.
+struct ClusterFiles {
+  /// For a member to read its largest file.
+  private static let verifyTimeout = Duration.seconds(600)
+
+  private let client: AdminClient
+  private let members: [(name: String, address: NodeAddress)]
+
+  init(_ servers: ServerAccess, timeout: Duration) async throws {
+    self.client = AdminClient(timeout: timeout, security: servers.security)
+    var configuration = ClientConfiguration(seeds: servers.seeds)
+    (configuration.security, configuration.timeout) = (servers.security, timeout)
+    self.members = try await ProgLogClient.withClient(configuration) { client in
+      try await client.servers().map { ($0.id, try NodeAddress(parsing: $0.address)) }
+    }
+  }
+
+  func printStatus() async throws {
+    var (rows, notes) = ([["NAME", "SEGMENTS", "FILES", "MERGED", "LACKING", "FREE", "DOING"]], [String]())
+    var isAnySilent = false
+    for (name, address) in self.members {
+      do {
+        let (files, report) = try await (self.client.files(at: address), self.client.status(of: address))
+        rows.append([
+          name, "\(files.segments)", "\(files.files)", ProduceProgress.size(Int(clamping: files.fileBytes)),
+          "\(files.lackingFiles)",
+          ProduceProgress.size(Int(clamping: files.freeBytes)), files.activity.isEmpty ? "-" : files.activity,
+        ])
+        if !files.failure.isEmpty { notes.append("\(name) could not carry out its last merge: \(files.failure)") }
+        if let seconds = report.restorableUntil {
+          notes.append("the archive reaches \(Timestamp(milliseconds: seconds &* 1000).rfc3339)")
+        }
+        if let problem = report.archiveProblem { notes.append("the archive falls behind: \(problem)") }
+      } catch {
+        isAnySilent = true
+        notes.append("\(name) does not answer: \(Failure.text(error))")
+      }
+    }
+    try Console.say(([String(TextTable.text(rows).dropLast())] + notes).joined(separator: "\n"))
+    if isAnySilent { throw ExitCode(FailureCode.other.rawValue) }
+  }
+
+  func verify() async throws {
+    let reader = AdminClient(timeout: Self.verifyTimeout, security: self.client.security)
+    var isSound = true
+    for (name, address) in self.members {
+      let files = try await self.client.files(at: address, withNames: true).names
+      try Console.say("\(name): reading \(files.count) merged files")
+      for file in files {
+        guard let damage = try await reader.verifyFile(file, at: address) else { continue }
+        isSound = false
+        try Console.say("  DAMAGE: \(file): \(damage); the member fetches it again")
+      }
+    }
+    guard try await self.compareEntries(reader), isSound else { throw ExitCode(FailureCode.other.rawValue) }
+    try Console.say("all \(self.members.count) members have the same files and entries")
+  }
+
+  private func compareEntries(_ reader: AdminClient) async throws -> Bool {
+    var rest = try await self.commonEntries(within: 0..<UInt64.max)
+    try Console.say("comparing \(rest.count) entries")
+    while !rest.isEmpty {
+      var answers: [Proglog_Admin_V1_VerifyEntriesResponse?: [String]] = [:]
+      for (name, address) in self.members {
+        do { answers[try await reader.verifyEntries(rest, at: address), default: []].append(name) } catch {
+          throw ClusterRefusal(description: "\(name): \(Failure.text(error))")
+        }
+      }
+      if answers[nil] != nil {
+        // They were merged meanwhile.
+        rest = try await self.commonEntries(within: rest.dropFirst())
+      } else if answers.count == 1, let end = answers.keys.first??.endIndex, end > rest.lowerBound {
+        rest = min(end, rest.upperBound)..<rest.upperBound
+      } else {
+        let groups = answers.values.map { $0.joined(separator: ", ") }.sorted().joined(
+          separator: " differ from those of ")
+        try Console.say("  DAMAGE: from entry \(rest.lowerBound) on, the entries of \(groups)")
+        return false
+      }
+    }
+    return true
+  }
+
+  /// Those that are committed, and in the segments of all members.
+  private func commonEntries(within limits: Range<UInt64>) async throws -> Range<UInt64> {
+    var (first, end) = (limits.lowerBound, limits.upperBound)
+    for (_, address) in self.members {
+      let report = try await self.client.status(of: address)
+      (first, end) = (max(first, report.firstIndex), min(end, min(report.commitIndex, report.flushedIndex) &+ 1))
+    }
+    return min(first, end)..<end
+  }
+}

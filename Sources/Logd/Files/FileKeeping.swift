@@ -1,0 +1,143 @@
+import CommitLog
+import CoreMetrics
+import Glibc
+import Logging
+import NIOCore
+import NIOPosix
+import ProgLogClient
+import Raft
+import Synchronization
+
+/// The shell of ``FileKeeper`` on every member: paces its merges, fetches what it lacks, and removes segments.
+struct FileKeeping {
+  /// After this, a file that nobody gives no longer keeps what was replaced from going.
+  private static let patience = Duration.seconds(60)
+  /// Of one part of a file.
+  private static let fetchTimeout = Duration.seconds(30)
+
+  struct Unfetched: Error, CustomStringConvertible { var description: String }
+
+  private let files: NodeFiles
+  private var failingSince: ContinuousClock.Instant?
+  private var failures = 0
+  private let count = Gauge(label: "proglog_merged_files")
+  private let bytes = Gauge(label: "proglog_merged_bytes")
+  private let lackingCount = Gauge(label: "proglog_merged_lacking_files")
+  private let written = Counter(label: "proglog_merge_written_bytes_total")
+  private let failed = Counter(label: "proglog_merge_failures_total")
+  private let fetched = Counter(label: "proglog_merged_fetched_bytes_total")
+
+  init(files: NodeFiles) { self.files = files }
+
+  mutating func look() async throws {
+    defer { files.activity.withLock { $0 = "" } }
+    while let view = try await files.replica.fileView(), view.hasTopics {
+      switch try await keep(view.committed.state) {
+      case .removeEntries(let end):
+        failingSince = nil
+        report(lacking: 0)
+        return files.replica.removeEntries(before: end)
+      case .fetch(let lacking):
+        report(lacking: lacking.count)
+        // Another one after each failure, so that one that is lost does not hold up the rest.
+        try await fetch(lacking[failures % lacking.count], view)
+      }
+    }
+  }
+
+  private func keep(_ state: DerivedState) async throws -> FileKeeper.Chore {
+    let before = files.keeper.report.point
+    let chore = try await files.threads.runIfActive { [files] in
+      var pace = MergePace(files)
+      return try files.keeper.keep(state) { try pace.read($0) }
+    }
+    try Task.checkCancellation()
+    count.record(state.manifest.files.count)
+    bytes.record(state.manifest.bytes)
+    let report = files.keeper.report
+    guard report.point != before else { return chore }
+    switch report.outcome {
+    case .made(let made): written.increment(by: made.reduce(0) { $0 + $1.bytes })
+    case .failed(let why):
+      failed.increment()
+      files.logger.notice(
+        "this node could not carry out a merge", metadata: ["index": "\(report.point)", "why": "\(why)"])
+    }
+    return chore
+  }
+
+  private func report(lacking: Int) {
+    lackingCount.record(lacking)
+    let lack = lacking == 0 ? nil : "it lacks \(lacking) of the merged files, and asks other members for them"
+    files.replica.updateFiles { $0.lack = lack }
+  }
+
+  private mutating func fetch(_ file: MergedFile, _ view: Replica.FileView) async throws {
+    let isHopeless = view.status.leader != nil && failingSince.map { .now - $0 > Self.patience } ?? false
+    if isHopeless || files.disk.free < file.bytes + files.segmentBytes {
+      try await files.threads.runIfActive { [files] in try files.keeper.removeObsolete(by: view.committed.state) }
+      files.replica.removeEntries(before: view.committed.state.topics.neededFrom)
+    }
+    // The leader has enough to do, unless nobody else is known to be there.
+    let others = (view.status.configuration?.members ?? []).filter { $0.peer.id != view.status.peer.id }
+    func rank(_ member: Member) -> Int {
+      member == view.status.leader ? 1 : view.status.reached[member.peer] == nil ? 2 : 0
+    }
+    var reasons: [String] = []
+    for member in others.sorted(by: { rank($0) < rank($1) }) {
+      do {
+        try await copy(file, from: view.status.reached[member.peer] ?? member.address)
+        failingSince = nil
+        return files.logger.info("fetched a merged file", metadata: ["file": "\(file.name)", "from": "\(member.peer)"])
+      } catch { reasons.append("\(member.peer): \(error)") }
+    }
+    (failingSince, failures) = (failingSince ?? .now, failures + 1)
+    throw Unfetched(
+      description: (["\(file.name) is missing or damaged, and no other member gave it"] + reasons).joined(
+        separator: "; "))
+  }
+
+  private func copy(_ file: MergedFile, from address: String) async throws {
+    let (files, fetched, start) = (files, fetched, ContinuousClock.now)
+    let copy = try await files.threads.runIfActive { try files.log.merged.beginCopy(of: file) }
+    try await files.client(timeout: Self.fetchTimeout).readFile(
+      file.name, bytes: file.bytes, at: NodeAddress(parsing: address)
+    ) { part, position in
+      files.activity.withLock { $0 = "fetching from \(address): \(position >> 20) of \(file.bytes >> 20) MiB" }
+      try await files.threads.runIfActive { try copy.write(ByteBuffer(bytes: part), at: position) }
+      fetched.increment(by: part.count)
+      try await Task.sleep(until: start + .seconds(position + UInt64(part.count)) / files.settings.rate)
+    }
+    try await files.threads.runIfActive { try files.log.merged.finish(copy, as: file) }
+  }
+}
+
+/// Keeps a merge from taking what producers need: the disk's time, and the last of its room.
+private struct MergePace {
+  /// Short enough for the pauses to fall between the syncs of the log.
+  private static let stepBytes = 128 << 10
+  /// More than one step writes.
+  private static let leastFreeBytes: UInt64 = 2 << 20
+  private static let counter = Counter(label: "proglog_merge_read_bytes_total")
+
+  private let files: NodeFiles
+  private var stepStart = ContinuousClock.now
+  private var (total, inStep) = (0, 0)
+
+  init(_ files: NodeFiles) { self.files = files }
+
+  mutating func read(_ bytes: Int) throws {
+    inStep += bytes
+    guard inStep >= Self.stepBytes else { return }
+    total += inStep
+    Self.counter.increment(by: inStep)
+    files.activity.withLock { [total] in $0 = "merging: \(total >> 20) MiB read" }
+    guard files.disk.free >= Self.leastFreeBytes else { throw LogError.noSpace(file: files.log.path) }
+    let due = stepStart + .seconds(inStep) / files.settings.rate
+    repeat {
+      guard !files.isStopping.load(ordering: .relaxed) else { throw CancellationError() }
+      usleep(UInt32(max(0, min(due - .now, NodeFiles.lookInterval) / .microseconds(1))))
+    } while .now < due
+    (stepStart, inStep) = (.now, 0)
+  }
+}

@@ -1,0 +1,144 @@
+import CommitLog
+import CoreMetrics
+import Logging
+import NIOCore
+import NIOPosix
+import ProgLogAPI
+import ProgLogClient
+import Raft
+
+/// The shell of ``MergePlanner`` on the leader: asks the members what they have, proposes merges, and commits what a quorum made.
+struct MergeLeading {
+  private static let askTimeout = Duration.seconds(3)
+  /// Between rounds while a member is no copy or the disks are short of room; while a merge runs, at most.
+  private static let busyInterval = Duration.seconds(1)
+  /// How long a finished merge waits for slower members.
+  private static let patience = Duration.seconds(10)
+  /// Room for merges: this many segments, or a quarter of a small disk.
+  private static let (reservedSegments, reservedShare): (UInt64, UInt64) = (5, 4)
+
+  private let files: NodeFiles
+  private var survey = LogSurvey()
+  /// What the last round saw; a change of it is a reason for another.
+  private var seen: [UInt64] = []
+  private var due = ContinuousClock.now
+  /// Since when this node has had the result of the pending merge.
+  private var done: (point: LogIndex, since: ContinuousClock.Instant)?
+  /// After a merge was abandoned only whole files go for a while, so that it cannot hold them up again and again.
+  private var cautiousUntil = ContinuousClock.now
+  private let liveBytes = Gauge(label: "proglog_log_live_bytes")
+
+  init(files: NodeFiles) { self.files = files }
+
+  mutating func look() async throws {
+    guard let first = try await files.replica.fileView(), first.leads, first.hasTopics else {
+      return survey = LogSurvey()
+    }
+    let raft = first.status.raft
+    let sight = [
+      raft.role.term.rawValue, raft.configuration?.index.rawValue ?? 0,
+      first.committed.state.manifest.revision.rawValue,
+      UInt64(files.log.segmentCount), files.keeper.report.point.rawValue,
+    ]
+    guard sight != seen || due <= .now, let view = try await files.replica.confirmedFileView(), view.leads,
+      let members = view.status.configuration
+    else { return }
+    (seen, due) = (sight, .now + Self.busyInterval)
+    let answers = await ask(view)
+    let (reports, voters) = (answers.mapValues(FileReport.init), members.voters.compactMap { answers[$0] })
+    files.replica.updateFiles { $0.reports = reports }
+    guard voters.count >= members.quorum else { return }
+    // What a quorum has at least: one full disk or one wrong clock decides nothing.
+    let fullest = voters.sorted { $0.freeBytes > $1.freeBytes }[members.quorum - 1]
+    let now = Timestamp(microseconds: voters.map(\.time).sorted(by: >)[members.quorum - 1])
+    let isShort =
+      fullest.freeBytes < min(Self.reservedSegments * files.segmentBytes, fullest.diskBytes / Self.reservedShare)
+    let state = view.committed.state
+    files.replica.updateFiles { $0.isRoomReserved = isShort && !state.topics.partitions.isEmpty }
+    let copies = members.members.filter { reports[$0.peer]?.isCopy(of: state.manifest) == true }
+    if !files.log.merged.lacking.isEmpty || !files.log.isContiguous,
+      let other = copies.first(where: { $0.role == .voter })
+    {
+      files.logger.notice(
+        "handing leadership to a member that has all merged files", metadata: ["member": "\(other.peer)"])
+      return files.replica.eventLoop.execute { [files] in files.replica.transferLeadership(to: other.peer.id) { _ in } }
+    }
+    if let point = state.manifest.pending {
+      return try await judge(point, members.voters.compactMap { reports[$0] }, quorum: members.quorum, view)
+    }
+    let isHeldBack = try await plan(view, freeBytes: fullest.freeBytes, now: now)
+    let isBusy = isHeldBack || isShort || copies.count < members.members.count
+    due =
+      .now
+      + min(files.configuration.retentionInterval, isBusy ? Self.busyInterval : files.configuration.retentionInterval)
+  }
+
+  private func ask(_ view: Replica.FileView) async -> [Peer: Proglog_Admin_V1_GetFilesResponse] {
+    let (client, status) = (files.client(timeout: Self.askTimeout), view.status)
+    return await withTaskGroup { [files] tasks in
+      for follower in status.raft.followers where follower.isActive {
+        guard let address = status.reached[follower.peer] ?? status.configuration?[follower.peer]?.address else {
+          continue
+        }
+        tasks.addTask { (follower.peer, try? await client.files(at: NodeAddress(parsing: address))) }
+      }
+      var answers = [status.peer: files.describe(at: view.now)]
+      // Another life of a node may answer at its address.
+      for await (peer, answer) in tasks where answer?.incarnation == peer.incarnation.hexadecimal {
+        answers[peer] = answer
+      }
+      return answers
+    }
+  }
+
+  /// Not before this node is done itself: it would lack the files, and have to hand over.
+  private mutating func judge(
+    _ point: MergePoint, _ reports: [FileReport], quorum: Int, _ view: Replica.FileView
+  ) async throws {
+    guard files.keeper.report.point == point.index else { return }
+    if done?.point != point.index { done = (point.index, .now) }
+    let waited = .now - (done?.since ?? .now)
+    due = .now + min(waited / 2, Self.busyInterval)
+    guard let verdict = point.verdict(on: reports, quorum: quorum, waitsForAll: waited < Self.patience) else { return }
+    if verdict == .abandon {
+      cautiousUntil = .now + files.configuration.retentionInterval
+      files.logger.warning(
+        "abandoning a merge: no quorum made the same files; see the members' logs",
+        metadata: ["index": "\(point.index)"])
+    }
+    try await files.replica.commit([.mergeChange(verdict, timestamp: .now)], plannedBy: view)
+  }
+
+  /// - Returns: whether segments wait for a follower or the archive.
+  private mutating func plan(_ view: Replica.FileView, freeBytes: UInt64, now: Timestamp) async throws -> Bool {
+    var limits = MergePlanner.Limits(retention: files.configuration.retention, segmentBytes: files.segmentBytes)
+    // Producers go on writing meanwhile.
+    limits.roomBytes = cautiousUntil > .now ? 0 : freeBytes - min(freeBytes / 8, files.segmentBytes)
+    let followers = view.status.raft.followers.filter { $0.isActive && !$0.refusesEntries }.map {
+      $0.match.advanced(by: 1)
+    }
+    // A new leader has yet to learn how far the archive is.
+    let archive = files.settings.archive == nil ? nil : (view.status.archive ?? ArchiveStatus()).wantedFrom
+    limits.wantedFrom = (followers + [archive ?? limits.wantedFrom]).min() ?? limits.wantedFrom
+    if freeBytes < Self.reservedSegments * files.segmentBytes { limits.wantedFrom = LogIndex(.max) }
+    let (entries, live): ([RecordBatch], UInt64)
+    (survey, entries, live) = try await files.threads.runIfActive { [files, survey, limits] in
+      var survey = survey
+      try survey.update(files.log, view.committed.state, end: view.committed.end, now: now)
+      let planner = MergePlanner(survey, limits, now: now)
+      return (survey, planner.entries, planner.liveBytes)
+    }
+    liveBytes.record(live)
+    try await files.replica.commit(entries, plannedBy: view)
+    return survey.isSealed(limits.wantedFrom)
+  }
+}
+
+extension FileReport {
+  fileprivate init(_ answer: Proglog_Admin_V1_GetFilesResponse) {
+    self.init()
+    (completeAt, point) = (answer.hasCompleteAt ? LogIndex(answer.completeAt) : nil, LogIndex(answer.point))
+    var made = ByteBuffer(bytes: answer.made)
+    outcome = (try? made.readFiles()).map { .made($0) } ?? .failed(answer.failure)
+  }
+}

@@ -1,0 +1,83 @@
+import CommitLog
+import Glibc
+import Logging
+import NIOCore
+import NIOPosix
+import ProgLogClient
+import ServiceLifecycle
+import Synchronization
+
+/// All that a node does with files beside its event loop: merging, fetching, planning and archiving, each in a task of its own.
+final class NodeFiles: Service {
+  /// Between two looks at the committed state.
+  static let lookInterval = Duration.milliseconds(100)
+  /// One for each of the tasks, and for those who ask: none waits behind a long merge, and no reader behind any.
+  private static let threadCount = 4
+
+  let replica: Replica
+  let keeper: FileKeeper
+  let settings: FileSettings
+  let configuration: NodeConfiguration
+  let logger: Logger
+  let threads = NIOThreadPool(numberOfThreads: threadCount)
+  /// What ``FileKeeping`` is doing, for people.
+  let activity = Mutex("")
+  let isStopping = Atomic(false)
+
+  init(_ replica: Replica, _ settings: FileSettings, _ configuration: NodeConfiguration, logger: Logger) {
+    (self.replica, self.settings, self.configuration, self.logger) = (replica, settings, configuration, logger)
+    keeper = FileKeeper(replica.log)
+  }
+
+  var log: Log { replica.log }
+  var segmentBytes: UInt64 { UInt64(log.configuration.maximumStoreBytes) }
+
+  /// Of the log's file system, in bytes.
+  var disk: (free: UInt64, all: UInt64) {
+    var space = statvfs()
+    guard statvfs(log.path, &space) == 0 else { return (0, 0) }
+    return (UInt64(space.f_bavail) * UInt64(space.f_frsize), UInt64(space.f_blocks) * UInt64(space.f_frsize))
+  }
+
+  func client(timeout: Duration) -> AdminClient {
+    AdminClient(timeout: timeout, security: configuration.clientSecurity)
+  }
+
+  func run() async throws {
+    threads.start()
+    await withTaskGroup { tasks in
+      tasks.addTask {
+        var keeping = FileKeeping(files: self)
+        await self.repeating("keep the merged files") { try await keeping.look() }
+      }
+      tasks.addTask {
+        var leading = MergeLeading(files: self)
+        await self.repeating("plan retention and merges") { try await leading.look() }
+      }
+      if let location = settings.archive {
+        tasks.addTask { await Archiving(files: self).run(to: location) }
+      }
+      try? await gracefulShutdown()
+      isStopping.store(true, ordering: .relaxed)
+      tasks.cancelAll()
+    }
+    try await threads.shutdownGracefully()
+  }
+
+  /// Until the task is cancelled. No error ends it; each is logged once while it lasts.
+  func repeating(_ what: String, _ look: () async throws -> Void) async {
+    var last: String?
+    while !Task.isCancelled {
+      do {
+        try await look()
+        last = nil
+      } catch {
+        if last != "\(error)", !Task.isCancelled, !(error is EndUnconfirmed) {
+          logger.warning("cannot \(what)", metadata: ["why": "\(error)"])
+        }
+        last = "\(error)"
+      }
+      try? await Task.sleep(for: last == nil ? Self.lookInterval : .seconds(1))
+    }
+  }
+}

@@ -1,0 +1,95 @@
+import CommitLog
+import NIOCore
+import Raft
+
+/// What a replica knows of merged files and the archive, on its event loop.
+struct FileState {
+  /// On a leader: what the members said last, itself among them.
+  var reports: [Peer: FileReport] = [:]
+  /// On a leader: what is left of a quorum's disks is kept for merges, which free them.
+  var isRoomReserved = false
+  /// What this node is fetching, as a clause; nil: nothing.
+  var lack: String?
+  var archive: ArchiveStatus?
+  /// How far this node's clock is ahead of the time that retention goes by.
+  var clockError = Duration.zero
+}
+
+extension Replica {
+  /// What the tasks beside the event loop go by.
+  struct FileView: Sendable {
+    var committed: CommittedState
+    var status: NodeStatus
+    var now: Timestamp
+
+    var leads: Bool { status.raft.role.role == .leader && status.raft.hasCommittedInTerm }
+    var hasTopics: Bool { committed.state.clusterVersion >= .topics }
+  }
+
+  /// nil while this node does not know what is committed.
+  func fileView() async throws -> FileView? {
+    try await eventLoop.submit { [self] in
+      state.topics.readable.state.map {
+        FileView(committed: CommittedState($0, end: state.readable.end), status: nodeStatus, now: believedTime)
+      }
+    }.get()
+  }
+
+  /// The same, with all that was acknowledged before the call.
+  func confirmedFileView() async throws -> FileView? {
+    try await LogReader(log: self).confirmEnd(on: eventLoop)
+    return try await fileView()
+  }
+
+  var believedTime: Timestamp { Timestamp.now.advanced(by: .zero - state.files.clockError) }
+
+  func updateFiles(_ change: @escaping @Sendable (inout FileState) -> Void) {
+    eventLoop.execute {
+      change(&self.state.files)
+      self.reportHealth()
+    }
+  }
+
+  /// Commits what was planned by a view, unless a setting or the manifest has changed since.
+  func commit(_ entries: [RecordBatch], plannedBy view: FileView) async throws {
+    try await eventLoop.flatSubmit { [self] in
+      let done = eventLoop.makePromise(of: Void.self)
+      proposeTurn()
+      if !entries.isEmpty, decidesRetention,
+        state.ledger.state?.manifest.revision == view.committed.state.manifest.revision
+      {
+        commit(entries) { _ in done.succeed() }
+      } else {
+        done.succeed()
+      }
+      return done.futureResult
+    }.get()
+  }
+
+  /// From any thread.
+  func removeEntries(before end: LogIndex) {
+    guard log.hasSegment(before: end) else { return }
+    submit { (writer) throws(LogWriterError) in
+      try writer.submitRemoval(before: Offset(.max), committed: LogIndex(end.rawValue - 1))
+    }
+  }
+
+  /// As far as this leader knows.
+  func isCopy(_ member: Peer) -> Bool {
+    (state.files.reports[member] ?? FileReport()).isCopy(of: state.topics.readable.manifest)
+  }
+
+  /// The core counts entries only. Without this, replacing the members one by one would lose all that was merged.
+  func refusalForFiles(of change: MembershipChange) -> ChangeRefusal? {
+    guard state.isLeader, let members = state.cluster.members else { return nil }
+    switch change {
+    case .promote(let id):
+      return members[id].map { $0.role == .learner && !isCopy($0.peer) } == true ? .lacksFiles(id) : nil
+    case .remove(let id), .demote(let id):
+      let others = members.voters.filter { $0.id != id }
+      return members[id]?.role != .voter || others.contains(where: isCopy)
+        ? nil : others.first.map { .lacksFiles($0.id) }
+    case .addLearner, .setAddress: return nil
+    }
+  }
+}

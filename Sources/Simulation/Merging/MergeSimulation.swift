@@ -1,0 +1,214 @@
+import Archive
+import CommitLog
+import NIOCore
+import TestSupport
+
+/// Three replicas with real logs on simulated disks, which merge, compact, fetch, archive and restore as a seed says.
+///
+/// Consensus is taken as given, for ``ClusterSimulation`` tests it: an entry is committed when it is proposed, and one replica at a
+/// time is away. The planner, the keeper, the archiver and the restore are those of the server.
+package final class MergeSimulation {
+  /// What happened how often.
+  package typealias Counts = [String: Int]
+
+  static let segmentBytes = 2048
+  static let archiveRetention = Duration.seconds(60)
+
+  var random: SeededGenerator
+  let transcript: Transcript?
+  var counts: Counts = [:]
+  var now = Timestamp(milliseconds: 1_800_000_000_000)
+  var limits = MergePlanner.Limits(retention: RetentionPolicy(), segmentBytes: UInt64(segmentBytes))
+  var history: [RecordBatch] = []
+  var model = RecordModel()
+  var replicas: [MergingReplica] = []
+  /// Places in `replicas`.
+  var leader = 0
+  var away: Int?
+  var term = Term(1)
+  var survey = LogSurvey()
+  /// What came of each merge, by its point.
+  var results: [LogIndex: [MergedFile]] = [:]
+  let store: SimulatedStore
+  var archiver: Archiver?
+  /// Moments that the archive has said it can restore.
+  var promised: [Timestamp] = []
+
+  private init(seed: UInt64, transcript: Transcript?) {
+    (random, store, self.transcript) = (SeededGenerator(seed: seed), SimulatedStore(seed: ~seed), transcript)
+  }
+
+  package static func run(seed: UInt64, transcript: Transcript? = nil) async throws(SimulationFailure) -> Counts {
+    let simulation = MergeSimulation(seed: seed, transcript: transcript)
+    do { try await simulation.run() } catch {
+      throw SimulationFailure(
+        seed: seed, place: "entry \(simulation.history.count)", what: "\(error)", transcript: transcript?.lines ?? [])
+    }
+    return simulation.counts
+  }
+
+  func below(_ limit: Int) -> Int { Int.random(in: 0..<limit, using: &random) }
+
+  func oneOf<Value>(_ values: Value...) -> Value { values[below(values.count)] }
+
+  func note(_ event: String, _ detail: @autoclosure () -> String = "") {
+    counts[event, default: 0] += 1
+    transcript?.add("\(now.milliseconds % 10_000_000) \(event) \(detail())")
+  }
+
+  var present: [MergingReplica] { replicas.indices.filter { $0 != away }.map { replicas[$0] } }
+
+  private func run() async throws {
+    (limits.retention.maximumAge, limits.maximumKeys) = (oneOf(nil, nil, .seconds(90)), oneOf(3, 1000))
+    replicas = try (0..<3).map { try MergingReplica(name: "replica \($0)", seed: random.next()) }
+    for _ in 0..<oneOf(0, 2, 12) { try writeLog() }
+    try commit([RecordBatch(clusterVersion: .topics)])
+    for _ in 0..<3 { try createTopic() }
+    for _ in 0..<oneOf(40, 80, 160) {
+      now = now.advanced(by: .milliseconds(below(20) == 0 ? 30_000 : 1 + below(500)))
+      switch below(20) {
+      case 0..<7: try write()
+      case 7: try changeTopics()
+      case 8..<11: try lead()
+      case 11..<16: for replica in present where below(4) > 0 { try keep(replica) }
+      case 16: try check(present[below(present.count)])
+      case 17: try await archive()
+      default: try harm()
+      }
+    }
+    try check(replicas[leader])
+    try await restore()
+    try settle()
+  }
+
+  // MARK: Clients
+
+  func commit(_ entries: [RecordBatch]) throws {
+    for entry in entries {
+      let stamped = entry.stamped(
+        index: LogIndex(UInt64(history.count + 1)), term: term, baseOffset: history.last?.nextOffset ?? Offset(0),
+        appendTime: now)
+      if let transcript, let change = entry.mergeChange.map({ "\($0)" }) ?? entry.topicChange.map({ "\($0)" }) {
+        transcript.add("  \(stamped.index): \(change)")
+      }
+      history.append(stamped)
+      try model.apply(stamped)
+    }
+    for replica in present { try catchUp(replica) }
+  }
+
+  private func value() -> ByteBuffer { ByteBuffer(repeating: UInt8(below(256)), count: below(120)) }
+
+  private func writeLog() throws {
+    var builder = RecordBatch.Builder()
+    for _ in 0...below(3) { builder.append(value(), timestamp: now) }
+    try commit([builder.finish()])
+  }
+
+  private func write() throws {
+    let partitions = model.partitions.dropFirst().filter { _ in below(2) == 0 }
+    guard below(6) > 0, !partitions.isEmpty else { return try writeLog() }
+    let name: String? = oneOf(nil, nil, nil, "a", "b")
+    let producer = try name.map { name in
+      let known = model.state.transactions.sessions[name]?.producer
+      let producer =
+        try known ?? transact(.start(current: nil, timeoutMilliseconds: 60_000, unusedID: Int64(history.count)), name)
+      return try transact(.add(producer, Set(partitions)), name)
+    }
+    let batches = try partitions.map { partition in
+      var builder = TopicBatch.Builder(
+        producer: producer.map { TopicProducer(id: $0.id, epoch: $0.epoch, sequence: 0) })
+      for _ in 0...below(4) {
+        builder.append(
+          key: ByteBuffer(integer: UInt8(below(oneOf(3, 30)))), value: below(5) == 0 ? nil : value(),
+          headers: oneOf([], [.init(name: "h", value: nil)]), timestamp: Timestamp(milliseconds: Int64(below(1 << 40))))
+      }
+      let batch = try builder.finish().compressed(with: below(20) == 0 ? .gzip : .none)
+      return (partition: partition, batch: producer == nil ? batch : batch.transactional)
+    }
+    try commit([
+      RecordBatch(topics: batches, baseOffsets: partitions.compactMap { model.state.topics.partition($0)?.nextOffset })
+    ])
+    if let name, let producer, below(3) > 0 { try transact(.end(producer, commits: below(3) > 0), name) }
+  }
+
+  @discardableResult
+  func transact(_ request: TransactionRequest, _ name: String) throws -> ProducerEpoch {
+    let plan = TransactionPlanner(model.state, now: now, maximumEntryBytes: 1 << 20).plan(request, of: name)
+    try commit(plan.entries)
+    return try plan.answer.get()
+  }
+
+  private func createTopic() throws {
+    var settings = TopicSettings(
+      retentionMilliseconds: oneOf(nil, 5000, 60_000, .max), retentionBytes: oneOf(nil, nil, nil, 1500))
+    settings.cleanup = oneOf(.delete, .delete, .compact, .compact, .both)
+    (settings.minimumLagMilliseconds, settings.maximumLagMilliseconds) = (oneOf(nil, nil, 3000), oneOf(nil, 20_000))
+    settings.tombstoneMilliseconds = oneOf(1000, 20_000, 300_000)
+    let id = TopicID(high: 0, low: UInt64(history.count))
+    try commit([
+      .topicChange(
+        .create(id: id, name: TopicName("t\(below(4))"), partitions: 1 + below(2), settings: settings), timestamp: now)
+    ])
+  }
+
+  private func changeTopics() throws {
+    guard let topic = model.state.topics.topicsByName.randomElement(using: &random), below(3) > 0,
+      let partition = model.state.topics.partition(topic.partitions[0])
+    else { return try createTopic() }
+    var settings = topic.settings
+    settings.cleanup = oneOf(.delete, .compact, .both)
+    let start = Offset(UInt64(below(Int(partition.nextOffset.rawValue) + 1)))
+    let change: TopicChange = oneOf(
+      .delete(id: topic.id), .alter(id: topic.id, partitions: nil, settings: settings),
+      .moveStarts(log: Offset(0), index: LogIndex(0), partitions: [partition.number: start]))
+    try commit([.topicChange(change, timestamp: now)])
+  }
+
+  // MARK: The archive
+
+  private func archive() async throws {
+    let replica = replicas[leader]
+    do {
+      if archiver == nil {
+        archiver = try await Archiver(
+          replica.log, cluster: "c", store: store, retention: Self.archiveRetention, threads: nil)
+      }
+      guard let archiver else { return }
+      if replica.isCurrent, !replica.mayLack {
+        try await archiver.uploadBase(CommittedState(model.state, end: replica.log.flushedEnd), now: now)
+      }
+      while try await !archiver.uploadEntries(before: replica.log.flushedEnd.nextIndex, asOf: now) {}
+      if let period = archiver.index.periods.last {
+        promised += [period.upperBound, max(period.lowerBound, period.upperBound.advanced(by: .seconds(-3)))]
+      }
+      note("uploads", "\(archiver.index.periods)")
+      try await archiver.collect(now: now)
+    } catch is SimulatedStore.Unavailable { note("faults of the store") }
+  }
+
+  /// A restore has the entries up to its time and no others, and so has a restore of the restored log's own archive.
+  private func restore() async throws {
+    guard let time = promised.filter({ $0.advanced(by: Self.archiveRetention) >= now }).randomElement(using: &random)
+    else { return }
+    store.isReliable = true
+    var then = RecordModel()
+    for entry in history where entry.appendTime <= time { try then.apply(entry) }
+    for cluster in ["c", "restored"] {
+      note("restores", "of \(cluster) to \(time.milliseconds % 10_000_000)")
+      let log = try MergingReplica(name: cluster, seed: random.next()).log
+      try await Restore(
+        ArchiveIndex(cluster: cluster, listing: store.list(cluster)), in: store, to: cluster == "c" ? time : nil
+      ).run(into: log)
+      guard log.derivedState == then.state else {
+        throw BrokenPromise("a restore ends at \(log.flushedEnd), with another state")
+      }
+      for partition in then.partitions { try then.compare(partition, in: log, now: now, readBytes: 1 << 20) }
+      guard cluster == "c", below(4) == 0 else { return }
+      let second = try await Archiver(
+        log, cluster: "restored", store: store, retention: Self.archiveRetention, threads: nil)
+      try await second.uploadBase(CommittedState(then.state, end: log.flushedEnd), now: now)
+      while try await !second.uploadEntries(before: log.flushedEnd.nextIndex, asOf: now) {}
+    }
+  }
+}

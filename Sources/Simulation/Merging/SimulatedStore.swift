@@ -1,0 +1,65 @@
+import Archive
+import NIOCore
+import Synchronization
+import TestSupport
+
+/// Object storage that refuses calls, loses answers and lists late.
+final class SimulatedStore: ObjectStore {
+  struct Unavailable: Error {}
+
+  private struct State {
+    var random: SeededGenerator
+    var objects: [String: ByteBuffer] = [:]
+    var unlisted: [String] = []
+    var isReliable = false
+  }
+
+  private let state: Mutex<State>
+
+  init(seed: UInt64) { state = Mutex(State(random: SeededGenerator(seed: seed))) }
+
+  var isReliable: Bool {
+    get { state.withLock { $0.isReliable } }
+    set { state.withLock { ($0.isReliable, $0.unlisted) = (newValue, []) } }
+  }
+
+  func put(_ key: String, bytes: UInt64, read: (Range<UInt64>) async throws -> ByteBuffer) async throws {
+    let content = try await read(0..<bytes)
+    try call { state in
+      guard state.objects[key] ?? content == content else { throw BrokenPromise("\(key) gets another content") }
+      if state.objects.updateValue(content, forKey: key) == nil, !state.isReliable, Bool.random(using: &state.random) {
+        state.unlisted = state.unlisted.suffix(2) + [key]
+      }
+    }
+  }
+
+  func get(_ key: String, _ range: Range<UInt64>) async throws -> ByteBuffer {
+    try call { state in
+      guard let part = state.objects[key]?.slice().getSlice(at: Int(range.lowerBound), length: range.count) else {
+        throw BrokenPromise("\(key) is needed, and not in the archive")
+      }
+      return part
+    }
+  }
+
+  func list(_ prefix: String) throws -> [String: UInt64] {
+    try call { state in
+      defer { state.unlisted = [] }
+      return state.objects.filter { [state] in $0.key.hasPrefix(prefix) && !state.unlisted.contains($0.key) }.mapValues
+      { UInt64($0.readableBytes) }
+    }
+  }
+
+  func delete(_ key: String) throws { try call { $0.objects[key] = nil } }
+
+  /// One call in ten fails, before its effect or after.
+  private func call<Result: Sendable>(_ effect: (inout State) throws -> Result) throws -> Result {
+    try state.withLock { state in
+      let fault = state.isReliable ? nil : Int.random(in: 0..<20, using: &state.random)
+      guard fault != 0 else { throw Unavailable() }
+      let result = try effect(&state)
+      guard fault != 1 else { throw Unavailable() }
+      return result
+    }
+  }
+}

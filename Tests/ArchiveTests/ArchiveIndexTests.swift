@@ -1,0 +1,61 @@
+import CommitLog
+import Testing
+
+@testable import Archive
+
+@Suite struct ArchiveIndexTests {
+  private typealias Object = (entries: Range<UInt64>, second: Int64)
+
+  private func time(_ second: Int64) -> Timestamp { Timestamp(milliseconds: second * 1000) }
+
+  private func piece(_ object: Object) -> String {
+    "c/"
+      + ArchiveIndex.Piece(
+        entries: LogIndex(object.entries.lowerBound)..<LogIndex(object.entries.upperBound), until: time(object.second)
+      ).name
+  }
+
+  private func base(_ object: Object) -> String {
+    let entries = LogIndex(object.entries.lowerBound)..<LogIndex(object.entries.upperBound)
+    return "c/" + ArchiveIndex.Base(entries: entries, generation: entries.lowerBound, time: time(object.second)).name
+  }
+
+  private func index(bases: [Object], pieces: [Object], more: [String] = []) -> ArchiveIndex {
+    ArchiveIndex(
+      cluster: "c",
+      listing: Dictionary(uniqueKeysWithValues: (bases.map(base) + pieces.map(piece) + more).map { ($0, 1) }))
+  }
+
+  @Test func `Pieces of two leaders may overlap, and one without entries moves the time on`() {
+    #expect(
+      index(bases: [(1..<3, 5)], pieces: [(1..<5, 10), (3..<9, 20), (5..<7, 15), (9..<9, 30)]).periods == [
+        time(5)...time(30)
+      ])
+  }
+
+  @Test func `A gap is never passed over in silence`() throws {
+    let index = index(bases: [(1..<3, 5)], pieces: [(1..<5, 10), (7..<9, 30)])
+    #expect(index.gap(from: LogIndex(1)) == LogIndex(5)..<LogIndex(7))
+    #expect(try index.backup(at: time(10)).pieces.count == 1)
+    for wanted in [nil, time(4), time(11)] {
+      let error = #expect(throws: ArchiveError.self) { try index.backup(at: wanted) }
+      #expect(error?.description.hasSuffix("choose a time from 1970-01-01T00:00:05Z to 1970-01-01T00:00:10Z") == true)
+    }
+  }
+
+  @Test func `A base goes first, and what only it needed goes later`() {
+    let (pieces, others): ([Object], _) = (
+      [(1..<5, 10), (5..<9, 20), (9..<12, 30)], ["c/files/4-0-a.merged", "c/files/10-0-a.merged", "c/files/notes"]
+    )
+    let both = index(bases: [(1..<3, 5), (7..<9, 20)], pieces: pieces, more: others)
+    #expect(both.garbage(before: time(19), oldestFiles: []).isEmpty)
+    #expect(both.garbage(before: time(25), oldestFiles: []) == [base((1..<3, 5))])
+    let later = index(bases: [(7..<9, 20)], pieces: pieces, more: others)
+    #expect(later.garbage(before: time(9999), oldestFiles: []) == [piece(pieces[0]), others[0]])
+  }
+
+  @Test func `A base whose entries are missing replaces none`() {
+    #expect(
+      index(bases: [(1..<3, 5), (7..<9, 20)], pieces: [(1..<5, 10)]).garbage(before: time(99), oldestFiles: []).isEmpty)
+  }
+}

@@ -1,0 +1,77 @@
+import NIOCore
+import TestSupport
+import Testing
+
+@testable import CommitLog
+
+@Suite struct CompactionTests {
+  private static let time = Timestamp(milliseconds: 1_000_000)
+
+  /// A record for each letter, which is its key.
+  private func batch(_ keys: String, at offset: UInt64) -> TopicBatch {
+    var builder = TopicBatch.Builder()
+    for key in keys {
+      builder.append(key: ByteBuffer(string: "\(key)"), value: ByteBuffer(string: "v"), timestamp: Self.time)
+    }
+    var batch = builder.finish()
+    batch.stamp(baseOffset: Offset(offset), term: Term(1))
+    return batch
+  }
+
+  private func compact(_ batches: [TopicBatch]) throws -> [ByteBuffer] {
+    let compaction = MergeJob.Compaction(end: batches[batches.count - 1].nextOffset, tombstoneEnd: Offset(0))
+    var survivors = Survivors(
+      try Compactor(compaction, from: Offset(0), maximumKeys: 9) { _ in batches }, from: Offset(0))
+    return try
+      (batches.flatMap { try survivors.take(MergedBatch(contents: .topic($0), appendTime: Self.time)) }
+      + survivors.flush()).map(\.batch.buffer)
+  }
+
+  @Test(arguments: [1 << 31, 1 << 32, 1 << 40] as [UInt64])
+  func `Offsets survive holes beyond 32 bits`(hole: UInt64) throws {
+    func offsets() throws -> [UInt64] {
+      try compact([batch("aa", at: 0), batch("bb", at: hole)]).flatMap { bytes in
+        var bytes = bytes
+        return try TopicBatch(decoding: &bytes, mayHaveHoles: true).records.map(\.offset.rawValue)
+      }
+    }
+    #expect(try offsets() == [1, hole + 1])
+    #expect(throws: (any Error).self) { try PlantedMergeFault.$planted.withValue(.narrowDifference) { try offsets() } }
+  }
+
+  @Test func `A batch that loses nothing keeps its bytes, and no producer may send one with holes`() throws {
+    let whole = try batch("bd", at: 3).compressed(with: .gzip)
+    var left = try compact([batch("abc", at: 0), whole])
+    #expect(left.count == 2 && left[1] == whole.buffer)
+    #expect(throws: TopicBatchError.count(2, lastOffsetDelta: 2)) { try TopicBatch(decoding: &left[0]) }
+  }
+
+  /// Replicas of different releases, and restores of old archives, must come to the same checksum.
+  @Test func `A job always makes the same bytes`() throws {
+    let directory = try TemporaryDirectory()
+    let log = try Log(directory: directory.path)
+    var settings = TopicSettings()
+    settings.cleanup = .compact
+    let partition = PartitionNumber(1)
+    let job = MergeJob(
+      entries: LogIndex(1)..<LogIndex(5), appendTimes: Self.time...Self.time,
+      compactions: [partition: .init(end: Offset(5), tombstoneEnd: Offset(0))],
+      now: Self.time, fileBytes: 1 << 20, maximumKeys: 9)
+    let entries = [
+      RecordBatch(clusterVersion: .topics),
+      .topicChange(
+        .create(id: TopicID(high: 0, low: 1), name: "t", partitions: 1, settings: settings), timestamp: Self.time),
+      RecordBatch(topics: [batch("abc", at: 0), batch("bd", at: 3), batch("a", at: 5)].map { (partition, $0) }),
+      .topicChange(.moveStarts(log: Offset(0), index: LogIndex(1), partitions: [:]), timestamp: Self.time),
+      .mergeChange(.begin(job), timestamp: Self.time),
+    ]
+    try log.append(
+      zip(UInt64(1)..., entries).map {
+        $1.stamped(index: LogIndex($0), term: Term(1), baseOffset: Offset(0), appendTime: Self.time)
+      })
+    try log.flush()
+    _ = try FileKeeper(log).keep(log.derivedState)
+    let names = try DiskFileSystem().names(inDirectory: directory.path).filter { $0.hasSuffix(".merged") }
+    #expect(names == ["00000000000000000005-0-8cd76057.merged"])
+  }
+}

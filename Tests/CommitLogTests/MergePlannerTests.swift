@@ -1,0 +1,124 @@
+import Testing
+
+@testable import CommitLog
+
+/// Five segments of ten entries, one a day, the last being written. In each, every topic got ten records.
+@Suite struct MergePlannerTests {
+  private static let day: UInt64 = 86_400_000
+  private static let (forever, brief) = (
+    TopicSettings(retentionMilliseconds: .max), TopicSettings(retentionMilliseconds: day)
+  )
+
+  private static func compacted(_ change: (inout TopicSettings) -> Void = { _ in }) -> TopicSettings {
+    var settings = TopicSettings()
+    settings.cleanup = .compact
+    change(&settings)
+    return settings
+  }
+
+  /// - Parameter topics: each with the bytes that it has in a segment.
+  private func plan(
+    _ topics: [(TopicSettings, UInt64)], _ change: (inout MergePlanner.Limits) -> Void = { _ in }
+  ) throws -> String {
+    func time(_ days: Double) -> Timestamp { Timestamp(milliseconds: Int64(days * Double(Self.day))) }
+    var survey = LogSurvey()
+    for (number, (settings, _)) in zip(UInt64(1)..., topics) {
+      survey.state.apply(
+        .create(id: TopicID(high: 0, low: number), name: try TopicName("t\(number)"), partitions: 1, settings: settings)
+      )
+      let last = RecordBatch(topics: [(PartitionNumber(UInt32(number)), TopicBatch(emptyBefore: Offset(50)))])
+      survey.state.apply(
+        last.stamped(index: LogIndex(number), term: Term(1), baseOffset: Offset(0), appendTime: time(4)))
+    }
+    survey.state.apply(.moveStarts(log: Offset(0), index: LogIndex(1), partitions: [:]))
+    survey.segments = (0..<5 as Range<UInt64>).map { day in
+      let (times, offsets) = (time(Double(day))...time(Double(day) + 0.4), Offset(10 * day)..<Offset(10 * day + 10))
+      let runs = zip(UInt32(1)..., topics).map {
+        Run(
+          partition: PartitionNumber($0), offsets: offsets, times: times, bytes: $1.1,
+          cleanedThrough: offsets.lowerBound)
+      }
+      return LogSurvey.Segment(
+        entries: LogIndex(1 + 10 * day)..<LogIndex(11 + 10 * day), bytes: 1000, times: times, runs: runs)
+    }
+    var limits = MergePlanner.Limits(retention: RetentionPolicy(), segmentBytes: 1000)
+    change(&limits)
+    return MergePlanner(survey, limits, now: time(4.5)).entries.map { entry in
+      if case .moveStarts(_, let index, let starts)? = entry.topicChange {
+        return
+          "starts \(starts.sorted { $0.key < $1.key }.map { "t\($0):\($1)" }.joined(separator: " ")), needed \(index)"
+      }
+      guard case .begin(let job)? = entry.mergeChange else { return entry.mergeChange.map { "\($0)" } ?? "" }
+      return "merge \(job.entries)" + job.compactions.map { ", compact t\($0) before \($1.end)" }.joined()
+    }.joined(separator: "; ")
+  }
+
+  @Test func `One topic is never written twice`() throws {
+    #expect(try plan([(TopicSettings(), 500)]) == "")
+    #expect(try plan([(Self.brief, 900)]) == "starts t1:40, needed 41")
+    #expect(try plan([(TopicSettings(retentionBytes: 1801), 900)]) == "starts t1:20, needed 21")
+    #expect(try plan([(TopicSettings(), 900)]) { $0.retention.maximumBytes = 1801 } == "starts t1:30, needed 31")
+  }
+
+  @Test func `Segments are merged when that frees a quarter`() throws {
+    #expect(try plan([(Self.forever, 700), (Self.brief, 200)]) == "starts t2:40, needed 1")
+    #expect(try plan([(Self.forever, 600), (Self.brief, 200)]) == "starts t2:40, needed 1; merge 1..<41")
+  }
+
+  @Test func `A topic's own retention counts instead of the cluster's`() throws {
+    for policy in [RetentionPolicy(maximumAge: .seconds(86_400)), RetentionPolicy(maximumBytes: 1)] {
+      #expect(
+        try plan([(Self.forever, 1), (TopicSettings(), 900)]) { $0.retention = policy }
+          == "starts t2:40, needed 1; merge 1..<41")
+    }
+  }
+
+  @Test func `A merge waits for room, and for those who want the entries`() throws {
+    let topics = [(Self.forever, UInt64(100)), (Self.brief, 800)]
+    #expect(try plan(topics) { $0.roomBytes = 250 }.hasSuffix("merge 1..<21"))
+    #expect(try plan(topics) { $0.wantedFrom = LogIndex(15) }.hasSuffix("merge 1..<11"))
+    #expect(try plan([(Self.brief, 900)]) { $0.roomBytes = 0 } == "starts t1:40, needed 41")
+  }
+
+  @Test func `Compaction keeps to its lags`() throws {
+    #expect(try plan([(Self.compacted { $0.retentionBytes = 1 }, 900)]) == "merge 1..<31, compact t1 before 40")
+    #expect(
+      try plan([(Self.compacted { $0.minimumLagMilliseconds = 3 * Self.day }, 900)])
+        == "merge 1..<11, compact t1 before 20")
+    #expect(try plan([(Self.compacted(), 1), (Self.forever, 900)]) == "")
+    #expect(
+      try plan([(Self.compacted { $0.maximumLagMilliseconds = 1 }, 1), (Self.forever, 900)])
+        == "endSegment; merge 1..<41, compact t1 before 40")
+  }
+
+  @Test func `Many topics are sorted though nothing goes`() throws {
+    #expect(try plan(Array(repeating: (Self.forever, 10), count: 64)) == "merge 1..<41")
+  }
+
+  /// Each letter is a voter's result; `-` is still working and `!` has failed.
+  @Test(arguments: [
+    ("aaa", "a", "a"), ("aa-", "wait", "a"), ("abb", "b", "b"), ("a!-", "wait", "wait"), ("ab!", "abandon", "abandon"),
+    ("a", "wait", "wait"),
+  ])
+  func `Only what a quorum made is committed`(voters: String, atFirst: String, later: String) {
+    let (index, time) = (LogIndex(5), Timestamp(microseconds: 0))
+    func files(_ letter: UInt8) -> [MergedFile] {
+      [MergedFile(point: index, number: 0, retentionClass: .cluster, bytes: 1, checksum: UInt32(letter))]
+    }
+    let reports = voters.utf8.map { letter in
+      var report = FileReport()
+      (report.completeAt, report.point) = (LogIndex(0), letter == UInt8(ascii: "-") ? LogIndex(0) : index)
+      report.outcome = letter == UInt8(ascii: "!") ? .failed("") : .made(files(letter))
+      return report
+    }
+    let point = MergePoint(
+      index: index,
+      job: MergeJob(entries: index..<index, appendTimes: time...time, now: time, fileBytes: 1, maximumKeys: 1),
+      partitions: [:])
+    for (waits, word) in [(true, atFirst), (false, later)] {
+      let expected: MergeChange? =
+        word == "wait" ? nil : word == "abandon" ? .abandon : .finish(point: index, files(Array(word.utf8)[0]))
+      #expect(point.verdict(on: reports, quorum: 2, waitsForAll: waits) == expected)
+    }
+  }
+}

@@ -1,0 +1,29 @@
+import CommitLog
+import Simulation
+import Testing
+
+@Suite struct MergeSimulationTests {
+  @Test func `Merges, fetches and restores keep every promise`() async throws {
+    var counts = MergeSimulation.Counts()
+    for seed in 0..<20 as Range<UInt64> { counts.merge(try await MergeSimulation.run(seed: seed), uniquingKeysWith: +) }
+    for event in [
+      "merges", "fetches", "snapshots", "restores", "replaced volumes", "damaged files", "losses of power",
+      "faults of the store",
+    ] {
+      #expect(counts[event, default: 0] > 0, "\(event)")
+    }
+  }
+
+  /// No simulation writes two billion records; `CompactionTests` finds the narrow difference.
+  @Test(arguments: PlantedMergeFault.allCases.filter { $0 != .narrowDifference })
+  func `A planted fault is found`(fault: PlantedMergeFault) async {
+    let failure = await #expect(throws: SimulationFailure.self) {
+      try await PlantedMergeFault.$planted.withValue(fault) {
+        for seed in 0..<600 as Range<UInt64> { _ = try await MergeSimulation.run(seed: seed) }
+      }
+    }
+    guard let failure else { return }
+    print("\(fault): \(failure)")
+    await #expect(throws: Never.self) { try await MergeSimulation.run(seed: failure.seed) }
+  }
+}
