@@ -78,3 +78,16 @@ tests:
       - eval_time: 20m
         expr: count by (alertname) (ALERTS{alertstate="firing"})
         exp_samples: [{labels: '{alertname="ProgLogOperatorDown"}', value: 1}]
+  - name: an archive is judged by what the leader says
+    interval: 1m
+    input_series:
+      - {series: 'proglog_archive_restorable_timestamp_seconds{pod="a-0"}', values: 0+60x60}
+      - {series: 'proglog_raft_is_leader{pod="a-0"}', values: 1x60}
+      - {series: 'proglog_archive_restorable_timestamp_seconds{pod="a-1"}', values: 0x60}
+      - {series: 'proglog_raft_is_leader{pod="a-1"}', values: 0x60}
+      - {series: 'proglog_archive_restorable_timestamp_seconds{pod="b-0"}', values: 60x60}
+      - {series: 'proglog_raft_is_leader{pod="b-0"}', values: 1x60}
+    promql_expr_test:
+      - eval_time: 40m
+        expr: count by (alertname, pod) (ALERTS{alertstate="firing", pod!=""})
+        exp_samples: [{labels: '{alertname="ProgLogArchiveBehind", pod="b-0"}', value: 1}]

@@ -96,6 +96,10 @@ import Yams
     "grants": [["namespace": "shop", "prefix": "shop."]], "grants[].namespace": "other", "grants[].prefix": "other",
     "grants[].limits.produceRate": 5, "grants[].limits.consumeRate": 5, "grants[].limits.partitions": 5,
     "grants[].limits.keptBytes": 5, "kafka.usersSecret": "passwords", "kafka.autoCreatePartitions": 3,
+    "archive.url": "s3://b/f", "archive.endpoint": "http://s3:9000", "archive.region": "eu-west-1",
+    "archive.credentialsSecret": "keys", "archive.interval": "5s", "archive.retention": "30d",
+    "restore.url": "s3://b/f", "restore.endpoint": "http://s3:9000", "restore.region": "eu-west-1",
+    "restore.credentialsSecret": "keys", "restore.clusterID": "abc", "restore.time": "2026-11-21T15:04:05Z",
   ]
 
   /// The least entry of each list of objects.
@@ -107,10 +111,15 @@ import Yams
     "grants": ["namespace": "shop", "prefix": "shop."],
   ]
 
+  static let buckets: JSONValue = ["archive": ["url": "s3://b"], "restore": ["url": "s3://b"]]
+
   /// What a field needs beside it.
   static let beside: [String: JSONValue] = [
     "log.maxRecordBytes": ["log": ["maxStoreBytes": 134_217_728]],
     "tls.mode": ["tls": ["secretPrefix": "log", "adminSecret": "log-admin"]],
+    "archive.endpoint": buckets, "archive.region": buckets, "archive.credentialsSecret": buckets,
+    "archive.interval": buckets, "archive.retention": buckets, "restore.endpoint": buckets, "restore.region": buckets,
+    "restore.credentialsSecret": buckets, "restore.clusterID": buckets, "restore.time": buckets,
   ]
 
   @Test("both have the same fields, and each field is read")
@@ -221,6 +230,10 @@ import Yams
     ("grants[].namespace", ["shop", "a-1"], ["Shop", "a.b"]),
     ("grants[].prefix", ["shop.", "A_-"], ["shop*", "a b", ""]),
     ("kafka.usersSecret", ["users", "a.b-1"], ["Users", "a/b"]),
+    ("archive.url", ["s3://b", "s3://b/f/g/"], ["b", "s3://", "s3://b/..", "s3://b/$(X)"]),
+    ("archive.endpoint", ["https://a.b", "http://[::1]:9000/"], ["a.b", "http://a/b"]),
+    ("archive.interval", ["1s"], ["0s", "1"]), ("archive.retention", ["1m", "30d"], ["0d", "5s"]),
+    ("restore.time", ["2026-11-21T15:04:05+01:00"], ["1h", "2026-11-21"]),
     ("versionDelay", ["0s", "24h"], ["1d", "1"]),
   ]
 
@@ -249,7 +262,7 @@ import Yams
   /// A value of every field that is allowed and is not its default.
   static let ofTopics: [String: JSONValue] = [
     "topic": "orders", "partitions": 2, "retentionAge": "7d", "retentionBytes": 5, "whenDeleted": "Delete",
-    "adopt": true,
+    "adopt": true, "cleanupPolicy": "compact",
   ]
 
   @Test("the definition of topics has the fields that are read, and the same defaults")

@@ -172,12 +172,18 @@ extension InMemoryServers.Group {
     case .create(let spec, let owner):
       topics[spec.topic] = TopicDescription(
         name: spec.topic, id: "id of \(spec.topic)", partitions: partitions(spec.partitions), retention: spec.retention,
+        cleanup: TopicCleanup(policy: spec.cleanupPolicy ?? .delete),
         owner: owner.text)
     case .alter(let name, let count, let retention, let owner):
       guard let topic = topics[name] else { return }
       topics[name] = TopicDescription(
         name: name, id: topic.id, partitions: count.map(partitions) ?? topic.partitions,
-        retention: retention ?? topic.retention, owner: owner?.text ?? topic.owner)
+        retention: retention ?? topic.retention, cleanup: topic.cleanup, owner: owner?.text ?? topic.owner)
+    case .setCleanup(let name, let cleanup):
+      topics[name] = topics[name].map {
+        TopicDescription(
+          name: name, id: $0.id, partitions: $0.partitions, retention: $0.retention, cleanup: cleanup, owner: $0.owner)
+      }
     case .delete(let name, let id, _): if topics[name]?.id == id { topics[name] = nil }
     }
   }

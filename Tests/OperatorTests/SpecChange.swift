@@ -83,6 +83,8 @@ struct SpecChange: Sendable, CustomTestStringConvertible {
     SpecChange("grants", restarts: false) { $0.grants = [.init(namespace: "shop", prefix: "shop.")] },
     SpecChange("versionDelay", restarts: false) { $0.versionDelay = 1 },
     // These reach pods only where servers have topics.
+    SpecChange("archive", restarts: false) { $0.archive = .init(bucket: .init(url: "s3://b")) },
+    SpecChange("restore", restarts: false) { $0.restore = .init(bucket: .init(url: "s3://b")) },
     SpecChange("kafka.usersSecret", restarts: false) { $0.kafka.usersSecret = "passwords" },
     SpecChange("kafka.autoCreatePartitions", restarts: false) { $0.kafka.autoCreatePartitions = 3 },
   ]

@@ -33,6 +33,16 @@ groups:
           summary: "ProgLog {{ $labels.namespace }}/{{ $labels.name }} has {{ $value }} voters that are ready: the next one lost takes the quorum."
           description: "status.members says which server is away."
           runbook_url: docs/operations.md#proglogquorumatrisk
+      - alert: ProgLogArchiveBehind
+        expr: |
+          time() - proglog_archive_restorable_timestamp_seconds > 1200 and proglog_raft_is_leader == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The archive that {{ $labels.namespace }}/{{ $labels.pod }} writes is more than 20 minutes behind."
+          description: "A restore would lack all records since. status.archive says why."
+          runbook_url: docs/operations.md#proglogarchivebehind
       - alert: ProgLogCertificateExpires
         expr: |
           proglog_operator_certificate_expiry_timestamp_seconds - time() < 14 * 86400

@@ -41,6 +41,8 @@ extension ProgLogSpec {
     let kafka = try reader.object("kafka")
     self.kafka.usersSecret = try kafka.string("usersSecret", allowed: "a Secret's name", where: Syntax.isObjectName)
     self.kafka.autoCreatePartitions = try kafka.integer("autoCreatePartitions", in: 1...10_000)
+    archive = try Archive(reader.object("archive"))
+    restore = try Restore(reader.object("restore"))
     try checkNamesAreShown(reader)
   }
 

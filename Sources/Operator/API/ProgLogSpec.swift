@@ -34,6 +34,10 @@ struct ProgLogSpec: Sendable, Hashable {
   /// servers. In seconds.
   var versionDelay: Int64 = 86_400
   var kafka = Kafka()
+  /// Where the log is copied to all the time; nil: nowhere.
+  var archive: Archive?
+  /// What a new log begins with; nil: nothing.
+  var restore: Restore?
 
   struct Kafka: Sendable, Hashable {
     /// The Secret with those who log in with a password.

@@ -14,6 +14,8 @@ struct SpecReader {
     }
   }
 
+  var isEmpty: Bool { value.values.allSatisfy { $0 == .null } }
+
   /// A member, nil where it is absent or null.
   func member(_ name: String) -> JSONValue? { value[name] == .null ? nil : value[name] }
 

@@ -166,6 +166,10 @@ enum Names {
   static let kafkaUsersVolume = "proglog-kafka-users"
   static let kafkaUsersDirectory = "/etc/proglog-kafka-users"
   static let kafkaUsersFile = "users.yaml"
+  static let archiveVolume = "proglog-archive"
+  /// Also the name of the volume with its credentials.
+  static let restoreContainer = "proglog-restore"
+  static let restoringPodKey = "restoring-pod"
   static let certificateDirectory = "/etc/proglog-tls"
   static let volumeDirectory = "/var/lib/proglog"
   static let directories = [configurationDirectory, certificateDirectory, volumeDirectory]

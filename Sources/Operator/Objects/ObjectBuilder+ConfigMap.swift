@@ -8,6 +8,7 @@ extension ObjectBuilder {
       Names.addressesFile: addressesText(),
     ]
     if inputs.capabilities.hasTeams {
+      files[Names.restoringPodKey] = restoringPod
       files[Names.limitsFile] = limitsText
       files[Names.kafkaAddressesFile] = header + membersText(\.kafka)
     }

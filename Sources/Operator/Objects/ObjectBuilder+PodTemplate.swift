@@ -21,7 +21,8 @@ extension ObjectBuilder {
     if !spec.imagePullSecrets.isEmpty {
       pod["imagePullSecrets"] = .array(spec.imagePullSecrets.map { ["name": .string($0)] })
     }
-    if !spec.additions.initContainers.isEmpty { pod["initContainers"] = .array(spec.additions.initContainers) }
+    let initContainers = spec.additions.initContainers + restoreContainers
+    if !initContainers.isEmpty { pod["initContainers"] = .array(initContainers) }
     schedule(&pod)
     return ["metadata": ["labels": .object(labels), "annotations": .object(annotations)], "spec": pod]
   }
@@ -54,11 +55,12 @@ extension ObjectBuilder {
         "secret": ["secretName": .string(secret), "defaultMode": .integer(Self.secretMode), "optional": true],
       ])
     }
+    volumes += [archiveAccess, restoreAccess].flatMap { $0?.volumes ?? [] }
     return .array(volumes + spec.additions.volumes)
   }
 
   /// `fsGroup` makes the files' group logd's; others see nothing. Written in decimal, as JSON has no octal.
-  private static let secretMode: Int64 = 0o440
+  static let secretMode: Int64 = 0o440
 
   // MARK: Where pods run
 
@@ -138,6 +140,7 @@ extension ObjectBuilder {
         "name": .string(Names.kafkaUsersVolume), "mountPath": .string(Names.kafkaUsersDirectory), "readOnly": true,
       ])
     }
+    mounts += archiveAccess?.mounts ?? []
     return .array(mounts + spec.additions.volumeMounts)
   }
 
@@ -158,7 +161,7 @@ extension ObjectBuilder {
       variables.append(Self.variable(TopicsPreview.variable, TopicsPreview.value))
       variables.append(
         Self.variable(TopicsPreview.limitsVariable, "\(Names.configurationDirectory)/\(Names.limitsFile)"))
-      variables += kafkaVariables
+      variables += kafkaVariables + archiveVariables
     }
     return .array(variables + spec.additions.environment)
   }

@@ -67,6 +67,8 @@ extension ObjectBuilder {
     var serviceHosts: [String] = []
     /// How many pods may be evicted at once; nil: no budget is wanted.
     var disruptionsAllowed: Int?
+    /// Whether the log's cluster has ever begun.
+    var hasCluster = false
     /// `Names.restartAnnotation` of the ProgLog. Pods that were made under another one are restarted.
     var restartToken: String?
     /// What the ConfigMap that `spec.acl.configMap` names holds; nil: it is not there, and then nobody may do anything.

@@ -21,6 +21,7 @@ extension Planner {
   /// Bootstrap is done once in a log's life, on a server that was in no cluster, when no server was: an empty disk alone is
   /// never a reason (DESIGN: identity).
   private func firstStart(_ situation: Situation) -> [Step] {
+    if let failed = failedRestore(situation) { return [failed] }
     let missing = situation.wanted.filter { situation.cluster.reports[situation.podName($0)] == nil }
     guard missing.isEmpty else {
       // A pod that does not run says so itself.
@@ -41,6 +42,14 @@ extension Planner {
       ]
     }
     if let claim = staleClaim(situation) { return [claim] }
+    // A restored server begins its cluster by itself, and an empty log must never take its place.
+    guard situation.builder.restore == nil else {
+      return [
+        refuse(
+          .restoreFailed, situation.reference(pod: 0),
+          because: "its volume had an empty log before spec.restore was set: delete its claim and the pod")
+      ]
+    }
     let first = situation.podName(0)
     var step = administer(
       .bootstrap(at: first, clusterID: Self.clusterID(of: situation.builder.identity)), first, .firstStart,
@@ -65,7 +74,7 @@ extension Planner {
   /// `status.firstMember`: on which volume the log begins, written before it does and kept.
   func describeFirstMember(_ situation: Situation, in status: inout JSONValue) {
     let reports = situation.cluster.reports
-    guard situation.recordedFirstMember == nil, situation.recordedClusterID == nil,
+    guard situation.builder.restore == nil, situation.recordedFirstMember == nil, situation.recordedClusterID == nil,
       situation.cluster.clusterIDs.isEmpty,
       situation.statefulSet != nil, situation.wanted.allSatisfy({ reports[situation.podName($0)] != nil }),
       let first = reports[situation.podName(0)]?.identity
@@ -129,7 +138,9 @@ extension Planner {
         return administer(
           .promote(name, at: cluster.leaderPod ?? ""), name, .memberCaughtUp, because: "it has the whole log")
       }
-      let lag = member.progress.map { "it lacks \($0.lag) entries" } ?? "the leader has not heard from it yet"
+      let lag =
+        cluster.reports[name]?.problem ?? member.progress.map { "it lacks \($0.lag) entries" }
+        ?? "the leader has not heard from it yet"
       return pending(.memberCatchingUp, situation.reference(pod: name), because: lag)
     }
   }

@@ -91,6 +91,7 @@ extension Planner {
       })
     describeFirstMember(situation, in: &status)
     status["kafka"] = situation.builder.kafkaStatus
+    describeArchive(situation, in: &status)
     describeClusterVersion(situation, in: &status)
     describeRecovery(situation, in: &status)
   }

@@ -96,6 +96,7 @@ struct Planner: Sendable {
       builder.inputs.isTemplateKept = true
       builder.inputs.settingsInForce = Self.settingsInForce(builder.name, observation)
     }
+    builder.inputs.hasCluster = draft.recordedClusterID != nil || !cluster.clusterIDs.isEmpty
     builder.inputs.restartToken = observation.resource.annotations[Names.restartAnnotation]
     builder.inputs.teams = TeamUsers(observation, grants: builder.spec.grants)
     let access = Self.access(builder, observation)

@@ -107,6 +107,7 @@ struct Step: Sendable, Hashable {
     case serviceImmutable = "ServiceImmutable"
     case tlsModeImmutable = "TLSModeImmutable"
     case certificateInvalid = "CertificateInvalid"
+    case restoreFailed = "RestoreFailed"
     case clusterLost = "ClusterLost"
     case clustersDiffer = "ClustersDiffer"
     case quorumLost = "QuorumLost"

@@ -87,7 +87,8 @@ struct Reconciler: Sendable {
     let teamsPause = try await serveTeams(assessment, steps, logger: logger)
     let outcome = outcome(steps, assessment, hasActed: !executable.isEmpty)
     return outcome.noLater(than: observer.refusals.pause(for: key, at: assessment.observation.time))
-      .noLater(than: teamsPause).noLater(than: untilVersionRises(assessment))
+      .noLater(than: teamsPause).noLater(than: untilVersionRises(assessment)).noLater(
+        than: untilArchiveIsDue(assessment))
   }
 
   /// What there is, and what is to be done.
@@ -229,6 +230,14 @@ extension Reconciler {
     assessment.valid.flatMap { VersionRise($0.situation) }.map {
       .seconds(max(1, $0.due - assessment.observation.time))
     }
+  }
+
+  /// No watch tells when an archive begins to work.
+  private func untilArchiveIsDue(_ assessment: Assessment) -> Duration? {
+    guard let situation = assessment.valid?.situation, situation.builder.archive != nil,
+      let leader = situation.cluster.leader
+    else { return nil }
+    return leader.restorableUntil == nil || leader.archiveProblem != nil ? .seconds(15) : nil
   }
 
   private func untilCertificatesChange(_ assessment: Assessment) -> Duration {

@@ -116,6 +116,7 @@ extension TopicPlan.Change: CustomStringConvertible {
           partitions.map { "\($0) partitions" }, retention.map { _ in "what it keeps" }, owner.map { _ in "its owner" },
         ]
         .compactMap { $0 }.joined(separator: ", ")
+    case .setCleanup(let topic, let cleanup): "change topic '\(topic)': cleanup policy \(cleanup.policy.rawValue)"
     case .delete(let topic, _, let owner): "delete topic '\(topic)', whose ProgLogTopic \(owner.resource) is gone"
     }
   }

@@ -8,6 +8,7 @@ struct TopicPlan {
     /// - Parameters:
     ///   - partitions: nil: as they are; the same of the others.
     case alter(String, partitions: Int?, retention: TopicRetention?, owner: TopicOwner?)
+    case setCleanup(String, TopicCleanup)
     /// Its resource is gone and said that it goes with it.
     case delete(String, id: String, owner: TopicOwner)
   }
@@ -140,7 +141,14 @@ struct TopicPlan {
     let partitions = spec.partitions == topic.partitions.count ? nil : spec.partitions
     let retention = spec.retention == topic.retention ? nil : spec.retention
     let newOwner = topic.owner == owner.text ? nil : owner
-    if partitions == nil, retention == nil, newOwner == nil { return .served(topic) }
+    var cleanup = topic.cleanup
+    cleanup.policy = spec.cleanupPolicy ?? cleanup.policy
+    let isRestDone = partitions == nil && retention == nil && newOwner == nil
+    // Of two steps, the one that keeps more records comes first.
+    if cleanup != topic.cleanup, isRestDone || cleanup.policy == .compact {
+      return .changing(.setCleanup(spec.topic, cleanup))
+    }
+    if isRestDone { return .served(topic) }
     return .changing(.alter(spec.topic, partitions: partitions, retention: retention, owner: newOwner))
   }
 

@@ -7,6 +7,8 @@ struct TopicSpec: Sendable, Hashable {
   var topic: String
   var partitions = 1
   var retention = TopicRetention()
+  /// Nil: as the topic has it.
+  var cleanupPolicy: TopicCleanup.Policy?
   var whenDeleted = ProgLogSpec.Retention.retain
   /// Whether it may take over a topic that somebody else made.
   var adopts = false
@@ -23,6 +25,7 @@ struct TopicSpec: Sendable, Hashable {
       where: Syntax.isLogdDuration)
     retention.age = age.flatMap(Syntax.logdDuration)
     retention.bytes = try reader.integer("retentionBytes", in: 1...(1 << 50)).map { UInt64($0) }
+    cleanupPolicy = try reader.choice("cleanupPolicy")
     whenDeleted = try reader.choice("whenDeleted") ?? whenDeleted
     adopts = try reader.bool("adopt") ?? adopts
   }

@@ -67,6 +67,34 @@ import Testing
     #expect(cluster[.secret, "till", in: "shop"]?.content["data"]?["kafka-external-addrs"] != nil)
   }
 
+  @Test("a log that is to be restored never begins empty, and only its first pod may restore")
+  func restore() async throws {
+    apply(["restore": ["url": "s3://b"]])
+    _ = try await subject.settle()
+    #expect(subject.servers.group == nil)
+    #expect(ready(.progLog, "log", in: "default") == "RestoreFailed")
+    #expect(cluster[.configMap, "log-config"]?.content["data"]?["restoring-pod"] == "log-0")
+  }
+
+  @Test("no pod restores once the log has begun")
+  func lateRestore() async throws {
+    #expect(try await subject.settle())
+    apply(["restore": ["url": "s3://b"]])
+    #expect(try await subject.settle())
+    #expect(cluster[.configMap, "log-config"]?.content["data"]?["restoring-pod"] == "none")
+  }
+
+  @Test("a topic keeps its cleanup policy until its resource names another")
+  func cleanupPolicy() async throws {
+    for (policy, expected): (JSONValue, TopicCleanup.Policy) in [
+      ("compact", .compact), (.null, .compact), ("delete", .delete),
+    ] {
+      make(.progLogTopic, "prices", ["topic": "shop.prices", "cleanupPolicy": policy])
+      #expect(try await subject.settle())
+      #expect(topics["shop.prices"]?.cleanup.policy == expected)
+    }
+  }
+
   @Test("a team gets its topic, and a certificate with rights on topics of its prefix alone")
   func team() async throws {
     make(.progLogTopic, "orders", ["topic": "shop.orders", "partitions": 2])

@@ -45,6 +45,16 @@ spec:
             summary: {{ `ProgLog {{ $labels.namespace }}/{{ $labels.name }} has {{ $value }} voters that are ready: the next one lost takes the quorum.` | quote }}
             description: {{ `status.members says which server is away.` | quote }}
             runbook_url: {{ $runbooks }}#proglogquorumatrisk
+        - alert: ProgLogArchiveBehind
+          expr: |
+            time() - proglog_archive_restorable_timestamp_seconds > 1200 and proglog_raft_is_leader == 1
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: {{ `The archive that {{ $labels.namespace }}/{{ $labels.pod }} writes is more than 20 minutes behind.` | quote }}
+            description: {{ `A restore would lack all records since. status.archive says why.` | quote }}
+            runbook_url: {{ $runbooks }}#proglogarchivebehind
         - alert: ProgLogCertificateExpires
           expr: |
             proglog_operator_certificate_expiry_timestamp_seconds - time() < 14 * 86400

@@ -80,7 +80,92 @@ spec:
         format: int64
         minimum: 1
         maximum: 10000
+  archive:
+    description: Copies the log to object storage all the time, so that any second can be restored.
+    type: object
+    required: [url]
+    properties:
+      url:
+        description: The bucket and a folder in it, as `s3://BUCKET/FOLDER`. Each cluster has a folder of its own below.
+        type: string
+        maxLength: 512
+        pattern: '^s3:/(/[A-Za-z0-9][A-Za-z0-9._-]*)+/?$'
+      endpoint:
+        description: The service, such as `https://s3.example.com`. Absent means Amazon S3.
+        type: string
+        maxLength: 512
+        pattern: '^https?://([A-Za-z0-9.-]+|\[[0-9a-fA-F:]+\])(:[0-9]{1,5})?/?$'
+      region:
+        description: The bucket's region. Absent means us-east-1.
+        type: string
+        maxLength: 63
+        pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?$'
+      credentialsSecret:
+        description: >-
+          A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and ca.crt if the service needs it. Absent means the web identity of the pods'
+          service account.
+        type: string
+        maxLength: 253
+        pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'
+      interval:
+        description: How often new records are uploaded, which is how much a restore may lack. Absent means 10s.
+        type: string
+        maxLength: 4
+        pattern: '^[1-9][0-9]{0,2}s$'
+      retention:
+        description: How far back a restore can go. Absent means 7d.
+        type: string
+        maxLength: 6
+        pattern: '^[1-9][0-9]{0,4}[mhd]$'
+  restore:
+    description: Begins a new log with what an archive has. It has no effect on a log that has begun.
+    type: object
+    required: [url]
+    properties:
+      url:
+        description: The bucket and a folder in it, as `s3://BUCKET/FOLDER`. Each cluster has a folder of its own below.
+        type: string
+        maxLength: 512
+        pattern: '^s3:/(/[A-Za-z0-9][A-Za-z0-9._-]*)+/?$'
+      endpoint:
+        description: The service, such as `https://s3.example.com`. Absent means Amazon S3.
+        type: string
+        maxLength: 512
+        pattern: '^https?://([A-Za-z0-9.-]+|\[[0-9a-fA-F:]+\])(:[0-9]{1,5})?/?$'
+      region:
+        description: The bucket's region. Absent means us-east-1.
+        type: string
+        maxLength: 63
+        pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?$'
+      credentialsSecret:
+        description: >-
+          A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and ca.crt if the service needs it. Absent means the web identity of the pods'
+          service account.
+        type: string
+        maxLength: 253
+        pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'
+      clusterID:
+        description: The `status.clusterID` of the log that was archived. Absent means the only one in the archive.
+        type: string
+        maxLength: 255
+        pattern: '^[A-Za-z0-9._-]+$'
+      time:
+        description: What was appended later is left out, such as after `2026-11-21T15:04:05Z`. Absent means nothing is.
+        type: string
+        maxLength: 40
+        pattern: '^[0-9-]{10}T[0-9:.]{8,}(Z|[+-][0-9:]{5})$'
 status:
+  archive:
+    description: How far the archive is.
+    type: object
+    properties:
+      restorableUntil:
+        description: The log can be restored up to this moment at least. It is renewed about every ten minutes.
+        type: string
+        format: date-time
+      problem:
+        description: Why uploads fail.
+        type: string
   kafka:
     description: What clients of Kafka take for `bootstrap.servers`.
     type: object

@@ -111,6 +111,11 @@ spec:
                   format: int64
                   minimum: 1
                   maximum: 1125899906842624
+                cleanupPolicy:
+                  description: >-
+                    With compact, each key keeps its newest record, and retention does not apply. Absent leaves a topic as it is, and means delete for a new one.
+                  type: string
+                  enum: [delete, compact, "compact,delete"]
                 whenDeleted:
                   description: >-
                     What happens to the topic when this resource is deleted. Retain keeps it with its records, and a resource of the same name takes it over.

@@ -1,0 +1,77 @@
+import Basics
+import KubernetesClient
+
+/// What an archive and a restore add to the pods: nothing, unless the servers have topics.
+extension ObjectBuilder {
+  /// A bucket as one container reaches it.
+  struct BucketAccess {
+    let bucket: ProgLogSpec.Bucket
+    let volume: String
+
+    var variables: [JSONValue] {
+      let values = [
+        ("AWS_ENDPOINT_URL", bucket.endpoint), ("AWS_REGION", bucket.region),
+        ("PROGLOG_ARCHIVE_CREDENTIALS_DIR", bucket.credentialsSecret.map { _ in "/etc/\(volume)" }),
+      ]
+      return values.compactMap { name, value in value.map { variable(name, $0) } }
+    }
+
+    var mounts: [JSONValue] {
+      bucket.credentialsSecret == nil
+        ? [] : [["name": .string(volume), "mountPath": .string("/etc/\(volume)"), "readOnly": true]]
+    }
+
+    /// A missing Secret must not keep a server from starting.
+    var volumes: [JSONValue] {
+      guard let secret = bucket.credentialsSecret else { return [] }
+      return [
+        [
+          "name": .string(volume),
+          "secret": ["secretName": .string(secret), "defaultMode": .integer(secretMode), "optional": true],
+        ]
+      ]
+    }
+  }
+
+  var archive: ProgLogSpec.Archive? { inputs.capabilities.hasTeams ? spec.archive : nil }
+  var restore: ProgLogSpec.Restore? { inputs.capabilities.hasTeams ? spec.restore : nil }
+  var archiveAccess: BucketAccess? { archive.map { BucketAccess(bucket: $0.bucket, volume: Names.archiveVolume) } }
+  var restoreAccess: BucketAccess? { restore.map { BucketAccess(bucket: $0.bucket, volume: Names.restoreContainer) } }
+
+  var archiveVariables: [JSONValue] {
+    let values = [("URL", archive?.bucket.url), ("INTERVAL", archive?.interval), ("RETENTION", archive?.retention)]
+    return values.compactMap { name, value in value.map { Self.variable("PROGLOG_ARCHIVE_\(name)", $0) } }
+      + (archiveAccess?.variables ?? [])
+  }
+
+  /// For the ConfigMap: the pod that restores. Once the cluster exists, an empty volume is filled by the other members instead. Were
+  /// this in the pod's template, that change would restart all servers.
+  var restoringPod: String? { restore.map { _ in inputs.hasCluster ? "none" : Names.pod(name, 0) } }
+
+  var restoreContainers: [JSONValue] {
+    guard let restore, let access = restoreAccess else { return [] }
+    let arguments = [
+      "restore", restore.bucket.url, "--data-dir=\(Names.dataDirectory)", "--only-on=$(RESTORING_POD)",
+      restore.clusterID.map { "--cluster=\($0)" }, restore.time.map { "--to=\($0)" },
+    ]
+    let source: JSONValue = [
+      "name": .string(Names.configMap(name)), "key": .string(Names.restoringPodKey), "optional": true,
+    ]
+    let variables: [JSONValue] = [
+      Self.variable(TopicsPreview.variable, TopicsPreview.value),
+      Self.variable("LOGD_NODE_NAME", from: "metadata.name"),
+      ["name": "RESTORING_POD", "valueFrom": ["configMapKeyRef": source]],
+    ]
+    let data: JSONValue = ["name": .string(Names.dataVolume), "mountPath": .string(Names.volumeDirectory)]
+    var restoring: JSONValue = [
+      "name": .string(Names.restoreContainer), "command": ["/usr/local/bin/logctl"],
+      "terminationMessagePolicy": "FallbackToLogsOnError",
+    ]
+    restoring["args"] = .array(arguments.compactMap { $0.map(JSONValue.string) })
+    restoring["env"] = .array(variables + access.variables + spec.additions.environment)
+    restoring["volumeMounts"] = .array([data] + access.mounts + spec.additions.volumeMounts)
+    let server = container()
+    for field in ["image", "imagePullPolicy", "securityContext", "resources"] { restoring[field] = server[field] }
+    return [restoring]
+  }
+}

@@ -1,0 +1,68 @@
+extension ProgLogSpec {
+  /// A folder in object storage, and the way to it.
+  struct Bucket: Sendable, Hashable {
+    var url: String
+    /// Nil: Amazon's.
+    var endpoint: String?
+    var region: String?
+    /// Nil: the pods' own identity.
+    var credentialsSecret: String?
+  }
+
+  /// Times are as logd reads them; nil leaves them to logd.
+  struct Archive: Sendable, Hashable {
+    var bucket: Bucket
+    var interval: String?
+    var retention: String?
+  }
+
+  struct Restore: Sendable, Hashable {
+    var bucket: Bucket
+    /// Nil: the only one there.
+    var clusterID: String?
+    /// RFC 3339; nil: the newest moment.
+    var time: String?
+  }
+}
+
+extension ProgLogSpec.Bucket {
+  fileprivate init?(_ reader: SpecReader) throws(InvalidSpec) {
+    guard !reader.isEmpty else { return nil }
+    url = try reader.required(
+      "url",
+      reader.string("url", allowed: "s3://BUCKET or s3://BUCKET/FOLDER") {
+        $0.wholeMatch(of: #/s3:/(/[A-Za-z0-9][A-Za-z0-9._-]*)+/?/#) != nil
+      })
+    endpoint = try reader.string("endpoint", allowed: "https://HOST or http://HOST:PORT") {
+      $0.wholeMatch(of: #/https?://([A-Za-z0-9.-]+|\[[0-9a-fA-F:]+\])(:[0-9]{1,5})?/?/#) != nil
+    }
+    region = try reader.string("region", longest: 63, allowed: "a region such as eu-central-1", where: Syntax.isLabel)
+    credentialsSecret = try reader.string("credentialsSecret", allowed: "a Secret's name", where: Syntax.isObjectName)
+  }
+}
+
+extension ProgLogSpec.Archive {
+  init?(_ reader: SpecReader) throws(InvalidSpec) {
+    guard let bucket = try ProgLogSpec.Bucket(reader) else { return nil }
+    self.bucket = bucket
+    interval = try reader.string("interval", longest: 4, allowed: "1s to 999s") {
+      $0.wholeMatch(of: /[1-9][0-9]{0,2}s/) != nil
+    }
+    retention = try reader.string("retention", longest: 6, allowed: "a number followed by m, h or d, such as 30d") {
+      $0.wholeMatch(of: /[1-9][0-9]{0,4}[mhd]/) != nil
+    }
+  }
+}
+
+extension ProgLogSpec.Restore {
+  init?(_ reader: SpecReader) throws(InvalidSpec) {
+    guard let bucket = try ProgLogSpec.Bucket(reader) else { return nil }
+    self.bucket = bucket
+    clusterID = try reader.string(
+      "clusterID", longest: 255, allowed: "status.clusterID of the log that was archived",
+      where: Syntax.isPartOfTopicName)
+    time = try reader.string("time", longest: 40, allowed: "a time such as 2026-11-21T15:04:05Z") {
+      $0.wholeMatch(of: /[0-9-]{10}T[0-9:.]{8,}(Z|[+-][0-9:]{5})/) != nil
+    }
+  }
+}
