@@ -11,7 +11,8 @@ enum Benchmarks {
     StreamEchoBenchmark.self, ProduceBenchmark.self, MemoryBenchmark.self, ReplicatedUnaryBenchmark.self,
     ReplicatedStreamBenchmark.self, WrittenBytesBenchmark.self, AllocationBenchmark.self, LaggingFollowerBenchmark.self,
     AuthorizationBenchmark.self, SecureBenchmark.self, TracesBenchmark.self, IdleClusterBenchmark.self,
-    TopicsBenchmark.self, KafkaBenchmark.self,
+    TopicsBenchmark.self, KafkaBenchmark.self, EarlierReleaseBenchmark.self, ColdReadBenchmark.self,
+    MergeBenchmark.self,
   ]
 
   static func main() async throws {
@@ -39,6 +40,9 @@ enum Benchmarks {
     defer { try? FileManager.default.removeItem(atPath: directory) }
 
     let grpcGo = try await GRPCGo.build()
+    for peer in ["etcd", ServerCluster.natsServer, KafkaBenchmark.tansu] {
+      print(try await TestSupport.run("/usr/bin/env", [peer, "--version"]).output.prefix { $0 != "\n" })
+    }
     var table = ResultTable()
     // What was measured before something failed is worth having, too.
     defer {

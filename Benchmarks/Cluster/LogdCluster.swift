@@ -3,14 +3,16 @@ import TestSupport
 extension ServerCluster {
   /// Ours, with the defaults. The first node begins the cluster and the others join it.
   static func logd(
-    _ environment: BenchmarkEnvironment, variables: (Int) -> [String: String] = { _ in [:] }
+    _ environment: BenchmarkEnvironment, program: String = Products.path("logd"), name: String = "logd",
+    variables: (Int) -> [String: String] = { _ in [:] }
   ) async throws -> ServerCluster {
     let ports = try freePorts(size)
     let nodes = ports.indices.map { index in
       Node(
-        executable: Products.path("logd"),
+        executable: program,
         arguments: [
-          "--node-name", "node-\(index + 1)", "--data-dir", "\(environment.directory)/logd-\(index + 1)", "--bind-addr",
+          "--node-name", "node-\(index + 1)", "--data-dir", "\(environment.directory)/\(name)-\(index + 1)",
+          "--bind-addr",
           "127.0.0.1:0", "--rpc-port", "\(ports[index])", "--http-port", "0", "--ops-port", "0",
         ] + (index == 0 ? ["--bootstrap"] : ["--start-join-addrs", "127.0.0.1:\(ports[0])"]),
         environment: variables(index), address: "127.0.0.1:\(ports[index])",

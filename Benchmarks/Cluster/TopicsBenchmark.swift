@@ -44,6 +44,23 @@ struct TopicsBenchmark: Benchmark {
         "Produce to one topic, \(Self.callers) callers", ours: turns[1].rates, peer: "log.v1", values: turns[2].rates,
         unit: "calls/s", goal: .none),
       .processorTime(turns[1], peer: "log.v1", turns[2]),
+    ] + (try await besideJetStream(cluster, environment))
+  }
+
+  /// Both sync before they answer. Last, for a thousand Raft groups take processor time even when they are idle.
+  private func besideJetStream(_ ours: ServerCluster, _ environment: BenchmarkEnvironment) async throws -> [Measurement]
+  {
+    let peer = try await ServerCluster.nats(environment, syncsAlways: true)
+    defer { withExtendedLifetime((ours, peer)) {} }
+    let streams = peer.target(kind: "jetstream-1000")
+    _ = try await environment.grpcGo.leader(of: streams, within: .seconds(600))
+    let turns = try await environment.grpcGo.load(
+      [ours.target(kind: "topics-1000"), streams], Load(callers: Self.callers))
+    return [
+      Measurement(
+        "Produce to \(Self.topics) topics, \(Self.callers) callers", ours: turns[0].rates, peer: "JetStream",
+        values: turns[1].rates, unit: "calls/s", goal: .none),
+      .processorTime(turns[0], peer: "JetStream", turns[1]),
     ]
   }
 

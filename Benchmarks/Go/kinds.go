@@ -46,6 +46,7 @@ var kinds = map[string]kind{
 	"produce-tls":        {system{}, over(mutualTLS, callProduce)},
 	"produce-stream-tls": {system{}, over(mutualTLS, callProduceStream)},
 	"put":                {etcd, overGRPC(callPut)},
+	"jetstream-1000":     {system{leader: makeStreams}, openStreams},
 	"jetstream":          {jetStream, openJetStream},
 }
 
