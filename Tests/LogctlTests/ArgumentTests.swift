@@ -65,7 +65,7 @@ struct ArgumentTests {
         ["topics", "create", "a", "--retention-bytes", "1GB"], "'1GB' is not a size: write bytes, or a number with KiB"
       ),
       (["topics", "create", "a", "--retention-bytes", "99999999999TiB"], "'99999999999TiB' is out of range"),
-      (["topics", "alter", "a"], "say what to change: --partitions, --retention-age or --retention-bytes"),
+      (["topics", "alter", "a"], "say what to change: --partitions, --cleanup, --retention-age or --retention-bytes"),
     ])
   func refuses(arguments: [String], message: String) {
     do {
