@@ -21,7 +21,7 @@ import Testing
     return result.output.split(separator: "\n").map(String.init)
   }
 
-  @Test("a log of version 1 is read, written and restarted", arguments: ["closed", "killed"])
+  @Test("a log of version 1 is read, written and restarted, and takes topics", arguments: ["closed", "killed"])
   func versionOne(name: String) async throws {
     let directory = try TemporaryDirectory()
     let data = directory.file("data")
@@ -30,12 +30,25 @@ import Testing
     #expect(verified.status == 0, "\(verified.output)\(verified.errors)")
 
     var expected = Array(Self.records[64...])
-    for round in 1...2 {
-      let node = try await LogdProcess(dataDirectory: data, arguments: Self.settings)
+    let rounds: [[(command: String, output: String)]] = [
+      [], [],
+      [
+        ("cluster upgrade --yes", "the cluster has version 2"), ("topics create orders", "has 1 partition"),
+        ("produce --topic orders chair", "0\t0"),
+      ], [("consume --topic orders", "chair")],
+    ]
+    for (round, steps) in rounds.enumerated() {
+      let environment = steps.isEmpty ? [:] : ["PROGLOG_PREVIEW": "topics"]
+      let node = try await LogdProcess(dataDirectory: data, arguments: Self.settings, environment: environment)
       #expect(try await consume(node, from: 64) == expected)
       let appended = try await run(Products.path("logctl"), ["produce", "--addr", node.rpcAddress, "round \(round)"])
       #expect(appended.output == "\(64 + expected.count)\n", "\(appended.errors)")
       expected.append("round \(round)")
+      for (command, output) in steps {
+        let arguments = command.split(separator: " ").map(String.init) + ["--addr", node.rpcAddress]
+        let result = try await run(Products.path("logctl"), arguments, environment: environment)
+        #expect(result.output.hasSuffix(output + "\n"), "\(command): \(result.errors)")
+      }
       #expect(try await node.stop() == 0)
     }
   }
