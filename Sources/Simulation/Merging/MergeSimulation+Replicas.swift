@@ -197,7 +197,10 @@ extension MergeSimulation {
 
   /// As `logctl log verify` finds out.
   private func isSound(_ replica: MergingReplica) -> Bool {
-    guard replica.isCurrent, replica.keeper.report.isCopy(of: model.state.manifest) else { return false }
+    // After a snapshot it sends some readers elsewhere until its keeper has run, even if there are no files.
+    guard replica.isCurrent, replica.log.isContiguous, replica.keeper.report.isCopy(of: model.state.manifest) else {
+      return false
+    }
     if replica.mayLack {
       replica.mayLack = replica.log.merged.files.count { (try? replica.log.merged.verify($0)) == nil } > 0
     }
