@@ -7,7 +7,7 @@ extension RecordBatch {
   /// - Parameter baseOffsets: of each batch; nil: those that they have. They are written into the entry, for a batch may share its bytes with
   ///   what came from a socket, and would be copied for it.
   package init(
-    topics batches: some Collection<(partition: PartitionNumber, batch: TopicBatch)>, baseOffsets: [Offset]? = nil
+    topics batches: [(partition: PartitionNumber, batch: TopicBatch)], baseOffsets: [Offset]? = nil
   ) {
     let bytes = batches.reduce(0) { $0 + BatchLayout.stampBytes + $1.batch.byteCount }
     var buffer = Self.version2(capacity: bytes)

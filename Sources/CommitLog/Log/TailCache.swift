@@ -43,8 +43,11 @@ struct TailCache {
   private mutating func removed(_ batch: RecordBatch, _ remove: (inout CircularBuffer<PartitionBatch>) -> Void) {
     bytes -= Self.cost(batch)
     for part in batch.topicParts {
-      remove(&partitions[part.partition, default: []])
-      if partitions[part.partition]?.isEmpty == true { partitions[part.partition] = nil }
+      guard let place = partitions.index(forKey: part.partition) else {
+        preconditionFailure("the cache lacks partition \(part.partition) of entry \(batch.index)")
+      }
+      remove(&partitions.values[place])
+      if partitions.values[place].isEmpty { partitions.remove(at: place) }
     }
   }
 

@@ -109,6 +109,9 @@ package struct TopicTable: Hashable, Sendable {
   // MARK: Places
 
   func place(of partition: PartitionNumber) -> Int? {
+    // Each batch asks this. Numbers have no gaps behind the last deleted topic, so counting from the end mostly saves the search.
+    let guess = rows.count - 1 - (Int(rows.last?.partition.number.rawValue ?? 0) - Int(partition.rawValue))
+    if rows.indices.contains(guess), rows[guess].partition.number == partition { return guess }
     let place = rows.sortedIndex { $0.partition.number < partition }
     return place < rows.count && rows[place].partition.number == partition ? place : nil
   }

@@ -149,7 +149,7 @@ extension Replica {
       var place = ProducedRecord(offset: proposal.baseOffset, term: proposal.term)
       for completion in proposal.completions {
         completion(.success(place))
-        place.offset = place.offset.advanced(by: 1)
+        place.offset = Offset(place.offset.rawValue + 1)
       }
       place = ProducedRecord(offset: proposal.baseOffset, term: proposal.term, isDuplicate: true)
       for completion in proposal.retries { completion(.success(place)) }

@@ -127,6 +127,16 @@ final class LogProduceMethods: ProduceMethods {
     _ contents: ProduceContents, for call: RPCCall, trace: TraceContext?, handedOver: @escaping () -> Void,
     completion: @escaping (Result<AppendedRecords, ProduceRefusal>) -> Void
   ) {
+    // The most frequent request, with one closure instead of two.
+    if case .record(let value) = contents {
+      log.produce(value, trace: trace) { result in
+        completion(
+          result.map { AppendedRecords(place: $0, count: nil) }.mapError {
+            ProduceRefusal($0, self.addresses, for: call)
+          })
+      }
+      return handedOver()
+    }
     log.append(contents, trace: trace, handedOver: handedOver) { result in
       completion(result.mapError { ProduceRefusal($0, self.addresses, for: call) })
     }

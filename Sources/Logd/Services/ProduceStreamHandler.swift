@@ -25,6 +25,9 @@ final class ProduceStreamHandler<Methods: ProduceMethods>: RPCCallHandler {
     self.call = call
   }
 
+  // Called through a protocol, so that it would otherwise look up its types for each record.
+  @specialized(where Methods == LogProduceMethods)
+  @specialized(where Methods == TopicProduceMethods)
   func receive(_ message: ByteBuffer) {
     guard failure == nil else { return }
     do {
@@ -41,10 +44,9 @@ final class ProduceStreamHandler<Methods: ProduceMethods>: RPCCallHandler {
       unacknowledgedBytes += bytes
       isHandingOver = true
       let span = tracer?.followPart("request", of: call, below: decoded.trace)
-      methods.append(decoded.contents, for: call, trace: span?.traceContext) {
-        guard wait > .zero else { return self.takeNext() }
-        self.call.eventLoop.assumeIsolated().scheduleTask(in: wait) { self.takeNext() }
-      } completion: { result in
+      // A closure that holds only `self` needs no allocation.
+      let handedOver = wait > .zero ? { self.takeNext(after: wait) } : { self.takeNext() }
+      methods.append(decoded.contents, for: call, trace: span?.traceContext, handedOver: handedOver) { result in
         if let span {
           self.methods.describe(result, on: span)
           span.end()
@@ -56,6 +58,10 @@ final class ProduceStreamHandler<Methods: ProduceMethods>: RPCCallHandler {
     }
     pauseOrResume()
     finishIfDone()
+  }
+
+  private func takeNext(after wait: TimeAmount) {
+    call.eventLoop.assumeIsolated().scheduleTask(in: wait) { self.takeNext() }
   }
 
   private func takeNext() {

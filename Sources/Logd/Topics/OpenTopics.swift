@@ -88,7 +88,7 @@ struct OpenTopics<Completion> {
 
   /// - Parameter next: the offset that each partition's next record gets.
   consuming func close(next: (PartitionNumber) -> Offset) -> Closed {
-    var offsets: [PartitionNumber: Offset] = [:]
+    var offsets = [PartitionNumber: Offset](minimumCapacity: batches.count)
     var bases: [Offset] = []
     var parts: [(partition: PartitionNumber, batch: TopicBatch)] = []
     var records = 0
@@ -105,7 +105,7 @@ struct OpenTopics<Completion> {
         TopicPlace(
           partition: parts[part.batch].partition, offset: bases[part.batch].advanced(by: part.first), count: part.count)
       }
-      return (call.completion, places)
+      return (completion: call.completion, places: places)
     }
     return Closed(entry: RecordBatch(topics: parts, baseOffsets: bases), calls: calls, records: records)
   }
