@@ -187,14 +187,20 @@ struct SerfInteroperationTests {
   func weRotate() async throws {
     let rotation = try await Rotation()
     let node = rotation.ours.node
+    // Queries and answers are datagrams with a deadline. As with `serf keys`, one asks again if a member was not heard.
+    func ask(_ request: KeyringRequest) async throws -> KeyringReport {
+      try await eventually("all three answer \(request.queryName)") {
+        let report = try await node.changeKeyrings(request)
+        return report.answers.count == 3 ? report : nil
+      }
+    }
     for request in [KeyringRequest.install(rotation.new), .use(rotation.new), .remove(rotation.old)] {
-      let report = try await node.changeKeyrings(request)
+      let report = try await ask(request)
       #expect(report.isComplete, "\(request.queryName): \(report)")
     }
-    let report = try await node.changeKeyrings(.list)
-    #expect(report.answers.count == 3)
+    let report = try await ask(.list)
     #expect(report.answers.values.allSatisfy { $0.keys == [rotation.new.base64] }, "\(report)")
-    let failed = try await node.changeKeyrings(.use(rotation.old))
+    let failed = try await ask(.use(rotation.old))
     #expect(!failed.isComplete)
     // An older memberlist begins it with a capital letter.
     #expect(Set(failed.answers.values.map { $0.message.lowercased() }) == ["requested key is not in the keyring"])
