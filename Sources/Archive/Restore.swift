@@ -56,7 +56,9 @@ package struct Restore {
       let next = log.acceptedEnd.nextIndex.advanced(by: waiting.count)
       if piece.entries.upperBound > next { waiting += try await entries(of: piece).filter { $0.index >= next } }
       let isEarlier = time.map { piece.until.believable < $0 } ?? true
-      let last = waiting.lastIndex { isEarlier || $0.appendTime <= until || $0.index < backup.base.entries.upperBound }
+      // Pieces overlap, so what waits may come from a later one that began further back.
+      let certainEnd = max(backup.base.entries.upperBound, isEarlier ? piece.entries.upperBound : LogIndex(0))
+      let last = waiting.lastIndex { $0.index < certainEnd || $0.appendTime <= until }
       try append(waiting.prefix((last ?? -1) + 1), to: log, keeper)
       waiting.removeFirst((last ?? -1) + 1)
       done += piece.bytes

@@ -14,6 +14,10 @@ import Testing
     }
   }
 
+  @Test func `A restore stops at its time where a later piece encloses an earlier one`() async throws {
+    #expect(try await MergeSimulation.run(seed: 95012)["restores", default: 0] > 0)
+  }
+
   /// No simulation writes two billion records; `CompactionTests` finds the narrow difference.
   @Test(arguments: PlantedMergeFault.allCases.filter { $0 != .narrowDifference })
   func `A planted fault is found`(fault: PlantedMergeFault) async {
