@@ -136,7 +136,8 @@ private struct MergePace {
     let due = stepStart + .seconds(inStep) / files.settings.rate
     repeat {
       guard !files.isStopping.load(ordering: .relaxed) else { throw CancellationError() }
-      usleep(UInt32(max(0, min(due - .now, NodeFiles.lookInterval) / .microseconds(1))))
+      let microseconds = UInt32(max(0, min(due - .now, NodeFiles.lookInterval) / .microseconds(1)))
+      usleep(microseconds)  // Keeps the merge rate; a merge runs on a pool thread and cannot await.
     } while .now < due
     (stepStart, inStep) = (.now, 0)
   }
