@@ -1,4 +1,4 @@
-# The images of logd (with logctl inside) and of the operator: `make build-docker`.
+# The images of logd and of the operator, which share one layer with logctl in it: `make build-docker`.
 #
 # The final images have no base image: they hold the program, the shared libraries that it links (glibc, libstdc++, zlib, snappy, lz4, zstd),
 # CA certificates and the few files of /etc that glibc reads. hack/kube/image collects them, here and without an engine.
@@ -16,30 +16,28 @@ COPY Sources Sources
 # The manifest names the benchmarks and the test targets too, and the package manager wants their folders.
 COPY Benchmarks Benchmarks
 COPY Tests Tests
-RUN swift build -c release --static-swift-stdlib --product logd \
-  && swift build -c release --static-swift-stdlib --product logctl \
-  && swift build -c release --static-swift-stdlib --product proglog-operator
+COPY Fuzzing Fuzzing
+COPY hack/build hack/common.sh hack/
+RUN hack/build proglog logctl && strip -o /logctl .build/release/logctl
 COPY hack/kube/image hack/kube/image
-RUN bin=$(swift build -c release --static-swift-stdlib --show-bin-path) \
-  && mkdir -p /image/logd /image/operator \
-  && hack/kube/image --strip --tag logd --entrypoint /usr/local/bin/logd \
-    "$bin/logd:/usr/local/bin/logd" "$bin/logctl:/usr/local/bin/logctl" > /image/logd.tar \
-  && hack/kube/image --strip --tag operator --entrypoint /usr/local/bin/proglog-operator \
-    "$bin/proglog-operator:/usr/local/bin/proglog-operator" > /image/operator.tar \
-  && for name in logd operator; do \
-    tar -xOf /image/$name.tar --wildcards '*/layer.tar' | tar -xp -C /image/$name; \
-  done
+RUN program=.build/release/proglog \
+  && hack/kube/image --strip --tag proglog --entrypoint /usr/local/bin/logd \
+    $program:/usr/local/bin/logctl $program:/usr/local/bin/logd $program:/usr/local/bin/proglog-operator > /image.tar \
+  && mkdir /image && tar -xOf /image.tar --wildcards '*/layer.tar' | tar -xp -C /image
 
-FROM scratch AS operator
-COPY --from=build /image/operator /
+# For downloads: logctl alone, which works under any name.
+FROM scratch AS logctl
+COPY --from=build /logctl /
+
+FROM scratch AS programs
+COPY --from=build /image /
 ENV PATH=/usr/local/bin:/usr/bin:/bin
 USER 65532:65532
+
+FROM programs AS operator
 EXPOSE 8081
 ENTRYPOINT ["/usr/local/bin/proglog-operator"]
 
-FROM scratch AS logd
-COPY --from=build /image/logd /
-ENV PATH=/usr/local/bin:/usr/bin:/bin
-USER 65532:65532
-EXPOSE 8400 8401 8401/udp 8080 8402
+FROM programs AS logd
+EXPOSE 8400 8401 8401/udp 8080 8402 9092
 ENTRYPOINT ["/usr/local/bin/logd"]

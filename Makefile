@@ -19,7 +19,7 @@ deps: ## Install what building and testing need (apt packages, .venv); run and t
 	@hack/deps
 
 build: ## Build logd, logctl and proglog-operator for release, into .build/release
-	for product in logd logctl proglog-operator; do swift build -c release --static-swift-stdlib --product $$product; done
+	hack/build logd logctl proglog-operator
 
 run: deps ## Start a Kubernetes, install the operator, make a log, produce and consume
 	@hack/run
@@ -49,7 +49,7 @@ crash: ## Kill a server under load, ROUNDS times (default 200), and look for los
 	PROGLOG_CRASH_ROUNDS=$(or $(ROUNDS),200) swift test --skip-build --filter ClusterTests.CrashTests
 
 cluster-faults: ## Kill, stop, cut off, fill and wipe nodes of clusters under load, ROUNDS times each (default 100); SEED=N
-	swift build -c release --static-swift-stdlib --product logd
+	hack/build logd
 	swift build --build-tests
 	PROGLOG_LOGD=$(CURDIR)/.build/release/logd PROGLOG_CLUSTER_ROUNDS=$(or $(ROUNDS),100) \
 		$(if $(SEED),PROGLOG_CLUSTER_SEED=$(SEED)) swift test --skip-build --filter ClusterTests.ReplicationTests
@@ -62,13 +62,13 @@ ifeq ($(WHAT),operator)
 	PROGLOG_TRACES=1 swift build -c release -Xswiftc -enable-testing --scratch-path .build/traces --product OperatorTraces
 	.build/traces/release/OperatorTraces $(if $(SEEDS),--seeds $(SEEDS)) $(if $(FIRST),--first $(FIRST))
 else
-	swift build -c release --static-swift-stdlib --product Simulate
+	hack/build Simulate
 	.build/release/Simulate $(or $(WHAT),log) $(if $(SEEDS),--seeds $(SEEDS)) $(if $(FIRST),--first $(FIRST))
 endif
 
 bench: ## Build and run the benchmarks; BENCH="NAME..." chooses
 	@hack/deps --all
-	for product in logd logctl EchoServer Benchmarks; do swift build -c release --static-swift-stdlib --product $$product; done
+	hack/build logd logctl EchoServer Benchmarks
 	sync # what the build has left for the disk to write would be measured
 	.build/release/Benchmarks $(BENCH)
 

@@ -6,6 +6,8 @@ import PackageDescription
 let buildsFuzzers = Context.environment["PROGLOG_FUZZERS"] != nil
 /// `make simulate WHAT=operator` sets this: the traces of the operator's tests are then a program, built for release.
 let buildsTraces = Context.environment["PROGLOG_TRACES"] != nil
+/// `hack/build` sets this. It turns off the run-time checks of exclusive access in the dependencies; our own code keeps them.
+let buildsRelease = Context.environment["PROGLOG_RELEASE"] != nil
 
 /// One set of rules for every target of ours: Swift 6 mode, the upcoming features, and no warnings.
 let swiftSettings: [SwiftSetting] =
@@ -17,20 +19,20 @@ let swiftSettings: [SwiftSetting] =
     .enableUpcomingFeature("NonisolatedNonsendingByDefault"),
     .treatAllWarnings(as: .error),
   ] + (buildsFuzzers ? [.unsafeFlags(["-sanitize=fuzzer,address"])] : [])
+  + (buildsRelease ? [.unsafeFlags(["-Xfrontend", "-enforce-exclusivity=checked"])] : [])
 
-/// A program of ours. For the harnesses, which have a main function of their own or libFuzzer's, it is a library, whose own
-/// has another name.
-func program(
-  _ name: String, dependencies: [Target.Dependency], resources: [Resource] = [], settings: [SwiftSetting] = []
-) -> Target {
-  guard buildsFuzzers || buildsTraces else {
-    return .executableTarget(
-      name: name, dependencies: dependencies, resources: resources, swiftSettings: swiftSettings + settings)
-  }
-  let entryPoint = ["-Xfrontend", "-entry-point-function-name", "-Xfrontend", "\(name)_main"]
-  return .target(
-    name: name, dependencies: dependencies, resources: resources,
-    swiftSettings: swiftSettings + settings + [.unsafeFlags(entryPoint)])
+/// The executables, each a few lines in Sources/Programs around libraries. The images have `proglog`, which is all three in one file.
+let programs: [(product: String, target: String, libraries: [Target.Dependency])] = [
+  ("logd", "LogdMain", ["Logd"]),
+  ("logctl", "LogctlMain", ["Logctl"]),
+  ("proglog-operator", "OperatorMain", ["Operator"]),
+  ("proglog", "CombinedMain", ["Logd", "Logctl", "Operator"]),
+]
+
+let programTargets: [Target] = programs.map {
+  .executableTarget(
+    name: $0.target, dependencies: $0.libraries + ["CEmptyICUData"], path: "Sources/Programs/\($0.target)",
+    swiftSettings: swiftSettings)
 }
 
 /// What debug builds can plant in the Raft core and the server, for the tests to find; see PlantedBug.swift.
@@ -120,13 +122,7 @@ let package = Package(
   name: "proglog",
   platforms: [.macOS(.v15)],
   products: [.library(name: "ProgLogClient", targets: ["ProgLogClient"])]
-    + (buildsFuzzers || buildsTraces
-      ? []
-      : [
-        .executable(name: "logd", targets: ["Logd"]),
-        .executable(name: "logctl", targets: ["Logctl"]),
-        .executable(name: "proglog-operator", targets: ["Operator"]),
-      ]),
+    + programs.map { .executable(name: $0.product, targets: [$0.target]) },
   dependencies: [
     // A double-ended queue that does not move its elements.
     .package(url: "https://github.com/apple/swift-collections", from: "1.6.0"),
@@ -220,8 +216,8 @@ let package = Package(
         "Basics", asyncHTTPClient, nioCore, nioPosix, nioHTTP1, nioSSL, yams, logging, metrics, tracing,
       ],
       swiftSettings: swiftSettings),
-    program(
-      "Logd",
+    .target(
+      name: "Logd",
       dependencies: [
         "Archive", "Compression", "RecordCompression", "CommitLog", "Raft", "Gossip", "KafkaProtocol", "ProgLogAPI",
         "RPCServer",
@@ -229,21 +225,22 @@ let package = Package(
         nioTLS, crypto, cryptoExtras,
         swiftProtobuf, collections, argumentParser, logging, metrics, tracing, serviceLifecycle, unixSignals,
         hummingbird, yams,
-      ], settings: plantedBugs),
-    program(
-      "Logctl",
+      ], swiftSettings: swiftSettings + plantedBugs),
+    .target(
+      name: "Logctl",
       dependencies: [
         "Archive", "CommitLog", "KubernetesClient", "ProgLogAPI", "ProgLogClient", "Certificates", "Authorization",
         "Telemetry",
         "TraceExport", "Basics", nioCore, argumentParser, logging, tracing, hummingbird, yams,
-      ], resources: ["html", "css", "js"].map { .embedInCode("Page/console.\($0)") }),
-    program(
-      "Operator",
+      ], resources: ["html", "css", "js"].map { .embedInCode("Page/console.\($0)") }, swiftSettings: swiftSettings),
+    .target(
+      name: "Operator",
       dependencies: [
         "Basics", "KubernetesClient", "ProgLogClient", "Certificates", "Authorization", "Telemetry", "TraceExport",
         x509,
         argumentParser, logging, metrics, tracing, serviceLifecycle, unixSignals, hummingbird, yams,
-      ]),
+      ], swiftSettings: swiftSettings),
+    .target(name: "CEmptyICUData"),
     // What `make bench` runs; here and not in a package of its own, to see what is `package`.
     .executableTarget(
       name: "Benchmarks",
@@ -350,6 +347,6 @@ let package = Package(
     // A real API server, real pods; run by `make test` with a cluster.
     .testTarget(
       name: "KubernetesTests", dependencies: ["KubernetesClient", "TestSupport", logging], swiftSettings: swiftSettings),
-  ] + fuzzTargets + traceTargets,
+  ] + programTargets + fuzzTargets + traceTargets,
   swiftLanguageModes: [.v6]
 )

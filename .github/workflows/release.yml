@@ -38,11 +38,10 @@ jobs:
             docker tag "proglog/$name:release" "$IMAGES/$name:${GITHUB_REF_NAME#v}-${{ matrix.platform }}"
             docker push "$IMAGES/$name:${GITHUB_REF_NAME#v}-${{ matrix.platform }}"
           done
-      - name: logctl, out of the image
+      - name: logctl, from the same build
         run: |
-          container=$(docker create proglog/logd:release)
-          docker cp "$container:/usr/local/bin/logctl" logctl-linux-${{ matrix.platform }}
-          docker rm "$container"
+          docker build --target logctl --output built .
+          mv built/logctl logctl-linux-${{ matrix.platform }}
       - uses: actions/upload-artifact@v4
         with:
           name: logctl-${{ matrix.platform }}

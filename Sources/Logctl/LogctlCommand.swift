@@ -4,7 +4,6 @@ import Glibc
 import Telemetry
 
 /// The command line of a ProgLog cluster.
-@main
 struct LogctlCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "logctl",
@@ -58,3 +57,6 @@ struct VersionCommand: ParsableCommand {
     print("logctl \(BuildVersion.current)")
   }
 }
+
+/// Where `logctl` begins.
+package func runLogctl() async { await LogctlCommand.main() }

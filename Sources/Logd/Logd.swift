@@ -9,7 +9,6 @@ import TraceExport
 import Tracing
 
 /// The command line of the log server.
-@main
 struct Logd: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "logd",
@@ -159,3 +158,6 @@ struct Logd: AsyncParsableCommand {
     return String(decoding: name.prefix { $0 != 0 }.map(UInt8.init(bitPattern:)), as: UTF8.self)
   }
 }
+
+/// Where `logd` begins.
+package func runLogd() async { await Logd.main() }

@@ -9,7 +9,6 @@ import TraceExport
 import Tracing
 import UnixSignals
 
-@main
 struct OperatorCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "proglog-operator",
@@ -173,3 +172,6 @@ struct OperatorCommand: AsyncParsableCommand {
       source: { client.listWatch($0, namespace: $1, labelSelector: $2) })
   }
 }
+
+/// Where `proglog-operator` begins.
+package func runOperator() async { await OperatorCommand.main() }

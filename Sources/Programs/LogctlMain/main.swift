@@ -1,0 +1,3 @@
+import Logctl
+
+await runLogctl()

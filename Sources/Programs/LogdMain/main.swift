@@ -1,0 +1,3 @@
+import Logd
+
+await runLogd()
