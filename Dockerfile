@@ -17,7 +17,7 @@ COPY Sources Sources
 COPY Benchmarks Benchmarks
 COPY Tests Tests
 COPY Fuzzing Fuzzing
-COPY hack/build hack/common.sh hack/
+COPY hack/build hack/common.sh hack/release.ld hack/
 RUN hack/build proglog logctl && strip -o /logctl .build/release/logctl
 COPY hack/kube/image hack/kube/image
 RUN program=.build/release/proglog \
