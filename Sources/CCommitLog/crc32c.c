@@ -14,6 +14,11 @@
 
 static uint32_t table[8][256];
 
+// The instruction takes three cycles, and one can start in each: long inputs are summed in three lanes of this many bytes.
+#define LANE_BYTES 512
+// What each byte of a state becomes after a lane of zeros. The sum is linear, so that is all it takes to join lanes.
+static uint32_t after_lane[4][256];
+
 // Runs before main, so that no call has to ask whether the table is there.
 __attribute__((constructor)) static void make_table(void) {
   for (uint32_t byte = 0; byte < 256; byte++) {
@@ -25,6 +30,13 @@ __attribute__((constructor)) static void make_table(void) {
     for (int byte = 0; byte < 256; byte++) {
       uint32_t crc = table[slice - 1][byte];
       table[slice][byte] = (crc >> 8) ^ table[0][crc & 0xFF];
+    }
+  }
+  for (int bit = 0; bit < 32; bit++) {
+    uint32_t state = 1u << bit;
+    for (int zero = 0; zero < LANE_BYTES; zero++) state = (state >> 8) ^ table[0][state & 0xFF];
+    for (int byte = 0; byte < 256; byte++) {
+      if (byte >> (bit % 8) & 1) after_lane[bit / 8][byte] ^= state;
     }
   }
 }
@@ -43,30 +55,15 @@ uint32_t ccommitlog_crc32c_portable(uint32_t crc, const void *bytes, size_t coun
 }
 
 #if defined(__x86_64__)
-__attribute__((target("sse4.2"))) static uint32_t crc32c_hardware(uint32_t crc, const uint8_t *next, size_t count) {
-  uint64_t state = (uint32_t)~crc;
-  for (; count >= 8; count -= 8, next += 8) {
-    uint64_t word;
-    memcpy(&word, next, 8);
-    state = __builtin_ia32_crc32di(state, word);
-  }
-  uint32_t rest = (uint32_t)state;
-  for (; count > 0; count--, next++) rest = __builtin_ia32_crc32qi(rest, *next);
-  return ~rest;
-}
+#define CRC_TARGET "sse4.2"
+#define CRC_WORD __builtin_ia32_crc32di
+#define CRC_BYTE __builtin_ia32_crc32qi
 
 static int has_hardware(void) { return __builtin_cpu_supports("sse4.2"); }
 #elif defined(__aarch64__)
-__attribute__((target("crc"))) static uint32_t crc32c_hardware(uint32_t crc, const uint8_t *next, size_t count) {
-  uint32_t state = ~crc;
-  for (; count >= 8; count -= 8, next += 8) {
-    uint64_t word;
-    memcpy(&word, next, 8);
-    state = __builtin_arm_crc32cd(state, word);
-  }
-  for (; count > 0; count--, next++) state = __builtin_arm_crc32cb(state, *next);
-  return ~state;
-}
+#define CRC_TARGET "crc"
+#define CRC_WORD __builtin_arm_crc32cd
+#define CRC_BYTE __builtin_arm_crc32cb
 
 static int has_hardware(void) {
 #if defined(__linux__)
@@ -77,8 +74,37 @@ static int has_hardware(void) {
 }
 #endif
 
+#ifdef CRC_TARGET
+static inline uint64_t word_at(const uint8_t *bytes) {
+  uint64_t word;
+  memcpy(&word, bytes, 8);
+  return word;
+}
+
+static inline uint32_t skip_lane(uint32_t state) {
+  return after_lane[0][state & 0xFF] ^ after_lane[1][(state >> 8) & 0xFF] ^ after_lane[2][(state >> 16) & 0xFF] ^
+         after_lane[3][state >> 24];
+}
+
+__attribute__((target(CRC_TARGET))) static uint32_t crc32c_hardware(uint32_t crc, const uint8_t *next, size_t count) {
+  uint32_t state = ~crc;
+  for (; count >= 3 * LANE_BYTES; count -= 3 * LANE_BYTES, next += 3 * LANE_BYTES) {
+    uint32_t second = 0, third = 0;
+    for (int place = 0; place < LANE_BYTES; place += 8) {
+      state = (uint32_t)CRC_WORD(state, word_at(next + place));
+      second = (uint32_t)CRC_WORD(second, word_at(next + LANE_BYTES + place));
+      third = (uint32_t)CRC_WORD(third, word_at(next + 2 * LANE_BYTES + place));
+    }
+    state = skip_lane(skip_lane(state) ^ second) ^ third;
+  }
+  for (; count >= 8; count -= 8, next += 8) state = (uint32_t)CRC_WORD(state, word_at(next));
+  for (; count > 0; count--, next++) state = CRC_BYTE(state, *next);
+  return ~state;
+}
+#endif
+
 uint32_t ccommitlog_crc32c(uint32_t crc, const void *bytes, size_t count) {
-#if defined(__x86_64__) || defined(__aarch64__)
+#ifdef CRC_TARGET
   if (has_hardware()) return crc32c_hardware(crc, bytes, count);
 #endif
   return ccommitlog_crc32c_portable(crc, bytes, count);

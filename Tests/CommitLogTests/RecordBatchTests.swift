@@ -149,8 +149,9 @@ struct RecordBatchTests {
   func checksum() {
     #expect(Array("123456789".utf8).withUnsafeBytes { CRC32C.checksum($0) } == 0xE306_9283)
     #expect([UInt8](repeating: 0, count: 32).withUnsafeBytes { CRC32C.checksum($0) } == 0x8A91_36AA)
-    for length in 0..<100 {
-      let bytes = (0..<length).map { UInt8(truncatingIfNeeded: $0 &* 37) }
+    // From 1,536 bytes on, three lanes are joined.
+    for length in [0..<100, 1530..<1550, 3070..<3075, 70_001..<70_002].joined() {
+      let bytes = (0..<length).map { UInt8(truncatingIfNeeded: $0 &* 37 + $0 / 251) }
       bytes.withUnsafeBytes { #expect(CRC32C.checksum($0) == ccommitlog_crc32c_portable(0, $0.baseAddress, $0.count)) }
     }
   }

@@ -52,11 +52,11 @@ extension RecordBatch {
       firstTimestamp = firstTimestamp ?? timestamp
     }
 
-    /// The batch, not yet stamped.
-    package consuming func finish() -> RecordBatch {
+    /// The batch, not yet stamped. Not `consuming`: callers would keep a reference, and all bytes would be copied.
+    package mutating func finish() -> RecordBatch {
       let first = firstTimestamp ?? Timestamp(microseconds: 0)
       return RecordBatch(
-        completing: buffer, attributes: BatchAttributes(), producer: producer, count: count, firstTimestamp: first,
+        completing: &buffer, attributes: BatchAttributes(), producer: producer, count: count, firstTimestamp: first,
         maximumTimestamp: maximumTimestamp)
     }
   }
@@ -68,7 +68,8 @@ extension RecordBatch {
     buffer.writeRepeatingByte(0, count: BatchLayout.payload)
     buffer.writeImmutableBuffer(payload)
     self.init(
-      completing: buffer, attributes: BatchAttributes(kind: kind), producer: .none, count: 0, firstTimestamp: timestamp,
+      completing: &buffer, attributes: BatchAttributes(kind: kind), producer: .none, count: 0,
+      firstTimestamp: timestamp,
       maximumTimestamp: timestamp)
   }
 
@@ -76,12 +77,11 @@ extension RecordBatch {
     RecordBatch(kind: .noOperation, timestamp: timestamp)
   }
 
-  /// Fills in header and prefix, left blank at the front of `bytes`.
+  /// Fills in header and prefix, left blank at the front of `buffer`. In place: a second reference would have it copied.
   init(
-    completing bytes: consuming ByteBuffer, attributes: BatchAttributes, producer: Producer, count: UInt32,
+    completing buffer: inout ByteBuffer, attributes: BatchAttributes, producer: Producer, count: UInt32,
     firstTimestamp: Timestamp, maximumTimestamp: Timestamp
   ) {
-    var buffer = bytes
     let bodyLength = buffer.readableBytes - BatchLayout.headerBytes
     buffer.setInteger(attributes.rawValue, at: BatchLayout.attributes, endianness: .little)
     buffer.setInteger(producer.epoch, at: BatchLayout.producerEpoch, endianness: .little)

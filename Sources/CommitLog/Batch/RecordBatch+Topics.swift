@@ -21,12 +21,13 @@ extension RecordBatch {
         "no offsets are left for \(batch.count) records from \(offset)")
       buffer.setInteger(offset.rawValue, at: start + TopicBatchLayout.baseOffset)
     }
-    self.init(completing: buffer, kind: .records, number: UInt32(batches.count))
+    self.init(completing: &buffer, kind: .records, number: UInt32(batches.count))
   }
 
   /// An entry that begins a version of the cluster; not yet stamped.
   package init(clusterVersion: ClusterVersion) {
-    self.init(completing: Self.version2(capacity: 0), kind: .clusterVersion, number: clusterVersion.rawValue)
+    var buffer = Self.version2(capacity: 0)
+    self.init(completing: &buffer, kind: .clusterVersion, number: clusterVersion.rawValue)
   }
 
   private static func version2(capacity: Int) -> ByteBuffer {
@@ -35,8 +36,7 @@ extension RecordBatch {
     return buffer
   }
 
-  private init(completing bytes: consuming ByteBuffer, kind: BatchKind, number: UInt32) {
-    var buffer = bytes
+  private init(completing buffer: inout ByteBuffer, kind: BatchKind, number: UInt32) {
     buffer.setInteger(BatchLayout.topicsMagic, at: 0, endianness: .little)
     buffer.setInteger(
       UInt32(buffer.readableBytes - BatchLayout.headerBytes), at: BatchLayout.bodyLength, endianness: .little)

@@ -195,7 +195,7 @@ extension RecordBatch {
     bytes.writeRepeatingByte(0, count: BatchLayout.payload)
     Gzip.compress(payload, into: &bytes)
     return RecordBatch(
-      completing: bytes, attributes: BatchAttributes(codec: codec, kind: kind), producer: producer, count: count,
+      completing: &bytes, attributes: BatchAttributes(codec: codec, kind: kind), producer: producer, count: count,
       firstTimestamp: firstTimestamp, maximumTimestamp: maximumTimestamp)
   }
 

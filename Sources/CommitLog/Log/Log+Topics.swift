@@ -105,9 +105,10 @@ extension OpenSegment {
     var bytes = 0
     var next: Offset?
     for (number, place) in places.enumerated() {
-      guard let batch = try reader.read(partition, places[(places.startIndex + number)...]),
+      let room = found.isEmpty ? .max : maximumBytes - bytes
+      guard let batch = try reader.read(partition, places[(places.startIndex + number)...], maximumBytes: room),
         batch.baseOffset == place.offset, next.map({ $0 == place.offset }) ?? (place.offset <= offset),
-        batch.nextOffset > offset, found.isEmpty || bytes + batch.byteCount <= maximumBytes
+        batch.nextOffset > offset
       else { break }
       found.append(batch)
       bytes += batch.byteCount
@@ -134,9 +135,9 @@ private struct PlacedBatchReader {
     self.limit = limit.rawValue
   }
 
-  /// The batch at the first of the places, the others being those that will be read next. nil when it is not there.
+  /// The batch at the first of the places, the others being those that will be read next. nil when it is not there, or too large.
   mutating func read(
-    _ partition: PartitionNumber, _ places: ArraySlice<PlacedBatch>
+    _ partition: PartitionNumber, _ places: ArraySlice<PlacedBatch>, maximumBytes: Int
   ) throws(LogError) -> TopicBatch? {
     guard let position = places.first?.position.rawValue else { return nil }
     let least = BatchLayout.stampBytes + TopicBatchLayout.payload
@@ -145,7 +146,9 @@ private struct PlacedBatchReader {
       let bytes = try bytes(at: position, count: needed, places)
       guard bytes.readableBytes >= least else { return nil }
       let whole = bytes.withUnsafeReadableBytes { TopicParts.length(of: $0) }
-      guard whole >= least, position + UInt64(whole) <= limit else { return nil }
+      guard whole >= least, whole - BatchLayout.stampBytes <= maximumBytes, position + UInt64(whole) <= limit else {
+        return nil
+      }
       if bytes.readableBytes >= whole {
         var source = bytes
         do throws(BatchError) {

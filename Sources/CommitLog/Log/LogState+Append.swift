@@ -143,7 +143,7 @@ extension LogState {
   }
 
   private func addPlaces(of run: Run) {
-    var places: [(partition: PartitionNumber, offset: Offset, position: FilePosition)] = []
+    var places: [PartitionIndex.Place] = []
     var position = FilePosition(run.end.rawValue - run.batches.reduce(0) { $0 + UInt64($1.byteCount) })
     for entry in run.batches {
       for part in entry.topicParts {

@@ -5,6 +5,8 @@ struct TailCache {
   private var batches: CircularBuffer<RecordBatch> = []
   private var bytes = 0
   private let limit: Int
+  /// How many of the oldest batches are in `partitions`. The first read adds the others, so a node without readers sorts nothing.
+  private var sortedCount = 0
   /// The same batches of each partition that has any here, in order.
   private var partitions: [PartitionNumber: CircularBuffer<PartitionBatch>] = [:]
   /// What is read is before this index.
@@ -33,15 +35,27 @@ struct TailCache {
       }
       batches.append(batch)
       bytes += Self.cost(batch)
+    }
+    while bytes > limit { removeOldest() }
+  }
+
+  private mutating func sortByPartition() {
+    for batch in batches.dropFirst(sortedCount) {
       for part in batch.topicParts {
         partitions[part.partition, default: []].append(PartitionBatch(batch: part.batch, index: batch.index))
       }
     }
-    while bytes > limit, let first = batches.popFirst() { removed(first) { $0.removeFirst() } }
+    sortedCount = batches.count
   }
 
-  private mutating func removed(_ batch: RecordBatch, _ remove: (inout CircularBuffer<PartitionBatch>) -> Void) {
+  private mutating func removeOldest() {
+    let batch = batches.removeFirst()
     bytes -= Self.cost(batch)
+    if sortedCount > 0 { unsort(batch) { $0.removeFirst() } }
+  }
+
+  private mutating func unsort(_ batch: RecordBatch, _ remove: (inout CircularBuffer<PartitionBatch>) -> Void) {
+    sortedCount -= 1
     for part in batch.topicParts {
       guard let place = partitions.index(forKey: part.partition) else {
         preconditionFailure("the cache lacks partition \(part.partition) of entry \(batch.index)")
@@ -55,15 +69,13 @@ struct TailCache {
     flushed = min(flushed, index)
     while let last = batches.last, last.index >= index {
       batches.removeLast()
-      removed(last) { $0.removeLast() }
+      bytes -= Self.cost(last)
+      if sortedCount > batches.count { unsort(last) { $0.removeLast() } }
     }
   }
 
   mutating func remove(before index: LogIndex) {
-    while let first = batches.first, first.index < index {
-      batches.removeFirst()
-      removed(first) { $0.removeFirst() }
-    }
+    while let first = batches.first, first.index < index { removeOldest() }
   }
 
   /// Flushed batches in order, the first one holding the key: as many as fit in `maximumBytes`, but one at least. nil when the
@@ -83,7 +95,8 @@ struct TailCache {
 
   /// Flushed batches of a partition, the first one holding the offset: as many as fit in `maximumBytes`, but one at least. nil when that is
   /// not here.
-  func read(_ partition: PartitionNumber, from offset: Offset, maximumBytes: Int) -> [TopicBatch]? {
+  mutating func read(_ partition: PartitionNumber, from offset: Offset, maximumBytes: Int) -> [TopicBatch]? {
+    if sortedCount < batches.count { sortByPartition() }
     guard let batches = partitions[partition],
       let first = SortedSearch.lastIndex(
         below: batches.count, where: { batches[offset: $0].batch.baseOffset <= offset }),

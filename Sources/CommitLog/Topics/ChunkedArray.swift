@@ -11,7 +11,8 @@ struct ChunkedArray<Element: Hashable & Sendable>: RandomAccessCollection, Hasha
   var endIndex: Int { count }
 
   subscript(position: Int) -> Element {
-    get { chunks[position / Self.chunkLength][position % Self.chunkLength] }
+    // Inlined, a search that looks at one field does not copy the whole element.
+    @inline(__always) get { chunks[position / Self.chunkLength][position % Self.chunkLength] }
     set { chunks[position / Self.chunkLength][position % Self.chunkLength] = newValue }
   }
 

@@ -11,7 +11,14 @@ final class PartitionIndex: Sendable {
   /// "PLP" and the format version.
   private static let magic: UInt32 = 0x01_50_4C_50
 
+  /// 192 KiB of places: several for each of a thousand partitions.
+  private static let maximumUnsorted = 8192
+
+  typealias Place = (partition: PartitionNumber, offset: Offset, position: FilePosition)
+
   private let content: Mutex<Content>
+  /// Not in `content` yet. One at a time, each would miss the processor's cache on the way to its partition. Locked first.
+  private let unsorted = Mutex<[Place]>([])
 
   private enum Content {
     case growing(PartitionPlaces)
@@ -27,13 +34,23 @@ final class PartitionIndex: Sendable {
     self.init(.growing(places))
   }
 
-  func append(_ batches: [(partition: PartitionNumber, offset: Offset, position: FilePosition)]) {
-    change { places in
-      for batch in batches { places.append(batch.partition, offset: batch.offset, position: batch.position) }
+  func append(_ batches: [Place]) {
+    unsorted.withLock { $0 += batches }
+    sortIn(atLeast: Self.maximumUnsorted)
+  }
+
+  private func sortIn(atLeast count: Int = 1) {
+    unsorted.withLock { batches in
+      guard batches.count >= count else { return }
+      change { places in
+        for batch in batches { places.append(batch.partition, offset: batch.offset, position: batch.position) }
+      }
+      batches = []
     }
   }
 
   func truncate(from position: FilePosition) {
+    sortIn()
     change { $0.truncate(from: position) }
   }
 
@@ -50,7 +67,8 @@ final class PartitionIndex: Sendable {
   /// The batches of a partition from the last one on that begins at `offset` or before; at most `limit`. All after it when it is
   /// before the first.
   func batches(of partition: PartitionNumber, from offset: Offset, limit: Int) -> [PlacedBatch] {
-    content.withLock { content in
+    sortIn()
+    return content.withLock { content in
       switch content {
       case .growing(let places): places.batches(of: partition, from: offset, limit: limit)
       case .sealed(let memory, let runs):
@@ -62,6 +80,7 @@ final class PartitionIndex: Sendable {
 
   /// Writes the file, when there is room for it: without, it is made anew when it is missed. Nothing to sync, for the same reason.
   func seal(in directory: Directory, header: StoreHeader) throws(LogError) {
+    sortIn()
     let places = content.withLock { content -> PartitionPlaces? in
       guard case .growing(let places) = content else { return nil }
       return places

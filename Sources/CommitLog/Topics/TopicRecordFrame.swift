@@ -67,12 +67,14 @@ struct TopicRecordReader {
 
   /// Reads the length of a record, and nothing behind that record from then on. Returns where it ends, or nil if that is beyond
   /// the bytes.
+  @inline(__always)
   mutating func enterRecord() -> Int? {
     guard let length = readInt32(), length >= 0, length <= remaining else { return nil }
     end = position + Int(length)
     return end
   }
 
+  @inline(__always)
   mutating func readInt64() -> Int64? {
     readVarint(maximumBytes: Varint.maximumBytes).map { Int64(bitPattern: $0 >> 1) ^ -Int64($0 & 1) }
   }
@@ -94,7 +96,12 @@ struct TopicRecordReader {
       position += 1
       return first
     }
-    guard position + 1 < end, bytes[position + 1] <= 0x7F else { return readLongVarint(maximumBytes: maximumBytes) }
+    guard position + 1 < end, bytes[position + 1] <= 0x7F else {
+      // On a copy, so that this reader can stay in registers.
+      var reader = self
+      defer { position = reader.position }
+      return reader.readLongVarint(maximumBytes: maximumBytes)
+    }
     defer { position += 2 }
     return first & 0x7F | UInt64(bytes[position + 1]) << 7
   }
@@ -112,6 +119,7 @@ struct TopicRecordReader {
   }
 
   /// Passes over a length and as many bytes, and returns where those are; nil for length -1, which stands for no value.
+  @inline(__always)
   mutating func readField(orThrow error: TopicRecordError) throws(TopicRecordError) -> Range<Int>? {
     guard let length = readInt32(), length >= -1, length <= remaining else { throw error }
     guard length >= 0 else { return nil }
@@ -119,6 +127,7 @@ struct TopicRecordReader {
     return position..<position + Int(length)
   }
 
+  @inline(__always)
   mutating func readHeader(number: Int) throws(TopicRecordError) -> (name: Range<Int>, value: Range<Int>?) {
     guard let name = try readField(orThrow: .headerName(number: number)) else { throw .headerName(number: number) }
     return (name, try readField(orThrow: .headerValue(number: number)))
@@ -139,6 +148,7 @@ struct TopicRecordFrame {
   let headers: Int
 
   /// Finds and checks the record that starts at `position`.
+  @inline(__always)
   init(in bytes: UnsafeRawBufferPointer, at position: Int) throws(TopicRecordError) {
     var reader = TopicRecordReader(bytes, at: position)
     guard let end = reader.enterRecord(), let attributes = reader.readByte() else { throw .length }

@@ -17,6 +17,7 @@ struct ProtobufReader {
   init(_ buffer: ByteBuffer) { self.buffer = buffer }
 
   /// The next field, or nil at the end.
+  @inline(__always)
   mutating func next() throws(MalformedMessage) -> Field? {
     guard buffer.readableBytes > 0 else { return nil }
     let key = try varint()
@@ -43,6 +44,7 @@ struct ProtobufReader {
     return .skipped(number: number)
   }
 
+  @inline(__always)
   private mutating func varint() throws(MalformedMessage) -> UInt64 {
     var value: UInt64 = 0
     for shift in stride(from: UInt64(0), to: 70, by: 7) {

@@ -58,7 +58,7 @@ struct OpenTopics<Completion> {
       shared[write.partition] = nil
       return Call.Part(batch: batches.count - 1, first: 0, count: batch.count)
     case .records(let records):
-      let place = batch(for: write)
+      let place = batch(for: write, expecting: records)
       let first = batches[place].builder.count
       byteCount -= batches[place].builder.byteCount
       for record in records { batches[place].builder.append(record) }
@@ -67,11 +67,13 @@ struct OpenTopics<Completion> {
     }
   }
 
-  private mutating func batch(for write: TopicWrite) -> Int {
+  private mutating func batch(for write: TopicWrite, expecting records: [TopicRecord]) -> Int {
     if write.producer == nil, let place = shared[write.partition] { return place }
+    let bytes = records.reduce(0) { $0 + $1.byteCount + TopicRecord.overheadBytes }
     batches.append(
       OpenBatch(
-        partition: write.partition, producer: write.producer, builder: TopicBatch.Builder(producer: write.producer)))
+        partition: write.partition, producer: write.producer,
+        builder: TopicBatch.Builder(producer: write.producer, capacity: bytes)))
     byteCount += RecordBatch.topicOverheadBytes
     if write.producer == nil { shared[write.partition] = batches.count - 1 }
     return batches.count - 1

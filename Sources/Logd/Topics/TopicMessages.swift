@@ -42,6 +42,8 @@ enum TopicMessages {
   }
 
   private static func text(_ bytes: ByteBuffer, _ field: String) throws(MalformedMessage) -> String {
+    // Each request names its topic, and `String(validating:)` looks up types each time.
+    if bytes.withUnsafeReadableBytes({ $0.allSatisfy { $0 < 0x80 } }) { return String(buffer: bytes) }
     guard let text = String(validating: bytes.readableBytesView, as: UTF8.self) else {
       throw MalformedMessage("\(field) is not UTF-8")
     }
