@@ -35,13 +35,15 @@ final class AbuseGuard: ChannelInboundHandler {
     // What comes after the end is read only to be dropped.
     guard !isCutOff else { return }
     var isWithinBudget = true
-    scanner.scan(unwrapInboundIn(data)) { frame in
+    let (bytes, frameStart) = (unwrapInboundIn(data), scanner.bytesBeforeFrame)
+    scanner.scan(bytes) { frame in
       isWithinBudget = !budget.received(frame, now: .now())
       return isWithinBudget
     }
     guard isWithinBudget else { return cutOff("excessive_frames") }
     if scanner.isIncomplete, timer == nil { startTimer(context) }
-    context.fireChannelRead(data)
+    // Here, because only the scanner knows where frames begin.
+    context.fireChannelRead(wrapInboundOut(frameStart.map { DataFrameJoiner.join(bytes, from: $0) } ?? bytes))
   }
 
   func messageSent(bytes: Int) { budget.messageSent(bytes: bytes) }

@@ -28,6 +28,9 @@ package struct FrameScanner: Equatable {
     isInHeaderBlock || headerCount > 0 || (skipped > 0 && current != .data)
   }
 
+  /// How many of the next bytes come before a frame begins; nil in the middle of a frame's header.
+  package var bytesBeforeFrame: Int? { headerCount == 0 ? skipped : nil }
+
   /// Calls `body` for every frame that begins in `bytes`; stops when it returns false.
   package mutating func scan(_ bytes: ByteBuffer, _ body: (FrameHeader) -> Bool) {
     bytes.withUnsafeReadableBytes { bytes in
