@@ -11,14 +11,13 @@ import Testing
 /// What a connection does for all of its calls together, in memory: the whole pipeline without a socket.
 @Suite("The calls of one turn")
 struct ConnectionTurnTests {
-  /// More than are flushed together, and not a multiple.
   private static let calls = 41
 
-  @Test("the answers within a read are one write, and HTTP/2 is done with most of them by its end")
+  @Test("the answers within a read are one write, and HTTP/2 is done with them by its end")
   func read() throws {
     let connection = try EmbeddedConnection()
     connection.beginRead(Self.requests("/t/Echo"))
-    #expect(connection.handler.calls.count < 16)
+    #expect(connection.handler.calls.isEmpty)
     #expect(try connection.writes().isEmpty)
     connection.endRead()
     try expectAllAnswered(by: connection)
@@ -34,7 +33,7 @@ struct ConnectionTurnTests {
     // The first read widens the connection's window.
     _ = try connection.writes()
     for call in connection.waiting { call.respond(ByteBuffer(string: "done")) }
-    #expect(connection.handler.calls.count < 16)
+    #expect(connection.handler.calls.isEmpty)
     #expect(try connection.writes().isEmpty)
     connection.eventLoop.run()
     try expectAllAnswered(by: connection)

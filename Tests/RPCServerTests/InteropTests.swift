@@ -31,9 +31,9 @@ struct InteropTests {
       "status_details",
       "trailers_only", "unknown_method", "oversize", "gzip", "large_messages", "async_handler", "concurrent",
       "keepalive", "health_check", "health_watch", "reflection",
-    ])
-  func grpcio(scenario: String) async throws {
-    try await withServer(Self.configuration(scenario)) { _, address in
+    ], [false, true])
+  func grpcio(scenario: String, isRelayed: Bool) async throws {
+    try await withServer(Self.configuration(scenario), isRelayed: isRelayed) { _, address in
       try await Self.python(scenario, ports: [address])
     }
   }

@@ -8,7 +8,7 @@ package import Tracing
 package final class RPCCall {
   package let context: RPCCallContext
   package let eventLoop: any EventLoop
-  private let stream: RPCStreamHandler
+  private let stream: any CallStream
   /// `nil` if the call is not being traced. It ends with the call.
   package let span: (any Span)?
 
@@ -19,7 +19,7 @@ package final class RPCCall {
   /// Called when the server is about to go; an endless call should finish with UNAVAILABLE.
   package var onDrain: (() -> Void)?
 
-  init(context: RPCCallContext, span: (any Span)?, eventLoop: any EventLoop, stream: RPCStreamHandler) {
+  init(context: RPCCallContext, span: (any Span)?, eventLoop: any EventLoop, stream: any CallStream) {
     self.context = context
     self.span = span
     self.eventLoop = eventLoop
@@ -69,16 +69,33 @@ package final class RPCCall {
   package func resumeReading() { stream.resumeReading() }
 
   /// The client comes here for what not every server does at the moment.
-  package func settleConnection() { stream.connection.isSettled = true }
+  package func settleConnection() { stream.settleConnection() }
 
   /// Another server does it now. A client that has settled here may never look again while its connection works: so that takes no more
   /// calls, and the next one begins with the question who does what. Calls that are open go on.
-  package func unsettleConnection() { stream.connection.unsettle() }
+  package func unsettleConnection() { stream.unsettleConnection() }
 
   /// For other threads and async code.
   package var handle: Handle { Handle(call: NIOLoopBound(self, eventLoop: eventLoop), eventLoop: eventLoop) }
 
   func log(_ message: String) { stream.log(message) }
+}
+
+/// What carries out the requests of an ``RPCCall``: its HTTP/2 stream, or a stand-in for one on another event loop.
+protocol CallStream: AnyObject {
+  var isEnded: Bool { get }
+  var isWritable: Bool { get }
+  var bufferedBytes: Int { get }
+
+  func sendInitialMetadata(_ metadata: RPCMetadata)
+  func send(_ message: ByteBuffer)
+  func send(capacity: Int, _ write: (inout ByteBuffer) -> Void)
+  func finish(_ status: RPCStatus, trailers: RPCMetadata?)
+  func pauseReading()
+  func resumeReading()
+  func settleConnection()
+  func unsettleConnection()
+  func log(_ message: String)
 }
 
 extension RPCCall {

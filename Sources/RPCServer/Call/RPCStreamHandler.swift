@@ -9,7 +9,7 @@ import Tracing
 ///
 /// No channel of its own: NIO's stream channels, each with a pipeline, a buffer and a window of its own, cost as much as
 /// the rest of a call.
-final class RPCStreamHandler {
+final class RPCStreamHandler: CallStream {
   let connection: RPCConnectionHandler
   let streamID: HTTP2StreamID
   var machine = CallStateMachine()
@@ -212,7 +212,10 @@ final class RPCStreamHandler {
     for interceptor in environment.interceptors {
       if let refusal = interceptor(callContext) { return fail(refusal) }
     }
-    handler = method.makeHandler(call)
+    guard connection.relay?.isFull != true else {
+      return fail(RPCStatus(.unavailable, "too many requests of this connection are waiting; try again later"))
+    }
+    handler = connection.relay?.makeHandler(call) ?? method.makeHandler(call)
     if let deadline, !isEnded {
       self.deadline = deadline
       connection.deadlineAdded(deadline)
@@ -324,6 +327,10 @@ final class RPCStreamHandler {
     // A call that crosses our GOAWAY is not the client's fault.
     if code != .refusedStream { connection.abuse.streamFailed() }
   }
+
+  func settleConnection() { connection.isSettled = true }
+
+  func unsettleConnection() { connection.unsettle() }
 
   func log(_ message: String) { environment.logger.error("\(message)") }
 

@@ -14,9 +14,11 @@ final class RPCConnectionHandler: ChannelInboundHandler {
   let abuse: AbuseGuard
   private var context: ChannelHandlerContext?
   let eventLoop: any EventLoop
+  /// nil: the handlers of calls run on this event loop.
+  let relay: CallRelay?
   private(set) var calls: [HTTP2StreamID: RPCStreamHandler] = [:]
   private var callsToFlush: [RPCStreamHandler] = []
-  private var unflushedEnds = 0
+  private var hasUnflushedEnd = false
   /// Those that may send again, to be told once HTTP/2's handler is through with what it writes.
   private var callsToWake: [RPCStreamHandler] = []
   private var isReading = false
@@ -58,6 +60,10 @@ final class RPCConnectionHandler: ChannelInboundHandler {
     self.environment = environment
     self.identify = identify
     self.eventLoop = eventLoop
+    relay = environment.handlerLoop.flatMap { loop in
+      let limit = environment.configuration.maximumBufferedResponseBytes
+      return loop === eventLoop ? nil : CallRelay(from: eventLoop, to: loop, maximumBufferedBytes: limit)
+    }
     self.flushes = flushes
     self.abuse = abuse
     pings = PingEnforcement(
@@ -216,9 +222,6 @@ final class RPCConnectionHandler: ChannelInboundHandler {
 
   // MARK: Calls
 
-  /// Enough for a flush to cost little of a call, and few enough for HTTP/2's handler to find each stream at once.
-  private static let endsPerFlush = 16
-
   private func deliver(_ frame: HTTP2Frame) {
     if let call = calls[frame.streamID] {
       call.receive(frame.payload)
@@ -267,17 +270,16 @@ final class RPCConnectionHandler: ChannelInboundHandler {
 
   /// The last frame of a call was written, and `flushLater` called.
   func endWritten() {
-    unflushedEnds += 1
+    hasUnflushedEnd = true
     // Within a read once its frame is dealt with: this may come from a handler that is being made.
     if !isReading { flushEnds() }
   }
 
-  /// Lets HTTP/2's handler be done with calls that have ended; the socket waits for the rest. To that handler a stream is
-  /// open until its last frame was flushed, and it goes through the list of those for every frame: the calls of a whole turn
-  /// took it a quarter of its time.
+  /// Lets HTTP/2's handler be done with a call that has ended; the socket waits for the rest. That handler closes the streams of one
+  /// flush in random order, and for any but the oldest it shifts its whole list of open streams.
   private func flushEnds() {
-    guard unflushedEnds >= Self.endsPerFlush else { return }
-    unflushedEnds = 0
+    guard hasUnflushedEnd else { return }
+    hasUnflushedEnd = false
     context?.flush()
   }
 
@@ -286,7 +288,7 @@ final class RPCConnectionHandler: ChannelInboundHandler {
     let calls = callsToFlush
     callsToFlush.removeAll(keepingCapacity: true)
     for call in calls { call.willFlush() }
-    unflushedEnds = 0
+    hasUnflushedEnd = false
     context?.flush()
     flushes.release()
     wakeCalls()

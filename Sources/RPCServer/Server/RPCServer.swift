@@ -41,13 +41,15 @@ package final class RPCServer: Sendable {
   /// Succeeds when the server drains and no connection is left.
   private let drained: EventLoopPromise<Void>
 
+  /// - Parameter handlerLoop: where the handlers of all calls run; nil: each on the event loop of its connection.
   package init(
     configuration: Configuration = .defaults, router: RPCRouter, interceptors: [RPCInterceptor] = [],
-    observer: (any RPCObserver)? = nil, tracer: RPCTracer? = nil, eventLoopGroup: any EventLoopGroup, logger: Logger
+    observer: (any RPCObserver)? = nil, tracer: RPCTracer? = nil, eventLoopGroup: any EventLoopGroup,
+    handlerLoop: (any EventLoop)? = nil, logger: Logger
   ) {
     environment = RPCServerEnvironment(
       configuration: configuration, router: router, interceptors: interceptors, observer: observer, tracer: tracer,
-      logger: logger)
+      logger: logger, handlerLoop: handlerLoop)
     self.eventLoopGroup = eventLoopGroup
     drained = eventLoopGroup.next().makePromise()
   }

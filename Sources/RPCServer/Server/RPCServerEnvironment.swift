@@ -10,6 +10,8 @@ struct RPCServerEnvironment: Sendable {
   let observer: (any RPCObserver)?
   let tracer: RPCTracer?
   let logger: Logger
+  /// Where the handlers of all calls run; nil: each on the event loop of its connection.
+  var handlerLoop: (any EventLoop)?
 }
 
 /// The methods of a server, by path.

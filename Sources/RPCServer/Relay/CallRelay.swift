@@ -1,0 +1,154 @@
+import NIOCore
+import Synchronization
+import Tracing
+
+/// Carries the calls of one connection to handlers on another event loop, and their answers back. Socket, TLS and HTTP/2 stay behind.
+///
+/// Each call has a ``RelayingHandler`` on the connection's loop and a ``RelayedStream`` on the handlers' loop. They share no state, and
+/// tell each other what happens by events and actions.
+final class CallRelay: Sendable {
+  /// From the connection to a handler.
+  enum Event: Sendable {
+    case opened
+    case message(ByteBuffer)
+    case end
+    /// The client has room for so many more bytes.
+    case credit(Int)
+    case draining
+    case cancelled(RPCCancellation)
+  }
+
+  /// From a handler to the connection.
+  enum Action: Sendable {
+    case metadata(RPCMetadata)
+    case message(ByteBuffer)
+    indirect case finish(RPCStatus, trailers: RPCMetadata?)
+    /// The handler has taken so many bytes.
+    case credit(Int)
+    case settle
+    case unsettle
+    case log(String)
+  }
+
+  /// Windows bound each open call. This bounds calls that end, by their deadlines say, faster than the handlers' loop takes them.
+  private static let maximumWaitingBytes = 64 << 20
+  /// What a call counts as before its first message: the default limit on metadata.
+  private static let callBytes = 16 << 10
+
+  let events: Mailbox<(RelayedStream, Event)>
+  let actions: Mailbox<(RelayingHandler, Action)>
+  /// What a handler may send to a call that is not writable.
+  let maximumBufferedBytes: Int
+
+  init(from connectionLoop: any EventLoop, to handlerLoop: any EventLoop, maximumBufferedBytes: Int) {
+    self.maximumBufferedBytes = maximumBufferedBytes
+    events = Mailbox(from: connectionLoop, to: handlerLoop) { for (stream, event) in $0 { stream.handle(event) } }
+    actions = Mailbox(from: handlerLoop, to: connectionLoop) { for (handler, action) in $0 { handler.perform(action) } }
+  }
+
+  var isFull: Bool { events.waitingBytes >= Self.maximumWaitingBytes }
+
+  func makeHandler(_ call: RPCCall) -> any RPCCallHandler {
+    let handler = RelayingHandler(call, self)
+    let stream = RelayedStream(call.context, span: call.span, to: handler, self)
+    handler.stream = stream
+    events.post((stream, .opened), bytes: Self.callBytes)
+    return handler
+  }
+}
+
+/// Takes what one event loop posts during a turn to another loop, in order and with one wake-up.
+final class Mailbox<Item: Sendable>: Sendable {
+  let target: any EventLoop
+  private let source: any EventLoop
+  private let deliver: @Sendable ([Item]) -> Void
+  private let waiting = Mutex<(items: [Item], bytes: Int)>(([], 0))
+
+  init(from source: any EventLoop, to target: any EventLoop, deliver: @escaping @Sendable ([Item]) -> Void) {
+    (self.source, self.target, self.deliver) = (source, target, deliver)
+  }
+
+  var waitingBytes: Int { waiting.withLock { $0.bytes } }
+
+  func post(_ item: Item, bytes: Int = 0) {
+    let isFirst = waiting.withLock { waiting in
+      waiting.items.append(item)
+      waiting.bytes += bytes
+      return waiting.items.count == 1
+    }
+    guard isFirst else { return }
+    source.execute {
+      self.target.execute { self.deliver(self.waiting.withLock { exchange(&$0, with: ([], 0)).items }) }
+    }
+  }
+}
+
+/// Flow control for one direction of a relayed call, in bytes.
+enum RelayWindow {
+  /// A sender stops when so much is not credited. That is two reads of the socket; with answers it comes on top of the watermark.
+  static let limit = 128 << 10
+  /// Credit is given in steps of at least this, so that small calls need none.
+  static let step = limit / 4
+
+  /// With its place in the queues: empty messages are bounded too.
+  static func cost(of message: ByteBuffer) -> Int { message.readableBytes + 64 }
+}
+
+/// Stands in for the handler of a call. Confined to the connection's event loop; the other loop only holds it as an address.
+final class RelayingHandler: RPCCallHandler, @unchecked Sendable {
+  /// Both are nil once the call has ended, so that the connection's objects are released on their own loop.
+  private var call: RPCCall?
+  fileprivate var stream: RelayedStream?
+  private let relay: CallRelay
+  private var uncreditedBytes = 0
+  private var owedCredit = 0
+
+  fileprivate init(_ call: RPCCall, _ relay: CallRelay) { (self.call, self.relay) = (call, relay) }
+
+  func receive(_ message: ByteBuffer) {
+    let cost = RelayWindow.cost(of: message)
+    post(.message(message), bytes: cost)
+    uncreditedBytes += cost
+    if uncreditedBytes >= RelayWindow.limit { call?.pauseReading() }
+  }
+
+  func receiveEnd() { post(.end) }
+
+  func serverIsDraining() { post(.draining) }
+
+  func writabilityChanged() { giveCredit() }
+
+  func cancelled(_ reason: RPCCancellation) {
+    post(.cancelled(reason))
+    (call, stream) = (nil, nil)
+  }
+
+  fileprivate func perform(_ action: CallRelay.Action) {
+    guard let call else { return }
+    switch action {
+    case .metadata(let metadata): call.sendInitialMetadata(metadata)
+    case .message(let message):
+      call.send(message)
+      owedCredit += RelayWindow.cost(of: message)
+      giveCredit()
+    case .finish(let status, let trailers):
+      (self.call, stream) = (nil, nil)
+      call.finish(status, trailers: trailers)
+    case .credit(let bytes):
+      uncreditedBytes -= bytes
+      if uncreditedBytes < RelayWindow.limit { call.resumeReading() }
+    case .settle: call.settleConnection()
+    case .unsettle: call.unsettleConnection()
+    case .log(let message): call.log(message)
+    }
+  }
+
+  private func giveCredit() {
+    guard owedCredit >= RelayWindow.step, call?.isWritable == true else { return }
+    post(.credit(exchange(&owedCredit, with: 0)))
+  }
+
+  private func post(_ event: CallRelay.Event, bytes: Int = 0) {
+    if let stream { relay.events.post((stream, event), bytes: bytes) }
+  }
+}
