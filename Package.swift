@@ -244,7 +244,9 @@ let package = Package(
     // What `make bench` runs; here and not in a package of its own, to see what is `package`.
     .executableTarget(
       name: "Benchmarks",
-      dependencies: ["CAllocationCounter", "CommitLog", "Authorization", "TestSupport", nioCore, unixSignals],
+      dependencies: [
+        "CAllocationCounter", "CommitLog", "Authorization", "TestSupport", nioCore, nioPosix, unixSignals,
+      ],
       path: "Benchmarks", exclude: ["Python", "CAllocationCounter", "EchoServer", "Go", "KafkaLoad"],
       swiftSettings: swiftSettings
     ),

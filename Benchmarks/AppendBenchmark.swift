@@ -8,7 +8,7 @@ struct AppendBenchmark: Benchmark {
   private static let payloadBytes = 64 << 10
   private static let rounds = 10
   private static let appendsPerRound = 200
-  private static let target = 0.8
+  private static let target = 0.95
 
   func run(_ environment: BenchmarkEnvironment) async throws -> [Measurement] {
     let log = try Log(directory: "\(environment.directory)/log")

@@ -12,7 +12,7 @@ enum Benchmarks {
     ReplicatedStreamBenchmark.self, WrittenBytesBenchmark.self, AllocationBenchmark.self, LaggingFollowerBenchmark.self,
     AuthorizationBenchmark.self, SecureBenchmark.self, TracesBenchmark.self, IdleClusterBenchmark.self,
     TopicsBenchmark.self, KafkaBenchmark.self, EarlierReleaseBenchmark.self, ColdReadBenchmark.self,
-    MergeBenchmark.self,
+    IOThreadsBenchmark.self, MergeBenchmark.self,
   ]
 
   static func main() async throws {

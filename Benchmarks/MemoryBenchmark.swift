@@ -6,7 +6,7 @@ import TestSupport
 struct MemoryBenchmark: Benchmark {
   static let name = "memory"
   private static let connections = 10_000
-  private static let idleTarget = 60.0
+  private static let idleTarget = 25.0
   /// A memory page is 4 KiB; a connection is some objects of NIO's and the kernel's buffers, which do not count here.
   private static let connectionTarget = 32.0
 

@@ -14,19 +14,15 @@ servers='^(RPCServerTests|KubernetesClientTests|LogdTests)'
 crashes='^OperatorTests\.OperatorCrashTests'
 gossip='^GossipTests\.(GossipNodeTests|RefusalTests|SerfInteroperationTests|StockAgentTests)'
 
-# What is in the programs and not released yet is tested, too (Sources/Basics/TopicsPreview.swift). Real processes run as released; those of
-# a test that needs more get it from the test.
-preview=topics
-
 # each_part RUN: calls RUN with a part's name and the arguments that choose its tests, part after part. Ends where one fails.
 # With FILTER in the environment, the tests that match it are one part.
 each_part() {
   if [ -n "${FILTER:-}" ]; then
-    PROGLOG_PREVIEW=$preview "$1" unit --skip '^KubernetesTests' --filter "$FILTER"
+    "$1" unit --skip '^KubernetesTests' --filter "$FILTER"
     return
   fi
   say "unit tests, over sockets too"
-  PROGLOG_PREVIEW=$preview "$1" unit --skip '^KubernetesTests' --skip "$computing" --skip "$processes" --skip "$servers" --skip "$files" &&
+  "$1" unit --skip '^KubernetesTests' --skip "$computing" --skip "$processes" --skip "$servers" --skip "$files" &&
     "$1" servers --filter "$servers" &&
     say "real processes" &&
     "$1" processes --filter "$processes" --skip "$kafka" --skip "$files" &&

@@ -9,7 +9,7 @@ struct EarlierReleaseBenchmark: Benchmark {
   private static let rounds = 15
 
   func run(_ environment: BenchmarkEnvironment) async throws -> [Measurement] {
-    let ours = try await ServerCluster.logd(environment) { _ in ["PROGLOG_PREVIEW": "topics"] }
+    let ours = try await ServerCluster.logd(environment)
     try await TopicsBenchmark.logctl(["cluster", "upgrade", "--yes"], ours.target(kind: "produce").addresses[0])
     let loads = [
       ("64 callers", "produce", Load(callers: 64, rounds: Self.rounds)),

@@ -21,7 +21,7 @@ struct KafkaBenchmark: Benchmark {
     }
     let ports = try freePorts(ServerCluster.size + 2)
     func variables(_ node: Int) -> [String: String] {
-      ["PROGLOG_PREVIEW": "topics", "PROGLOG_KAFKA_PORT": "\(ports[node])"]
+      ["LOGD_KAFKA_PORT": "\(ports[node])"]
     }
     let three = try await ServerCluster.logd(environment, variables: variables)
     let one = try await LogdProcess(

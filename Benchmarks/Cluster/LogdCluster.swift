@@ -15,7 +15,8 @@ extension ServerCluster {
           "--bind-addr",
           "127.0.0.1:0", "--rpc-port", "\(ports[index])", "--http-port", "0", "--ops-port", "0",
         ] + (index == 0 ? ["--bootstrap"] : ["--start-join-addrs", "127.0.0.1:\(ports[0])"]),
-        environment: variables(index), address: "127.0.0.1:\(ports[index])",
+        // By the name that earlier releases ignore.
+        environment: variables(index).merging(["PROGLOG_KAFKA_PORT": "0"]) { $1 }, address: "127.0.0.1:\(ports[index])",
         statusAddress: "127.0.0.1:\(ports[index])")
     }
     return try await started(kind: "produce", nodes: nodes, environment.grpcGo)

@@ -33,7 +33,7 @@ struct MergeBenchmark: Benchmark {
     let ports = try freePorts(ServerCluster.size)
     let cluster = try await ServerCluster.logd(environment) {
       [
-        "PROGLOG_PREVIEW": "topics", "PROGLOG_KAFKA_PORT": "\(ports[$0])",
+        "LOGD_KAFKA_PORT": "\(ports[$0])",
         "LOGD_MAX_STORE_BYTES": "\(Self.segmentBytes)",
       ]
     }
@@ -59,7 +59,7 @@ struct MergeBenchmark: Benchmark {
 
   private func output(_ program: String, _ arguments: [String]) async throws -> String {
     let result = try await TestSupport.run(
-      program, arguments, environment: ["PROGLOG_PREVIEW": "topics"], within: .seconds(Self.seconds + 300))
+      program, arguments, within: .seconds(Self.seconds + 300))
     guard result.status == 0 else { throw NeverHappened(description: "\(program): \(result.errors)") }
     return result.output
   }

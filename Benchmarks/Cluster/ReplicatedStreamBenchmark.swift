@@ -4,11 +4,11 @@ struct ReplicatedStreamBenchmark: Benchmark {
   static let name = "replicated-stream"
   /// Records without an answer. JetStream is at its best with few of them on a busy machine, and with more on an idle
   /// one.
-  private static let windows = [256, 1024, 4096]
+  private static let windows = [(records: 256, ratio: 2.0), (1024, 3), (4096, 4)]
   private static let recordsPerBatch = 100
   /// 2.5 MiB, of the 4 MiB for which a stream of `logd` is read on.
   private static let batchWindow = 20_000
-  private static let batchTarget = 500_000.0
+  private static let batchTarget = 1_500_000.0
 
   func run(_ environment: BenchmarkEnvironment) async throws -> [Measurement] {
     let ours = try await ServerCluster.logd(environment)
@@ -17,7 +17,7 @@ struct ReplicatedStreamBenchmark: Benchmark {
     )
     var measurements: [Measurement] = []
     var best: (ours: [Double], peer: [Double]) = ([0], [0])
-    for window in Self.windows {
+    for (window, ratio) in Self.windows {
       let turns = try await environment.grpcGo.load(
         [ours.target(kind: "produce-stream"), peers.0.target(kind: "jetstream"), peers.1.target(kind: "jetstream")],
         Load(recordsInFlight: window))
@@ -26,7 +26,8 @@ struct ReplicatedStreamBenchmark: Benchmark {
       let name = "one record a message, \(ResultTable.text(Double(window))) in flight"
       measurements += [
         Measurement(
-          name, ours: turns[0].rates, peer: "JetStream", values: turns[1].rates, unit: "records/s", goal: .none),
+          name, ours: turns[0].rates, peer: "JetStream", values: turns[1].rates, unit: "records/s",
+          goal: .ratioAtLeast(ratio)),
         .processorTime(turns[0], peer: "JetStream", turns[1]),
         Measurement(
           "  and where it syncs", ours: turns[0].rates, peer: "JetStream", values: turns[2].rates, unit: "records/s",

@@ -10,7 +10,7 @@ struct TopicsBenchmark: Benchmark {
   private static let creators = 8
 
   func run(_ environment: BenchmarkEnvironment) async throws -> [Measurement] {
-    let cluster = try await ServerCluster.logd(environment) { _ in ["PROGLOG_PREVIEW": "topics"] }
+    let cluster = try await ServerCluster.logd(environment)
     let addresses = cluster.target(kind: "produce").addresses.joined(separator: ",")
     try await Self.logctl(["cluster", "upgrade", "--yes"], addresses)
     try await withThrowingTaskGroup(of: Void.self) { group in
@@ -87,7 +87,7 @@ struct TopicsBenchmark: Benchmark {
 
   static func logctl(_ arguments: [String], _ addresses: String) async throws {
     let result = try await TestSupport.run(
-      Products.path("logctl"), arguments + ["--addr", addresses], environment: ["PROGLOG_PREVIEW": "topics"])
+      Products.path("logctl"), arguments + ["--addr", addresses])
     guard result.status == 0 else {
       throw NeverHappened(description: "logctl \(arguments.joined(separator: " ")): \(result.errors)")
     }

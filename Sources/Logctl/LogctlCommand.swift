@@ -35,7 +35,8 @@ struct LogctlCommand: AsyncParsableCommand {
       ServersCommand.self, MembersCommand.self, ClusterCommand.self, ConsoleCommand.self, BenchCommand.self,
       LogCommand.self,
       CertsCommand.self, ACLCommand.self, ContextCommand.self, CompletionCommand.self, VersionCommand.self,
-    ] + (TopicsPreview.isOn ? [TopicsCommand.self, GroupsCommand.self, BackupCommand.self, RestoreCommand.self] : []))
+      TopicsCommand.self, GroupsCommand.self, BackupCommand.self, RestoreCommand.self,
+    ])
 
   static func main() async {
     // A reader that goes away, as `head` does, is seen as EPIPE where it can be handled.

@@ -15,12 +15,9 @@ struct OffsetsCommand: AsyncParsableCommand {
         logctl offsets
         logctl offsets --time 2026-11-21T15:04:05Z
         logctl offsets --time 90m --format json
-      """
-        + TopicsPreview.help(
-          """
-            logctl offsets --topic orders
-            logctl offsets --topic orders --partition 3 --time 1h
-          """))
+        logctl offsets --topic orders
+        logctl offsets --topic orders --partition 3 --time 1h
+      """)
 
   enum Format: String, CaseIterable, ExpressibleByArgument {
     case text
@@ -36,7 +33,7 @@ struct OffsetsCommand: AsyncParsableCommand {
   @Option(help: "text: for people and scripts; json: an object.")
   var format = Format.text
 
-  @OptionGroup(title: "Topic Options", visibility: TopicsPreview.visibility) var topic: TopicOptions
+  @OptionGroup(title: "Topic Options") var topic: TopicOptions
   @OptionGroup var connection: ConnectionOptions
 
   func run() async throws {

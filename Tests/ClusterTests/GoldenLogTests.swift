@@ -38,18 +38,40 @@ import Testing
       ], [("consume --topic orders", "chair")],
     ]
     for (round, steps) in rounds.enumerated() {
-      let environment = steps.isEmpty ? [:] : ["PROGLOG_PREVIEW": "topics"]
-      let node = try await LogdProcess(dataDirectory: data, arguments: Self.settings, environment: environment)
+      let node = try await LogdProcess(dataDirectory: data, arguments: Self.settings)
       #expect(try await consume(node, from: 64) == expected)
       let appended = try await run(Products.path("logctl"), ["produce", "--addr", node.rpcAddress, "round \(round)"])
       #expect(appended.output == "\(64 + expected.count)\n", "\(appended.errors)")
       expected.append("round \(round)")
       for (command, output) in steps {
         let arguments = command.split(separator: " ").map(String.init) + ["--addr", node.rpcAddress]
-        let result = try await run(Products.path("logctl"), arguments, environment: environment)
+        let result = try await run(Products.path("logctl"), arguments)
         #expect(result.output.hasSuffix(output + "\n"), "\(command): \(result.errors)")
       }
       #expect(try await node.stop() == 0)
     }
+  }
+
+  /// Killed, with merged files and segments. `state` is compacted, and group `billing` has read 7 of `orders`.
+  @Test("a log of version 2 has its topics and groups, and goes on")
+  func versionTwo() async throws {
+    let directory = try TemporaryDirectory()
+    let data = directory.file("data")
+    try FileManager.default.copyItem(atPath: Self.golden.appending(path: "2/killed").path, toPath: data)
+    let node = try await LogdProcess(dataDirectory: data, arguments: Self.settings)
+    func logctl(_ arguments: String...) async throws -> [String] {
+      let result = try await run(Products.path("logctl"), arguments + ["--addr", node.rpcAddress])
+      #expect(result.status == 0, "\(arguments): \(result.errors)")
+      return result.output.split(separator: "\n").map {
+        $0.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+      }
+    }
+    #expect(try await consume(node, from: 0) == (1...40).map { "value \($0)" })
+    #expect(try await logctl("consume", "--topic", "orders", "--print", "key") == (1...40).map { "k\($0) order \($0)" })
+    let state = try await logctl("consume", "--topic", "state")
+    #expect(state.count < 40 && state.last == "state 40")
+    #expect(try await logctl("groups", "describe", "billing").last?.hasPrefix("orders 0 7 40 33") == true)
+    #expect(try await logctl("produce", "--topic", "orders", "more") == ["0 40"])
+    #expect(try await node.stop() == 0)
   }
 }

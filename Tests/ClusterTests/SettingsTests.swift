@@ -11,13 +11,13 @@ import Testing
   /// Another value than the default, as `--check-config` prints it. Whoever adds a setting is asked for one here.
   private static func sample(_ key: SettingKey) -> String {
     switch key {
-    case .nodeName: "other"
-    case .bindAddress, .advertiseRPCAddress, .advertiseGossipAddress: "127.0.0.2:9401"
+    case .nodeName, .kafkaRack: "other"
+    case .bindAddress, .advertiseRPCAddress, .advertiseGossipAddress, .kafkaAdvertise: "127.0.0.2:9401"
     case .startJoinAddresses: "127.0.0.2:9401,a.example:9402"
     case .membership: "managed"
     case .dataDirectory, .clientAddressesFile, .gossipKeyringFile, .aclModelFile, .aclPolicyFile,
       .serverCertificateFile, .serverKeyFile, .serverCAFile, .peerCertificateFile, .peerKeyFile, .peerCAFile,
-      .tracesFile:
+      .tracesFile, .kafkaAddressesFile, .kafkaUsersFile, .limitsFile:
       "/nowhere/\(key.rawValue)"
     case .aclSubject: "uri"
     case .rpcPort: "9400"
@@ -32,6 +32,12 @@ import Testing
     case .retentionBytes: "1GiB"
     case .retentionAge: "7d"
     case .shutdownTimeout, .retentionInterval: "3s"
+    case .kafkaPort: "9192"
+    case .kafkaExternalPort: "9194"
+    case .kafkaAutoCreate, .ioThreads: "4"
+    case .mergeRate: "1MiB"
+    case .archiveURL: "s3://backups/logs"
+    case .archiveInterval, .archiveRetention: "5m"
     case .logLevel: "debug"
     case .logFormat: "json"
     }

@@ -12,9 +12,6 @@ enum Cluster {
   static let reason = "needs the cluster that `make test` starts"
   /// The API server's audit log, where the cluster keeps one that the test can read.
   static let auditLog = environment["PROGLOG_AUDIT_LOG"]
-  /// What is not released yet, and whether the operator is to have it (docs/topics.md).
-  private static let preview = environment["PROGLOG_PREVIEW"]
-  static let hasPreview = preview == "topics"
   /// Servers of an earlier release, as hack/test-upgrade packs them.
   static let earlierImage = environment["PROGLOG_EARLIER_LOGD_IMAGE"]
   static let operatorNamespace = "proglog-system"
@@ -85,7 +82,6 @@ enum Cluster {
       arguments += ["--set", "\(value).repository=\(image[..<colon])"]
       arguments += ["--set-string", "\(value).tag=\(image[image.index(after: colon)...])"]
     }
-    if let preview { arguments += ["--set", "env[0].name=PROGLOG_PREVIEW,env[0].value=\(preview)"] }
     for value in values { arguments += ["--set", value] }
     try await release(arguments)
   }

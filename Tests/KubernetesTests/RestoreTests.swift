@@ -4,8 +4,7 @@ import Testing
 
 /// A log that lives on in object storage, which runs on this machine. Not released yet, like ``TeamTests``.
 @Suite(
-  .enabled(if: Cluster.isAvailable, "\(Cluster.reason)"),
-  .enabled(if: Cluster.hasPreview, "needs PROGLOG_PREVIEW=topics"))
+  .enabled(if: Cluster.isAvailable, "\(Cluster.reason)"))
 struct RestoreTests {
   @discardableResult
   private func logctl(_ command: String, on log: ProgLogResource, input: String = "") async throws -> String {

@@ -2,10 +2,9 @@ import Foundation
 import TestSupport
 import Testing
 
-/// Topics and users that a team makes in its own namespace. Not released yet: `make test` runs these with an operator that has them.
+/// Topics and users that a team makes in its own namespace.
 @Suite(
-  .serialized, .enabled(if: Cluster.isAvailable, "\(Cluster.reason)"),
-  .enabled(if: Cluster.hasPreview, "needs PROGLOG_PREVIEW=topics"))
+  .serialized, .enabled(if: Cluster.isAvailable, "\(Cluster.reason)"))
 struct TeamTests {
   private func apply(_ kind: String, _ name: String, in namespace: String, _ spec: [String: Any]) async throws {
     let object: [String: Any] = [
@@ -50,7 +49,7 @@ struct TeamTests {
         let addresses = try await log.clientFlags().prefix(2)
         let flags = try await addresses + till.flags()
         func logctl(_ arguments: String...) async throws -> (status: Int32, output: String, errors: String) {
-          try await run(Products.path("logctl"), arguments + flags, environment: ["PROGLOG_PREVIEW": "topics"])
+          try await run(Products.path("logctl"), arguments + flags)
         }
         // Each server reads its rules again within about a minute, and who answers a consumer need not be who took the record.
         try await Cluster.eventually("a record is taken") { () -> Void? in

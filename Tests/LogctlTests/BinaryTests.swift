@@ -34,23 +34,13 @@ struct BinaryTests {
     #expect(result.output.contains("\n  logctl \(command)"))
   }
 
-  @Test("topics are a preview: no command and no help speak of them where it is not wanted")
-  func preview() async throws {
-    let environment = ["PROGLOG_PREVIEW": ""]
-    #expect(try await self.run(["topics", "list"], environment: environment).code == 64)
-    for command in [[], ["produce"], ["consume"], ["tail"], ["offsets"], ["cluster"]] {
-      let help = try await self.run(command + ["--help"], environment: environment)
-      #expect(help.code == 0 && !help.output.lowercased().contains("topic"), "\(command)")
-    }
-  }
-
   @Test("the help of logctl lists its commands and exit codes")
   func overview() async throws {
     let result = try await self.run(["--help"])
     #expect(result.code == 0)
     for word in [
       "produce", "consume", "tail", "bench", "context", "offsets", "servers", "cluster", "version", "LOGCTL_ADDR",
-      "Exit codes",
+      "Exit codes", "topics", "groups", "backup", "restore",
     ] {
       #expect(result.output.contains(word))
     }

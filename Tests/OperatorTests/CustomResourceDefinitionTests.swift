@@ -7,9 +7,8 @@ import Yams
 
 /// The CRD and `ProgLogSpec` say the same thing twice; here they are held against each other.
 @Suite struct CustomResourceDefinitionTests {
-  /// The schema of `spec`, with what is a preview.
+  /// The schema of `spec`.
   let schema: JSONValue
-  let released: JSONValue
 
   private static let manifests = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
     .deletingLastPathComponent().appending(path: "manifests")
@@ -17,9 +16,7 @@ import Yams
   init() throws {
     let definition = try Self.document("crd/proglogs.proglog.io.yaml")
     let version = try #require(definition[path: "spec", "versions"]?.array?.first)
-    released = try #require(version[path: "schema", "openAPIV3Schema", "properties", "spec"])
-    let preview = try Self.preview("proglog-fields")
-    schema = released.merging(["properties": try #require(preview["spec"])])
+    schema = try #require(version[path: "schema", "openAPIV3Schema", "properties", "spec"])
     #expect(definition["metadata"]?["name"]?.string == "proglogs.proglog.io")
     #expect(version["name"]?.string == ResourceType.progLog.version)
   }
@@ -48,12 +45,7 @@ import Yams
   func chart() throws {
     let charts = Self.manifests.deletingLastPathComponent().appending(path: "charts/proglog/values.schema.json")
     let values = try JSONValue(yaml: String(contentsOf: charts, encoding: .utf8))
-    #expect(Self.missing(released, in: values, values["definitions"] ?? [:]) == [])
-  }
-
-  /// What the operator's chart installs of topics.
-  private static func preview(_ name: String) throws -> JSONValue {
-    try document("../charts/proglog-operator/files/preview/\(name).yaml")
+    #expect(Self.missing(schema, in: values, values["definitions"] ?? [:]) == [])
   }
 
   private static func document(_ path: String) throws -> JSONValue {
@@ -267,7 +259,7 @@ import Yams
 
   @Test("the definition of topics has the fields that are read, and the same defaults")
   func topics() throws {
-    let definition = try Self.preview("proglogtopics.proglog.io")
+    let definition = try Self.document("crd/proglogtopics.proglog.io.yaml")
     let version = try #require(definition[path: "spec", "versions"]?.array?.first)
     let schema = try #require(version[path: "schema", "openAPIV3Schema", "properties", "spec"])
     let fields = try #require(schema["properties"]?.object)
@@ -285,7 +277,7 @@ import Yams
 
   @Test("the definition of users takes the rules that are read")
   func users() throws {
-    let definition = try Self.preview("proglogusers.proglog.io")
+    let definition = try Self.document("crd/proglogusers.proglog.io.yaml")
     let version = try #require(definition[path: "spec", "versions"]?.array?.first)
     let schema = try #require(version[path: "schema", "openAPIV3Schema", "properties", "spec"])
     let rule = try #require(schema[path: "properties", "rules"]?["items"])

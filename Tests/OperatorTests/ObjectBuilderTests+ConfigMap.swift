@@ -57,7 +57,9 @@ extension ObjectBuilderTests {
       #expect((settings["acl-policy-file"] == nil) == isOpen)
       let files = try #require(builder.configMap().object.content["data"]?.object)
       let rules: Set = ["acl-model.conf", "acl-policy.csv"]
-      #expect(Set(files.keys) == Set(["logd.yaml", "addresses.yaml"]).union(isOpen ? [] : rules))
+      #expect(
+        Set(files.keys)
+          == Set(["logd.yaml", "addresses.yaml", "kafka-addresses.yaml", "limits.yaml"]).union(isOpen ? [] : rules))
     }
 
     @Test("no server begins a cluster by itself")

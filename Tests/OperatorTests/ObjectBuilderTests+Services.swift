@@ -44,7 +44,7 @@ extension ObjectBuilderTests {
       #expect(common.annotations["a"] == "common" && common.annotations["c"] == nil)
       #expect(own.annotations["a"] == "own" && own.annotations["b"] == "common" && own.annotations["c"] == "own")
       #expect(common.spec["loadBalancerIP"] == nil && own.spec["loadBalancerIP"] == "203.0.113.9")
-      #expect(nodePorts(common) == [nil, nil] && nodePorts(own) == [30_001, 30_002])
+      #expect(nodePorts(common) == [nil, nil, nil] && nodePorts(own) == [30_001, 30_002, nil])
     }
 
     @Test("only what a type has is set: the API server refuses the rest")
@@ -57,8 +57,8 @@ extension ObjectBuilderTests {
       }
       #expect(nodePort.spec["externalTrafficPolicy"] == "Local")
       #expect(clusterIP.spec["externalTrafficPolicy"] == nil)
-      #expect(nodePorts(nodePort) == [30_001, 30_002])
-      #expect(nodePorts(clusterIP) == [nil, nil])
+      #expect(nodePorts(nodePort) == [30_001, 30_002, nil])
+      #expect(nodePorts(clusterIP) == [nil, nil, nil])
     }
 
     @Test("only the headless Service leads to pods that are not ready")
@@ -76,7 +76,8 @@ extension ObjectBuilderTests {
       let ports = (service.spec["ports"]?.array ?? []).map {
         "\($0["name"]?.string ?? "") \($0["port"]?.integer ?? 0)/\($0["protocol"]?.string ?? "")"
       }
-      #expect(ports == ["rpc 8400/TCP", "gossip-tcp 8401/TCP", "gossip-udp 8401/UDP", "http 8080/TCP"])
+      #expect(
+        ports == ["rpc 8400/TCP", "gossip-tcp 8401/TCP", "gossip-udp 8401/UDP", "http 8080/TCP", "kafka 9092/TCP"])
     }
 
     /// What each Service says of a port, by the Service's name; empty: nothing.

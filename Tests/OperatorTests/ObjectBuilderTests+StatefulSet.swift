@@ -199,6 +199,8 @@ extension ObjectBuilderTests {
           "LOGD_SERVER_TLS_KEY_FILE=/etc/proglog-tls/$(LOGD_NODE_NAME).server.key",
           "LOGD_SERVER_TLS_CA_FILE=/etc/proglog-tls/ca.crt",
           "LOGD_GOSSIP_KEYRING_FILE=/etc/proglog-tls/gossip.keyring",
+          "PROGLOG_LIMITS_FILE=/etc/proglog/limits.yaml", "PROGLOG_KAFKA_PORT=9092", "PROGLOG_KAFKA_EXTERNAL_PORT=9094",
+          "PROGLOG_KAFKA_ADDRESSES_FILE=/etc/proglog/kafka-addresses.yaml",
         ])
     }
 
@@ -209,7 +211,8 @@ extension ObjectBuilderTests {
       #expect(builder.container()["volumeMounts"]?.array?.count == 2)
       #expect(
         try variables(.disabled).map(\.name) == [
-          "LOGD_NODE_NAME", "POD_IP", "LOGD_ADVERTISE_RPC_ADDR", "LOGD_ADVERTISE_GOSSIP_ADDR",
+          "LOGD_NODE_NAME", "POD_IP", "LOGD_ADVERTISE_RPC_ADDR", "LOGD_ADVERTISE_GOSSIP_ADDR", "PROGLOG_LIMITS_FILE",
+          "PROGLOG_KAFKA_PORT", "PROGLOG_KAFKA_EXTERNAL_PORT", "PROGLOG_KAFKA_ADDRESSES_FILE", "PROGLOG_KAFKA_RACK",
         ])
     }
 

@@ -70,6 +70,7 @@ extension ObjectBuilderTests {
       #expect(
         try peers(ObjectBuilderTests.builder()) == [
           "8400/TCP": [], "8080/TCP": [], "8402/TCP": [], "8401/TCP": [Self.own], "8401/UDP": [Self.own],
+          "9092/TCP": [], "9094/TCP": [],
         ])
     }
 

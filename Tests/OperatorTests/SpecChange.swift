@@ -82,11 +82,10 @@ struct SpecChange: Sendable, CustomTestStringConvertible {
     SpecChange("users", restarts: false) { $0.users = [.init(name: "alice")] },
     SpecChange("grants", restarts: false) { $0.grants = [.init(namespace: "shop", prefix: "shop.")] },
     SpecChange("versionDelay", restarts: false) { $0.versionDelay = 1 },
-    // These reach pods only where servers have topics.
-    SpecChange("archive", restarts: false) { $0.archive = .init(bucket: .init(url: "s3://b")) },
-    SpecChange("restore", restarts: false) { $0.restore = .init(bucket: .init(url: "s3://b")) },
-    SpecChange("kafka.usersSecret", restarts: false) { $0.kafka.usersSecret = "passwords" },
-    SpecChange("kafka.autoCreatePartitions", restarts: false) { $0.kafka.autoCreatePartitions = 3 },
+    SpecChange("archive", restarts: true) { $0.archive = .init(bucket: .init(url: "s3://b")) },
+    SpecChange("restore", restarts: true) { $0.restore = .init(bucket: .init(url: "s3://b")) },
+    SpecChange("kafka.usersSecret", restarts: true) { $0.kafka.usersSecret = "passwords" },
+    SpecChange("kafka.autoCreatePartitions", restarts: true) { $0.kafka.autoCreatePartitions = 3 },
   ]
 
   private static let pods = [

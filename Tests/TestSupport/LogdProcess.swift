@@ -14,7 +14,8 @@ package final class LogdProcess: Sendable {
       [
         "--data-dir", dataDirectory, "--bind-addr", "127.0.0.1:0", "--rpc-port", "0", "--http-port", "0",
         "--ops-port", "0", "--node-name", "node-1", "--log-format", "json",
-      ] + (arguments.contains("--start-join-addrs") ? [] : ["--bootstrap"]) + arguments, environment: environment)
+      ] + (arguments.contains("--start-join-addrs") ? [] : ["--bootstrap"]) + arguments,
+      environment: ["LOGD_KAFKA_PORT": "0"].merging(environment) { $1 })
     self.child = child
     let serving = try await eventually("logd serves") { () -> [String: String]? in
       if let line = Self.logLine("serving", in: child.errors) { return line }

@@ -134,5 +134,16 @@ monitoring:
   podMonitor: false
   podMonitorLabels: {}
 
+# Which topics other namespaces may use, such as [{namespace: shop, prefix: shop.}]; see docs/topics.md.
+grants: []
+# How long after an upgrade the servers can still be rolled back, before the cluster's version is raised. Empty: 24h.
+versionDelay: ""
+# For Kafka's clients: usersSecret, autoCreatePartitions; see docs/kafka.md.
+kafka: {}
+# Continuous backup, such as {url: s3://backups/logs, credentialsSecret: s3}; see docs/backup.md.
+archive: {}
+# Starts a new log from such a backup, such as {url: s3://backups/logs, credentialsSecret: s3, time: "2026-11-21T15:04:05Z"}.
+restore: {}
+
 # Replaces the release's name.
 fullnameOverride: ""

@@ -90,6 +90,12 @@ rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     verbs: [get]
+  - apiGroups: [proglog.io]
+    resources: [proglogtopics, proglogusers]
+    verbs: [list, watch]
+  - apiGroups: [proglog.io]
+    resources: [proglogtopics/status, proglogusers/status]
+    verbs: [patch]
   # Whether volumes of a class may grow; it belongs to no namespace.
   - apiGroups: [storage.k8s.io]
     resources: [storageclasses]
@@ -125,6 +131,9 @@ rules:
   - apiGroups: [proglog.io]
     resources: [proglogs, proglogs/status]
     verbs: [get, list, watch]
+  - apiGroups: [proglog.io]
+    resources: [proglogtopics, proglogtopics/status, proglogusers, proglogusers/status]
+    verbs: [get, list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -143,6 +152,9 @@ rules:
   - apiGroups: [proglog.io]
     resources: [proglogs/scale]
     verbs: [get, update, patch]
+  - apiGroups: [proglog.io]
+    resources: [proglogtopics, proglogusers]
+    verbs: [create, update, patch, delete, deletecollection]
 ---
 apiVersion: v1
 kind: ServiceAccount

@@ -4,6 +4,11 @@ import FoundationEssentials
 package struct S3Location: Hashable, Sendable {
   package typealias Environment = @Sendable (String) -> String?
 
+  /// An empty variable counts as none.
+  package static let processEnvironment: Environment = {
+    ProcessInfo.processInfo.environment[$0].flatMap { $0.isEmpty ? nil : $0 }
+  }
+
   /// `https://HOST[:PORT]`, and the part of it that is signed.
   struct Endpoint: Hashable {
     var origin: String

@@ -9,7 +9,7 @@ struct BackupCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "backup", abstract: "Shows and tests what an archive can restore.",
     discussion: """
-      Servers with PROGLOG_ARCHIVE_URL copy their log to object storage all the time. \(ArchiveOptions.access)
+      Servers with --archive-url copy their log to object storage all the time. \(ArchiveOptions.access)
 
       Examples:
         logctl backup list s3://backups/orders

@@ -16,8 +16,7 @@ struct LogCommand: ParsableCommand {
         logctl log dump /var/lib/proglog --from 100 --limit 5
         logctl log repair /var/lib/proglog
       """,
-    subcommands: [LogVerifyCommand.self, LogDumpCommand.self, LogRepairCommand.self]
-      + (TopicsPreview.isOn ? [LogStatusCommand.self] : []))
+    subcommands: [LogVerifyCommand.self, LogDumpCommand.self, LogRepairCommand.self, LogStatusCommand.self])
 }
 
 /// Ends the process with one line and exit code 1 when `body` fails.

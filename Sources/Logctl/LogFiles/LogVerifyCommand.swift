@@ -18,25 +18,16 @@ struct LogVerifyCommand: AsyncParsableCommand {
 
       Example:
         logctl log verify /var/lib/proglog
-      """
-        + TopicsPreview.help(
-          """
 
-          Without a directory, every member of a running cluster reads its merged files and entries, and their checksums \
-          are compared. A member that finds a merged file damaged fetches it again.
-            logctl log verify --addr node-1:8400
-          """))
+      Without a directory, every member of a running cluster reads its merged files and entries, and their checksums \
+      are compared. A member that finds a merged file damaged fetches it again.
+        logctl log verify --addr node-1:8400
+      """)
 
   @Argument(help: ArgumentHelp("The data directory of the server.", valueName: "directory"))
   var directory: String?
 
-  @OptionGroup(visibility: TopicsPreview.visibility) var connection: ConnectionOptions
-
-  func validate() throws {
-    guard directory != nil || TopicsPreview.isOn else {
-      throw ValidationError("Missing expected argument '<directory>'")
-    }
-  }
+  @OptionGroup var connection: ConnectionOptions
 
   func run() async throws {
     if let directory { return try verify(directory) }

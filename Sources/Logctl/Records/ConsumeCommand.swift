@@ -20,17 +20,14 @@ struct ConsumeCommand: AsyncParsableCommand {
         logctl consume --from-time 1h --follow
         logctl consume --format json | jq .offset
         logctl consume --from 7 --limit 1 --format raw > picture.png
-      """
-        + TopicsPreview.help(
-          """
 
-          With --topic, prints the records of a topic: of one partition, or of all of them as they arrive. Those of each \
-          partition keep their order.
+      With --topic, prints the records of a topic: of one partition, or of all of them as they arrive. Those of each \
+      partition keep their order.
 
-            logctl consume --topic orders --print partition,key
-            logctl consume --topic orders --partition 3 --from 100 --limit 10
-            logctl consume --topic orders --format json --follow
-          """))
+        logctl consume --topic orders --print partition,key
+        logctl consume --topic orders --partition 3 --from 100 --limit 10
+        logctl consume --topic orders --format json --follow
+      """)
 
   @Option(
     help: ArgumentHelp(
@@ -61,8 +58,8 @@ struct ConsumeCommand: AsyncParsableCommand {
       """)
   var format = RecordFormat.text
 
-  @OptionGroup(title: "Topic Options", visibility: TopicsPreview.visibility) var topic: TopicOptions
-  @OptionGroup(title: "Topic Options", visibility: TopicsPreview.visibility) var printing: TopicPrintOptions
+  @OptionGroup(title: "Topic Options") var topic: TopicOptions
+  @OptionGroup(title: "Topic Options") var printing: TopicPrintOptions
   @OptionGroup var connection: ConnectionOptions
 
   /// Where to begin, whichever way it was said.
@@ -128,11 +125,8 @@ struct TailCommand: AsyncParsableCommand {
       Examples:
         logctl tail
         logctl tail --last 10 --format offset-value
-      """
-        + TopicsPreview.help(
-          """
-            logctl tail --topic orders --print partition,key
-          """))
+        logctl tail --topic orders --print partition,key
+      """)
 
   @Option(help: ArgumentHelp("Print this many of the newest records first.", valueName: "count"))
   var last: UInt64 = 0
@@ -145,8 +139,8 @@ struct TailCommand: AsyncParsableCommand {
   @Option(help: "As for 'logctl consume': text, offset-value, json, base64 or raw.")
   var format = RecordFormat.text
 
-  @OptionGroup(title: "Topic Options", visibility: TopicsPreview.visibility) var topic: TopicOptions
-  @OptionGroup(title: "Topic Options", visibility: TopicsPreview.visibility) var printing: TopicPrintOptions
+  @OptionGroup(title: "Topic Options") var topic: TopicOptions
+  @OptionGroup(title: "Topic Options") var printing: TopicPrintOptions
   @OptionGroup var connection: ConnectionOptions
 
   func validate() throws { try self.printing.validate(with: self.topic, self.format) }

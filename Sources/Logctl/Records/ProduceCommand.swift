@@ -22,17 +22,14 @@ struct ProduceCommand: AsyncParsableCommand {
         logctl produce --file access.log --format json
         logctl produce --file picture.png --whole
         tail -F access.log | logctl produce --addr log-0.example.com:8400 -
-      """
-        + TopicsPreview.help(
-          """
 
-          With --topic, appends to a topic, and prints each record's partition and offset.
+      With --topic, appends to a topic, and prints each record's partition and offset.
 
-            logctl produce --topic orders --key customer-7 "2 chairs"
-            logctl produce --topic orders --partition 3 --header source=shop "1 table"
-            logctl consume --topic orders --format json |
-              logctl produce --topic copy --input json --quiet
-          """))
+        logctl produce --topic orders --key customer-7 "2 chairs"
+        logctl produce --topic orders --partition 3 --header source=shop "1 table"
+        logctl consume --topic orders --format json |
+          logctl produce --topic copy --input json --quiet
+      """)
 
   enum Format: String, CaseIterable, ExpressibleByArgument {
     case text
@@ -74,7 +71,7 @@ struct ProduceCommand: AsyncParsableCommand {
     help: ArgumentHelp("Maximum size of the values in a batch; 1 sends each record separately.", valueName: "bytes"))
   var maxBatchBytes = 16 << 10  // Kafka's default; larger ones gain little.
 
-  @OptionGroup(title: "Topic Options", visibility: TopicsPreview.visibility) var topic: TopicProduceOptions
+  @OptionGroup(title: "Topic Options") var topic: TopicProduceOptions
   @OptionGroup var connection: ConnectionOptions
 
   private var readsInput: Bool { self.values.isEmpty || self.values == ["-"] }

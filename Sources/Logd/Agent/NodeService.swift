@@ -31,24 +31,28 @@ struct NodeService: Service {
     let gossip = try membership.gossipConfiguration()
     // One loop: a produce call goes from its socket to the log without a hop.
     let loops = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+    let ioLoops =
+      configuration.ioThreads > 0 ? MultiThreadedEventLoopGroup(numberOfThreads: configuration.ioThreads) : nil
     let readers = NIOThreadPool(numberOfThreads: Self.readerThreads)
     readers.start()
     do {
-      try await serve(on: loops, readers: readers, security, membership, gossip)
+      try await serve(on: loops.next(), ioLoops: ioLoops, readers: readers, security, membership, gossip)
     } catch {
       try? await readers.shutdownGracefully()
+      try? await ioLoops?.shutdownGracefully()
       try? await loops.shutdownGracefully()
       throw error
     }
     try await readers.shutdownGracefully()
+    try await ioLoops?.shutdownGracefully()
     try await loops.shutdownGracefully()
   }
 
   private func serve(
-    on loops: MultiThreadedEventLoopGroup, readers: NIOThreadPool, _ security: NodeSecurity?, _ membership: Membership,
+    on loop: any EventLoop, ioLoops: (any EventLoopGroup)?, readers: NIOThreadPool, _ security: NodeSecurity?,
+    _ membership: Membership,
     _ gossip: GossipConfiguration
   ) async throws {
-    let loop = loops.next()
     let heartbeat = loop.scheduleRepeatedTask(initialDelay: .zero, delay: .seconds(1)) { [health] _ in
       health.beat(now: .now)
     }
@@ -81,19 +85,16 @@ struct NodeService: Service {
     let addresses = ClientAddresses(
       path: configuration.clientAddressesFile,
       ownHost: (configuration.advertiseRPCAddress ?? configuration.bindAddress).host)
-    let limiter = TopicsPreview.limitsFile.map { UsageLimiter(path: $0) }
+    let limiter = configuration.limitsFile.map { UsageLimiter(path: $0) }
     let kafkaAddresses = KafkaAddresses()
-    let kafka =
-      TopicsPreview.isOn ? try await makeKafkaListener(replica, security, limiter, addresses: kafkaAddresses) : nil
-    let files = reloaders(addresses, limiter, kafka?.handlers, readers: readers)
+    let kafka = try await makeKafkaListener(replica, security, limiter, addresses: kafkaAddresses)
+    let files = reloaders(addresses, limiter, kafka.handlers, readers: readers)
     for file in files { await file.reloadIfChanged(.poll) }
     let answers = HTTPAnswers(
       access: security?.access, limiter: limiter, addresses: addresses, values: configuration.httpValues,
       batchLimits: replica.batchLimits)
     RecordsAPI(log: replica, answers: answers).addRoutes(to: router)
-    if TopicsPreview.isOn {
-      TopicsAPI(directory: TopicDirectory(log: replica, topics: replica), answers: answers).addRoutes(to: router)
-    }
+    TopicsAPI(directory: TopicDirectory(log: replica, topics: replica), answers: answers).addRoutes(to: router)
     let http = HTTPListener(
       responder: router.buildResponder(), tls: security?.tls,
       address: HostPort(host: configuration.bindAddress.host, port: configuration.httpPort),
@@ -108,10 +109,11 @@ struct NodeService: Service {
       peers.onTwin = twins.found
       return NIOLoopBound(peers, eventLoop: loop)
     }.get()
-    let nodeFiles = TopicsPreview.isOn ? NodeFiles(replica, try FileSettings(), configuration, logger: logger) : nil
+    let nodeFiles = try NodeFiles(replica, configuration, logger: logger)
     let rpc = RPCService(
       configuration: configuration, security: security, limiter: limiter, addresses: addresses, replica: replica,
-      kafka: kafka?.handlers, files: nodeFiles, peers: peers, loops: loops, board: board, tracer: tracer, logger: logger
+      kafka: kafka.handlers, files: nodeFiles, peers: peers, ioLoops: ioLoops, board: board, tracer: tracer,
+      logger: logger
     )
     let contact = GossipContact()
     var services: [any Service] = [
@@ -136,7 +138,7 @@ struct NodeService: Service {
     services.append(
       FileReloader(security: security, files: files, requests: reloads, readers: readers, logger: logger))
     services.append(LeadershipService(replica: replica))
-    if let nodeFiles { services.append(nodeFiles) }
+    services.append(nodeFiles)
     // Stopped from the last to the first: merges end, leadership is handed over, then there are no new calls, then the others are told in gossip,
     // then there are no more records, then the log is closed.
     try await ServiceGroup(configuration: .init(services: services, logger: logger.quietened())).run()
@@ -144,7 +146,7 @@ struct NodeService: Service {
 
   /// Of the files that may change while the node runs, beside certificates and rules.
   private func reloaders(
-    _ addresses: ClientAddresses, _ limiter: UsageLimiter?, _ kafka: KafkaHandlers?, readers: NIOThreadPool
+    _ addresses: ClientAddresses, _ limiter: UsageLimiter?, _ kafka: KafkaHandlers, readers: NIOThreadPool
   ) -> [EditedFileReloader] {
     func reloader<Contents>(
       _ file: EditedFile<Contents>?, _ what: String, _ failures: String,
@@ -157,10 +159,10 @@ struct NodeService: Service {
     let addressFailures = "proglog_client_addresses_failed_reloads_total"
     return [
       reloader(addresses.file, "clients' addresses", addressFailures) { ["members": "\($0.memberCount)"] },
-      reloader(kafka?.externalAddresses, "Kafka clients' addresses", addressFailures) {
+      reloader(kafka.externalAddresses, "Kafka clients' addresses", addressFailures) {
         ["members": "\($0.memberCount)"]
       },
-      reloader(kafka?.users, "users", "proglog_kafka_users_failed_reloads_total") { ["users": "\($0.users.count)"] },
+      reloader(kafka.users, "users", "proglog_kafka_users_failed_reloads_total") { ["users": "\($0.users.count)"] },
       reloader(limiter?.file, "limits", "proglog_limits_failed_reloads_total") {
         ["users": "\($0.users.count)", "topics": "\($0.topics.count)"]
       },
@@ -170,7 +172,7 @@ struct NodeService: Service {
   private func makeKafkaListener(
     _ replica: Replica, _ security: NodeSecurity?, _ limiter: UsageLimiter?, addresses: KafkaAddresses
   ) async throws -> KafkaListener {
-    let (settings, eventLoop) = (try KafkaSettings.load(), replica.eventLoop)
+    let (settings, eventLoop) = (configuration.kafka, replica.eventLoop)
     if settings.usersFile != nil, security == nil {
       logger.warning(
         "without TLS, passwords protect Kafka's port only, and every user may do everything",
@@ -182,7 +184,7 @@ struct NodeService: Service {
         settings: settings, configuration: configuration, tracer: tracer, logger: logger)
     }.get()
     return KafkaListener(
-      handlers: handlers, settings: settings, host: configuration.bindAddress.host,
+      handlers: handlers, settings: settings, host: configuration.bindAddress.host, port: configuration.kafkaPort,
       advertisedHost: (configuration.advertiseRPCAddress ?? configuration.bindAddress).host, security: security,
       eventLoop: eventLoop, shutdownTimeout: configuration.shutdownTimeout, logger: logger)
   }
@@ -202,7 +204,7 @@ struct NodeService: Service {
           preallocationBytes: configuration.preallocationBytes, tailCacheBytes: configuration.tailCacheBytes))
       for line in log.recovery.lines { logger.notice("recovery: \(line)") }
       let version = log.derivedState.clusterVersion
-      guard version <= TopicsPreview.clusterVersion else {
+      guard version <= .newest else {
         throw UnsupportedClusterVersion(version: version, directory: configuration.dataDirectory)
       }
       if case .strangers(let names) = contents {
@@ -249,13 +251,13 @@ extension [String] {
 struct APIService: Service {
   let rpc: RPCService
   let http: HTTPListener<APIRequestContext>
-  let kafka: KafkaListener?
+  let kafka: KafkaListener
 
   func run() async throws {
     try await withThrowingTaskGroup(of: Void.self) { tasks in
       tasks.addTask { try await rpc.run() }
       tasks.addTask { try await http.run() }
-      if let kafka { tasks.addTask { try await kafka.run() } }
+      tasks.addTask { try await kafka.run() }
       // Not `waitForAll`, which waits for the second before it throws what ended the first.
       while try await tasks.next() != nil {}
     }
@@ -300,10 +302,8 @@ extension NodeConfiguration {
   }
 
   fileprivate var replica: Replica.Configuration {
-    var replica = Replica.Configuration(
+    Replica.Configuration(
       maximumRecordBytes: maximumRecordBytes, maximumProducerBatchBytes: maximumBatchBytes, raft: raft)
-    replica.supportedVersion = TopicsPreview.clusterVersion
-    return replica
   }
 
   fileprivate var peers: PeerHub.Configuration {

@@ -12,6 +12,9 @@ struct RPCService: Service {
   /// How long a node that is its cluster's only voter may take until it leads, before it says that it serves: two syncs, on a disk
   /// that may be slow.
   private static let soleVoterPatience = TimeAmount.seconds(30)
+  private static let serviceNames = [
+    LogService.name, AdminService.name, TopicService.name, TopicAdminService.name, GroupService.name,
+  ]
 
   let configuration: NodeConfiguration
   let security: NodeSecurity?
@@ -19,11 +22,11 @@ struct RPCService: Service {
   let limiter: UsageLimiter?
   let addresses: ClientAddresses
   let replica: Replica
-  /// nil: this node has no topics.
-  let kafka: KafkaHandlers?
-  let files: NodeFiles?
+  let kafka: KafkaHandlers
+  let files: NodeFiles
   let peers: NIOLoopBound<PeerHub>
-  let loops: any EventLoopGroup
+  /// For the connections of clients; nil: they are served on the replica's loop.
+  let ioLoops: (any EventLoopGroup)?
   let board: ListenerBoard
   let tracer: SpanTracer?
   let logger: Logger
@@ -76,7 +79,6 @@ struct RPCService: Service {
   }
 
   private var topicMethods: [RPCMethod] {
-    guard let kafka else { return [] }
     let access = TopicAccess(control: security?.access)
     let service = TopicService(
       directory: TopicDirectory(log: replica, topics: replica), access: access, limiter: limiter,
@@ -86,7 +88,7 @@ struct RPCService: Service {
       logger: logger)
     let groupService = GroupService(
       replica: replica, coordinator: kafka.groups, access: access, addresses: addresses, logger: logger)
-    return service.methods + admin.methods + groupService.methods + (files?.methods ?? [])
+    return service.methods + admin.methods + groupService.methods + files.methods
   }
 
   private func listen() async throws -> Listener {
@@ -95,12 +97,13 @@ struct RPCService: Service {
     let admin = AdminService(
       control: replica, fingerprints: { [security] in security?.tls.fingerprints }, addresses: addresses, logger: logger
     )
-    let health = HealthService(statuses: ["": .serving, LogService.name: .serving, AdminService.name: .serving])
+    let health = HealthService(
+      statuses: Dictionary(uniqueKeysWithValues: ([""] + Self.serviceNames).map { ($0, .serving) }))
     guard let descriptors = Base64.decode(FileDescriptors.base64) else {
       preconditionFailure("the generated file descriptors are not Base64: run 'make proto'")
     }
     let reflection = try ReflectionService(
-      descriptorSets: [descriptors], services: [LogService.name, AdminService.name, HealthService.name])
+      descriptorSets: [descriptors], services: Self.serviceNames + [HealthService.name])
     let methods = service.methods + admin.methods + topicMethods
     let router = RPCRouter(methods + health.methods + reflection.methods)
     var limits = RPCServer.Configuration.defaults
@@ -113,9 +116,10 @@ struct RPCService: Service {
       2 * configuration.maximumBatchBytes + 1024)
     let server = RPCServer(
       configuration: limits, router: router, interceptors: security?.access.interceptors ?? [],
-      observer: RPCMetrics(methods: methods), tracer: callTracer, eventLoopGroup: loops, logger: logger)
+      observer: RPCMetrics(methods: methods), tracer: callTracer, eventLoopGroup: replica.eventLoop,
+      handlerLoop: replica.eventLoop, logger: logger)
     do {
-      let multiplexer = PortMultiplexer(peers: peers, security: security, logger: logger)
+      let multiplexer = PortMultiplexer(peers: peers, security: security, ioLoops: ioLoops, logger: logger)
       let bound = try await server.start(onAccept: multiplexer.accept)
       // With port 0 it is known only now. No call can come before, since the port is told to nobody.
       let address = HostPort(host: wanted.host, port: bound.first?.port ?? wanted.port)

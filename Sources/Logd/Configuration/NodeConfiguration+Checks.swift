@@ -14,6 +14,7 @@ extension NodeConfiguration {
     try checkTimes(settings)
     try checkSecurity(settings)
     try checkPorts(settings)
+    try checkKafka(settings)
     guard !bootstrap || startJoinAddresses.isEmpty else {
       throw ConfigurationError(
         origin: settings.origin(of: .startJoinAddresses), problem: "a node that starts a cluster cannot join another",
@@ -86,6 +87,21 @@ extension NodeConfiguration {
     }
   }
 
+  private func checkKafka(_ settings: RawSettings) throws(ConfigurationError) {
+    try requireTogether([.kafkaExternalPort, .kafkaAddressesFile], settings)
+    if kafka.advertised?.port == 0 {
+      throw ConfigurationError(
+        origin: settings.origin(of: .kafkaAdvertise), problem: "clients cannot connect to port 0",
+        allowed: "write the port at which they reach this node")
+    }
+    if kafkaPort == nil, kafka != KafkaSettings() {
+      throw ConfigurationError(
+        origin: settings.origin(of: .kafkaAdvertise, .kafkaExternalPort, .kafkaRack, .kafkaAutoCreate, .kafkaUsersFile),
+        problem: "this node has no port for Kafka's clients",
+        allowed: "set --\(SettingKey.kafkaPort.rawValue) too, usually to \(KafkaSettings.usualPort)")
+    }
+  }
+
   /// Settings that are worth nothing without each other.
   private func requireTogether(_ keys: [SettingKey], _ settings: RawSettings) throws(ConfigurationError) {
     let missing = keys.filter { $0.setting.text(self) == nil }
@@ -99,6 +115,7 @@ extension NodeConfiguration {
   private func checkPorts(_ settings: RawSettings) throws(ConfigurationError) {
     let ports: [(SettingKey, Int)] = [
       (.bindAddress, bindAddress.port), (.rpcPort, rpcPort), (.httpPort, httpPort), (.opsPort, opsPort),
+      (.kafkaPort, kafkaPort ?? 0), (.kafkaExternalPort, kafka.externalPort ?? 0),
     ]
     for (i, (key, port)) in ports.enumerated() where port != 0 {
       if let (other, _) = ports[..<i].first(where: { $0.1 == port }) {
@@ -157,11 +174,19 @@ struct NamedFiles {
         let addresses = ClientAddresses(path: path, ownHost: configuration.nodeName)
         if case .failed(let error, _) = addresses.reload() { throw error }
       }
+      if let path = configuration.kafka.addressesFile { try check(ClientAddresses(path: path, ownHost: "").file) }
+      if let path = configuration.kafka.usersFile { try check(PasswordUsers.file(at: path)) }
+      if let path = configuration.limitsFile { try check(UsageLimiter(path: path).file) }
+      _ = try configuration.files.locateArchive()
     } catch {
       let failure = NodeFailure(error, configuration)
       let origin = failure.setting.map { settings.origin(of: $0) }
       throw ConfigurationError(origin: origin ?? "the settings", problem: failure.text, allowed: "")
     }
+  }
+
+  private func check<Contents>(_ file: EditedFile<Contents>?) throws {
+    if case .failed(let error, _) = file?.reload() { throw error }
   }
 }
 

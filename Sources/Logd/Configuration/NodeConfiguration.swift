@@ -59,7 +59,7 @@ package struct NodeConfiguration: Sendable, Equatable {
   package var retentionBytes = 0
   /// The age from which segments go; zero: none does.
   package var retentionAge = Duration.zero
-  /// How often it is looked whether something has to go. A segment more or less of a busy log; of an idle one, no work worth naming.
+  /// How often to check for expired segments. A segment more or less of a busy log; of an idle one, no work worth naming.
   package var retentionInterval = Duration.seconds(10)
   /// How long calls in flight may take to end once a stop was asked for. A third of the grace that Kubernetes gives a pod.
   package var shutdownTimeout = Duration.seconds(10)
@@ -67,6 +67,12 @@ package struct NodeConfiguration: Sendable, Equatable {
   package var logFormat = LoggingFormat.auto
   /// The file to which traces are written as lines of JSON.
   package var tracesFile: String?
+  /// Limits for users and topics; nil: there are none.
+  package var limitsFile: String?
+  /// Event loops for the connections of gRPC clients; 0: the replica's serves them too.
+  package var ioThreads = 0
+  var kafka = KafkaSettings()
+  var files = FileSettings()
 }
 
 extension NodeConfiguration {
@@ -85,6 +91,12 @@ extension NodeConfiguration {
   package var access: AccessFiles? {
     guard let accessModelFile, let accessPolicyFile else { return nil }
     return AccessFiles(model: accessModelFile, policy: accessPolicyFile)
+  }
+
+  /// Where Kafka's clients connect; nil: nowhere. An upgrade opens no port on the network, and takes none from another listener.
+  var kafkaPort: Int? {
+    let isUsualPortFree = ![bindAddress.port, rpcPort, httpPort, opsPort].contains(KafkaSettings.usualPort)
+    return kafka.port ?? (bindAddress.isLoopback && isUsualPortFree ? KafkaSettings.usualPort : nil)
   }
 
   package var retention: RetentionPolicy {

@@ -80,6 +80,13 @@ extension RawSettings {
       }
       try add(text, to: key, from: name)
     }
+    for key in SettingKey.allCases where values[key] == nil {
+      // Kubernetes gives an empty value for a label that the pod does not have.
+      guard let name = key.compatibleEnvironmentName, let text = environment[name], !text.isEmpty,
+        !Self.isKubernetesServiceLink(name: name, text: text)
+      else { continue }
+      values[key] = Value(text: text, origin: name)
+    }
   }
 
   /// Kubernetes tells every pod of each Service by variables named after it. A Service called `logd` or `logd-rpc`

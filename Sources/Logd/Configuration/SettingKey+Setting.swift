@@ -122,6 +122,44 @@ extension SettingKey {
         Append traces to this file as lines of OTLP JSON, for debugging; up to 256 MiB. To send them to a collector, set \
         OpenTelemetry's variables, such as OTEL_EXPORTER_OTLP_ENDPOINT.
         """)
+    case .kafkaPort:
+      Setting(
+        .port, \.kafka.port, default: "\(KafkaSettings.usualPort) on loopback, otherwise none",
+        "Port for Kafka's clients; 0 picks any free one.")
+    case .kafkaAdvertise:
+      Setting(
+        .address, \.kafka.advertised, default: "the host of the gRPC API", "Where Kafka's clients reach this node.")
+    case .kafkaExternalPort:
+      Setting(.port, \.kafka.externalPort, "A second port for Kafka's clients, for those on other networks.")
+    case .kafkaAddressesFile:
+      Setting(
+        .path, \.kafka.addressesFile,
+        "Where clients of that port reach the members: YAML with \"members\", NAME: HOST:PORT.")
+    case .kafkaRack:
+      Setting(.rack, \.kafka.rack, "Where the node is, such as its zone. Consumers with that client.rack read from it.")
+    case .kafkaAutoCreate:
+      Setting(
+        .count(1...TopicTable.maximumPartitionsOfTopic), \.kafka.partitionsOfNewTopics,
+        "Create a topic with this many partitions when a Kafka client first names it.")
+    case .kafkaUsersFile:
+      Setting(.path, \.kafka.usersFile, "Who may log in by SASL: YAML with \"users\", NAME: PASSWORD.")
+    case .limitsFile:
+      Setting(.path, \.limitsFile, "Limits on rates, partitions and bytes, by user and topic; see docs/topics.md.")
+    case .mergeRate:
+      Setting(
+        .size((64 << 10)...(1 << 40)), \.files.rate, "Bytes per second that the node reads to merge or fetch files.")
+    case .archiveURL:
+      Setting(
+        .archive, \.files.archiveURL,
+        "Back up the log continuously to s3://BUCKET/FOLDER. The AWS_ variables give the service and credentials.")
+    case .archiveInterval:
+      Setting(.duration(atLeast: .seconds(1)), \.files.archiveInterval, "How often new records are uploaded.")
+    case .archiveRetention:
+      Setting(.duration(atLeast: .seconds(60)), \.files.archiveRetention, "How far back a restore can go.")
+    case .ioThreads:
+      Setting(
+        .count(0...64), \.ioThreads,
+        "Extra threads for TLS and HTTP/2 of gRPC clients. They help with many small calls, where cores are idle.")
     }
   }
 }

@@ -40,11 +40,31 @@ package enum SettingKey: String, CaseIterable, Sendable {
   case logLevel = "log-level"
   case logFormat = "log-format"
   case tracesFile = "traces-file"
+  case kafkaPort = "kafka-port"
+  case kafkaAdvertise = "kafka-advertise"
+  case kafkaExternalPort = "kafka-external-port"
+  case kafkaAddressesFile = "kafka-addresses-file"
+  case kafkaRack = "kafka-rack"
+  case kafkaAutoCreate = "kafka-auto-create"
+  case kafkaUsersFile = "kafka-users-file"
+  case limitsFile = "limits-file"
+  case mergeRate = "merge-rate"
+  case archiveURL = "archive-url"
+  case archiveInterval = "archive-interval"
+  case archiveRetention = "archive-retention"
+  case ioThreads = "io-threads"
 
   package static let environmentPrefix = "LOGD_"
 
   package var environmentName: String {
     Self.environmentPrefix + rawValue.uppercased().replacing("-", with: "_")
+  }
+
+  /// A second variable for each setting from `kafka-port` on. Earlier releases refuse to start with a `LOGD_` variable that they do not
+  /// know, and ignore these. The operator uses them, because an image's name need not say which release is in it.
+  package var compatibleEnvironmentName: String? {
+    guard Self.allCases.drop(while: { $0 != .kafkaPort }).contains(self) else { return nil }
+    return "PROGLOG_" + environmentName.dropFirst(Self.environmentPrefix.count)
   }
 
   /// A key by its name in any letter case, with hyphens, underscores or neither: `rpc-port`, `RPC_PORT`, `rpcPort`.

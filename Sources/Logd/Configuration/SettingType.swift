@@ -76,6 +76,18 @@ extension SettingType<Int> {
       }, text: { "\($0)" })
   }
 
+  static func count(_ range: ClosedRange<Int>) -> Self {
+    Self(
+      placeholder: "number",
+      parse: { text throws(UnusableValue) in
+        guard let count = Int(text), range.contains(count) else {
+          throw UnusableValue(
+            "\"\(text)\" is not a valid number here", allowed: "use \(range.lowerBound) to \(range.upperBound)")
+        }
+        return count
+      }, text: { "\($0)" })
+  }
+
   /// Bytes.
   static func size(_ range: ClosedRange<Int>) -> Self {
     Self(
@@ -94,6 +106,18 @@ extension SettingType<Int> {
 extension SettingType<Duration> {
   static var duration: Self {
     Self(placeholder: "duration", parse: Quantity.duration, text: Quantity.text(duration:))
+  }
+
+  static func duration(atLeast minimum: Duration) -> Self {
+    Self(
+      placeholder: "duration",
+      parse: { text throws(UnusableValue) in
+        let duration = try Quantity.duration(text)
+        guard duration >= minimum else {
+          throw UnusableValue("\(text) is too short", allowed: "use \(Quantity.text(duration: minimum)) or more")
+        }
+        return duration
+      }, text: Quantity.text(duration:))
   }
 }
 

@@ -40,7 +40,7 @@ final class Archiving: Sendable {
         return
       }
       defer { state.withLock { $0 = State() } }
-      try await S3Store.with(location, environment: { TopicsPreview.environment($0) }) { store in
+      try await S3Store.with(location, environment: S3Location.processEnvironment) { store in
         let archiver = try await reporting(.listing) {
           try await Archiver(
             files.log, cluster: cluster, store: store, retention: files.settings.archiveRetention,

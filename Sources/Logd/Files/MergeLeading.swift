@@ -118,7 +118,7 @@ struct MergeLeading {
       $0.match.advanced(by: 1)
     }
     // A new leader has yet to learn how far the archive is.
-    let archive = files.settings.archive == nil ? nil : (view.status.archive ?? ArchiveStatus()).wantedFrom
+    let archive = files.settings.archiveURL == nil ? nil : (view.status.archive ?? ArchiveStatus()).wantedFrom
     limits.wantedFrom = (followers + [archive ?? limits.wantedFrom]).min() ?? limits.wantedFrom
     if freeBytes < Self.reservedSegments * files.segmentBytes { limits.wantedFrom = LogIndex(.max) }
     let (entries, live): ([RecordBatch], UInt64)

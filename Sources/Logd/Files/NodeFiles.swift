@@ -1,3 +1,4 @@
+import Archive
 import CommitLog
 import Glibc
 import Logging
@@ -11,12 +12,15 @@ import Synchronization
 final class NodeFiles: Service {
   /// Between two looks at the committed state.
   static let lookInterval = Duration.milliseconds(100)
+  /// After a failure, and once the log has not changed for as long: an idle node should take next to no processor time.
+  private static let idleInterval = Duration.seconds(1)
   /// One for each of the tasks, and for those who ask: none waits behind a long merge, and no reader behind any.
   private static let threadCount = 4
 
   let replica: Replica
   let keeper: FileKeeper
-  let settings: FileSettings
+  var settings: FileSettings { configuration.files }
+  private let archiveLocation: S3Location?
   let configuration: NodeConfiguration
   let logger: Logger
   let threads = NIOThreadPool(numberOfThreads: threadCount)
@@ -24,8 +28,9 @@ final class NodeFiles: Service {
   let activity = Mutex("")
   let isStopping = Atomic(false)
 
-  init(_ replica: Replica, _ settings: FileSettings, _ configuration: NodeConfiguration, logger: Logger) {
-    (self.replica, self.settings, self.configuration, self.logger) = (replica, settings, configuration, logger)
+  init(_ replica: Replica, _ configuration: NodeConfiguration, logger: Logger) throws {
+    archiveLocation = try configuration.files.locateArchive()
+    (self.replica, self.configuration, self.logger) = (replica, configuration, logger)
     keeper = FileKeeper(replica.log)
   }
 
@@ -54,7 +59,7 @@ final class NodeFiles: Service {
         var leading = MergeLeading(files: self)
         await self.repeating("plan retention and merges") { try await leading.look() }
       }
-      if let location = settings.archive {
+      if let location = archiveLocation {
         tasks.addTask { await Archiving(files: self).run(to: location) }
       }
       try? await gracefulShutdown()
@@ -67,6 +72,7 @@ final class NodeFiles: Service {
   /// Until the task is cancelled. No error ends it; each is logged once while it lasts.
   func repeating(_ what: String, _ look: () async throws -> Void) async {
     var last: String?
+    var (end, changed) = (log.flushedEnd, ContinuousClock.now)
     while !Task.isCancelled {
       do {
         try await look()
@@ -77,7 +83,9 @@ final class NodeFiles: Service {
         }
         last = "\(error)"
       }
-      try? await Task.sleep(for: last == nil ? Self.lookInterval : .seconds(1))
+      if end != log.flushedEnd { (end, changed) = (log.flushedEnd, .now) }
+      let isActive = last == nil && .now - changed < Self.idleInterval
+      try? await Task.sleep(for: isActive ? Self.lookInterval : Self.idleInterval)  // Until the next look.
     }
   }
 }

@@ -61,15 +61,8 @@ final class KafkaHandlers: Sendable {
     }
     // A producer sends a batch of each partition in one request; librdkafka and Java keep such requests to 1 MB unless told otherwise.
     maximumRequestBytes = max(16 << 20, 2 * replica.batchLimits.maximumBatchBytes)
-    users = settings.usersFile.map { path in
-      let secret = (0..<32).map { _ in UInt8.random(in: 0 ... .max) }
-      return EditedFile(
-        path: path, maximumBytes: PasswordUsers.maximumFileBytes, otherwise: PasswordUsers(secret: secret)
-      ) {
-        bytes throws(EditedFileError) in try PasswordUsers(bytes: bytes, secret: secret)
-      }
-    }
-    externalAddresses = settings.external.map { ClientAddresses(path: $0.addressesFile, ownHost: "").file }
+    users = settings.usersFile.map(PasswordUsers.file)
+    externalAddresses = settings.addressesFile.map { ClientAddresses(path: $0, ownHost: "").file }
     self.tracer = tracer
     self.logger = logger
   }

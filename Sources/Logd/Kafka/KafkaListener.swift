@@ -18,6 +18,8 @@ struct KafkaListener: Service {
   let settings: KafkaSettings
   /// Where it listens, and where clients reach this node unless something else is said.
   let host: String
+  /// nil: nobody listens, though the handlers still keep groups and transactions.
+  let port: Int?
   let advertisedHost: String
   let security: NodeSecurity?
   let eventLoop: any EventLoop
@@ -25,14 +27,15 @@ struct KafkaListener: Service {
   let logger: Logger
 
   func run() async throws {
+    guard let port else { return }
     let connections = try await eventLoop.submit { [eventLoop, handlers] in
       NIOLoopBound(KafkaConnections(handlers), eventLoop: eventLoop)
     }.get()
-    var listeners = [try await listenInside(connections)]
-    if let port = settings.external?.port {
+    var listeners = [try await listenInside(on: port, connections)]
+    if let port = settings.externalPort {
       listeners.append(try await listen(on: port, connections, isExternal: true))
     }
-    let bound = HostPort(host: host, port: listeners[0].localAddress?.port ?? settings.port)
+    let bound = HostPort(host: host, port: listeners[0].localAddress?.port ?? port)
     let advertised = settings.advertised ?? HostPort(host: advertisedHost, port: bound.port)
     handlers.addresses.listen(at: advertised, rack: settings.rack)
     logger.info("serving Kafka's clients", metadata: ["kafka_addr": "\(bound)", "advertised": "\(advertised)"])
@@ -48,13 +51,13 @@ struct KafkaListener: Service {
   }
 
   /// Of several nodes on one machine the first gets the usual port, and tells clients where the others are.
-  private func listenInside(_ connections: NIOLoopBound<KafkaConnections>) async throws -> any Channel {
+  private func listenInside(on port: Int, _ connections: NIOLoopBound<KafkaConnections>) async throws -> any Channel {
     do {
-      return try await listen(on: settings.port, connections, isExternal: false)
-    } catch let error as KafkaListenError where !settings.isPortGiven {
+      return try await listen(on: port, connections, isExternal: false)
+    } catch let error as KafkaListenError where settings.port == nil {
       logger.warning(
         "the usual port for Kafka's clients is not free: this node takes another",
-        metadata: ["port": "\(settings.port)", "reason": "\(error.reason)", "what_to_do": "set PROGLOG_KAFKA_PORT"])
+        metadata: ["port": "\(port)", "reason": "\(error.reason)", "what_to_do": "set --kafka-port"])
       return try await listen(on: 0, connections, isExternal: false)
     }
   }
@@ -67,7 +70,7 @@ struct KafkaListener: Service {
     } catch let error as IOError {
       throw KafkaListenError(
         address: HostPort(host: host, port: port), reason: String(cString: strerror(error.errnoCode)),
-        variable: isExternal ? "PROGLOG_KAFKA_EXTERNAL_PORT" : "PROGLOG_KAFKA_PORT")
+        setting: isExternal ? .kafkaExternalPort : .kafkaPort)
     }
   }
 
@@ -160,9 +163,9 @@ final class KafkaConnections {
 struct KafkaListenError: Error, CustomStringConvertible {
   var address: HostPort
   var reason: String
-  var variable: String
+  var setting: SettingKey
 
   var description: String {
-    "cannot listen on \(address) for Kafka's clients: \(reason); choose another port with \(variable)"
+    "cannot listen on \(address) for Kafka's clients: \(reason); choose another port with --\(setting.rawValue)"
   }
 }

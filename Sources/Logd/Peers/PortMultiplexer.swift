@@ -1,8 +1,10 @@
 import Basics
 import CoreMetrics
+import Glibc
 import Gossip
 import Logging
 import NIOCore
+import NIOPosix
 import RPCServer
 import Synchronization
 
@@ -38,6 +40,8 @@ struct PortMultiplexer: Sendable {
 
   private let peers: NIOLoopBound<PeerHub>
   private let security: NodeSecurity?
+  /// Where gRPC connections go on; nil: beside the peers, where they were accepted.
+  private let ioLoops: (any EventLoopGroup)?
   private let firstByteTimeout: TimeAmount
   private let logger: Logger
   private let throttle = Throttle()
@@ -48,11 +52,12 @@ struct PortMultiplexer: Sendable {
 
   /// - Parameter security: of the gRPC API; that of peers is the peers'.
   init(
-    peers: NIOLoopBound<PeerHub>, security: NodeSecurity? = nil, firstByteTimeout: TimeAmount = .seconds(10),
-    logger: Logger
+    peers: NIOLoopBound<PeerHub>, security: NodeSecurity? = nil, ioLoops: (any EventLoopGroup)? = nil,
+    firstByteTimeout: TimeAmount = .seconds(10), logger: Logger
   ) {
     self.peers = peers
     self.security = security
+    self.ioLoops = ioLoops
     self.firstByteTimeout = firstByteTimeout
     self.logger = logger
   }
@@ -71,7 +76,30 @@ struct PortMultiplexer: Sendable {
     } onSilence: {
       silent.increment()
     }
+    if let ioLoops, channel.eventLoop === peers.eventLoop {
+      handler.moveClient = { move(channel, read: $0, to: ioLoops.next(), for: server) }
+    }
     try channel.pipeline.syncOperations.addHandler(handler)
+  }
+
+  /// A channel cannot change its event loop, so its socket gets a second channel, which is accepted again.
+  ///
+  /// - Returns: false if the connection has to stay, for lack of descriptors.
+  private func move(_ channel: any Channel, read: ByteBuffer, to loop: any EventLoop, for server: RPCServer) -> Bool {
+    let socket = try? channel.pipeline.syncOperations.withUnsafeTransportIfAvailable(of: NIOBSDSocket.Handle.self) {
+      fcntl($0, F_DUPFD_CLOEXEC, 0)
+    }
+    guard let socket, socket >= 0 else { return false }
+    ClientBootstrap(group: loop).channelOption(.autoRead, value: false).withConnectedSocket(socket).whenSuccess {
+      moved in
+      do {
+        try accept(for: server, moved)
+        moved.pipeline.fireChannelRead(read)
+        moved.pipeline.fireChannelReadComplete()
+        try moved.syncOptions?.setOption(.autoRead, value: true)
+      } catch { moved.close(promise: nil) }
+    }
+    return true
   }
 
   private func attach(_ channel: any Channel, _ spoken: PortProtocol, to server: RPCServer) throws {
@@ -178,6 +206,8 @@ final class FirstByteHandler: ChannelInboundHandler, RemovableChannelHandler {
   private let onFirstByte: (PortProtocol) throws -> Void
   /// The time was over.
   private let onSilence: () -> Void
+  /// Gets the first bytes of a gRPC connection; true if another channel has taken the socket over.
+  var moveClient: ((ByteBuffer) -> Bool)?
   private var deadline: Scheduled<Void>?
 
   init(
@@ -201,6 +231,7 @@ final class FirstByteHandler: ChannelInboundHandler, RemovableChannelHandler {
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {
     var bytes = unwrapInboundIn(data)
     guard let spoken = PortProtocol(firstBytes: bytes.readableBytesView) else { return }
+    if spoken == .tls || spoken == .plaintext, moveClient?(bytes) == true { return context.close(promise: nil) }
     if spoken == .peer { bytes.moveReaderIndex(forwardBy: 1) }
     let pipeline = context.pipeline.syncOperations
     do {

@@ -23,18 +23,16 @@ struct LogLedger {
   private var awaited: WriteTicket?
   /// Not committed, as far as is known, in log order.
   private var starts: Deque<(index: LogIndex, start: Start)> = []
-  private(set) var logStart: Start
+  /// Only committed entries move it. Where the segments begin says nothing: older records may be in merged files.
+  private(set) var logStart = Start(offset: Offset(0))
 
   var producers: ProducerTable? { state?.producers }
   /// Records of `log` before it are kept no longer.
   var start: Offset { logStart.offset }
 
-  /// - Parameters:
-  ///   - state: of a log that ends at `end`.
-  ///   - logStart: of that log.
-  init(_ state: DerivedState, end: LogEnd, logStart: Offset) {
+  /// - Parameter state: of a log that ends at `end`.
+  init(_ state: DerivedState, end: LogEnd) {
     self.state = state
-    self.logStart = Start(offset: logStart)
     found(state, end: end)
   }
 
@@ -73,12 +71,12 @@ struct LogLedger {
   }
 
   /// The log is replaced by one that starts with that.
-  mutating func reset(to state: DerivedState, start newStart: Offset) {
+  mutating func reset(to state: DerivedState) {
     self.state = state
     appendedMeanwhile = []
     awaited = nil
     starts = []
-    logStart = Start(offset: max(start, newStart), hasTopics: Start(state).hasTopics)
+    logStart = Start(offset: max(start, state.retainedFrom), hasTopics: Start(state).hasTopics)
   }
 
   /// The disk refused batches; what is there will be known after the cut that follows.

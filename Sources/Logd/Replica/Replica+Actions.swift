@@ -65,7 +65,7 @@ extension Replica {
     }
     fail(state.proposals.pending.takeAll(), .leadershipLost)
     state.readable.reset(to: snapshot.start)
-    state.ledger.reset(to: derived, start: configuration.mayMerge ? derived.retainedFrom : snapshot.start.nextOffset)
+    state.ledger.reset(to: derived)
     state.topics.readable.reset(to: derived, start: snapshot.start)
     publishExtent()
     metrics.snapshotsInstalled.increment()

@@ -17,7 +17,7 @@ extension Replica: ClusterControl {
     }
     status.settings = state.peers.settings
     status.clusterVersion = clusterVersion
-    status.supportedVersion = configuration.supportedVersion
+    status.supportedVersion = .newest
     status.reached = state.peers.transport?.reached ?? [:]
     return status
   }

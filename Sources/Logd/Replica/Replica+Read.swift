@@ -12,7 +12,7 @@ extension Replica: RecordLog {
   /// The end is read first: who sees that of a log that was replaced sees its start, too.
   package var extent: LogExtent {
     let end = readableEnd.load(ordering: .acquiring)
-    let start = max(readableStart.load(ordering: .acquiring), configuration.mayMerge ? 0 : log.startOffset.rawValue)
+    let start = readableStart.load(ordering: .acquiring)
     return LogExtent(start: Offset(min(start, end)), end: Offset(end))
   }
 

@@ -21,8 +21,6 @@ package final class Replica: Sendable {
     /// The largest batch that is taken from a producer; the largest record is taken in a batch of its own all the same.
     package var maximumProducerBatchBytes: Int
     package var raft: Raft.Settings
-    /// The newest version of a cluster that this node can be part of.
-    package var supportedVersion = ClusterVersion.log
 
     /// Bytes that may be proposed and not committed before producers are told to come back later.
     package var maximumUncommittedBytes: Int { raft.maximumUncommittedBytes }
@@ -101,7 +99,7 @@ package final class Replica: Sendable {
     let core = RaftCore(
       peer: peer, settings: configuration.raft, restored: try .init(from: log), seed: seed, at: .current)
     let replica = Replica(
-      log: log, peer: peer, state: ReplicaState(core: core, log: log, mayMerge: configuration.mayMerge),
+      log: log, peer: peer, state: ReplicaState(core: core, log: log),
       configuration: configuration,
       eventLoop: eventLoop, readers: readers, metrics: metrics, health: health, spanBuffer: spanBuffer, logger: logger)
     let writer = LogWriter(log: log, maximumQueuedBytes: configuration.maximumStorageBytes) { event in
@@ -198,9 +196,6 @@ extension Replica: PeerEvents {
 }
 
 extension Replica.Configuration {
-  /// Then `log` may begin before the segments do, and only the cluster knows where.
-  var mayMerge: Bool { supportedVersion >= .topics }
-
   /// What may wait for the disk: a leader's proposals, and what a leader before it has sent. The core bounds both; this is for the
   /// storage thread's own bound, which must not be met first.
   var maximumStorageBytes: Int {

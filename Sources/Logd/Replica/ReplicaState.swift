@@ -28,11 +28,11 @@ final class ReplicaState {
   var reports = Reports()
   var shutdown = Shutdown()
 
-  init(core: RaftCore, log: Log, mayMerge: Bool) {
+  init(core: RaftCore, log: Log) {
     self.core = core
     cluster = Cluster(role: core.status.role, members: core.status.configuration?.configuration)
     let (derived, end) = (log.derivedState, log.flushedEnd)
-    ledger = LogLedger(derived, end: end, logStart: mayMerge ? Offset(0) : log.startOffset)
+    ledger = LogLedger(derived, end: end)
     readable = ReadableLog(start: log.start, found: end)
     topics = TopicState(readable: ReadableTopics(derived, end: end))
     affiliation = Affiliation(core, log.metadata)

@@ -1,7 +1,7 @@
 import Basics
 import KubernetesClient
 
-/// What an archive and a restore add to the pods: nothing, unless the servers have topics.
+/// What an archive and a restore add to the pods.
 extension ObjectBuilder {
   /// A bucket as one container reaches it.
   struct BucketAccess {
@@ -33,23 +33,25 @@ extension ObjectBuilder {
     }
   }
 
-  var archive: ProgLogSpec.Archive? { inputs.capabilities.hasTeams ? spec.archive : nil }
-  var restore: ProgLogSpec.Restore? { inputs.capabilities.hasTeams ? spec.restore : nil }
-  var archiveAccess: BucketAccess? { archive.map { BucketAccess(bucket: $0.bucket, volume: Names.archiveVolume) } }
-  var restoreAccess: BucketAccess? { restore.map { BucketAccess(bucket: $0.bucket, volume: Names.restoreContainer) } }
+  var archiveAccess: BucketAccess? { spec.archive.map { BucketAccess(bucket: $0.bucket, volume: Names.archiveVolume) } }
+  var restoreAccess: BucketAccess? {
+    spec.restore.map { BucketAccess(bucket: $0.bucket, volume: Names.restoreContainer) }
+  }
 
   var archiveVariables: [JSONValue] {
-    let values = [("URL", archive?.bucket.url), ("INTERVAL", archive?.interval), ("RETENTION", archive?.retention)]
+    let values = [
+      ("URL", spec.archive?.bucket.url), ("INTERVAL", spec.archive?.interval), ("RETENTION", spec.archive?.retention),
+    ]
     return values.compactMap { name, value in value.map { Self.variable("PROGLOG_ARCHIVE_\(name)", $0) } }
       + (archiveAccess?.variables ?? [])
   }
 
   /// For the ConfigMap: the pod that restores. Once the cluster exists, an empty volume is filled by the other members instead. Were
   /// this in the pod's template, that change would restart all servers.
-  var restoringPod: String? { restore.map { _ in inputs.hasCluster ? "none" : Names.pod(name, 0) } }
+  var restoringPod: String? { spec.restore.map { _ in inputs.hasCluster ? "none" : Names.pod(name, 0) } }
 
   var restoreContainers: [JSONValue] {
-    guard let restore, let access = restoreAccess else { return [] }
+    guard let restore = spec.restore, let access = restoreAccess else { return [] }
     let arguments = [
       "restore", restore.bucket.url, "--data-dir=\(Names.dataDirectory)", "--only-on=$(RESTORING_POD)",
       restore.clusterID.map { "--cluster=\($0)" }, restore.time.map { "--to=\($0)" },
@@ -58,7 +60,6 @@ extension ObjectBuilder {
       "name": .string(Names.configMap(name)), "key": .string(Names.restoringPodKey), "optional": true,
     ]
     let variables: [JSONValue] = [
-      Self.variable(TopicsPreview.variable, TopicsPreview.value),
       Self.variable("LOGD_NODE_NAME", from: "metadata.name"),
       ["name": "RESTORING_POD", "valueFrom": ["configMapKeyRef": source]],
     ]

@@ -7,7 +7,7 @@ extension Planner {
 
   /// `status.archive`. While no leader answers, which is when somebody needs it, the last one stays.
   func describeArchive(_ situation: Situation, in status: inout JSONValue) {
-    guard situation.builder.archive != nil else { return status["archive"] = .none }
+    guard situation.spec.archive != nil else { return status["archive"] = .none }
     guard let leader = situation.cluster.leader else { return }
     var archive = status["archive"] ?? [:]
     let recorded = archive["restorableUntil"]?.string.flatMap(OperatorClock.seconds(of:))

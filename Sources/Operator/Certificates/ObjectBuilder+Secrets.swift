@@ -69,9 +69,7 @@ extension ObjectBuilder {
       \(tls.joined())
       """,
     ]
-    if let (inside, outside) = kafkaBootstrap {
-      (contact[Names.kafkaAddressesKey], contact[Names.kafkaExternalAddressesKey]) = (inside, outside)
-    }
+    (contact[Names.kafkaAddressesKey], contact[Names.kafkaExternalAddressesKey]) = kafkaBootstrap
     return contact
   }
 }

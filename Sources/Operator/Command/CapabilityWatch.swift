@@ -108,7 +108,7 @@ extension Capabilities {
       new.hasNamespaceNames = version >= Self.namespaceNames
     }
     new.hasPodMonitors = discovery.serves(.podMonitor) ?? hasPodMonitors
-    new.hasTeams = TopicsPreview.isOn && discovery.serves(.progLogTopic) ?? hasTeams
+    new.hasTeams = [.progLogTopic, .progLogUser].allSatisfy { discovery.serves($0) ?? hasTeams }
     return new
   }
 }

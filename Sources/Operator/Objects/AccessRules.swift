@@ -44,12 +44,10 @@ extension AccessRules {
 // MARK: - From the spec
 
 extension AccessRules {
-  /// - Parameters:
-  ///   - hasPatterns: whether an object that ends with `*` stands for all topics whose names begin so.
-  ///   - header: the first line of the policy, a comment.
+  /// - Parameter header: the first line of the policy, a comment.
   init(
     rules: [ProgLogSpec.AccessControlList.Rule], users: [ProgLogSpec.User], teamUsers: [TeamUser] = [],
-    hasPatterns: Bool = false, header: String
+    header: String
   ) {
     let ofUsers =
       users.map { ProgLogSpec.AccessControlList.Rule(subject: $0.name, actions: $0.actions) }
@@ -58,11 +56,11 @@ extension AccessRules {
     // one letter are equal.
     var seen: Set<[UInt8]> = []
     let lines = (rules + ofUsers).flatMap(Self.lines).filter { seen.insert(Array($0.utf8)).inserted }
-    self.init(model: hasPatterns ? Self.modelWithPatterns : Self.model, policy: header + lines.joined())
+    self.init(model: Self.model, policy: header + lines.joined())
   }
 
-  /// A line of the spec grants or denies by the same texts; a denial wins. The same texts only: a subject or an object is
-  /// no pattern, and `*` is the log's own name.
+  /// A line of the spec grants or denies by the same texts; a denial wins. A subject is no pattern. An object that ends with `*`
+  /// stands for all topics whose names begin so, but `*` alone is topic `log`.
   private static let model = """
     [request_definition]
     r = sub, obj, act
@@ -74,13 +72,9 @@ extension AccessRules {
     e = some(where (p.eft == allow)) && !some(where (p.eft == deny))
 
     [matchers]
-    m = r.sub == p.sub && r.obj == p.obj && r.act == p.act
+    m = r.sub == p.sub && (r.obj == p.obj || p.obj != "*" && keyMatch(r.obj, p.obj)) && r.act == p.act
 
     """
-
-  /// `*` alone remains topic `log`.
-  private static let modelWithPatterns = model.replacing(
-    "r.obj == p.obj", with: "(r.obj == p.obj || p.obj != \"*\" && keyMatch(r.obj, p.obj))")
 
   /// One for each action. A rule with a text that no line can hold has none, be it a grant or a denial: what it denies
   /// could only be granted by a rule with that same text.

@@ -194,7 +194,6 @@ enum Port: String, CaseIterable {
   /// Its clients are told the servers' addresses outside the cluster.
   case kafkaExternal = "kafka-external"
 
-  /// Only servers with topics have these.
   static let ofKafka = [kafka, kafkaExternal]
 
   var number: Int64 {

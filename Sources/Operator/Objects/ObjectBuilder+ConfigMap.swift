@@ -6,12 +6,10 @@ extension ObjectBuilder {
     var files = [
       Names.configurationFile: inputs.settingsInForce?.text ?? configurationText(),
       Names.addressesFile: addressesText(),
+      Names.limitsFile: limitsText,
+      Names.kafkaAddressesFile: header + membersText(\.kafka),
     ]
-    if inputs.capabilities.hasTeams {
-      files[Names.restoringPodKey] = restoringPod
-      files[Names.limitsFile] = limitsText
-      files[Names.kafkaAddressesFile] = header + membersText(\.kafka)
-    }
+    files[Names.restoringPodKey] = restoringPod
     if inputs.tlsMode != .disabled {
       let access = grantedAccess
       files[Names.aclModelFile] = access.model
@@ -126,8 +124,7 @@ extension ObjectBuilder {
   var grantedAccess: AccessRules {
     if spec.acl.configMap == nil {
       return AccessRules(
-        rules: spec.acl.rules, users: spec.users, teamUsers: inputs.teams.accepted,
-        hasPatterns: inputs.capabilities.hasTeams, header: header)
+        rules: spec.acl.rules, users: spec.users, teamUsers: inputs.teams.accepted, header: header)
     }
     return inputs.accessFiles ?? AccessRules(rules: [], users: [], header: header)
   }

@@ -1,20 +1,16 @@
 import KubernetesClient
 
-/// What Kafka's clients add to a log's objects: nothing, unless the servers have topics.
+/// What Kafka's clients add to a log's objects.
 extension ObjectBuilder {
-  var kafkaPorts: [Port] { inputs.capabilities.hasTeams ? Port.ofKafka : [] }
-
   func kafkaServicePorts(_ ports: [Port]) -> [JSONValue] {
-    ports.filter(kafkaPorts.contains).map { servicePort($0.rawValue, $0, application: application(nil)) }
+    ports.map { servicePort($0.rawValue, $0, application: application(nil)) }
   }
-
-  var kafkaUsersSecret: String? { inputs.capabilities.hasTeams ? spec.kafka.usersSecret : nil }
 
   var kafkaVariables: [JSONValue] {
     let values: [(String, String?)] = [
       ("PORT", "\(Port.kafka.number)"), ("EXTERNAL_PORT", "\(Port.kafkaExternal.number)"),
       ("ADDRESSES_FILE", "\(Names.configurationDirectory)/\(Names.kafkaAddressesFile)"),
-      ("USERS_FILE", kafkaUsersSecret.map { _ in "\(Names.kafkaUsersDirectory)/\(Names.kafkaUsersFile)" }),
+      ("USERS_FILE", spec.kafka.usersSecret.map { _ in "\(Names.kafkaUsersDirectory)/\(Names.kafkaUsersFile)" }),
       ("AUTO_CREATE", spec.kafka.autoCreatePartitions.map { "\($0)" }),
     ]
     return values.compactMap { name, value in value.map { Self.variable("PROGLOG_KAFKA_\(name)", $0) } }
@@ -22,8 +18,7 @@ extension ObjectBuilder {
   }
 
   /// `bootstrap.servers` for clients inside the cluster, and for those outside if they can reach a server.
-  var kafkaBootstrap: (inside: String, outside: String?)? {
-    guard inputs.capabilities.hasTeams else { return nil }
+  var kafkaBootstrap: (inside: String, outside: String?) {
     let outside = outsideAddresses.compactMap(\.address.kafka)
     return (
       "\(Names.clientService(name)).\(identity.namespace).svc:\(Port.kafka.number)",
@@ -31,11 +26,10 @@ extension ObjectBuilder {
     )
   }
 
-  var kafkaStatus: JSONValue? {
-    kafkaBootstrap.map { inside, outside in
-      var status: JSONValue = ["bootstrapServers": .string(inside)]
-      status["externalBootstrapServers"] = outside.map { .string($0) }
-      return status
-    }
+  var kafkaStatus: JSONValue {
+    let (inside, outside) = kafkaBootstrap
+    var status: JSONValue = ["bootstrapServers": .string(inside)]
+    status["externalBootstrapServers"] = outside.map { .string($0) }
+    return status
   }
 }

@@ -48,7 +48,7 @@ extension ObjectBuilder {
         "secret": ["secretName": .string(Names.serverSecret(name)), "defaultMode": .integer(Self.secretMode)],
       ])
     }
-    if let secret = kafkaUsersSecret {
+    if let secret = spec.kafka.usersSecret {
       // While it is missing nobody can log in, and everybody else is served.
       volumes.append([
         "name": .string(Names.kafkaUsersVolume),
@@ -105,7 +105,7 @@ extension ObjectBuilder {
           containerPort("rpc", .rpc), containerPort("gossip-tcp", .gossip),
           containerPort("gossip-udp", .gossip, protocol: "UDP"), containerPort("http", .http),
           containerPort("ops", .ops),
-        ] + kafkaPorts.map { containerPort($0.rawValue, $0) }),
+        ] + Port.ofKafka.map { containerPort($0.rawValue, $0) }),
       // Opening a large log after a crash may take long; nothing else is probed until it is done: up to ten minutes.
       "startupProbe": probe("/startupz", period: 2, failures: 300),
       // A process that answers nothing for a minute is stuck. Liveness never depends on the other servers.
@@ -135,7 +135,7 @@ extension ObjectBuilder {
         "name": .string(Names.certificateVolume), "mountPath": .string(Names.certificateDirectory), "readOnly": true,
       ])
     }
-    if kafkaUsersSecret != nil {
+    if spec.kafka.usersSecret != nil {
       mounts.append([
         "name": .string(Names.kafkaUsersVolume), "mountPath": .string(Names.kafkaUsersDirectory), "readOnly": true,
       ])
@@ -157,12 +157,9 @@ extension ObjectBuilder {
       Self.variable("LOGD_ADVERTISE_GOSSIP_ADDR", "[$(\(Names.podAddressVariable))]:\(Port.gossip.number)"),
     ]
     if inputs.tlsMode != .disabled { variables += Self.certificateVariables }
-    if inputs.capabilities.hasTeams {
-      variables.append(Self.variable(TopicsPreview.variable, TopicsPreview.value))
-      variables.append(
-        Self.variable(TopicsPreview.limitsVariable, "\(Names.configurationDirectory)/\(Names.limitsFile)"))
-      variables += kafkaVariables + archiveVariables
-    }
+    // By the names that servers of earlier releases ignore: `spec.image` may be one.
+    variables.append(Self.variable("PROGLOG_LIMITS_FILE", "\(Names.configurationDirectory)/\(Names.limitsFile)"))
+    variables += kafkaVariables + archiveVariables
     return .array(variables + spec.additions.environment)
   }
 

@@ -23,7 +23,7 @@ extension ClientAddress {
       return loadBalancer(of: service).map {
         ClientAddress(
           host: $0, rpcPort: Port.rpc.number, httpPort: Port.http.number,
-          kafkaPort: observation.capabilities.hasTeams ? Port.kafkaExternal.number : nil)
+          kafkaPort: Port.kafkaExternal.number)
       }
     case .nodePort:
       guard let rpc = nodePort(.rpc, of: service), let http = nodePort(.http, of: service),

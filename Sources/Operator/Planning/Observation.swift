@@ -74,7 +74,7 @@ struct Capabilities: Sendable, Hashable {
   var hasNamespaceNames = true
   /// The Prometheus operator's.
   var hasPodMonitors = false
-  /// ProgLogTopics and ProgLogUsers, and what ProgLogs have for them: a preview.
+  /// The definitions of ProgLogTopic and ProgLogUser are installed.
   var hasTeams = false
 }
 

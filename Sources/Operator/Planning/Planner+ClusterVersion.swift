@@ -17,7 +17,7 @@ struct VersionRise {
   /// Nil: there is none, or not all servers say what they support.
   init?(_ situation: Situation) {
     let (cluster, observation) = (situation.cluster, situation.observation)
-    guard observation.capabilities.hasTeams, let leader = cluster.leader, !cluster.members.isEmpty else { return nil }
+    guard let leader = cluster.leader, !cluster.members.isEmpty else { return nil }
     var supportedBy: [NodeIdentity: UInt32] = [:]
     for member in cluster.members {
       guard let report = cluster.reports[member.identity.name], report.identity == member.identity else { return nil }
@@ -49,7 +49,7 @@ extension Planner {
 
   /// `status.clusterVersion`. Nothing of it moves with time alone.
   func describeClusterVersion(_ situation: Situation, in status: inout JSONValue) {
-    guard situation.observation.capabilities.hasTeams, let present = situation.cluster.leader?.clusterVersion else {
+    guard let present = situation.cluster.leader?.clusterVersion else {
       return
     }
     var version: JSONValue = ["present": .integer(Int64(present))]

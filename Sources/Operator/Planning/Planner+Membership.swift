@@ -43,7 +43,7 @@ extension Planner {
     }
     if let claim = staleClaim(situation) { return [claim] }
     // A restored server begins its cluster by itself, and an empty log must never take its place.
-    guard situation.builder.restore == nil else {
+    guard situation.spec.restore == nil else {
       return [
         refuse(
           .restoreFailed, situation.reference(pod: 0),
@@ -74,7 +74,7 @@ extension Planner {
   /// `status.firstMember`: on which volume the log begins, written before it does and kept.
   func describeFirstMember(_ situation: Situation, in status: inout JSONValue) {
     let reports = situation.cluster.reports
-    guard situation.builder.restore == nil, situation.recordedFirstMember == nil, situation.recordedClusterID == nil,
+    guard situation.spec.restore == nil, situation.recordedFirstMember == nil, situation.recordedClusterID == nil,
       situation.cluster.clusterIDs.isEmpty,
       situation.statefulSet != nil, situation.wanted.allSatisfy({ reports[situation.podName($0)] != nil }),
       let first = reports[situation.podName(0)]?.identity

@@ -234,7 +234,7 @@ extension Reconciler {
 
   /// No watch tells when an archive begins to work.
   private func untilArchiveIsDue(_ assessment: Assessment) -> Duration? {
-    guard let situation = assessment.valid?.situation, situation.builder.archive != nil,
+    guard let situation = assessment.valid?.situation, situation.spec.archive != nil,
       let leader = situation.cluster.leader
     else { return nil }
     return leader.restorableUntil == nil || leader.archiveProblem != nil ? .seconds(15) : nil

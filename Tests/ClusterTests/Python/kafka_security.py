@@ -59,8 +59,8 @@ def setUpModule():
     for topic in ("mine", "slow"):
         logctl("topics", "create", topic, *ADMIN)
     replace("POLICY", "".join(f"p, ann, {topic}, {action}\n" for topic in ("mine", "slow", "brief") for action in ("produce", "consume", "admin")))
-    replace("PROGLOG_LIMITS_FILE", "topics: {slow: {produce-rate: 1KiB}}")
-    replace("PROGLOG_KAFKA_USERS_FILE", "users: {ann: sesame, bob: sesame, admin: sesame}")
+    replace("LOGD_LIMITS_FILE", "topics: {slow: {produce-rate: 1KiB}}")
+    replace("LOGD_KAFKA_USERS_FILE", "users: {ann: sesame, bob: sesame, admin: sesame}")
     ann = eventually("the users are read", lambda: log_in("ann"))
     eventually("the rules are read", lambda: ann.ask("Metadata", 1, topics=None).topics)
 
@@ -122,7 +122,7 @@ class Security(unittest.TestCase):
 
     def test_a_removed_user_loses_open_connections(self):
         ann, bob = log_in("ann"), log_in("bob")
-        replace("PROGLOG_KAFKA_USERS_FILE", "users: {ann: sesame, admin: sesame}")
+        replace("LOGD_KAFKA_USERS_FILE", "users: {ann: sesame, admin: sesame}")
         eventually("bob is shut out", lambda: not is_served(bob))
         self.assertTrue(is_served(ann))
 

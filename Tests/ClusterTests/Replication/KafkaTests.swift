@@ -7,7 +7,6 @@ extension ReplicationTests {
   /// Programs that speak Kafka's protocol, as people have them.
   /// The checks themselves are in Python, beside the clients; docs/kafka.md says which.
   @Suite(.enabled(if: Python.isInstalled, "run 'make deps'")) struct KafkaTests {
-    private static let environment = ["PROGLOG_PREVIEW": "topics"]
     private static let patience = Duration.seconds(900)
 
     private func withOrders(
@@ -18,12 +17,12 @@ extension ReplicationTests {
       // A busy machine is no reason for an election where the test speaks to one leader.
       let arguments = keepsLeader ? ["--election-timeout", "10s"] : []
       try await LogdCluster.with(
-        nodes, arguments: arguments, environment: Self.environment.merging(variables) { $1 }, security: security
+        nodes, arguments: arguments, environment: variables, security: security
       ) {
         cluster in
         for command in [["cluster", "upgrade", "--yes"], ["topics", "create", "orders", "--partitions", "3"]] {
           let result = try await run(
-            Products.path("logctl"), command + ["--addr", cluster.addresses] + admin, environment: Self.environment)
+            Products.path("logctl"), command + ["--addr", cluster.addresses] + admin)
           try #require(result.status == 0, "\(result.errors)")
         }
         try await body(cluster, cluster.nodes.map { "\($0.host):9092" }.joined(separator: ","))
@@ -33,7 +32,7 @@ extension ReplicationTests {
     private func start(
       _ script: String, _ addresses: String, _ variables: [String: String] = [:]
     ) throws -> ChildProcess {
-      let common = Self.environment.merging(["BROKERS": addresses, "LOGCTL": Products.path("logctl")]) { $1 }
+      let common = ["BROKERS": addresses, "LOGCTL": Products.path("logctl")]
       return try ChildProcess(
         Python.path, ["-B", "\(Python.scripts)/kafka_\(script).py"], environment: common.merging(variables) { $1 })
     }
@@ -55,7 +54,7 @@ extension ReplicationTests {
     @Test func `Certificates and passwords get what the rules and limits allow`() async throws {
       let (security, directory) = (try await ClusterSecurity(), try TemporaryDirectory())
       let files = [
-        "PROGLOG_KAFKA_USERS_FILE": directory.file("users.yaml"), "PROGLOG_LIMITS_FILE": directory.file("limits.yaml"),
+        "LOGD_KAFKA_USERS_FILE": directory.file("users.yaml"), "LOGD_LIMITS_FILE": directory.file("limits.yaml"),
       ]
       try await withOrders(nodes: 1, files, security: security) { _, addresses in
         let variables = files.merging([
@@ -75,7 +74,7 @@ extension ReplicationTests {
         "security.protocol=ssl", "ssl.ca.location=\(ann.authorities)", "ssl.certificate.location=\(ann.certificate)",
         "ssl.key.location=\(ann.key)",
       ].map { "-X\($0)" }
-      try await withOrders(["PROGLOG_KAFKA_AUTO_CREATE": "4"], security: security) { cluster, _ in
+      try await withOrders(["LOGD_KAFKA_AUTO_CREATE": "4"], security: security) { cluster, _ in
         for (number, node) in cluster.nodes.enumerated() {
           for (topic, partitions) in [("new-\(number)", 4), ("other", 0)] {
             let listed = try await run("/usr/bin/kcat", ["-b", node.host, "-L", "-m", "60", "-t", topic] + options)
@@ -144,8 +143,7 @@ extension ReplicationTests {
         #expect(try await kcat(["-C", "-t", "orders", "-p", "1", "-e", "-q"]) == String(repeating: lines, count: 5))
         // Ours read what Kafka's wrote, and the other way round.
         let ours = try await run(
-          Products.path("logctl"), ["consume", "--topic", "orders", "--addr", cluster.addresses],
-          environment: Self.environment)
+          Products.path("logctl"), ["consume", "--topic", "orders", "--addr", cluster.addresses])
         #expect(ours.output == String(repeating: lines, count: 5), "\(ours.errors)")
         _ = try await kcat(["-P", "-t", "log"], input: "one\ntwo\n")
         #expect(try await kcat(["-C", "-t", "log", "-e", "-q"]) == "one\ntwo\n")

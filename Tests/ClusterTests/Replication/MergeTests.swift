@@ -6,7 +6,6 @@ import Testing
 extension ReplicationTests {
   /// Merged files and archives, with real processes and a real S3 service.
   @Suite(.enabled(if: Python.isInstalled, "run 'make deps'")) struct MergeTests {
-    private static let preview = ["PROGLOG_PREVIEW": "topics"]
 
     private static func arguments(segment: String = "128KiB") -> [String] {
       ["--max-store-bytes", segment, "--max-record-bytes", "32KiB", "--retention-interval", "1s"]
@@ -18,7 +17,7 @@ extension ReplicationTests {
     ) async throws -> String {
       let result = try await run(
         Products.path("logctl"), command.split(separator: " ").map(String.init),
-        environment: Self.preview.merging(environment) { $1 },
+        environment: environment,
         input: Data(input.utf8))
       guard result.status == 0 else {
         throw NeverHappened(description: "logctl \(command): \(result.output.suffix(1000))\(result.errors)")
@@ -86,7 +85,7 @@ extension ReplicationTests {
     }
 
     @Test func `All volumes are replaced in turn under load, and a damaged file is fetched again`() async throws {
-      try await LogdCluster.with(3, arguments: Self.arguments(), environment: Self.preview) { cluster in
+      try await LogdCluster.with(3, arguments: Self.arguments()) { cluster in
         let addresses = cluster.addresses
         try await createTopics(at: addresses)
         try await write(0..<4, at: addresses)
@@ -114,7 +113,7 @@ extension ReplicationTests {
     }
 
     @Test func `A member that lacks a file is not promoted, is not ready, and sends readers elsewhere`() async throws {
-      try await LogdCluster.with(1, arguments: Self.arguments(), environment: Self.preview) { cluster in
+      try await LogdCluster.with(1, arguments: Self.arguments()) { cluster in
         try await createTopics(at: cluster.addresses)
         try await write(0..<4, at: cluster.addresses)
         try await awaitMerge(cluster)
@@ -146,7 +145,7 @@ extension ReplicationTests {
       async throws
     {
       let (keys, writes, segment) = TestLength.isFull ? (100_000, 10_000_000, "8MiB") : (1000, 30_000, "128KiB")
-      try await LogdCluster.with(3, arguments: Self.arguments(segment: segment), environment: Self.preview) { cluster in
+      try await LogdCluster.with(3, arguments: Self.arguments(segment: segment)) { cluster in
         /// - Returns: how many records there are beside those of the map.
         @discardableResult func check(writing numbers: Range<Int>) async throws -> Int? {
           let variables = [
@@ -159,7 +158,7 @@ extension ReplicationTests {
               "-B", "\(Python.scripts)/kafka_compaction.py", "\(keys)", "\(numbers.lowerBound)",
               "\(numbers.upperBound)",
             ],
-            environment: Self.preview.merging(variables) { $1 }, within: .seconds(900))
+            environment: variables, within: .seconds(900))
           guard result.status == 0 else { throw NeverHappened(description: result.errors) }
           return Int(result.output.dropLast())
         }
@@ -187,8 +186,8 @@ extension ReplicationTests {
 
     @Test func `A faulty store loses nothing, and a chosen second is restored as another cluster`() async throws {
       let (s3, directory) = (try await S3Server(isFaulty: true), try TemporaryDirectory())
-      let environment = s3.environment.merging(Self.preview) { $1 }.merging([
-        "PROGLOG_ARCHIVE_URL": "s3://backups/a+b", "PROGLOG_ARCHIVE_INTERVAL": "1s",
+      let environment = s3.environment.merging([
+        "LOGD_ARCHIVE_URL": "s3://backups/a+b", "LOGD_ARCHIVE_INTERVAL": "1s",
       ]) { $1 }
       let data = directory.file("data")
       let old = try await LogdCluster.with(3, arguments: Self.arguments(), environment: environment) { cluster in

@@ -3,13 +3,12 @@ import TestSupport
 import Testing
 
 extension ReplicationTests {
-  /// Topics, which only programs with the preview have.
+  /// Topics, through `logctl` and HTTP.
   @Suite struct TopicTests {
-    private static let preview = ["PROGLOG_PREVIEW": "topics"]
 
     private func logctl(_ arguments: [String], at addresses: String, input: String = "") async throws -> String {
       let result = try await run(
-        Products.path("logctl"), arguments + ["--addr", addresses], environment: Self.preview, input: Data(input.utf8))
+        Products.path("logctl"), arguments + ["--addr", addresses], input: Data(input.utf8))
       guard result.status == 0 else {
         throw NeverHappened(description: "logctl \(arguments.joined(separator: " ")): \(result.errors)")
       }
@@ -35,7 +34,7 @@ extension ReplicationTests {
     }
 
     @Test func `Topics are kept by all nodes, through the death of a leader and a restart of all`() async throws {
-      try await LogdCluster.with(3, environment: Self.preview) { cluster in
+      try await LogdCluster.with(3, arguments: ["--io-threads", "2"]) { cluster in
         let addresses = cluster.addresses
         _ = try await logctl(["produce", "before topics"], at: addresses)
         let upgrade = try await logctl(["cluster", "upgrade", "--yes"], at: addresses)
@@ -74,7 +73,7 @@ extension ReplicationTests {
     @Test func `The HTTP API reads and writes topics`() async throws {
       let directory = try TemporaryDirectory()
       let node = try await LogdProcess(
-        dataDirectory: directory.file("data"), arguments: ["--http-values", "text"], environment: Self.preview)
+        dataDirectory: directory.file("data"), arguments: ["--http-values", "text"])
       func curl(_ path: String, _ body: String? = nil) async throws -> String {
         let data = body.map { ["-X", "POST", "-d", $0] } ?? []
         return try await run(
@@ -103,7 +102,7 @@ extension ReplicationTests {
         toFile: limits, atomically: true, encoding: .utf8)
       let node = try await LogdProcess(
         dataDirectory: directory.file("data"),
-        environment: Self.preview.merging(["PROGLOG_LIMITS_FILE": limits]) { $1 })
+        environment: ["LOGD_LIMITS_FILE": limits])
       _ = try await logctl(["cluster", "upgrade", "--yes"], at: node.rpcAddress)
       _ = try await logctl(["topics", "create", "shop.a"], at: node.rpcAddress)
       let refused = await #expect(throws: NeverHappened.self) {
@@ -120,23 +119,12 @@ extension ReplicationTests {
       #expect(try await node.stop() == 0)
     }
 
-    @Test func `Without the preview there are no topics, and a log that has them is not opened`() async throws {
+    @Test func `There are no topics until the cluster's version is raised`() async throws {
       let directory = try TemporaryDirectory()
-      let released = try await LogdProcess(dataDirectory: directory.file("released"))
-      let refused = try await run(
-        Products.path("logctl"), ["cluster", "upgrade", "--yes", "--addr", released.rpcAddress],
-        environment: Self.preview)
-      #expect(refused.status == 0 && refused.output.contains("the newest that its members support"), "\(refused)")
-      #expect(try await released.stop() == 0)
-
-      let data = directory.file("data")
-      let node = try await LogdProcess(dataDirectory: data, environment: Self.preview)
-      _ = try await logctl(["cluster", "upgrade", "--yes"], at: node.rpcAddress)
+      let node = try await LogdProcess(dataDirectory: directory.file("data"))
+      let refused = try await run(Products.path("logctl"), ["topics", "create", "orders", "--addr", node.rpcAddress])
+      #expect(refused.status != 0 && refused.errors.contains("cluster upgrade"), "\(refused)")
       #expect(try await node.stop() == 0)
-      let older = try await run(
-        Products.path("logd"),
-        ["--data-dir", data, "--bind-addr", "127.0.0.1:0", "--rpc-port", "0", "--http-port", "0", "--ops-port", "0"])
-      #expect(older.status != 0 && older.errors.contains("belongs to a cluster of version 2"), "\(older.errors)")
     }
   }
 }

@@ -128,17 +128,4 @@ import Testing
     let found = KafkaCluster.number(of: name)
     #expect(number.map { $0 == found } ?? (found >= 1 << 30))
   }
-
-  @Test func `Settings are read, and what is wrong is named`() throws {
-    let settings = try KafkaSettings {
-      ["PROGLOG_KAFKA_PORT": "0", "PROGLOG_KAFKA_ADVERTISE": "log.example:9092", "PROGLOG_KAFKA_AUTO_CREATE": "4"][$0]
-    }
-    #expect(settings.port == 0 && settings.isPortGiven && settings.partitionsOfNewTopics == 4)
-    #expect(settings.advertised == HostPort(host: "log.example", port: 9092))
-    #expect(try KafkaSettings { _ in nil }.port == 9092)
-    let error = #expect(throws: ConfigurationError.self) {
-      try KafkaSettings { $0 == "PROGLOG_KAFKA_PORT" ? "x" : nil }
-    }
-    #expect(error?.description.contains("PROGLOG_KAFKA_PORT") == true)
-  }
 }

@@ -33,7 +33,7 @@ import Testing
 
   @Test("producers are known up to the newest batch, committed or not")
   func producers() {
-    var ledger = LogLedger(state([batch(1, sequence: 0)]), end: end(2), logStart: Offset(0))
+    var ledger = LogLedger(state([batch(1, sequence: 0)]), end: end(2))
     #expect(next(ledger) == 1)
     ledger.appended([batch(2, sequence: 1), batch(3, sequence: 2)])
     #expect(next(ledger) == 3)
@@ -41,7 +41,7 @@ import Testing
 
   @Test("while a cut is under way producers are unknown; then they are what the log says, and what came since")
   func cut() {
-    var ledger = LogLedger(DerivedState(), end: end(1), logStart: Offset(0))
+    var ledger = LogLedger(DerivedState(), end: end(1))
     ledger.appended([batch(1, sequence: 0), batch(2, sequence: 1), batch(3, sequence: 2)])
     ledger.truncating(from: LogIndex(2), WriteTicket(5))
     #expect(ledger.producers == nil)
@@ -53,7 +53,7 @@ import Testing
 
   @Test("of two cuts the first one's end tells nothing")
   func twoCuts() {
-    var ledger = LogLedger(DerivedState(), end: end(1), logStart: Offset(0))
+    var ledger = LogLedger(DerivedState(), end: end(1))
     ledger.appended([batch(1, sequence: 0), batch(2, sequence: 1), batch(3, sequence: 2)])
     ledger.truncating(from: LogIndex(3), WriteTicket(5))
     ledger.appended([batch(3, sequence: 2)])
@@ -66,9 +66,10 @@ import Testing
 
   @Test("a log that was replaced has its producers at once; the cut before it tells nothing any more")
   func reset() {
-    var ledger = LogLedger(DerivedState(), end: end(1), logStart: Offset(0))
+    var ledger = LogLedger(DerivedState(), end: end(1))
     ledger.truncating(from: LogIndex(1), WriteTicket(5))
-    ledger.reset(to: state([batch(1, sequence: 0), batch(2, sequence: 1)]), start: Offset(2))
+    let retention = stamped(.retention(from: Offset(2), timestamp: Self.time), 3)
+    ledger.reset(to: state([batch(1, sequence: 0), batch(2, sequence: 1), retention]))
     #expect(next(ledger) == 2 && ledger.start == Offset(2))
     ledger.truncated(DerivedState(), end: end(1), WriteTicket(5))
     #expect(next(ledger) == 2)
@@ -76,7 +77,7 @@ import Testing
 
   @Test("after a refusal producers are unknown until the cut that follows")
   func refusal() {
-    var ledger = LogLedger(DerivedState(), end: end(1), logStart: Offset(0))
+    var ledger = LogLedger(DerivedState(), end: end(1))
     ledger.appended([batch(1, sequence: 0)])
     ledger.refused()
     #expect(ledger.producers == nil)
@@ -87,7 +88,7 @@ import Testing
 
   @Test("records are dropped when the entry that says so is committed, not when a cut takes it away")
   func retention() {
-    var ledger = LogLedger(DerivedState(), end: end(1), logStart: Offset(0))
+    var ledger = LogLedger(DerivedState(), end: end(1))
     ledger.appended([batch(1, sequence: 0), batch(2, sequence: 1)])
     ledger.appended([stamped(.retention(from: Offset(1), timestamp: Self.time), 3)])
     ledger.appended([stamped(.retention(from: Offset(2), timestamp: Self.time), 4)])
@@ -101,14 +102,14 @@ import Testing
   @Test("an entry that was found in the log counts once all that was found is committed")
   func foundRetention() {
     let found = state([stamped(.retention(from: Offset(5), timestamp: Self.time), 6)])
-    var ledger = LogLedger(found, end: end(9), logStart: Offset(2))
-    #expect(ledger.start == Offset(2))
+    var ledger = LogLedger(found, end: end(9))
+    #expect(ledger.start == Offset(0))
     #expect(ledger.committed(through: LogIndex(7)) == nil)
     #expect(ledger.committed(through: LogIndex(8)) == .init(offset: Offset(5)))
   }
 
   @Test func `With topics the start of log no longer says which segments can go`() {
-    var ledger = LogLedger(DerivedState(), end: end(1), logStart: Offset(0))
+    var ledger = LogLedger(DerivedState(), end: end(1))
     ledger.appended([batch(1, sequence: 0), stamped(RecordBatch(clusterVersion: .topics), 2)])
     #expect(!ledger.logStart.hasTopics)
     let begun = ledger.committed(through: LogIndex(2))

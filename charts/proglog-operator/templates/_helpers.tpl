@@ -45,11 +45,6 @@ Roles that somebody else made may allow no other than the one that every release
 {{- end -}}
 {{- end -}}
 
-{{- /* What is being built and not released yet, as the operator's environment asks for it (docs/topics.md). */ -}}
-{{- define "operator.preview" -}}
-{{- range .Values.env }}{{ if eq .name "PROGLOG_PREVIEW" }}{{ .value }}{{ end }}{{ end -}}
-{{- end -}}
-
 {{- /* What the operator may do, in every namespace that it serves. docs/operator.md says why, line by line. */ -}}
 {{- define "operator.rules" -}}
 - apiGroups: [proglog.io]
@@ -97,14 +92,12 @@ Roles that somebody else made may allow no other than the one that every release
   resources: [leases]
   verbs: [get]
 {{- end }}
-{{- if eq (include "operator.preview" .) "topics" }}
 - apiGroups: [proglog.io]
   resources: [proglogtopics, proglogusers]
   verbs: [list, watch]
 - apiGroups: [proglog.io]
   resources: [proglogtopics/status, proglogusers/status]
   verbs: [patch]
-{{- end }}
 {{- if (.Values.monitoring | default dict).podMonitors }}
 - apiGroups: [monitoring.coreos.com]
   resources: [podmonitors]

@@ -73,11 +73,9 @@ rules:
   - apiGroups: [proglog.io]
     resources: [proglogs, proglogs/status]
     verbs: [get, list, watch]
-  {{- if eq (include "operator.preview" .) "topics" }}
   - apiGroups: [proglog.io]
     resources: [proglogtopics, proglogtopics/status, proglogusers, proglogusers/status]
     verbs: [get, list, watch]
-  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -94,9 +92,7 @@ rules:
   - apiGroups: [proglog.io]
     resources: [proglogs/scale]
     verbs: [get, update, patch]
-  {{- if eq (include "operator.preview" .) "topics" }}
   - apiGroups: [proglog.io]
     resources: [proglogtopics, proglogusers]
     verbs: [create, update, patch, delete, deletecollection]
-  {{- end }}
 {{- end }}

@@ -24,7 +24,7 @@ away deletes their volumes. The annotation tells which value was applied last; a
 {{- $spec := deepCopy (omit .Values "global" "fullnameOverride") -}}
 {{- $_ := set $spec "replicas" (include "proglog.replicas" . | int) -}}
 {{- $optional := dict
-  "" (list "image" "imagePullPolicy" "priorityClassName" "affinity" "securityContext")
+  "" (list "image" "imagePullPolicy" "priorityClassName" "affinity" "securityContext" "grants" "versionDelay" "kafka" "archive" "restore")
   "storage" (list "storageClassName")
   "access" (list "loadBalancerClass" "externalTrafficPolicy")
   "service" (list "loadBalancerClass" "externalTrafficPolicy")

@@ -36,7 +36,7 @@ extension KafkaHandlers {
       response.error = .unsupportedSaslMechanism
       report(
         users == nil
-          ? "it wants to log in, but this node has no PROGLOG_KAFKA_USERS_FILE"
+          ? "it wants to log in, but this node has no --kafka-users-file"
           : "SASL mechanism \(request.mechanism.prefix(40).debugDescription) is not supported", "login", call.address)
     }
     call.answer(SaslHandshakeRequest.self, response)

@@ -116,3 +116,13 @@ extension [UInt8] {
   /// Compares in constant time.
   func isSameSecret(as other: [UInt8]) -> Bool { SymmetricKey(data: self) == SymmetricKey(data: other) }
 }
+
+extension PasswordUsers {
+  /// Not read yet. Until it is, there are no users.
+  static func file(at path: String) -> EditedFile<PasswordUsers> {
+    let secret = (0..<32).map { _ in UInt8.random(in: 0 ... .max) }
+    return EditedFile(path: path, maximumBytes: maximumFileBytes, otherwise: PasswordUsers(secret: secret)) {
+      bytes throws(EditedFileError) in try PasswordUsers(bytes: bytes, secret: secret)
+    }
+  }
+}

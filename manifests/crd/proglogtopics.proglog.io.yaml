@@ -2,8 +2,6 @@ apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   name: proglogtopics.proglog.io
-  annotations:
-    helm.sh/resource-policy: keep
 spec:
   group: proglog.io
   scope: Namespaced

@@ -1,0 +1,196 @@
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: proglogtopics.proglog.io
+spec:
+  group: proglog.io
+  scope: Namespaced
+  names:
+    kind: ProgLogTopic
+    listKind: ProgLogTopicList
+    plural: proglogtopics
+    singular: proglogtopic
+    shortNames: [plogtopic]
+  versions:
+    - name: v1alpha1
+      served: true
+      storage: true
+      subresources:
+        status: {}
+      additionalPrinterColumns:
+        - name: Log
+          type: string
+          description: The ProgLog that has the topic.
+          jsonPath: .spec.log.name
+        - name: Topic
+          type: string
+          description: The topic's name in the log.
+          jsonPath: .status.topic
+        - name: Partitions
+          type: integer
+          description: How many partitions the topic has.
+          jsonPath: .status.partitions
+        - name: Records
+          type: integer
+          description: How many records could be read when they were last counted.
+          jsonPath: .status.records
+        - name: Status
+          type: string
+          description: The reason of the Ready condition, in one word; Serving when all is well.
+          jsonPath: .status.conditions[?(@.type=="Ready")].reason
+        - name: Message
+          type: string
+          description: The message of the Ready condition.
+          jsonPath: .status.conditions[?(@.type=="Ready")].message
+          priority: 1
+        - name: Age
+          type: date
+          jsonPath: .metadata.creationTimestamp
+      schema:
+        openAPIV3Schema:
+          description: >-
+            A ProgLogTopic is a topic of a ProgLog, made and kept as its spec says. `kubectl explain proglogtopic.spec` describes its settings.
+          type: object
+          required: [spec]
+          properties:
+            apiVersion:
+              description: Always proglog.io/v1alpha1.
+              type: string
+            kind:
+              description: Always ProgLogTopic.
+              type: string
+            metadata:
+              type: object
+            spec:
+              description: The topic as it should be.
+              type: object
+              required: [log]
+              properties:
+                log:
+                  description: Which ProgLog has the topic. Another namespace must have granted it (spec.grants of the ProgLog).
+                  type: object
+                  required: [name]
+                  properties:
+                    name:
+                      description: The name of the ProgLog.
+                      type: string
+                      minLength: 1
+                      maxLength: 52
+                    namespace:
+                      description: Its namespace. Absent means that of this resource.
+                      type: string
+                      minLength: 1
+                      maxLength: 63
+                topic:
+                  description: >-
+                    The topic's name in the log, with up to 249 letters, digits, dots, underscores and dashes. Absent means the name of this resource.
+                    Another name is another topic; what whenDeleted says then happens to the one before.
+                  type: string
+                  minLength: 1
+                  maxLength: 249
+                  pattern: '^[A-Za-z0-9._-]+$'
+                partitions:
+                  description: >-
+                    How many partitions the topic has. There can be more later, but never fewer. New records of a key may then go to another partition than
+                    its earlier ones.
+                  type: integer
+                  format: int64
+                  minimum: 1
+                  maximum: 10000
+                  default: 1
+                retentionAge:
+                  description: How long records are kept, such as 7d. Never longer than the log itself keeps them. Absent means as long as the log.
+                  type: string
+                  maxLength: 16
+                  pattern: '^[0-9]{1,7}(ms|s|m|h|d)$'
+                retentionBytes:
+                  description: How many bytes each partition keeps. Absent means as many as the log.
+                  type: integer
+                  format: int64
+                  minimum: 1
+                  maximum: 1125899906842624
+                cleanupPolicy:
+                  description: >-
+                    With compact, each key keeps its newest record, and retention does not apply. Absent leaves a topic as it is, and means delete for a new one.
+                  type: string
+                  enum: [delete, compact, "compact,delete"]
+                whenDeleted:
+                  description: >-
+                    What happens to the topic when this resource is deleted. Retain keeps it with its records, and a resource of the same name takes it over.
+                    Delete deletes it ten minutes later.
+                  type: string
+                  enum: [Retain, Delete]
+                  default: Retain
+                adopt:
+                  description: Whether to take over a topic that exists and belongs to no other resource, with its records.
+                  type: boolean
+                  default: false
+            status:
+              description: What was found. Written by the operator.
+              type: object
+              properties:
+                observedGeneration:
+                  description: The metadata.generation that the status refers to.
+                  type: integer
+                  format: int64
+                topic:
+                  description: The topic's name in the log.
+                  type: string
+                id:
+                  description: The topic's ID. A topic that is created later under the same name has another one.
+                  type: string
+                partitions:
+                  description: How many partitions it has.
+                  type: integer
+                  format: int64
+                records:
+                  description: How many records can be read, as of measuredAt.
+                  type: integer
+                  format: int64
+                endOffsets:
+                  description: The offset of the next record of each partition, as of measuredAt.
+                  type: array
+                  x-kubernetes-list-type: atomic
+                  items:
+                    description: One offset.
+                    type: integer
+                    format: int64
+                appendedBytes:
+                  description: The size of all records that were ever written to it, as of measuredAt.
+                  type: integer
+                  format: int64
+                measuredAt:
+                  description: When records were last counted; at most every five minutes, and only if there are new ones.
+                  type: string
+                  format: date-time
+                conditions:
+                  description: Ready, which says whether everything in the spec is in place, and if not, why.
+                  type: array
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys: [type]
+                  items:
+                    description: One condition, as in the Kubernetes API conventions.
+                    type: object
+                    required: [type, status, reason, message, lastTransitionTime]
+                    properties:
+                      type:
+                        description: Always Ready.
+                        type: string
+                      status:
+                        description: True, False or Unknown.
+                        type: string
+                        enum: ["True", "False", Unknown]
+                      reason:
+                        description: The reason in one word, for programs.
+                        type: string
+                      message:
+                        description: A sentence for people.
+                        type: string
+                      lastTransitionTime:
+                        description: When the status last changed from one value to another.
+                        type: string
+                        format: date-time
+                      observedGeneration:
+                        description: The metadata.generation that this condition refers to.
+                        type: integer
+                        format: int64

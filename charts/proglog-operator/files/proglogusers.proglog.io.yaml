@@ -1,0 +1,156 @@
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: proglogusers.proglog.io
+spec:
+  group: proglog.io
+  scope: Namespaced
+  names:
+    kind: ProgLogUser
+    listKind: ProgLogUserList
+    plural: proglogusers
+    singular: progloguser
+    shortNames: [ploguser]
+  versions:
+    - name: v1alpha1
+      served: true
+      storage: true
+      subresources:
+        status: {}
+      additionalPrinterColumns:
+        - name: Log
+          type: string
+          description: The ProgLog that the client uses.
+          jsonPath: .spec.log.name
+        - name: Secret
+          type: string
+          description: The Secret with its certificate and the servers' addresses.
+          jsonPath: .status.secret
+        - name: Status
+          type: string
+          description: The reason of the Ready condition, in one word; Serving when all is well.
+          jsonPath: .status.conditions[?(@.type=="Ready")].reason
+        - name: Message
+          type: string
+          description: The message of the Ready condition.
+          jsonPath: .status.conditions[?(@.type=="Ready")].message
+          priority: 1
+        - name: Age
+          type: date
+          jsonPath: .metadata.creationTimestamp
+      schema:
+        openAPIV3Schema:
+          description: >-
+            A ProgLogUser is a client of a ProgLog. It gets a Secret of its name, of type kubernetes.io/tls, with a certificate, the servers' addresses and a
+            configuration for logctl. `kubectl explain progloguser.spec` describes its settings.
+          type: object
+          required: [spec]
+          properties:
+            apiVersion:
+              description: Always proglog.io/v1alpha1.
+              type: string
+            kind:
+              description: Always ProgLogUser.
+              type: string
+            metadata:
+              type: object
+            spec:
+              description: What the client may do.
+              type: object
+              required: [log, rules]
+              properties:
+                log:
+                  description: Which ProgLog the client uses. In another namespace, it must grant the topics (its spec.grants).
+                  type: object
+                  required: [name]
+                  properties:
+                    name:
+                      description: The name of the ProgLog.
+                      type: string
+                      minLength: 1
+                      maxLength: 52
+                    namespace:
+                      description: Its namespace. Absent means that of this resource.
+                      type: string
+                      minLength: 1
+                      maxLength: 63
+                rules:
+                  description: What it may do with which topics. What no rule permits is denied.
+                  type: array
+                  maxItems: 16
+                  x-kubernetes-list-type: atomic
+                  items:
+                    description: One rule.
+                    type: object
+                    required: [topics]
+                    properties:
+                      topics:
+                        description: >-
+                          Names of topics, or how names begin with a * behind, such as `shop.*`. `log` is the topic that every log has.
+                        type: array
+                        minItems: 1
+                        maxItems: 64
+                        x-kubernetes-list-type: set
+                        items:
+                          description: One name or beginning.
+                          type: string
+                          minLength: 1
+                          maxLength: 250
+                          pattern: '^[A-Za-z0-9._-]*[*]?$'
+                      actions:
+                        description: >-
+                          One or more of produce, consume and admin, which creates, changes and deletes topics.
+                        type: array
+                        minItems: 1
+                        maxItems: 3
+                        x-kubernetes-list-type: set
+                        default: [produce, consume]
+                        items:
+                          description: One action.
+                          type: string
+                          enum: [produce, consume, admin]
+            status:
+              description: What was found. Written by the operator.
+              type: object
+              properties:
+                observedGeneration:
+                  description: The metadata.generation that the status refers to.
+                  type: integer
+                  format: int64
+                subject:
+                  description: What the client is called in rules and in the servers' logs, which is the common name of its certificate.
+                  type: string
+                secret:
+                  description: The Secret with its certificate. Absent if certificates do not come from the operator.
+                  type: string
+                conditions:
+                  description: Ready, which says whether everything in the spec is in place, and if not, why.
+                  type: array
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys: [type]
+                  items:
+                    description: One condition, as in the Kubernetes API conventions.
+                    type: object
+                    required: [type, status, reason, message, lastTransitionTime]
+                    properties:
+                      type:
+                        description: Always Ready.
+                        type: string
+                      status:
+                        description: True, False or Unknown.
+                        type: string
+                        enum: ["True", "False", Unknown]
+                      reason:
+                        description: The reason in one word, for programs.
+                        type: string
+                      message:
+                        description: A sentence for people.
+                        type: string
+                      lastTransitionTime:
+                        description: When the status last changed from one value to another.
+                        type: string
+                        format: date-time
+                      observedGeneration:
+                        description: The metadata.generation that this condition refers to.
+                        type: integer
+                        format: int64
