@@ -15,9 +15,14 @@ struct AppendBenchmark: Benchmark {
     let loop = try BareLoop(
       path: "\(environment.directory)/loop", bytes: Self.rounds * Self.appendsPerRound * Self.payloadBytes)
     let value = ByteBuffer(repeating: 7, count: Self.payloadBytes)
-    var rates: (log: [Double], loop: [Double]) = ([], [])
+    // With its header, a batch does not end where a block does.
+    let entry = ByteBuffer(repeating: 7, count: Self.batch(of: value).byteCount)
+    let unaligned = try BareLoop(
+      path: "\(environment.directory)/unaligned", bytes: Self.rounds * Self.appendsPerRound * entry.readableBytes)
+    var rates: (log: [Double], loop: [Double], unaligned: [Double]) = ([], [], [])
     for _ in 0..<Self.rounds {
       rates.loop.append(try Self.rate { try loop.append(value) })
+      rates.unaligned.append(try Self.rate { try unaligned.append(entry) })
       // Building a batch is its producer's.
       var batches = (0..<Self.appendsPerRound).map { _ in Self.batch(of: value) }
       rates.log.append(try Self.rate { try append(batches.removeLast(), to: log) })
@@ -26,7 +31,10 @@ struct AppendBenchmark: Benchmark {
     return [
       Measurement(
         "append of 64 KiB + fdatasync", ours: rates.log, peer: "bare loop", values: rates.loop, unit: "appends/s",
-        goal: .ratioAtLeast(Self.target))
+        goal: .ratioAtLeast(Self.target)),
+      Measurement(
+        "  beside as many bytes, with the header", ours: rates.log, peer: "bare loop", values: rates.unaligned,
+        unit: "appends/s", goal: .none),
     ]
   }
 

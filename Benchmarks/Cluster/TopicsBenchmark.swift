@@ -25,7 +25,9 @@ struct TopicsBenchmark: Benchmark {
     }
     try await Self.logctl(["topics", "create", "quiet"], addresses)
     let turns = try await environment.grpcGo.load(
-      ["topics-1000", "topics-1", "produce"].map { cluster.target(kind: $0) }, Load(callers: Self.callers))
+      ["topics-1000", "topics-1", "produce"].map { cluster.target(kind: $0) },
+      // Many short rounds: the difference is smaller than what a shared machine varies from second to second.
+      Load(callers: Self.callers, seconds: 0.3, rounds: 45))
     let streams = try await environment.grpcGo.load(
       ["topics-stream-1000", "topics-stream-1"].map { cluster.target(kind: $0) }, Load(recordsInFlight: 4096))
     return [

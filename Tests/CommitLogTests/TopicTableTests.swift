@@ -210,3 +210,10 @@ struct TopicTableTests {
 extension TopicName {
   static func numbered(_ number: some BinaryInteger) -> TopicName { TopicName(stringLiteral: "topic-\(number)") }
 }
+
+extension TopicTable {
+  /// As ``DerivedState`` does for the batches of an entry.
+  mutating func append(to partition: PartitionNumber, nextOffset: Offset, bytes: Int) {
+    append(at: places(of: [partition])[0], nextOffset: nextOffset, bytes: bytes)
+  }
+}

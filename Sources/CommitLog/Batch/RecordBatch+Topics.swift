@@ -60,6 +60,18 @@ extension RecordBatch {
   /// The batches of partitions; none in an entry of another kind.
   package var topicParts: TopicParts { TopicParts(of: self) }
 
+  /// The partition of each of them, without a slice for each.
+  package var partitions: [PartitionNumber] {
+    buffer.withUnsafeReadableBytes { bytes in
+      var position = BatchLayout.topicsPayload
+      return (0..<topicPartCount).map { _ in
+        let part = UnsafeRawBufferPointer(rebasing: bytes[position...])
+        position += TopicParts.length(of: part)
+        return PartitionNumber(part.loadUnaligned(fromByteOffset: 4, as: UInt32.self).littleEndian)
+      }
+    }
+  }
+
   /// The least that a batch takes in an entry, in bytes.
   package static let topicOverheadBytes = BatchLayout.stampBytes + TopicBatchLayout.payload
 

@@ -145,6 +145,7 @@ extension LogState {
   private func addPlaces(of run: Run) {
     var places: [PartitionIndex.Place] = []
     var position = FilePosition(run.end.rawValue - run.batches.reduce(0) { $0 + UInt64($1.byteCount) })
+    places.reserveCapacity(run.batches.reduce(0) { $0 + $1.topicPartCount })
     for entry in run.batches {
       for part in entry.topicParts {
         places.append((part.partition, part.batch.baseOffset, position.advanced(by: part.position)))

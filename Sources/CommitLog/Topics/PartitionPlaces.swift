@@ -35,7 +35,8 @@ struct PartitionPlaces: Equatable {
     }
     count += 1
     // In place: taken out and put back, the entries would be copied each time.
-    let isAppended = runs[partition]?.append(offset, at: place) ?? false
+    let isAppended = runs[partition, default: Run(partition: partition, base: offset, entries: [])].append(
+      offset, at: place)
     guard !isAppended else { return }
     if let full = runs[partition] { earlier.append(full) }
     runs[partition] = Run(partition: partition, base: offset, entries: [Entry(offset: 0, position: place)])

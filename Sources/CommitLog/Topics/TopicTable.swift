@@ -61,7 +61,15 @@ package struct TopicTable: Hashable, Sendable {
   }
 
   /// Whether the partition exists; that of `log` always does.
-  package func contains(_ number: PartitionNumber) -> Bool { number == .log || place(of: number) != nil }
+  package func contains(_ number: PartitionNumber) -> Bool {
+    // Until a topic is deleted there are no gaps, and no row has to be loaded.
+    rows.count + 1 == nextNumber.rawValue ? number < nextNumber : number == .log || place(of: number) != nil
+  }
+
+  /// What the next record of each partition gets; 0 for one that does not exist.
+  package func nextOffsets(of numbers: [PartitionNumber]) -> [Offset] {
+    places(of: numbers).map { $0.map { rows[$0].partition.nextOffset } ?? Offset(0) }
+  }
 
   /// The partition that users call so, `log` included.
   package func number(of index: Int, in topic: String) -> PartitionNumber? {
@@ -98,8 +106,8 @@ package struct TopicTable: Hashable, Sendable {
   /// A partition that does not exist is passed over. Only a defect lets a batch follow the deletion of its topic; the log has it
   /// on every replica then, and a cluster that goes on without those records is better than one that never starts again.
   /// For the same reason the next offset never falls.
-  package mutating func append(to partition: PartitionNumber, nextOffset: Offset, bytes: Int) {
-    guard let place = place(of: partition) else { return }
+  mutating func append(at place: Int?, nextOffset: Offset, bytes: Int) {
+    guard let place else { return }
     var row = rows[place]
     row.partition.nextOffset = max(row.partition.nextOffset, nextOffset)
     row.partition.bytes &+= UInt64(bytes)
@@ -108,9 +116,21 @@ package struct TopicTable: Hashable, Sendable {
 
   // MARK: Places
 
+  /// In one tight loop the processor loads many rows at once; between other work it waits for each.
+  func places(of partitions: [PartitionNumber]) -> [Int?] {
+    let shift = shiftToPlace
+    return partitions.map { place(of: $0, guess: Int($0.rawValue) + shift) }
+  }
+
   func place(of partition: PartitionNumber) -> Int? {
-    // Each batch asks this. Numbers have no gaps behind the last deleted topic, so counting from the end mostly saves the search.
-    let guess = rows.count - 1 - (Int(rows.last?.partition.number.rawValue ?? 0) - Int(partition.rawValue))
+    place(of: partition, guess: Int(partition.rawValue) + shiftToPlace)
+  }
+
+  /// Numbers have no gaps behind the last deleted topic, so counting from the end mostly saves the search.
+  private var shiftToPlace: Int { rows.count - 1 - Int(rows.last?.partition.number.rawValue ?? 0) }
+
+  @inline(__always)
+  private func place(of partition: PartitionNumber, guess: Int) -> Int? {
     if rows.indices.contains(guess), rows[guess].partition.number == partition { return guess }
     let place = rows.sortedIndex { $0.partition.number < partition }
     return place < rows.count && rows[place].partition.number == partition ? place : nil

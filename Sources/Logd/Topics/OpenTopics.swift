@@ -38,6 +38,15 @@ struct OpenTopics<Completion> {
 
   var isEmpty: Bool { calls.isEmpty }
 
+  /// An empty one with room for as much, which the next turn is likely to need.
+  func successor() -> Self {
+    var next = Self()
+    next.batches.reserveCapacity(batches.count)
+    next.shared.reserveCapacity(shared.count)
+    next.calls.reserveCapacity(calls.count)
+    return next
+  }
+
   /// Whether the producer has a batch here for that partition: whether another one is a retry cannot be told before that is in the log.
   func holds(_ producer: TopicProducer, in partition: PartitionNumber) -> Bool {
     batches.contains { $0.partition == partition && $0.producer?.id == producer.id }
@@ -88,20 +97,21 @@ struct OpenTopics<Completion> {
     var records: Int
   }
 
+  /// Call it once. Not `consuming`: the caller would keep a reference, and each batch would be copied.
+  ///
   /// - Parameter next: the offset that each partition's next record gets.
-  consuming func close(next: (PartitionNumber) -> Offset) -> Closed {
-    var offsets = [PartitionNumber: Offset](minimumCapacity: batches.count)
-    var bases: [Offset] = []
-    var parts: [(partition: PartitionNumber, batch: TopicBatch)] = []
-    var records = 0
-    for place in batches.indices {
-      let (partition, count) = (batches[place].partition, batches[place].count)
-      let base = offsets[partition] ?? next(partition)
-      records += Int(count)
-      offsets[partition] = base.advanced(by: count)
-      bases.append(base)
-      parts.append((partition, batches[place].finish()))
+  mutating func close(next: ([PartitionNumber]) -> [Offset]) -> Closed {
+    var bases = next(batches.map(\.partition))
+    // Only then can a partition have several batches.
+    if shared.count < batches.count {
+      var ends = [PartitionNumber: Offset](minimumCapacity: batches.count)
+      for (place, batch) in batches.enumerated() {
+        bases[place] = ends[batch.partition] ?? bases[place]
+        ends[batch.partition] = bases[place].advanced(by: batch.count)
+      }
     }
+    let records = batches.reduce(0) { $0 + Int($1.count) }
+    let parts = batches.indices.map { (partition: batches[$0].partition, batch: batches[$0].finish()) }
     let calls = calls.map { call in
       let places = call.parts.map { part in
         TopicPlace(

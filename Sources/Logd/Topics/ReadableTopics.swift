@@ -91,7 +91,7 @@ struct ReadableTopics {
       known.apply(first)
       index = first.index
       if first.holdsTopics {
-        partitions += first.topicParts.lazy.map(\.partition)
+        partitions += first.partitions
       } else if first.kind == .topicChange || first.kind == .clusterVersion {
         isChanged = true
       }

@@ -75,7 +75,7 @@ extension Replica: TopicLog {
     guard ledger.clusterVersion >= .topics else { throw .noTopics }
     var bytes = 0
     for write in writes {
-      guard ledger.topics.partition(write.partition) != nil else { throw .partitionDeleted }
+      guard write.partition != .log, ledger.topics.contains(write.partition) else { throw .partitionDeleted }
       bytes += RecordBatch.topicOverheadBytes
       switch write.contents {
       case .batch(let batch): bytes += batch.byteCount
@@ -141,14 +141,14 @@ extension Replica: TopicLog {
   /// Makes one entry of what this turn's calls append to topics.
   func closeOpenTopics() {
     guard !state.topics.open.isEmpty else { return }
-    var open = OpenTopics<TopicState.Completion>()
+    var open = state.topics.open.successor()
     swap(&open, &state.topics.open)
     guard let table = state.ledger.state?.topics else {
       // The disk has refused something since the records were taken.
       let completions = open.takeCompletions()
       return deliver { for completion in completions { completion(.failure(.notReady)) } }
     }
-    let closed = open.close { table.partition($0)?.nextOffset ?? Offset(0) }
+    let closed = open.close(next: table.nextOffsets)
     state.proposals.turn.append(
       closed.entry,
       [
@@ -322,6 +322,7 @@ extension Replica: TopicLog {
   func settleTopics() {
     switch state.topics.readable.moved(readable: state.readable.end) {
     case .none: return
+    case .records where state.topics.waiters.isEmpty: break
     case .records(let partitions): for partition in partitions { wakeWaiters(of: partition) }
     case .topics: for partition in state.topics.waiters.keys { wakeWaiters(of: partition) }
     }

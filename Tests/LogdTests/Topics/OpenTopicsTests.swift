@@ -21,7 +21,7 @@ import Testing
     #expect(!open.holds(producer, in: orders))
     open.append([write(orders, ["e"], producer: producer)], "third")
     #expect(open.holds(producer, in: orders) && !open.holds(producer, in: audits))
-    let closed = open.close { $0 == orders ? Offset(10) : Offset(0) }
+    let closed = open.close { $0.map { $0 == orders ? Offset(10) : Offset(0) } }
     #expect(closed.records == 5)
     #expect(closed.calls.map { $0.completion } == ["first", "second", "third"])
     #expect(
@@ -47,7 +47,7 @@ import Testing
     #expect(open.isEmpty && open.byteCount == 0)
     open.append([write(orders, ["one"]), write(audits, ["two", "three"])], 0)
     let bytes = open.byteCount
-    let entry = open.close { _ in Offset(0) }.entry
+    let entry = open.close { $0.map { _ in Offset(0) } }.entry
     #expect(entry.payload.readableBytes == bytes)
   }
 }
