@@ -110,6 +110,8 @@ extension OpenSegment {
         batch.baseOffset == place.offset, next.map({ $0 == place.offset }) ?? (place.offset <= offset),
         batch.nextOffset > offset
       else { break }
+      // The others are likely to be about as large.
+      if found.isEmpty { reader.prefetch(places.prefix(max(0, maximumBytes) / batch.byteCount)) }
       found.append(batch)
       bytes += batch.byteCount
       next = batch.nextOffset
@@ -133,6 +135,14 @@ private struct PlacedBatchReader {
   init(_ store: Store, to limit: FilePosition) {
     file = store.file
     self.limit = limit.rawValue
+  }
+
+  /// Asks the disk at once for all that would take a read of their own, the first one aside.
+  func prefetch(_ places: ArraySlice<PlacedBatch>) {
+    let positions = places.lazy.map(\.position.rawValue)
+    for (before, position) in zip(positions, positions.dropFirst()) where position > before + Self.gapBytes {
+      file.prefetch(at: position, count: Self.leastBytes)
+    }
   }
 
   /// The batch at the first of the places, the others being those that will be read next. nil when it is not there, or too large.

@@ -42,6 +42,7 @@ extension Log {
     _ partition: PartitionNumber, from offset: Offset, maximumBytes: Int, in catalog: MergedCatalog
   ) throws(LogError) -> (batches: [MergedBatch.Contents], end: Offset)? {
     var (found, bytes, next) = ([MergedBatch.Contents](), 0, offset)
+    prefetch(partition, from: offset, maximumBytes: maximumBytes, in: catalog)
     for place in catalog.places(of: partition, from: offset) {
       let (file, stored) = catalog[place]
       guard stored.run.offsets.lowerBound <= next else { break }
@@ -63,6 +64,19 @@ extension Log {
       guard wantsMore else { break }
     }
     return found.isEmpty && next == offset ? nil : (found, next)
+  }
+
+  /// A small partition has a little in many files. The disk gets all those reads at once, instead of two for each file in turn.
+  private func prefetch(_ partition: PartitionNumber, from offset: Offset, maximumBytes: Int, in catalog: MergedCatalog)
+  {
+    var room = maximumBytes
+    for place in catalog.places(of: partition, from: offset) {
+      let (file, stored) = catalog[place]
+      room -= Int(stored.run.bytes)
+      guard room >= 0 else { return }
+      // The read reports what fails.
+      try? merged.reading(file) { $0.prefetch(stored) }
+    }
   }
 
   /// The first offset in merged files that was appended at `time` or later.

@@ -148,6 +148,10 @@ struct MergedFileReader {
     return true
   }
 
+  func prefetch(_ stored: StoredRun) {
+    file.prefetch(at: stored.position, count: Int(stored.run.bytes) + stored.tableBytes)
+  }
+
   func blocks(of stored: StoredRun) throws(LogError) -> [Block] {
     let end = stored.position + stored.run.bytes
     var table = try read(at: end, count: stored.tableBytes, checksum: stored.tableChecksum)

@@ -72,6 +72,10 @@ package final class DiskFile: File {
     close(descriptor)
   }
 
+  package func prefetch(at position: UInt64, count: Int) {
+    posix_fadvise(descriptor, off_t(position), off_t(count), POSIX_FADV_WILLNEED)
+  }
+
   package func size() throws(LogError) -> UInt64 {
     var status = stat()
     guard fstat(descriptor, &status) == 0 else { throw .failed("stat", path, errno: errno) }

@@ -46,6 +46,8 @@ package protocol File: AnyObject, Sendable {
   func size() throws(LogError) -> UInt64
   /// Reads up to `count` bytes; fewer only at the end of the file.
   func read(at position: UInt64, count: Int) throws(LogError) -> ByteBuffer
+  /// A hint: starts loading these bytes, and does not wait for them.
+  func prefetch(at position: UInt64, count: Int)
   /// Writes the buffers one after the other.
   func write(_ buffers: [ByteBuffer], at position: UInt64) throws(LogError)
   /// Reserves blocks from `start` up to `end`, which read as zeros; the file is `end` long afterwards at least.
@@ -62,4 +64,8 @@ package protocol File: AnyObject, Sendable {
 /// Shared memory of a file: what is stored to it reaches the disk in any order, or never. Unmapped with the last reference.
 package protocol MemoryMap: AnyObject, Sendable {
   var bytes: UnsafeMutableRawBufferPointer { get }
+}
+
+extension File {
+  package func prefetch(at position: UInt64, count: Int) {}
 }
