@@ -84,12 +84,19 @@ struct FullDiskTests {
     try await disk.unmount()
   }
 
-  @Test("so do three whose disks are all full, though none has as many records as another, and with one of them gone")
-  func threeNodes() async throws {
+  @Test(
+    "so do three whose disks are all full, though none has as many records as another, and with one of them gone",
+    arguments: [1, 2])
+  func threeNodes(clusterVersion: Int) async throws {
     var disks: [SmallDisk] = []
     for number in 0..<3 { disks.append(try await SmallDisk(bytes: Self.diskBytes + number << 16)) }
     let directories = Dictionary(uniqueKeysWithValues: disks.enumerated().map { ($0, "\($1.path)/data") })
     try await LogdCluster.with(3, directories: directories, arguments: Self.arguments) { cluster in
+      if clusterVersion == 2 {
+        let raised = try await run(
+          Products.path("logctl"), ["cluster", "upgrade", "--yes", "--addr", cluster.addresses])
+        try #require(raised.status == 0, "\(raised.errors)")
+      }
       _ = try await fill(cluster.addresses)
 
       let leader = try await cluster.leader()
@@ -106,6 +113,11 @@ struct FullDiskTests {
       try await eventually("the third has what the others have") { () -> Void? in
         let end = try await cluster.leader().metric("proglog_log_end_offset")
         return try await leader.metric("proglog_log_end_offset") == end ? () : nil
+      }
+      try await eventually("the log starts behind what was removed") { () -> Void? in
+        let read = try await run(
+          Products.path("logctl"), ["consume", "--addr", cluster.addresses, "--limit", "1", "--format", "offset-value"])
+        return read.status == 0 && !read.output.hasPrefix("0") ? () : nil
       }
     }
     for disk in disks { try await disk.unmount() }

@@ -20,7 +20,7 @@ package struct LogSurvey: Sendable {
   var files: [File] = []
   /// From the one with the first needed entry on. The last one is still being written.
   var segments: [Segment] = []
-  /// Where the segments begin in topic `log`.
+  /// Up to where this node has removed records of `log` without a plan: before the first one, or with a full disk.
   var firstLogOffset = Offset(0)
 
   package init() {}
@@ -35,7 +35,10 @@ package struct LogSurvey: Sendable {
     let all = try log.view().segments
     let summaries = try log.segments(now: now)
     let needed = committed.topics.neededFrom
-    guard summaries.map(\.start).starts(with: all.map(\.base)), needed.rawValue == 0 || all[0].base.nextIndex <= needed
+    let beginsLate = all[0].base.nextIndex > needed
+    var isWhole = !beginsLate || needed.rawValue == 0
+    if !isWhole { isWhole = try log.checkpoint(of: all[0]).topics.isUnused }
+    guard summaries.map(\.start).starts(with: all.map(\.base)), isWhole
     else { throw .elsewhere(why: "its segments do not begin with entry \(needed)") }
     let known = Dictionary(segments.dropLast().map { ($0.entries, $0.runs) }) { $1 }
     var found: [Segment] = []
@@ -61,7 +64,7 @@ package struct LogSurvey: Sendable {
     files = committed.manifest.files.compactMap { file in
       (try? log.merged.runs(of: file)).map { File(file: file, runs: $0.map(\.run), isDamaged: lacking.contains(file)) }
     }
-    (state, segments, firstLogOffset) = (committed, found, all[0].base.nextOffset)
+    (state, segments, firstLogOffset) = (committed, found, beginsLate ? all[0].base.nextOffset : Offset(0))
   }
 }
 

@@ -85,8 +85,7 @@ package struct MergePlanner {
   // MARK: What there is
 
   private mutating func collectHistories() {
-    // Until the first plan, `log` starts where its segments do.
-    let logStart = max(survey.state.retainedFrom, topics.neededFrom.rawValue == 0 ? survey.firstLogOffset : Offset(0))
+    let logStart = max(survey.state.retainedFrom, survey.firstLogOffset)
     histories[.log] = PartitionHistory(TopicSettings(), start: logStart)
     for partition in topics.partitions where partition.startOffset < partition.nextOffset {
       histories[partition.number] = topics.topic(of: partition.number).map {

@@ -32,6 +32,9 @@ package struct TopicTable: Hashable, Sendable {
 
   package init() {}
 
+  /// Whether no topic was ever created, so that all records up to here are of `log`.
+  package var isUnused: Bool { nextNumber.rawValue == PartitionNumber.log.rawValue + 1 }
+
   /// In the order of their numbers.
   package var partitions: some RandomAccessCollection<TopicPartition> { rows.lazy.map(\.partition) }
 

@@ -54,9 +54,11 @@ struct MergeLeading {
     let isShort =
       fullest.freeBytes < min(Self.reservedSegments * files.segmentBytes, fullest.diskBytes / Self.reservedShare)
     let state = view.committed.state
-    files.replica.updateFiles { $0.isRoomReserved = isShort && !state.topics.partitions.isEmpty }
+    files.replica.updateFiles { $0.isRoomReserved = isShort && !state.topics.isUnused }
     let copies = members.members.filter { reports[$0.peer]?.isCopy(of: state.manifest) == true }
-    if !files.log.merged.lacking.isEmpty || !files.log.isContiguous,
+    // What a full disk made this node remove early is in no file: the next plan moves the start past it.
+    let awaitsFiles = !files.log.isContiguous && files.log.start.nextIndex <= state.topics.neededFrom
+    if !files.log.merged.lacking.isEmpty || awaitsFiles,
       let other = copies.first(where: { $0.role == .voter })
     {
       files.logger.notice(

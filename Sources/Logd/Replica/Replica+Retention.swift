@@ -29,9 +29,14 @@ extension Replica {
   ///   - due: where the policy wants the log to start.
   func removeSegments(of segments: [SegmentSummary], due: LogEnd) {
     noteCommitted()
-    guard !state.topics.readable.hasTopics, !state.ledger.logStart.hasTopics else { return }
     let (end, agreed) = (state.readable.end, state.ledger.start)
     let isFull = if case .noSpace? = state.disk.refusal { true } else { false }
+    if state.topics.readable.hasTopics || state.ledger.logStart.hasTopics {
+      // `FileKeeping` removes what was agreed. The policy speaks for `log` alone; with other topics the leader keeps room instead.
+      guard isFull, let derived = state.ledger.state, derived.topics.isUnused, derived.manifest.pending == nil else {
+        return
+      }
+    }
     let limit = min(isFull ? max(due.nextOffset, agreed) : agreed, end.nextOffset)
     // A segment without records is not worth the work for its own sake.
     guard let first = segments.first, first.start != first.end, first.end.lastIndex <= end.lastIndex,
