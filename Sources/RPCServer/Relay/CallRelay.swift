@@ -95,7 +95,7 @@ enum RelayWindow {
 }
 
 /// Stands in for the handler of a call. Confined to the connection's event loop; the other loop only holds it as an address.
-final class RelayingHandler: RPCCallHandler, @unchecked Sendable {
+final class RelayingHandler: RPCCallHandler, @unchecked Sendable {  // Only the connection's loop touches its state.
   /// Both are nil once the call has ended, so that the connection's objects are released on their own loop.
   private var call: RPCCall?
   fileprivate var stream: RelayedStream?

@@ -3,7 +3,7 @@ import Tracing
 
 /// Stands in for the HTTP/2 stream of a call; see ``CallRelay``. Confined to the handlers' event loop; the other loop only holds it as an
 /// address.
-final class RelayedStream: CallStream, @unchecked Sendable {
+final class RelayedStream: CallStream, @unchecked Sendable {  // Only the handlers' loop touches its state.
   private let context: RPCCallContext
   private let span: (any Span)?
   private let counterpart: RelayingHandler
