@@ -98,10 +98,11 @@ enum Cluster {
 
   /// A namespace of a test's own, removed when `body` has ended.
   static func withNamespace<Result>(_ name: String, _ body: (String) async throws -> Result) async throws -> Result {
-    try await places.whileMine { try await withFreshNamespace(name, body) }
+    try await places.whileMine { try await withExtraNamespace(name, body) }
   }
 
-  private static func withFreshNamespace<Result>(
+  /// For a test that has a namespace already, and must not queue for a second place while it holds one.
+  static func withExtraNamespace<Result>(
     _ name: String, _ body: (String) async throws -> Result
   ) async throws -> Result {
     let namespace = "test-\(name)-\(UInt32.random(in: 0 ... .max))"

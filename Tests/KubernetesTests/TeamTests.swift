@@ -25,9 +25,16 @@ struct TeamTests {
 
   @Test("a team makes a topic and a client in its namespace, and the client may use that topic and no other")
   func team() async throws {
+    try await Self.scenario.value
+  }
+
+  /// Runs once. The test of the operator's rights waits for it too: nothing else uses those for topics and users.
+  static let scenario = Task { try await TeamTests().makeTopicAndClient() }
+
+  private func makeTopicAndClient() async throws {
     try await Cluster.installOperator()
     try await Cluster.withNamespace("log") { home in
-      try await Cluster.withNamespace("shop") { shop in
+      try await Cluster.withExtraNamespace("shop") { shop in
         let log = try ProgLogResource(namespace: home)
         try await Cluster.kubectl(
           "create", "secret", "generic", "passwords", "-n", home, "--from-literal=users.yaml=users: {ann: sesame}")

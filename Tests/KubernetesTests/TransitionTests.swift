@@ -214,6 +214,7 @@ struct TransitionTests {
     "the operator uses every right that the chart gives it, and no other",
     .enabled(if: Cluster.auditLog != nil, "needs the API server's audit log"))
   func permissions() async throws {
+    try await TeamTests.scenario.value
     let granted = try await rules("clusterrole", "proglog-operator")
       .union(rules("role", "proglog-operator-leader-election"))
     let log = try AuditLog(since: Cluster.start)
