@@ -8,6 +8,8 @@ struct ReplicatedStreamBenchmark: Benchmark {
   private static let recordsPerBatch = 100
   /// 2.5 MiB, of the 4 MiB for which a stream of `logd` is read on.
   private static let batchWindow = 20_000
+  /// With its frame and its share of a header.
+  private static let storedRecordBytes = 132
   private static let batchTarget = 1_500_000.0
 
   func run(_ environment: BenchmarkEnvironment) async throws -> [Measurement] {
@@ -39,11 +41,11 @@ struct ReplicatedStreamBenchmark: Benchmark {
       Measurement(
         "one record a message, each at its best", ours: best.ours, peer: "JetStream", values: best.peer,
         unit: "records/s", goal: .ratioAtLeast(1)))
-    return try await measurements + batches(ours, environment.grpcGo)
+    return try await measurements + batches(ours, environment)
   }
 
-  private func batches(_ ours: ServerCluster, _ grpcGo: GRPCGo) async throws -> [Measurement] {
-    let turns = try await grpcGo.load(
+  private func batches(_ ours: ServerCluster, _ environment: BenchmarkEnvironment) async throws -> [Measurement] {
+    let turns = try await environment.grpcGo.load(
       [ours.target(kind: "produce-stream")],
       Load(recordsPerMessage: Self.recordsPerBatch, recordsInFlight: Self.batchWindow))
     return [
@@ -51,6 +53,9 @@ struct ReplicatedStreamBenchmark: Benchmark {
         "batches of \(Self.recordsPerBatch) records", ours: median(turns[0].rates), unit: "records/s",
         goal: .atLeast(Self.batchTarget)),
       .processorTime(turns[0]),
+      try await .diskLimit(
+        turns[0].rates, unit: "records/s", writes: 50, bytes: Self.storedRecordBytes, recordsPerWrite: Self.batchWindow,
+        in: environment.directory),
     ]
   }
 }

@@ -1,6 +1,3 @@
-import NIOCore
-import NIOPosix
-
 /// Durable appends to three nodes, each record in a call of its own and on the disks of two before it is answered. The
 /// peer is etcd: a `Put` of a key for each record.
 struct ReplicatedUnaryBenchmark: Benchmark {
@@ -21,35 +18,9 @@ struct ReplicatedUnaryBenchmark: Benchmark {
         .processorTime(turns[0], peer: "etcd", turns[1]),
       ]
       guard callers == 1 else { continue }
-      var limits: [Double] = []
-      for _ in turns[0] { limits.append(try await syncRate(in: environment.directory)) }
       measurements.append(
-        Measurement(
-          "  the disk's limit", ours: turns[0].rates, peer: "three bare loops", values: limits, unit: "calls/s",
-          goal: .none))
+        try await .diskLimit(turns[0].rates, unit: "calls/s", writes: 1000, bytes: 256, in: environment.directory))
     }
     return measurements
-  }
-
-  /// Syncs a second of one bare loop, beside one for each other node.
-  private func syncRate(in directory: String) async throws -> Double {
-    let (count, record) = (1000, ByteBuffer(repeating: 7, count: 256))
-    let threads = NIOThreadPool(numberOfThreads: ServerCluster.size)
-    threads.start()
-    defer { threads.shutdownGracefully { _ in } }
-    return try await withThrowingTaskGroup(of: Double.self) { tasks in
-      for node in 0..<ServerCluster.size {
-        tasks.addTask {
-          try await threads.runIfActive {
-            let loop = try BareLoop(
-              path: "\(directory)/loop-\(node)", bytes: count * record.readableBytes, isWritten: true)
-            return try .seconds(count) / ContinuousClock().measure { for _ in 0..<count { try loop.append(record) } }
-          }
-        }
-      }
-      var rates: [Double] = []
-      for try await rate in tasks { rates.append(rate) }
-      return median(rates)
-    }
   }
 }
