@@ -5,7 +5,6 @@ package import NIOCore
 package struct FrameScanner: Equatable {
   /// "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" (RFC 9113, 3.4).
   private static let prefaceBytes = 24
-  private static let headerBytes = 9
   /// Length, type and flags; the stream's id comes behind.
   private static let meaningfulHeaderBytes = 5
 
@@ -51,7 +50,7 @@ package struct FrameScanner: Equatable {
   }
 
   private mutating func readHeader(_ bytes: UnsafeRawBufferPointer, _ index: inout Int) -> FrameHeader? {
-    while headerCount < Self.headerBytes {
+    while headerCount < FrameHeader.bytes {
       guard index < bytes.count else { return nil }
       if headerCount < Self.meaningfulHeaderBytes { headerBits = headerBits << 8 | UInt64(bytes[index]) }
       headerCount += 1
@@ -94,6 +93,8 @@ package struct FrameHeader: Equatable, Sendable {
     case continuation = 9
   }
 
+  /// On the wire, with the stream's ID.
+  static let bytes = 9
   private static let endStreamFlag: UInt8 = 0x1
   private static let endHeadersFlag: UInt8 = 0x4
   private static let paddedFlag: UInt8 = 0x8

@@ -79,6 +79,9 @@ package final class RPCCall {
   package var handle: Handle { Handle(call: NIOLoopBound(self, eventLoop: eventLoop), eventLoop: eventLoop) }
 
   func log(_ message: String) { stream.log(message) }
+
+  /// For the end of the call: what they hold may hold the call.
+  func releaseCallbacks() { (onCancel, onWritabilityChange, onDrain) = (nil, nil, nil) }
 }
 
 /// What carries out the requests of an ``RPCCall``: its HTTP/2 stream, or a stand-in for one on another event loop.
@@ -155,5 +158,13 @@ package struct RPCPeer: Sendable {
     self.remoteAddress = remoteAddress
     self.certificate = certificate
     self.identity = identity
+  }
+}
+
+extension RPCCall? {
+  /// Makes the call's span, if it is traced, the current one during `body`.
+  func withCurrentSpan(_ body: () -> Void) {
+    guard let span = self?.span else { return body() }
+    ServiceContext.withValue(span.context, operation: body)
   }
 }

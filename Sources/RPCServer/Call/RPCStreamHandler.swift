@@ -289,28 +289,18 @@ final class RPCStreamHandler: CallStream {
     call?.onCancel?(reason)
   }
 
-  /// Makes the call's span, if it is traced, the current one during `body`.
-  private func withSpanOfCall(_ body: () -> Void) {
-    guard let span = call?.span else { return body() }
-    ServiceContext.withValue(span.context, operation: body)
-  }
-
   /// The call is over, whichever way.
   func ended(_ code: RPCStatus.Code) {
     deadline = nil
     clearRequest()
     if let observer = environment.observer, let startTime {
       let duration = .now() - startTime
-      withSpanOfCall { observer.callFinished(method, code: code, duration: duration) }
+      call.withCurrentSpan { observer.callFinished(method, code: code, duration: duration) }
     }
     call?.span?.end(with: code)
     // The handler, the call and what they hold of each other would be a cycle.
     handler = nil
-    if let call {
-      call.onCancel = nil
-      call.onWritabilityChange = nil
-      call.onDrain = nil
-    }
+    call?.releaseCallbacks()
     // The client may be sending still: its frames are read and dropped.
     resumeReading()
   }
@@ -365,7 +355,7 @@ final class RPCStreamHandler: CallStream {
         if let observer = environment.observer, let method {
           observer.messageReceived(method, bytes: payload.readableBytes)
         }
-        withSpanOfCall { handler?.receive(payload) }
+        call.withCurrentSpan { handler?.receive(payload) }
       }
       guard !isPaused, !isEnded else { return }
       if framer.bufferedBytes > 0 || partialBytes > 0 { try countPartialMessage() }

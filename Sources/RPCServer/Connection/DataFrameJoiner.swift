@@ -3,7 +3,6 @@ package import NIOCore
 /// Joins small DATA frames of one stream that follow each other in a read. Clients send a frame for each streamed message, and HTTP/2's
 /// handler takes as long for a frame as the rest of the server for a record. Neither gRPC nor flow control cares where DATA frames end.
 package enum DataFrameJoiner {
-  private static let headerBytes = 9
   /// Copying a larger payload costs more than its frame does.
   private static let copyLimit = 2 << 10
   /// The largest payload that every setting allows (RFC 9113, 4.2).
@@ -23,7 +22,7 @@ package enum DataFrameJoiner {
         joined.writeBytes(UnsafeRawBufferPointer(rebasing: bytes[copied..<position]))
         joined.writeMultipleIntegers(UInt32(length) << 8, UInt8(0), frame.stream)
         while position < end, let part = Frame(in: bytes, at: position) {
-          joined.writeBytes(UnsafeRawBufferPointer(rebasing: bytes[position + headerBytes..<part.end]))
+          joined.writeBytes(UnsafeRawBufferPointer(rebasing: bytes[position + FrameHeader.bytes..<part.end]))
           position = part.end
         }
         copied = end
@@ -53,9 +52,9 @@ package enum DataFrameJoiner {
 
     /// nil unless it is whole.
     init?(in bytes: UnsafeRawBufferPointer, at position: Int) {
-      guard position + headerBytes <= bytes.count else { return nil }
+      guard position + FrameHeader.bytes <= bytes.count else { return nil }
       let header = FrameHeader(bytes.loadUnaligned(fromByteOffset: position, as: UInt64.self).bigEndian >> 24)
-      (length, end) = (header.length, position + headerBytes + header.length)
+      (length, end) = (header.length, position + FrameHeader.bytes + header.length)
       guard end <= bytes.count else { return nil }
       stream = bytes.loadUnaligned(fromByteOffset: position + 5, as: UInt32.self).bigEndian
       isJoinable = header.kind == .data && header.flags == 0 && (1...copyLimit).contains(length)

@@ -62,11 +62,7 @@ final class RelayedStream: CallStream, @unchecked Sendable {  // Only the handle
     defer { isDelivering = false }
     while !isPaused, let handler, let message = messages.popFirst() {
       owedCredit += RelayWindow.cost(of: message)
-      if let span {
-        ServiceContext.withValue(span.context) { handler.receive(message) }
-      } else {
-        handler.receive(message)
-      }
+      call.withCurrentSpan { handler.receive(message) }
     }
     if owedCredit >= RelayWindow.step { post(.credit(exchange(&owedCredit, with: 0))) }
     guard isEndPending, !isPaused else { return }
@@ -85,9 +81,7 @@ final class RelayedStream: CallStream, @unchecked Sendable {  // Only the handle
 
   /// The handler, the call and this hold each other.
   private func release() {
-    call?.onCancel = nil
-    call?.onWritabilityChange = nil
-    call?.onDrain = nil
+    call?.releaseCallbacks()
     (call, handler) = (nil, nil)
     messages.removeAll(keepingCapacity: true)
   }
