@@ -144,6 +144,10 @@ import Testing
       ([0x18, 0x01], "batch is not of type bytes"),
       ([0x0A], "a number is cut off"),
       ([0x0A, 0x05, 0x01], "field 1 is cut off: 5 bytes announced, 1 present"),
+      // The bytes that follow a record are not part of it.
+      ([0x12, 0x02, 0x0A, 0x02, 0x12, 0x00], "field 1 is cut off: 2 bytes announced, 0 present"),
+      ([0x12, 0x01, 0x0A, 0x12, 0x00], "a number is cut off"),
+      ([0x12, 0x01, 0x0D, 0x12, 0x00, 0x12, 0x00], "field 1 is cut off"),
       ([0x08, 0x01], "record is not a message"),
       ([0x0B], "field 1 has the unknown wire type 3"),
       ([0x02], "field number 0 is out of range"),

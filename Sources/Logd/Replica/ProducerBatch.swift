@@ -32,11 +32,14 @@ package struct ProducerBatch: Sendable {
   package init(
     _ values: [ByteBuffer], producer: Producer = .none, limits: Limits, now: Timestamp
   ) throws(ProduceError) {
-    for value in values where value.readableBytes > limits.maximumRecordBytes {
-      throw .recordTooLarge(bytes: value.readableBytes, maximum: limits.maximumRecordBytes)
-    }
     // Before anything is copied: each record has two bytes at least beside its value. The exact size is checked below.
-    let bytes = values.reduce(0) { $0 + $1.readableBytes + 2 }
+    var bytes = 0
+    for value in values {
+      guard value.readableBytes <= limits.maximumRecordBytes else {
+        throw .recordTooLarge(bytes: value.readableBytes, maximum: limits.maximumRecordBytes)
+      }
+      bytes += value.readableBytes + 2
+    }
     guard bytes <= limits.maximumBatchBytes else {
       throw .batchTooLarge(bytes: bytes, maximum: limits.maximumBatchBytes)
     }

@@ -22,7 +22,7 @@ extension Replica {
       state.proposals.closeOpenBatch()
     }
     state.proposals.open.append(value, timestamp: state.proposals.openTime)
-    state.proposals.openCompletions.append(completion)
+    state.proposals.openCompletions.append(.init(body: completion))
     follow(trace)
     if state.proposals.open.byteCount >= configuration.maximumBatchBytes { state.proposals.closeOpenBatch() }
     proposeLater()
@@ -38,6 +38,7 @@ extension Replica {
 
   /// Why this node takes nothing.
   var refusalToProduce: ProduceError? {
+    let state = state
     guard state.shutdown.isAccepting else { return .shuttingDown }
     if !state.isLeader, let leader = state.leaderHint { return .notLeader(leader) }
     if let refusal = state.disk.refusal { return .refused(refusal) }
@@ -46,6 +47,7 @@ extension Replica {
 
   /// What is not proposed yet counts with what is: the core bounds the rest.
   func overload(adding bytes: Int) -> ProduceError? {
+    let state = state
     if state.files.isRoomReserved { return .refused(.noSpace(file: log.path)) }
     let notProposed =
       state.proposals.open.byteCount + state.topics.open.byteCount + state.proposals.turn.bytes
@@ -86,6 +88,7 @@ extension Replica {
       metrics.rejected.increment(by: Int64(batch.count))
       return completion(.failure(refusal))
     }
+    let completion = ReplicaState.Completion(body: completion)
     // What came before it comes before it.
     state.proposals.closeOpenBatch()
     guard batch.batch.producer.id != 0 else {
@@ -100,7 +103,7 @@ extension Replica {
 
   /// A batch of a producer that numbers its records.
   private func produceOnce(
-    _ batch: RecordBatch, _ trace: TraceContext?, _ completion: @escaping ReplicaState.Completion
+    _ batch: RecordBatch, _ trace: TraceContext?, _ completion: ReplicaState.Completion
   ) {
     let producer = batch.producer
     func refuse(_ error: ProduceError) {
@@ -124,7 +127,7 @@ extension Replica {
 
   /// It is in the log. What this leader proposed itself and does not wait for is committed; what leaders before it did is with its
   /// first entry.
-  private func acknowledgeRetry(at offset: Offset, _ completion: @escaping ReplicaState.Completion) {
+  private func acknowledgeRetry(at offset: Offset, _ completion: ReplicaState.Completion) {
     let state = state
     if state.proposals.pending.join(completion, at: offset) { return }
     let retry = ProducedRecord(offset: offset, term: state.cluster.role.term, isDuplicate: true)

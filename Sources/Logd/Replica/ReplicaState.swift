@@ -8,7 +8,13 @@ import Raft
 /// A class, for a box gives out a value by a copy of all that is in it, several times for each call. For the same reason its values are
 /// changed in place: name the one property that is meant, and do not take a whole value out.
 final class ReplicaState {
-  typealias Completion = (Result<ProducedRecord, ProduceError>) -> Void
+  /// A struct, because an array wraps each closure that it is given in another, which is an allocation.
+  struct Completion {
+    let body: (Result<ProducedRecord, ProduceError>) -> Void
+
+    func callAsFunction(_ result: Result<ProducedRecord, ProduceError>) { body(result) }
+  }
+
   typealias ChangeCompletion = (Result<Void, ChangeRefusal>) -> Void
   typealias EndCompletion = (Result<Void, EndUnconfirmed>) -> Void
   typealias ConfirmedRead = (index: LogIndex, since: NIODeadline, completion: EndCompletion)

@@ -11,22 +11,22 @@ enum LogMessages {
   ///
   /// As protobuf asks, the last of a field wins, and unknown fields are passed over.
   static func decodeProduceRequest(_ message: ByteBuffer) throws(MalformedMessage) -> ProduceRequest {
-    var reader = ProtobufReader(message)
-    var traceParent: ByteBuffer?
-    var traceState: ByteBuffer?
-    var record: ByteBuffer?
+    var scanner = ProtobufScanner(0..<message.readableBytes)
+    var traceParent: Range<Int>?
+    var traceState: Range<Int>?
+    var record: Range<Int>?
     var records: [ByteBuffer] = []
     var batch: ByteBuffer?
     var producer: Producer?
-    while let field = try reader.next() {
+    while let field = try scanner.next(in: message) {
       switch field {
-      case .bytes(number: 1, let bytes): record = try recordValue(bytes) ?? record ?? ByteBuffer()
-      case .bytes(number: 2, let bytes): records.append(try recordValue(bytes) ?? ByteBuffer())
+      case .bytes(number: 1, let range): record = try value(ofRecord: range, in: message) ?? record ?? 0..<0
+      case .bytes(number: 2, let range): records.append(message.slice(try value(ofRecord: range, in: message) ?? 0..<0))
       // proto3 does not tell empty bytes from none.
-      case .bytes(number: 3, let bytes): batch = bytes.readableBytes > 0 ? bytes : nil
-      case .bytes(number: 4, let bytes): producer = try Self.producer(bytes, over: producer)
-      case .bytes(number: 5, let bytes): traceParent = bytes
-      case .bytes(number: 6, let bytes): traceState = bytes
+      case .bytes(number: 3, let range): batch = range.isEmpty ? nil : message.slice(range)
+      case .bytes(number: 4, let range): producer = try Self.producer(message.slice(range), over: producer)
+      case .bytes(number: 5, let range): traceParent = range
+      case .bytes(number: 6, let range): traceState = range
       case .varint(number: 1, _): throw MalformedMessage("record is not a message")
       case .varint(number: 2, _): throw MalformedMessage("records is not a list of messages")
       case .varint(number: 3, _): throw MalformedMessage("batch is not of type bytes")
@@ -34,9 +34,10 @@ enum LogMessages {
       }
     }
     let trace = traceParent.flatMap {
-      TraceContext(parent: String(buffer: $0), state: traceState.map { String(buffer: $0) })
+      TraceContext(
+        parent: String(buffer: message.slice($0)), state: traceState.map { String(buffer: message.slice($0)) })
     }
-    return ProduceRequest(contents: try contents(record, records, batch, producer), trace: trace)
+    return ProduceRequest(contents: try contents(record.map(message.slice), records, batch, producer), trace: trace)
   }
 
   private static func contents(
@@ -81,11 +82,13 @@ enum LogMessages {
     return producer
   }
 
-  private static func recordValue(_ record: ByteBuffer) throws(MalformedMessage) -> ByteBuffer? {
-    var reader = ProtobufReader(record)
-    var value: ByteBuffer?
-    while let field = try reader.next() {
-      if case .bytes(number: 1, let bytes) = field { value = bytes }
+  @inline(__always)
+  private static func value(ofRecord record: Range<Int>, in message: ByteBuffer) throws(MalformedMessage) -> Range<Int>?
+  {
+    var scanner = ProtobufScanner(record)
+    var value: Range<Int>?
+    while let field = try scanner.next(in: message) {
+      if case .bytes(number: 1, let range) = field { value = range }
     }
     return value
   }
@@ -191,12 +194,12 @@ enum ProtobufSize {
 
 extension ByteBuffer {
   mutating func writeVarint(_ value: UInt64) {
-    var value = value
-    while value >= 0x80 {
-      writeInteger(UInt8(truncatingIfNeeded: value) | 0x80)
-      value >>= 7
+    let length = ProtobufSize.varint(value)
+    writeWithUnsafeMutableBytes(minimumWritableBytes: length) { bytes in
+      for place in 0..<length { bytes[place] = UInt8(truncatingIfNeeded: value >> (7 * place)) | 0x80 }
+      bytes[length - 1] &= 0x7F
+      return length
     }
-    writeInteger(UInt8(value))
   }
 
   /// A field of a number below 16 and wire type 0; left out when it is 0, as proto3 does.

@@ -123,6 +123,7 @@ final class LogProduceMethods: ProduceMethods {
     return (request.contents, request.trace)
   }
 
+  @inline(__always)
   func append(
     _ contents: ProduceContents, for call: RPCCall, trace: TraceContext?, handedOver: @escaping () -> Void,
     completion: @escaping (Result<AppendedRecords, ProduceRefusal>) -> Void

@@ -1,58 +1,105 @@
 import NIOCore
 
 /// Reads the fields of one protobuf message out of a buffer, without copying what they hold.
-///
-/// The wire format: protobuf.dev/programming-guides/encoding.
 struct ProtobufReader {
-  enum Field {
-    case varint(number: Int, UInt64)
-    /// A string, bytes or embedded message: a slice of the buffer.
-    case bytes(number: Int, ByteBuffer)
-    /// A fixed-width number, of no use to any message read here.
-    case skipped(number: Int)
+  private let buffer: ByteBuffer
+  private var scanner: ProtobufScanner
+
+  init(_ buffer: ByteBuffer) {
+    self.buffer = buffer
+    scanner = ProtobufScanner(0..<buffer.readableBytes)
   }
-
-  private var buffer: ByteBuffer
-
-  init(_ buffer: ByteBuffer) { self.buffer = buffer }
 
   /// The next field, or nil at the end.
   @inline(__always)
-  mutating func next() throws(MalformedMessage) -> Field? {
-    guard buffer.readableBytes > 0 else { return nil }
-    let key = try varint()
+  mutating func next() throws(MalformedMessage) -> ProtobufField<ByteBuffer>? {
+    switch try scanner.next(in: buffer) {
+    case .varint(let number, let value): .varint(number: number, value)
+    case .bytes(let number, let range): .bytes(number: number, buffer.slice(range))
+    case .skipped(let number): .skipped(number: number)
+    case nil: nil
+    }
+  }
+}
+
+enum ProtobufField<Bytes> {
+  case varint(number: Int, UInt64)
+  /// A string, bytes or an embedded message.
+  case bytes(number: Int, Bytes)
+  /// A fixed-width number, of no use to any message read here.
+  case skipped(number: Int)
+}
+
+/// Finds the fields of one protobuf message as ranges of a buffer's readable bytes. Unlike a slice, a range needs no reference counting, which
+/// would otherwise be most of the work for a record.
+///
+/// The wire format: protobuf.dev/programming-guides/encoding.
+struct ProtobufScanner {
+  private var position: Int
+  private let end: Int
+
+  init(_ message: Range<Int>) { (position, end) = (message.lowerBound, message.upperBound) }
+
+  /// The next field, or nil at the end.
+  @inline(__always)
+  mutating func next(in buffer: ByteBuffer) throws(MalformedMessage) -> ProtobufField<Range<Int>>? {
+    guard position < end else { return nil }
+    return try buffer.withUnsafeReadableBytes { (bytes) throws(MalformedMessage) in try field(in: bytes) }
+  }
+
+  @inline(__always)
+  private mutating func field(in bytes: UnsafeRawBufferPointer) throws(MalformedMessage) -> ProtobufField<Range<Int>> {
+    precondition(end <= bytes.count, "the message ends behind its buffer")
+    let key = try varint(in: bytes)
     guard let number = Int(exactly: key >> 3), (1...536_870_911).contains(number) else {
       throw MalformedMessage("field number \(key >> 3) is out of range")
     }
     switch key & 7 {
-    case 0: return .varint(number: number, try varint())
+    case 0: return .varint(number: number, try varint(in: bytes))
     case 1: return try skip(8, number)
     case 2:
-      let length = try varint()
-      guard length <= UInt64(buffer.readableBytes), let slice = buffer.readSlice(length: Int(length)) else {
-        throw MalformedMessage("field \(number) is cut off: \(length) bytes announced, \(buffer.readableBytes) present")
+      let length = try varint(in: bytes)
+      guard length <= UInt64(end - position) else {
+        throw MalformedMessage("field \(number) is cut off: \(length) bytes announced, \(end - position) present")
       }
-      return .bytes(number: number, slice)
+      let start = position
+      position += Int(length)
+      return .bytes(number: number, start..<position)
     case 5: return try skip(4, number)
     default: throw MalformedMessage("field \(number) has the unknown wire type \(key & 7)")
     }
   }
 
-  private mutating func skip(_ bytes: Int, _ number: Int) throws(MalformedMessage) -> Field {
-    guard buffer.readableBytes >= bytes else { throw MalformedMessage("field \(number) is cut off") }
-    buffer.moveReaderIndex(forwardBy: bytes)
+  @inline(__always)
+  private mutating func skip(_ count: Int, _ number: Int) throws(MalformedMessage) -> ProtobufField<Range<Int>> {
+    guard end - position >= count else { throw MalformedMessage("field \(number) is cut off") }
+    position += count
     return .skipped(number: number)
   }
 
   @inline(__always)
-  private mutating func varint() throws(MalformedMessage) -> UInt64 {
-    var value: UInt64 = 0
-    for shift in stride(from: UInt64(0), to: 70, by: 7) {
-      guard let byte = buffer.readInteger(as: UInt8.self) else { throw MalformedMessage("a number is cut off") }
-      value |= UInt64(byte & 0x7F) << shift
+  private mutating func varint(in bytes: UnsafeRawBufferPointer) throws(MalformedMessage) -> UInt64 {
+    var (value, shift): (UInt64, UInt64) = (0, 0)
+    while shift < UInt64.bitWidth {
+      guard position < end else { throw MalformedMessage("a number is cut off") }
+      let byte = bytes[position]
+      position += 1
+      value |= UInt64(byte & 0x7F) &<< shift
       if byte < 0x80 { return value }
+      shift += 7
     }
     throw MalformedMessage("a number is longer than 10 bytes")
+  }
+}
+
+extension ByteBuffer {
+  /// The bytes that a ``ProtobufScanner`` has found in this buffer.
+  @inline(__always)
+  func slice(_ range: Range<Int>) -> ByteBuffer {
+    guard let slice = getSlice(at: readerIndex + range.lowerBound, length: range.count) else {
+      preconditionFailure("\(range) is not among \(readableBytes) readable bytes")
+    }
+    return slice
   }
 }
 

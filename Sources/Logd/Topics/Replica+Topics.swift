@@ -152,7 +152,7 @@ extension Replica: TopicLog {
     state.proposals.turn.append(
       closed.entry,
       [
-        { result in
+        .init { result in
           for (completion, places) in closed.calls { completion(result.map { _ in places }) }
         }
       ], records: closed.records)
@@ -186,7 +186,7 @@ extension Replica: TopicLog {
     let entry = RecordBatch.groupChanges(changes, timestamp: .now)
     guard entry.byteCount <= batchLimits.maximumBatchBytes else { return completion(.failure(.groupsFull)) }
     if let overload = overload(adding: entry.byteCount) { return completion(.failure(overload)) }
-    state.proposals.turn.append(entry, [{ completion($0.map { _ in }) }])
+    state.proposals.turn.append(entry, [.init { completion($0.map { _ in }) }])
     proposeLater()
   }
 
@@ -214,7 +214,7 @@ extension Replica: TopicLog {
   ///
   /// - Parameter completion: gets nil when all are committed.
   func commit(_ entries: [RecordBatch], _ completion: @escaping (ProduceError?) -> Void) {
-    let finish: ReplicaState.Completion = { result in
+    let finish = ReplicaState.Completion { result in
       if case .failure(let error) = result { completion(error) } else { completion(nil) }
     }
     for (place, entry) in entries.enumerated() {
