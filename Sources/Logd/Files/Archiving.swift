@@ -51,7 +51,7 @@ final class Archiving: Sendable {
           tasks.addTask { await self.uploadEntries(archiver) }
           tasks.addTask { await self.uploadBases(archiver) }
           while try await files.replica.fileView()?.status.raft.role == view.status.raft.role {
-            try await Task.sleep(for: NodeFiles.lookInterval)
+            try await Task.sleep(for: NodeFiles.pollInterval)
           }
           tasks.cancelAll()
         }

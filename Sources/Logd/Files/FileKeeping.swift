@@ -29,7 +29,7 @@ struct FileKeeping {
 
   init(files: NodeFiles) { self.files = files }
 
-  mutating func look() async throws {
+  mutating func followManifest() async throws {
     defer { files.activity.withLock { $0 = "" } }
     while let view = try await files.replica.fileView(), view.hasTopics {
       switch try await keep(view.committed.state) {
@@ -136,7 +136,7 @@ private struct MergePace {
     let due = stepStart + .seconds(inStep) / files.settings.rate
     repeat {
       guard !files.isStopping.load(ordering: .relaxed) else { throw CancellationError() }
-      let microseconds = UInt32(max(0, min(due - .now, NodeFiles.lookInterval) / .microseconds(1)))
+      let microseconds = UInt32(max(0, min(due - .now, NodeFiles.pollInterval) / .microseconds(1)))
       usleep(microseconds)  // Keeps the merge rate; a merge runs on a pool thread and cannot await.
     } while .now < due
     (stepStart, inStep) = (.now, 0)

@@ -30,7 +30,7 @@ struct MergeLeading {
 
   init(files: NodeFiles) { self.files = files }
 
-  mutating func look() async throws {
+  mutating func advanceMerges() async throws {
     guard let first = try await files.replica.fileView(), first.leads, first.hasTopics else {
       return survey = LogSurvey()
     }

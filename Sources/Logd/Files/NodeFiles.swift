@@ -10,8 +10,8 @@ import Synchronization
 
 /// All that a node does with files beside its event loop: merging, fetching, planning and archiving, each in a task of its own.
 final class NodeFiles: Service {
-  /// Between two looks at the committed state.
-  static let lookInterval = Duration.milliseconds(100)
+  /// Between two checks of the committed state.
+  static let pollInterval = Duration.milliseconds(100)
   /// After a failure, and once the log has not changed for as long: an idle node should take next to no processor time.
   private static let idleInterval = Duration.seconds(1)
   /// One for each of the tasks, and for those who ask: none waits behind a long merge, and no reader behind any.
@@ -53,11 +53,11 @@ final class NodeFiles: Service {
     await withTaskGroup { tasks in
       tasks.addTask {
         var keeping = FileKeeping(files: self)
-        await self.repeating("keep the merged files") { try await keeping.look() }
+        await self.repeating("keep the merged files") { try await keeping.followManifest() }
       }
       tasks.addTask {
         var leading = MergeLeading(files: self)
-        await self.repeating("plan retention and merges") { try await leading.look() }
+        await self.repeating("plan retention and merges") { try await leading.advanceMerges() }
       }
       if let location = archiveLocation {
         tasks.addTask { await Archiving(files: self).run(to: location) }
@@ -70,12 +70,12 @@ final class NodeFiles: Service {
   }
 
   /// Until the task is cancelled. No error ends it; each is logged once while it lasts.
-  func repeating(_ what: String, _ look: () async throws -> Void) async {
+  func repeating(_ what: String, _ round: () async throws -> Void) async {
     var last: String?
     var (end, changed) = (log.flushedEnd, ContinuousClock.now)
     while !Task.isCancelled {
       do {
-        try await look()
+        try await round()
         last = nil
       } catch {
         if last != "\(error)", !Task.isCancelled, !(error is EndUnconfirmed) {
@@ -85,7 +85,7 @@ final class NodeFiles: Service {
       }
       if end != log.flushedEnd { (end, changed) = (log.flushedEnd, .now) }
       let isActive = last == nil && .now - changed < Self.idleInterval
-      try? await Task.sleep(for: isActive ? Self.lookInterval : Self.idleInterval)  // Until the next look.
+      try? await Task.sleep(for: isActive ? Self.pollInterval : Self.idleInterval)  // Until the next round.
     }
   }
 }
