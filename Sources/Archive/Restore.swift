@@ -105,7 +105,7 @@ package struct Restore {
         try log.removeSegments(before: state.retainedFrom)
       }
     case .fetch(let files):
-      let why = if case .failed(let why) = keeper.report.outcome { why } else { "its checksum is another one" }
+      let why = if case .failed(let why) = keeper.report.outcome { why } else { "its checksum differs" }
       throw ArchiveError("cannot make \(files[0].name) again: \(why)")
     }
   }

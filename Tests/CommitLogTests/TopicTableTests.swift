@@ -44,19 +44,19 @@ struct TopicTableTests {
     (create("orders", 3), "done"),
     (create("orders", 3, id: 1), "done"),
     (create("payments", 1, TopicSettings(retentionBytes: 5000)), "done"),
-    (create("orders", 4), #"there is a topic "orders" already, with other values: partitions 3, not 4"#),
+    (create("orders", 4), #"topic "orders" already exists, with different values: partitions 3, not 4"#),
     (
       create("payments", 2, oneDay),
-      #"there is a topic "payments" already, with other values: partitions 1, not 2; "#
+      #"topic "payments" already exists, with different values: partitions 1, not 2; "#
         + "retention_milliseconds the cluster's, not 86400000; retention_bytes 5000, not the cluster's"
     ),
     (
       create("invoices", 2, id: 1),
-      #"the id 00000000000000000000000000000001 is that of topic "orders": draw another one"#
+      #"the id 00000000000000000000000000000001 is that of topic "orders": choose another one"#
     ),
-    (create("invoices", 0), "a topic cannot have 0 partitions, but 1 to 10000"),
-    (create("invoices", .min), "a topic cannot have -9223372036854775808 partitions, but 1 to 10000"),
-    (create("invoices", 10_001), "a topic cannot have 10001 partitions, but 1 to 10000"),
+    (create("invoices", 0), "a topic cannot have 0 partitions, only 1 to 10000"),
+    (create("invoices", .min), "a topic cannot have -9223372036854775808 partitions, only 1 to 10000"),
+    (create("invoices", 10_001), "a topic cannot have 10001 partitions, only 1 to 10000"),
     (create("log", 1), #"every cluster has the topic "log": it cannot be created, changed or deleted"#),
 
     (alter(1, 4), "next"),
@@ -66,8 +66,8 @@ struct TopicTableTests {
     (alter(1, nil), "done"),
     (alter(2, 1, TopicSettings(retentionBytes: 5000)), "done"),
     (alter(1, 2), #"topic "orders" has 3 partitions and cannot have 2: partitions can be added, but not removed"#),
-    (alter(1, .min), "a topic cannot have -9223372036854775808 partitions, but 1 to 10000"),
-    (alter(1, .max), "a topic cannot have 9223372036854775807 partitions, but 1 to 10000"),
+    (alter(1, .min), "a topic cannot have -9223372036854775808 partitions, only 1 to 10000"),
+    (alter(1, .max), "a topic cannot have 9223372036854775807 partitions, only 1 to 10000"),
     (alter(3, 4), "there is no topic with the id 00000000000000000000000000000003: it was deleted, or never created"),
 
     (.delete(id: id(1)), "next"),

@@ -41,7 +41,7 @@ import Testing
       try await joining(node, to: seeds) { lines in
         try await eventually("c is a voter") { cluster.state.configuration?.isVoter(node.peer) == true ? () : nil }
         try await eventually("the log says so") { lines.has("member of the cluster") ? () : nil }
-        #expect(lines.has("joining the cluster: not yet"))
+        #expect(lines.has("still trying to join the cluster"))
       }
       #expect(
         cluster.state.changes == [.addLearner(node.peer, address: node.address), .promote(NodeID("c"))])
@@ -96,7 +96,7 @@ import Testing
       _ = try await AdminClient(timeout: .seconds(60), connectionTimeout: .seconds(60)).remove("c", at: members[0].seed)
       try await joining(removed, to: [members[0].seed]) { lines in
         try await eventually("the log says so") {
-          lines.has("this node was removed from the cluster, and does not ask to come back") ? () : nil
+          lines.has("this node was removed from the cluster, and will not rejoin by itself") ? () : nil
         }
       }
       #expect(cluster.state.changes == [.remove(NodeID("c"))])

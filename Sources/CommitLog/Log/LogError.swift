@@ -49,7 +49,7 @@ extension LogError: CustomStringConvertible {
       "batch of \(bytes) bytes is larger than a segment can hold (\(limit) bytes)"
     case .locked(let directory, let pid):
       "\(directory) is in use by \(pid.map { "process \($0)" } ?? "another process"): stop it or use another directory"
-    case .elsewhere(let why): "this node cannot read the records, for \(why); ask another member"
+    case .elsewhere(let why): "this node cannot read the records because \(why); ask another member"
     case .closed: "the log is closed"
     case .notALog(let directory): "\(directory) is not a log directory: it has no file \(LogMetadata.name)"
     }

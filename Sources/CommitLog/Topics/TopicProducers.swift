@@ -177,7 +177,7 @@ extension TopicProducers.Verdict: CustomStringConvertible {
     case .duplicate(let offset): "a retry of the batch that is stored at offset \(offset)"
     case .fenced(let epoch): "the producer was replaced by a later instance of itself, which has epoch \(epoch)"
     case .tooOld(let next):
-      "the batch is older than those remembered of its producer, which goes on with sequence \(next)"
+      "the batch is older than those remembered of its producer, whose next sequence is \(next)"
     case .gap(let expected): "batches of the producer are missing before this one: sequence \(expected) is next"
     case .full(let wait):
       "\(TopicProducers.maximumPairs) pairs of idempotent producer and partition were active in the last "

@@ -24,19 +24,19 @@ extension TopicRefusal: CustomStringConvertible {
     case .unknownID(let id): "there is no topic with the id \(id): it was deleted, or never created"
     case .reserved: "every cluster has the topic \"\(TopicName.log)\": it cannot be created, changed or deleted"
     case .exists(let topic, let partitions, let settings):
-      "there is a topic \"\(topic.name)\" already, with other values: "
+      "topic \"\(topic.name)\" already exists, with different values: "
         + ((topic.partitions.count == partitions ? [] : ["partitions \(topic.partitions.count), not \(partitions)"])
         + topic.settings.differences(from: settings)).joined(separator: "; ")
-    case .idTaken(let id, let name): "the id \(id) is that of topic \"\(name)\": draw another one"
+    case .idTaken(let id, let name): "the id \(id) is that of topic \"\(name)\": choose another one"
     case .partitionsOfTopic(let count):
-      "a topic cannot have \(count) partitions, but 1 to \(TopicTable.maximumPartitionsOfTopic)"
+      "a topic cannot have \(count) partitions, only 1 to \(TopicTable.maximumPartitionsOfTopic)"
     case .fewerPartitions(let topic, let wanted):
       "topic \"\(topic.name)\" has \(topic.partitions.count) partitions and cannot have \(wanted): "
         + "partitions can be added, but not removed"
     case .partitionsOfCluster(let wanted):
       "the topics of this cluster would have \(wanted) partitions, and at most \(TopicTable.maximumPartitions) are "
         + "possible: delete topics that nobody needs"
-    case .numbersUsedUp: "this cluster has created as many partitions as it ever can: use another one for new topics"
+    case .numbersUsedUp: "this cluster has run out of partition numbers: use another cluster for new topics"
     case .unknownPartition(let number): "no topic has ever had partition number \(number)"
     case .startPastEnd(let number, let start, let end):
       "partition number \(number) ends at offset \(end) and cannot start at \(start)"

@@ -35,7 +35,7 @@ extension FieldCoder {
   package mutating func code(_ bytes: inout ByteBuffer) throws(MalformedFields) {
     var records = RecordBytes([bytes])
     try code(&records)
-    guard let parts = records.parts else { throw MalformedFields("bytes are null that may not be") }
+    guard let parts = records.parts else { throw MalformedFields("a bytes field is null but not nullable") }
     bytes = parts.joined()
   }
 

@@ -23,7 +23,7 @@ package struct FieldReader: FieldCoder {
   }
 
   package mutating func code(_ text: inout String) throws(MalformedFields) {
-    guard let read = try readText() else { throw MalformedFields("a text is null that may not be\(place)") }
+    guard let read = try readText() else { throw MalformedFields("a string is null but not nullable\(place)") }
     text = read
   }
 
@@ -36,7 +36,9 @@ package struct FieldReader: FieldCoder {
   }
 
   package mutating func code<Element: Fields>(_ list: inout [Element]) throws(MalformedFields) {
-    guard let read: [Element] = try readList() else { throw MalformedFields("a list is null that may not be\(place)") }
+    guard let read: [Element] = try readList() else {
+      throw MalformedFields("an array is null but not nullable\(place)")
+    }
     list = read
   }
 

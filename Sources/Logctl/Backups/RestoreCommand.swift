@@ -22,7 +22,7 @@ struct RestoreCommand: AsyncParsableCommand {
 
   @OptionGroup var backup: BackupOptions
 
-  @Option(help: ArgumentHelp("Where the log is made; empty, or not there yet.", valueName: "path"))
+  @Option(help: ArgumentHelp("The directory to restore into; it must be empty or not exist.", valueName: "path"))
   var dataDir: String
 
   @Option(

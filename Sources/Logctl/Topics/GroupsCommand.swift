@@ -86,7 +86,7 @@ struct GroupsDescribeCommand: AsyncParsableCommand {
 
 struct GroupsResetCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "reset", abstract: "Sets where a group goes on reading a topic.",
+    commandName: "reset", abstract: "Sets where a group resumes reading a topic.",
     discussion: """
       Stop the group's members first. Prints the old and the new offset of each partition, so that you can undo it.
 
@@ -123,7 +123,7 @@ struct GroupsResetCommand: AsyncParsableCommand {
 
   func validate() throws {
     guard (self.to == nil) != (self.toTime == nil) else {
-      throw ValidationError("say where to go on with either --to or --to-time")
+      throw ValidationError("give the new position with either --to or --to-time")
     }
   }
 

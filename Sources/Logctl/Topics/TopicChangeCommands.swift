@@ -87,7 +87,7 @@ struct TopicsAlterCommand: AsyncParsableCommand {
           cleanup: present.flatMap { self.cleanup.over($0.cleanup) }, at: seed)
       }
       try Console.say(topic.sentence)
-      if let owner = topic.owner { Console.complain("\(owner) looks after this topic and may undo the change") }
+      if let owner = topic.owner { Console.complain("\(owner) manages this topic and may undo the change") }
     }
   }
 }

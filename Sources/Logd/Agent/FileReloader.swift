@@ -57,10 +57,10 @@ struct EditedFileReloader: Sendable {
     reloadIfChanged = { trigger in
       switch try? await readers.runIfActive({ file.reload(isAsked: trigger == .asked) }) {
       case .replaced(let contents):
-        logger.notice("\(what) replaced: new calls get these", metadata: describe(contents))
+        logger.notice("\(what) replaced: they apply to new calls", metadata: describe(contents))
       case .failed(let error, let isNew):
         if isNew { failures.increment() }
-        logger.error("\(what) not read: those in force stay", metadata: ["error": "\(error)"])
+        logger.error("\(what) could not be read: keeping the current ones", metadata: ["error": "\(error)"])
       case .unchanged where trigger == .asked: logger.info("\(what) unchanged")
       case .unchanged, nil: break
       }

@@ -62,7 +62,7 @@ struct RPCService: Service {
       case .success: logger.notice("began a cluster", metadata: ["cluster": "\(clusterID)"])
       case .failure(let refusal):
         let why = RPCStatus(refusal, replica.nodeStatus).message
-        logger.warning("could not begin a cluster", metadata: ["cluster": "\(clusterID)", "why": "\(why)"])
+        logger.warning("could not start a cluster", metadata: ["cluster": "\(clusterID)", "why": "\(why)"])
       }
     }
   }

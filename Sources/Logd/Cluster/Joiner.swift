@@ -129,7 +129,7 @@ package struct Joiner: Service {
       }
     case .failure(let error) where error.reason == .unknownMember:
       logger.error(
-        "this node was removed from the cluster, and does not ask to come back",
+        "this node was removed from the cluster, and will not rejoin by itself",
         metadata: [
           "what_to_do":
             "add it with 'logctl cluster add', or start it with an empty data directory to join as a new node",
@@ -138,7 +138,7 @@ package struct Joiner: Service {
       return nil
     case .failure(let error):
       if reports.isDue("\(error)", at: .now) {
-        logger.log(level: isEarly ? .info : .warning, "joining the cluster: not yet", metadata: ["why": "\(error)"])
+        logger.log(level: isEarly ? .info : .warning, "still trying to join the cluster", metadata: ["why": "\(error)"])
       }
       return search.pause(after: error)
     }

@@ -57,7 +57,7 @@ extension VersionRaise.Refusal: CustomStringConvertible {
     case .lower(let present): "the cluster already has version \(present), and there is no way back"
     case .tooOld(let nodes): "\(Self.list(nodes)) run a release that does not support it: upgrade them first"
     case .unasked(let nodes):
-      "nobody has asked \(Self.list(nodes)) what they support: the members may have changed; try again"
+      "it is not known which versions \(Self.list(nodes)) support: the members may have changed; try again"
     case .unreachable(let nodes):
       "\(Self.list(nodes)) do not answer the leader: start them, or remove them from the cluster"
     case .changing: "the members or the leader are being changed; try again in a moment"

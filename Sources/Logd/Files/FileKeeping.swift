@@ -93,7 +93,7 @@ struct FileKeeping {
     }
     (failingSince, failures) = (failingSince ?? .now, failures + 1)
     throw Unfetched(
-      description: (["\(file.name) is missing or damaged, and no other member gave it"] + reasons).joined(
+      description: (["\(file.name) is missing or damaged, and no other member could supply it"] + reasons).joined(
         separator: "; "))
   }
 

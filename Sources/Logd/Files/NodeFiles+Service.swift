@@ -55,7 +55,8 @@ extension NodeFiles {
 
   @Sendable private func readFile(_ request: Proglog_Admin_V1_ReadFileRequest, _ call: RPCCall) throws(RPCStatus) {
     guard (call.peer.identity as? Caller)?.identity.profile != .client else {
-      throw RPCStatus(.permissionDenied, "only members read merged files, for a file has the records of many topics")
+      throw RPCStatus(
+        .permissionDenied, "only members read merged files, because a file has the records of many topics")
     }
     let file = try file(named: request.name)
     answer(call) { [log] in

@@ -205,7 +205,7 @@ final class KafkaConnection: ChannelDuplexHandler {
     if now - opened > Self.loginTimeout, !handlers.knows(session) {
       refuse("it did not log in within 30 seconds", "login")
     } else if now - lastActive > Self.requestTimeout, assembler.partialBytes > 0, mayRead {
-      refuse("a request that began a minute ago is not whole", "timeout")
+      refuse("a request is still incomplete after a minute", "timeout")
     } else if now - lastActive > Self.idleTimeout, order.isEmpty || isInputClosed {
       context?.close(promise: nil)
     }

@@ -44,7 +44,7 @@ extension KafkaHandlers {
     case ListOffsetsRequest.latest: done(.success((extent.end, -1)))
     case ListOffsetsRequest.newest: TimeSearch(reader, extent, for: nil, call, done).start()
     case 0...: TimeSearch(reader, extent, for: Timestamp(milliseconds: time), call, done).start()
-    default: done(.failure(KafkaFailure(.unsupportedVersion, "time \(time) has no meaning here")))
+    default: done(.failure(KafkaFailure(.unsupportedVersion, "timestamp \(time) is not supported")))
     }
   }
 

@@ -78,7 +78,7 @@ extension KafkaHandlers {
   ) throws(KafkaFailure) {
     guard -1...1 ~= request.acks else {
       throw KafkaFailure(
-        .invalidRequiredAcks, "acks is \(request.acks): use all, 1 or 0; each waits for a quorum here but 0")
+        .invalidRequiredAcks, "acks is \(request.acks): use all, 1 or 0; here 1 waits for a quorum too")
     }
     guard batch.isTransactional else { return }
     guard let name = request.transactionalID, batch.producer != nil, partition != .log else {

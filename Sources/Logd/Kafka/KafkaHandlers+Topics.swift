@@ -19,7 +19,7 @@ extension KafkaHandlers {
       change: { topic throws(KafkaFailure) in
         let name = try self.name(topic.name, call)
         guard self.directory.topics.topics?.topic(named: name) == nil, name != .log else {
-          throw KafkaFailure(.topicAlreadyExists, "there is a topic \"\(name)\" already")
+          throw KafkaFailure(.topicAlreadyExists, "topic \"\(name)\" already exists")
         }
         guard topic.replicationFactor == -1 || topic.replicationFactor > 0 else {
           throw KafkaFailure(
@@ -159,7 +159,8 @@ extension KafkaHandlers {
           )
           let wanted = operation == .append ? present.union(named) : present.subtracting(named)
           try self.set(config.name, wanted.joined(separator: ","), in: &settings)
-        default: throw KafkaFailure(.invalidConfig, "\(config.name) is not a list that something can be added to")
+        default:
+          throw KafkaFailure(.invalidConfig, "\(config.name) is not a list, so values cannot be appended or subtracted")
         }
       }
     } then: {
@@ -186,7 +187,7 @@ extension KafkaHandlers {
       wanted, call, onlyChecks: onlyChecks,
       change: { wanted throws(KafkaFailure) in
         guard wanted.resource.type == ConfigResource.topic else {
-          throw KafkaFailure(.invalidRequest, "settings of servers are those of logd: see 'logd --help'")
+          throw KafkaFailure(.invalidRequest, "broker settings cannot be changed by this API: see 'logd --help'")
         }
         let topic = try self.topic(wanted.resource.name, call)
         var settings = topic.settings

@@ -38,7 +38,7 @@ extension KafkaHandlers {
         call.answer(AddPartitionsToTxnRequest.self, .with { $0.topics = outcomes.failing(with: error) })
       }
       if partitions.contains(.log) {
-        report("topic \"log\" takes no transactions; use another", "transaction", call.address)
+        report("topic \"log\" does not support transactions; use another topic", "transaction", call.address)
       }
       guard outcomes.allSatisfy({ $0.partitions.allSatisfy { $0.error == .none } }) else {
         return answer(.operationNotAttempted)

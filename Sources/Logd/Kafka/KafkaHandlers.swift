@@ -77,7 +77,7 @@ final class KafkaHandlers: Sendable {
       // Clients ask in their newest version, and in an older one after this answer.
       if api == .apiVersions { return answerUnknownVersion(call) }
       throw Refusal(
-        reason: "version \(header.version) of Kafka's \(api.name) is not supported, but \(api.versions.lowerBound) to "
+        reason: "version \(header.version) of Kafka's \(api.name) is not supported, only \(api.versions.lowerBound) to "
           + "\(api.versions.upperBound)\(Self.client(header)); Kafka's clients of 0.10.1 and later have them",
         label: "unknown_version")
     }

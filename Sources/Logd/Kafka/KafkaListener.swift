@@ -56,7 +56,7 @@ struct KafkaListener: Service {
       return try await listen(on: port, connections, isExternal: false)
     } catch let error as KafkaListenError where settings.port == nil {
       logger.warning(
-        "the usual port for Kafka's clients is not free: this node takes another",
+        "the default Kafka port is in use: listening on another one",
         metadata: ["port": "\(port)", "reason": "\(error.reason)", "what_to_do": "set --kafka-port"])
       return try await listen(on: 0, connections, isExternal: false)
     }

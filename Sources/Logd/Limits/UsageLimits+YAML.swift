@@ -66,7 +66,7 @@ extension UsageLimits {
     let name = text.hasSuffix("*") ? String(text.dropLast()) : text
     if text == "*" { return }
     do throws(TopicNameError) { _ = try TopicName(name) } catch {
-      throw EditedFileError(at: node, "\(error)", "write a topic's name, or how names begin with a * behind")
+      throw EditedFileError(at: node, "\(error)", "write a topic's name, or a prefix followed by *")
     }
   }
 

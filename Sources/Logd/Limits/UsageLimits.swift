@@ -65,7 +65,7 @@ package enum UsageRefusal: Error, Sendable, Hashable, CustomStringConvertible {
   package var description: String {
     switch self {
     case .rate(let scope, let direction, let rate):
-      "\(scope) may \(direction.rawValue) \(Quantity.text(bytes: rate)) a second, and too many calls wait for that already: send less at a "
+      "\(scope) may \(direction.rawValue) \(Quantity.text(bytes: rate)) a second, and too many calls are already waiting: send less at a "
         + "time, or ask for a higher limit"
     case .partitions(let scope, let wanted, let limit):
       "\(scope) may have \(limit) partitions in all, and would have \(wanted): delete topics, or ask for a higher limit"
@@ -74,7 +74,7 @@ package enum UsageRefusal: Error, Sendable, Hashable, CustomStringConvertible {
         + "\(Quantity.text(bytes: Int(clamping: wanted))) (the bytes that each partition keeps, times their number): set a lower "
         + "--retention-bytes, or ask for a higher limit"
     case .keepsAll(let scope, let limit):
-      "\(scope) may keep \(Quantity.text(bytes: Int(clamping: limit))) in all, so each must be set to keep only so many bytes: set "
+      "\(scope) may keep \(Quantity.text(bytes: Int(clamping: limit))) in all, so each topic needs a size limit: set "
         + "--retention-bytes"
     }
   }

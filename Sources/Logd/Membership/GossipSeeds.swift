@@ -32,7 +32,7 @@ struct GossipSeeds {
       if contacted == 0, count > 0, !hasReported {
         hasReported = true
         let seeds = addresses.map(\.description).joined(separator: ", ")
-        logger.info("nobody gossips at the addresses to join yet", metadata: ["addresses": "\(seeds)"])
+        logger.info("no node answers gossip at the join addresses yet", metadata: ["addresses": "\(seeds)"])
       }
       try await Task.sleep(for: contacted > 0 ? Self.firstPause : pause)
       pause = min(pause * 2, Self.longestPause)

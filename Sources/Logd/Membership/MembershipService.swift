@@ -90,7 +90,7 @@ struct MembershipService: Service {
   private func report(_ differences: [SettingsComparison.Difference]) {
     for difference in differences {
       logger.notice(
-        "a member runs with other settings than this node: a change of leader changes what producers and readers meet",
+        "a member's settings differ from this node's: clients will see different limits when the leader changes",
         metadata: [
           "member": "\(difference.member)", "settings": "\(difference.settings.joined(separator: ", "))",
           "what_to_do": "'logctl cluster status' shows both; give all nodes the same settings",
@@ -143,10 +143,10 @@ private struct FindingReports {
       last[finding.peer] = finding.plan
       switch finding.plan {
       case .wait(let reason):
-        logger.debug("a node waits to become a member", metadata: ["node": "\(finding.peer)", "for": "\(reason)"])
+        logger.debug("a node is waiting to become a member", metadata: ["node": "\(finding.peer)", "for": "\(reason)"])
       case .refused(let refusal):
         logger.notice(
-          "a node is seen in gossip and not made a member",
+          "a node seen in gossip is not being added as a member",
           metadata: ["node": "\(finding.peer)", "why": "\(RPCStatus(refusal, status).message)"])
       case .done, .change: break
       }

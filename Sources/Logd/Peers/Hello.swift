@@ -32,7 +32,7 @@ enum HelloRefusal: UInt8, CaseIterable, Sendable {
   case otherCluster
   /// Another node has this address now.
   case otherNode
-  /// This is the node by name, but its data directory is another: it has lost what it had and is not that member.
+  /// This is the node by name, but it has a different data directory: it has lost what it had and is not that member.
   case otherIncarnation
   /// The sender has this node's name: it is this node, or its twin.
   case sameName
@@ -245,7 +245,7 @@ extension HelloRefusal {
       "it belongs to another cluster: the address is wrong, or one of the two was bootstrapped by mistake"
     case .otherNode: "another node has its address: correct the address, or the node's name"
     case .otherIncarnation:
-      "its data directory is another one, without the member's log: remove the member and add it again"
+      "it has a different data directory, without the member's log: remove the member and add it again"
     case .sameName:
       "it has this node's name, or talks to another node that has it: give each node its own name and data directory"
     case .busy: "it has too many connections"

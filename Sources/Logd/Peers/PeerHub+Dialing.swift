@@ -133,7 +133,7 @@ extension PeerHub {
 
   func logRefusal(of link: PeerLink, _ refusal: HelloRefusal) {
     guard let leftOut = remotes[link.peer]?.refusals.admit(at: eventLoop.now) else { return }
-    log(refusal.isLasting ? .warning : .notice, "a member refuses to talk", link, refusal.explanation, leftOut)
+    log(refusal.isLasting ? .warning : .notice, "a member refused the handshake", link, refusal.explanation, leftOut)
   }
 
   private func log(

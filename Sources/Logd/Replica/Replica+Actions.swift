@@ -54,7 +54,7 @@ extension Replica {
     state.ledger.truncating(from: index, WriteTicket(id))
     state.topics.readable.truncated(from: index)
     metrics.truncations.increment()
-    logger.notice("cutting off what the leader does not have", metadata: ["from_index": "\(index)"])
+    logger.notice("truncating entries that the leader does not have", metadata: ["from_index": "\(index)"])
     submit { (writer) throws(LogWriterError) in try writer.submitTruncation(from: index, ticket: WriteTicket(id)) }
   }
 
@@ -70,7 +70,7 @@ extension Replica {
     publishExtent()
     metrics.snapshotsInstalled.increment()
     logger.notice(
-      "replacing the log with the start of the leader's",
+      "replacing the log with the leader's snapshot",
       metadata: ["next_index": "\(snapshot.start.nextIndex)", "start_offset": "\(snapshot.start.nextOffset)"])
     submit { (writer) throws(LogWriterError) in
       try writer.submitReset(to: snapshot.start, state: derived, ticket: WriteTicket(id))
@@ -181,7 +181,7 @@ extension Replica {
     case .removed(let start): step(.startMoved(start))
     case .removalRefused(let error):
       logger.warning(
-        "not all is removed that retention is to remove: the next check removes the rest",
+        "retention could not delete all expired segments: the next check will try again",
         metadata: ["error": "\(error)"])
     case .clusterIDRefused(let error):
       state.affiliation.notedID = nil

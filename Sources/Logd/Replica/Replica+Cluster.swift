@@ -104,7 +104,7 @@ extension Replica: ClusterControl {
     let refusing = Set(state.core.status.followers.filter(\.refusesEntries).map(\.peer.id))
     for member in refusing.subtracting(state.reports.refusing).sorted() {
       logger.warning(
-        "a member answers and takes no entries: they are now sent to it less often",
+        "a member answers but accepts no entries: retrying less often",
         metadata: [
           "member": "\(member)",
           "what_to_do":

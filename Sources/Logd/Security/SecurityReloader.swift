@@ -41,7 +41,7 @@ struct SecurityReloader {
         metadata: ["use": "\(use)", "valid_until": "\(contexts.material.expiry.leaf.formatted(.iso8601))"])
     case .failed(let error):
       logger.error(
-        "certificates not replaced: those in use stay", metadata: ["use": "\(use)", "error": "\(error)"])
+        "certificates not replaced: keeping the current ones", metadata: ["use": "\(use)", "error": "\(error)"])
     case .unchanged where trigger == .asked:
       logger.info("certificates unchanged", metadata: ["use": "\(use)"])
     case .unchanged, .settling: break
@@ -57,7 +57,7 @@ struct SecurityReloader {
         metadata: ["rules": "\(rules.ruleCount)", "roles": "\(rules.roleCount)", "hash": "\(hash)"])
       rules.report(to: logger)
     case .rejected(let error):
-      logger.error("rules not replaced: those in force stay", metadata: ["error": "\(error)"])
+      logger.error("rules not replaced: keeping the current ones", metadata: ["error": "\(error)"])
     case .unchanged where trigger == .asked: logger.info("rules unchanged")
     case .unchanged, nil: break
     }

@@ -34,7 +34,7 @@ enum TopicMessages {
       }
     }
     request.trace = traceParent.flatMap { TraceContext(parent: $0, state: traceState) }
-    guard !request.records.isEmpty else { throw MalformedMessage("records is empty: send one at least") }
+    guard !request.records.isEmpty else { throw MalformedMessage("records is empty: send at least one") }
     guard request.producer == nil || request.partition != nil else {
       throw MalformedMessage("producer is set without partition: records are numbered in each partition")
     }
@@ -101,7 +101,7 @@ enum TopicMessages {
       throw MalformedMessage("producer.epoch is \(epoch), above \(Int16.max)")
     }
     guard let sequence = Int32(exactly: sequence) else {
-      throw MalformedMessage("producer.sequence is \(sequence), above \(Int32.max): it goes on at 0 after that")
+      throw MalformedMessage("producer.sequence is \(sequence), above \(Int32.max): it wraps around to 0 after that")
     }
     return TopicProducer(id: id, epoch: epoch, sequence: sequence)
   }

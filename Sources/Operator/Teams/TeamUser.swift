@@ -55,7 +55,7 @@ extension TopicRule {
   init(_ reader: SpecReader) throws(InvalidSpec) {
     topics = try reader.texts(
       "topics", most: 64, longest: Syntax.longestTopicName + 1,
-      allowed: "a topic's name, or how names begin with a * behind, such as shop.*"
+      allowed: "a topic's name, or a prefix followed by *, such as shop.*"
     ) { text in
       let isPattern = text.hasSuffix("*")
       return isPattern ? Syntax.isPartOfTopicName(String(text.dropLast())) : Syntax.isTopicName(text)

@@ -122,7 +122,7 @@ extension Proglog_Admin_V1_Files {
         ///
         /// > Source IDL Documentation:
         /// >
-        /// > Only for members, for a file has the records of many topics. NOT_FOUND if the node does not have it.
+        /// > Only for members, because a file has the records of many topics. NOT_FOUND if the node does not have it.
         ///
         /// - Parameters:
         ///   - request: A request containing a single `Proglog_Admin_V1_ReadFileRequest` message.
@@ -238,7 +238,7 @@ extension Proglog_Admin_V1_Files {
         ///
         /// > Source IDL Documentation:
         /// >
-        /// > Only for members, for a file has the records of many topics. NOT_FOUND if the node does not have it.
+        /// > Only for members, because a file has the records of many topics. NOT_FOUND if the node does not have it.
         ///
         /// - Parameters:
         ///   - request: A request containing a single `Proglog_Admin_V1_ReadFileRequest` message.
@@ -370,7 +370,7 @@ extension Proglog_Admin_V1_Files.ClientProtocol {
     ///
     /// > Source IDL Documentation:
     /// >
-    /// > Only for members, for a file has the records of many topics. NOT_FOUND if the node does not have it.
+    /// > Only for members, because a file has the records of many topics. NOT_FOUND if the node does not have it.
     ///
     /// - Parameters:
     ///   - request: A request containing a single `Proglog_Admin_V1_ReadFileRequest` message.
@@ -490,7 +490,7 @@ extension Proglog_Admin_V1_Files.ClientProtocol {
     ///
     /// > Source IDL Documentation:
     /// >
-    /// > Only for members, for a file has the records of many topics. NOT_FOUND if the node does not have it.
+    /// > Only for members, because a file has the records of many topics. NOT_FOUND if the node does not have it.
     ///
     /// - Parameters:
     ///   - message: request message to send.

@@ -72,7 +72,7 @@ extension ReplicationTests {
       }
     }
 
-    private static let failure = "clients' addresses not read: those in force stay"
+    private static let failure = "clients' addresses could not be read: keeping the current ones"
 
     private func servers(_ node: ClusterNode, calledAs authority: String) async throws -> String {
       try await call("log.v1.Log/GetServers", [], node, calledAs: authority)

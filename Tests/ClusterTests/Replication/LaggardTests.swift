@@ -36,7 +36,7 @@ extension ReplicationTests {
         #expect(status.output.contains("! max-record-bytes differs: "), "\(status.output)")
         #expect(status.output.contains("65536 on \(follower.name)"), "\(status.output)")
         let line =
-          "a member runs with other settings than this node: a change of leader changes what producers and readers meet"
+          "a member's settings differ from this node's: clients will see different limits when the leader changes"
         for node in [leader, follower] {
           try await eventually("\(node.name) tells the difference") { node.count(line) > 0 ? () : nil }
         }

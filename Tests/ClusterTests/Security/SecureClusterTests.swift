@@ -95,7 +95,7 @@ struct SecureClusterTests {
         try await traffic.load.acknowledges(more: Self.recordsOfPhase)
       }
       #expect(try await before.subtracting(connections(cluster)) == [])
-      for node in cluster.nodes { #expect(node.count("a member refuses to talk") == 0) }
+      for node in cluster.nodes { #expect(node.count("a member refused the handshake") == 0) }
       let last = try await tlsReport(of: cluster.nodes[0], to: admin)
       #expect(last.serverCertificate != first.serverCertificate && last.peerCertificate != first.peerCertificate)
       #expect(first.serverAuthorities.count == 1 && last.serverAuthorities.count == 1)

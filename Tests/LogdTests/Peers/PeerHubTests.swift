@@ -144,7 +144,7 @@ struct PeerHubTests {
       try await b.stop()
       let wiped = try await PeerNode.start(PeerSamples.peer("b", life: 2), cluster: nil, on: group, port: b.port)
       try await eventually("a says what is wrong") {
-        lines.withLock { lines in lines.contains { $0.contains("its data directory is another") } } ? true : nil
+        lines.withLock { lines in lines.contains { $0.contains("it has a different data directory") } } ? true : nil
       }
       try await a.send([PeerSamples.heartbeat(1)], to: b.peer)
       #expect(wiped.inbox.messages(from: a.peer).isEmpty)

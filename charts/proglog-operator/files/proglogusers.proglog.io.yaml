@@ -86,7 +86,7 @@ spec:
                     properties:
                       topics:
                         description: >-
-                          Names of topics, or how names begin with a * behind, such as `shop.*`. `log` is the topic that every log has.
+                          Names of topics, or a prefix followed by *, such as `shop.*`. `log` is the topic that every log has.
                         type: array
                         minItems: 1
                         maxItems: 64

@@ -95,7 +95,7 @@ final class GroupCoordinator {
   private func storedGroup(named name: String) -> ConsumerGroup? {
     guard let known = topics.groups?.groups[name] else { return nil }
     do throws(MalformedFields) { return try ConsumerGroup(stored: known.generation, now: .now()) } catch {
-      logger.error("a consumer group has to begin anew", metadata: ["group": "\(name)", "why": "\(error)"])
+      logger.error("a consumer group has to rebalance from scratch", metadata: ["group": "\(name)", "why": "\(error)"])
       return ConsumerGroup()
     }
   }
@@ -203,7 +203,7 @@ final class GroupCoordinator {
       switch result {
       case .success: if self.groups[name] != nil { self.use(name) { $0.stored(generation: generation) } }
       case .failure(let error):
-        self.logger.notice("a consumer group could not be kept", metadata: ["group": "\(name)", "why": "\(error)"])
+        self.logger.notice("a consumer group could not be stored", metadata: ["group": "\(name)", "why": "\(error)"])
         // Its members join again, here or elsewhere.
         self.forget(name)
       }

@@ -116,7 +116,7 @@ struct GroupService: Sendable {
     try authorize(group, call)
     guard coordinator.value.group(named: group)?.members.isEmpty == false else { return }
     throw RPCStatus(
-      .failedPrecondition, "the group has members, who would undo this: stop them first",
+      .failedPrecondition, "the group has active members, which would undo this: stop them first",
       details: [RPCStatus.errorInfo("GROUP_NOT_EMPTY")])
   }
 }

@@ -19,7 +19,7 @@ extension KafkaHandlers {
     switch (api, session.login) {
     case (.apiVersions, _), (.saslHandshake, .none), (.saslAuthenticate, .underWay): return
     case (.saslHandshake, _), (.saslAuthenticate, _), (_, .underWay):
-      throw Refusal(reason: "\(api.name) is out of turn in a login", label: "login")
+      throw Refusal(reason: "\(api.name) is not allowed at this stage of a login", label: "login")
     default:
       if knows(session) { return }
       throw Refusal(reason: "\(api.name) needs a login by SASL, or a certificate that names its owner", label: "login")
