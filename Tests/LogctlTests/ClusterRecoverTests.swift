@@ -28,6 +28,13 @@ import Testing
     #expect(certain[1] == "kept: all that log-2 had, offsets 0 up to but not 80")
   }
 
+  @Test("a survivor that lacks merged files does not advise emptying the other nodes")
+  func lackingFiles() {
+    let lines = ClusterRecoverCommand.lines(report(end: 80), "alpha", recovered, report(end: 80), lackingFiles: 2)
+    #expect(
+      lines.last?.hasPrefix("next: keep the other nodes' data directories: log-2 lacks 2 of the merged files") == true)
+  }
+
   @Test("one node goes on, not two")
   func oneNode() async throws {
     let seeds = try ["a:1", "b:1"].map { try NodeAddress(parsing: $0) }

@@ -1,4 +1,5 @@
 import ArgumentParser
+import ProgLogAPI
 import ProgLogClient
 
 /// Goes on with what one node has, when most voters are lost.
@@ -54,21 +55,29 @@ struct ClusterRecoverCommand: AsyncParsableCommand {
     let recovered = try await admin.recover(
       seeds[0], abandoning: clusterID, newClusterID: newClusterID, lastIndex: before.lastIndex)
     let after = try await admin.status(of: seeds[0])
-    return Self.lines(before, clusterID, recovered, after)
+    let lackingFiles = after.clusterVersion > 1 ? try await admin.files(at: seeds[0]).lackingFiles : 0
+    return Self.lines(before, clusterID, recovered, after, lackingFiles: lackingFiles)
   }
 
   static func lines(
-    _ before: NodeReport, _ abandoned: String, _ recovered: RecoveredCluster, _ after: NodeReport
+    _ before: NodeReport, _ abandoned: String, _ recovered: RecoveredCluster, _ after: NodeReport,
+    lackingFiles: UInt32 = 0
   ) -> [String] {
     let name = before.identity.name
     let doubtful =
       before.endOffset < after.endOffset
       ? "; those from offset \(before.endOffset) on may never have been acknowledged" : ""
+    // The other nodes' directories may hold the last copies, so the usual advice would destroy records.
+    let next =
+      lackingFiles == 0
+      ? "let new nodes join, or old ones with empty data directories"
+      : "keep the other nodes' data directories: \(name) lacks \(lackingFiles) of the merged files. Copy the *.merged files that it "
+        + "lacks into its data directory, from theirs or from a backup, until 'logctl log status' shows none lacking"
     return [
       "cluster \(recovered.clusterID) has begun with \(name) alone; cluster \(abandoned) is given up",
       "kept: all that \(name) had, offsets \(after.startOffset) up to but not \(after.endOffset)\(doubtful)",
       "lost: what the others acknowledged beyond that (entries after index \(recovered.lastIndex)), if there was any",
-      "next: let new nodes join, or old ones with empty data directories",
+      "next: \(next)",
     ]
   }
 }
