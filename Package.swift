@@ -73,6 +73,7 @@ let yams = Target.Dependency.product(name: "Yams", package: "Yams")
 /// What the harnesses of each folder of Fuzzing/ decode with.
 let fuzzers: [(folder: String, dependencies: [Target.Dependency])] = [
   ("CommitLog", ["CommitLog", "Compression", "RecordCompression", nioCore]),
+  ("Archive", ["Archive", "CommitLog", nioCore]),
   ("KafkaProtocol", ["KafkaProtocol", nioCore]),
   ("RPCServer", ["Compression", "RPCServer", nioCore, nioEmbedded, nioHTTP2, nioHPACK, logging]),
   ("Logd", ["Basics", "Logd", "CommitLog", "Raft", "ProgLogAPI", nioCore, swiftProtobuf]),
@@ -99,7 +100,7 @@ let fuzzTargets: [Target] =
       .testTarget(
         name: "FuzzCorpusTests",
         dependencies: [
-          "FuzzSupport", "Basics", "Compression", "RecordCompression", "CommitLog", "KafkaProtocol", "Raft",
+          "FuzzSupport", "Archive", "Basics", "Compression", "RecordCompression", "CommitLog", "KafkaProtocol", "Raft",
           "RPCServer", "Logd",
           "ProgLogAPI", "KubernetesClient", "ProgLogClient", "Logctl", "Operator", "Gossip", "Certificates",
           "Authorization", asn1, x509, nioCore, nioEmbedded, nioHTTP2, nioHPACK, logging, swiftProtobuf, grpcCore,
