@@ -11,7 +11,8 @@ enum Benchmarks {
     StreamEchoBenchmark.self, ProduceBenchmark.self, MemoryBenchmark.self, ReplicatedUnaryBenchmark.self,
     ReplicatedStreamBenchmark.self, WrittenBytesBenchmark.self, AllocationBenchmark.self, LaggingFollowerBenchmark.self,
     AuthorizationBenchmark.self, SecureBenchmark.self, TracesBenchmark.self, IdleClusterBenchmark.self,
-    TopicsBenchmark.self, KafkaBenchmark.self, EarlierReleaseBenchmark.self, ColdReadBenchmark.self,
+    TopicsBenchmark.self, PartitionsBenchmark.self, KafkaBenchmark.self, EarlierReleaseBenchmark.self,
+    ColdReadBenchmark.self,
     IOThreadsBenchmark.self, MergeBenchmark.self,
   ]
 

@@ -7,12 +7,19 @@ struct ColdReadBenchmark: Benchmark {
   static let name = "cold"
   private static let bytes = 520 << 20
   private static let rounds: UInt32 = 5
+  private static let batch = {
+    var builder = TopicBatch.Builder()
+    for _ in 0..<7 { builder.append(key: nil, value: ByteBuffer(repeating: 7, count: 128), timestamp: .now) }
+    return builder.finish()
+  }()
 
   func run(_ environment: BenchmarkEnvironment) async throws -> [Measurement] {
     var measurements: [Measurement] = []
     for topics in [100, 1000] {
       let log = try fill("\(environment.directory)/\(topics)", topics: topics, bytes: Self.bytes)
       let alone = try fill("\(environment.directory)/\(topics)-alone", topics: 1, bytes: Self.bytes / topics)
+      measurements.append(
+        Measurement("the index of \(topics) partitions", ours: try indexBytesPerRecord(log), unit: "bytes a record"))
       for isMerged in [false, true] {
         if isMerged { try merge(log) }
         let rates = try (1...Self.rounds).map {
@@ -45,15 +52,22 @@ struct ColdReadBenchmark: Benchmark {
         timestamp: .now)
     }
     try append([RecordBatch(clusterVersion: .topics)] + creations, to: log)
-    var builder = TopicBatch.Builder()
-    for _ in 0..<7 { builder.append(key: nil, value: ByteBuffer(repeating: 7, count: 128), timestamp: .now) }
-    let batch = builder.finish()
+    let batch = Self.batch
     let batches = (1...UInt32(topics)).map { (partition: PartitionNumber($0), batch: batch) }
     for turn in 0..<UInt64(bytes / topics / batch.byteCount) {
       try append(
         [RecordBatch(topics: batches, baseOffsets: batches.map { _ in Offset(turn * UInt64(batch.count)) })], to: log)
     }
     return log
+  }
+
+  /// Over the sealed segments, for the last one has its index in memory.
+  private func indexBytesPerRecord(_ log: Log) throws -> Double {
+    let disk = DiskFileSystem()
+    let indexes = try disk.names(inDirectory: log.path).filter { $0.hasSuffix(".partitions") }
+    let bytes = try indexes.reduce(0) { try $0 + disk.open("\(log.path)/\($1)", .reading).size() }
+    let batches = indexes.count * log.configuration.maximumStoreBytes / Self.batch.byteCount
+    return Double(bytes) / Double(batches * Int(Self.batch.count))
   }
 
   /// As a cluster of one does.
