@@ -178,7 +178,7 @@ class Administration(unittest.TestCase):
         listed = admin.list_consumer_groups().result(PATIENCE)
         self.assertEqual(([found.group_id for found in listed.valid].count(group), listed.errors), (1, []))
         for change in [(*reset, "earliest"), ("groups", "delete", group, "--yes")]:
-            self.assertRaisesRegex(AssertionError, "has members", logctl, *change)
+            self.assertRaisesRegex(AssertionError, "has active members", logctl, *change)
         consumer.close()
         self.assertRegex(logctl("groups", "list"), f"{group} +Empty +0 +2\n")
         logctl("groups", "delete", group, "--yes")
