@@ -10,11 +10,16 @@ extension Cluster {
   static let operatorProgram = "proglog-operato"
   private static let selector = "app.kubernetes.io/name=proglog-operator"
 
+  /// The process that holds the Lease.
+  static func leaseHolder() async throws -> String {
+    try await kubectl(
+      "get", "lease", "proglog-operator", "-n", operatorNamespace, "-o", "jsonpath={.spec.holderIdentity}")
+  }
+
   /// The pod that holds the Lease.
   static func leadingPod() async throws -> String {
     try await Cluster.eventually("an operator leads", within: .seconds(60)) { () -> String? in
-      let holder = try await kubectl(
-        "get", "lease", "proglog-operator", "-n", operatorNamespace, "-o", "jsonpath={.spec.holderIdentity}")
+      let holder = try await leaseHolder()
       let pods = try await kubectl(
         "get", "pods", "-n", operatorNamespace, "-l", selector, "-o", "jsonpath={.items[*].metadata.name}")
       // The identity is the pod's name, `_` and what tells its processes apart.

@@ -14,6 +14,8 @@ struct LeaseTests {
 
   /// A Lease of 15 s, the 2 s between two looks at it, and what the first pass takes.
   private static let takeOver = Duration.seconds(20)
+  /// After this, a request from the pod of a killed operator is its next process's. It is well within the Lease.
+  private static let lastRequestSeconds = 5.0
 
   @Test(
     "when the leading operator is killed or paused, another acts within 20 s, and never both", arguments: Fault.allCases
@@ -35,6 +37,7 @@ struct LeaseTests {
 
   private func take(over fault: Fault, _ log: ProgLogResource) async throws {
     let old = try await Cluster.leadingPod()
+    let holder = try await Cluster.leaseHolder()
     let address = try await Cluster.address(ofOperator: old)
     guard
       let process = try await HostProcess.identifier(
@@ -53,22 +56,25 @@ struct LeaseTests {
     let seconds = duration.formatted(.units(allowed: [.seconds], fractionalPart: .show(length: 1)))
     print("the operator \(fault): another acted after \(seconds)")
     #expect(duration < Self.takeOver)
-    #expect(try await Cluster.leadingPod() != old)
+    // The kubelet restarts a killed operator in its pod, and that new process may win the Lease as well as the standby.
+    #expect(try await Cluster.leaseHolder() != holder)
+    let successor = try await Cluster.address(ofOperator: Cluster.leadingPod())
     if fault == .paused {
       kill(process, SIGCONT)
       // It was the leader when it fell asleep, and must not wake as one.
       try await Cluster.eventually("the paused operator ends") { () -> Void? in kill(process, 0) == 0 ? nil : () }
     }
-    try expectOneWriter(after: start, old: address)
+    try expectOneWriter(after: start, old: address, new: successor)
   }
 
-  private func expectOneWriter(after start: Date, old: String) throws {
-    let requests = try AuditLog(since: start).requests.filter {
-      $0.isWrite && $0.responseStatus.map { $0.code < 300 } == true
+  private func expectOneWriter(after start: Date, old: String, new: String) throws {
+    func writes(since time: Date) throws -> [AuditLog.Request] {
+      try AuditLog(since: time).requests.filter { $0.isWrite && $0.responseStatus.map { $0.code < 300 } == true }
     }
-    let change = try #require(requests.first { $0.isOfLease && $0.source != old })
-    let objects = requests.filter { !$0.isOfLease }
-    let late = objects.filter { $0.source == old && $0.requestReceivedTimestamp > change.requestReceivedTimestamp }
+    let candidates = try writes(since: new == old ? start + Self.lastRequestSeconds : start)
+    let change = try #require(candidates.first { $0.isOfLease && $0.source == new })
+    let objects = try writes(since: start).filter { !$0.isOfLease }
+    let late = objects.filter { $0.source != new && $0.requestReceivedTimestamp > change.requestReceivedTimestamp }
     #expect(late.isEmpty, "written by the one that does not lead any more: \(late)")
     let early = objects.filter { $0.source != old && $0.requestReceivedTimestamp < change.requestReceivedTimestamp }
     #expect(early.isEmpty, "written before it led: \(early)")
