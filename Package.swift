@@ -298,7 +298,7 @@ let package = Package(
       name: "RPCServerTests",
       dependencies: [
         "RPCServer", "ProgLogAPI", "TestSupport", nioCore, nioPosix, nioEmbedded, nioHTTP1, nioHTTP2, nioHPACK, nioTLS,
-        nioSSL, grpcCore, grpcTransport, swiftProtobuf, logging,
+        nioSSL, grpcCore, grpcTransport, swiftProtobuf, logging, tracing,
       ], exclude: ["Go", "Python"], swiftSettings: swiftSettings),
     .testTarget(
       name: "TelemetryTests",

@@ -4,6 +4,7 @@ import NIOEmbedded
 import NIOHPACK
 import NIOHTTP2
 import Synchronization
+import Tracing
 
 @testable import RPCServer
 
@@ -22,7 +23,7 @@ final class EmbeddedStream {
   private let channel: EmbeddedChannel
   private let streamID: HTTP2StreamID = 1
 
-  init() throws {
+  init(isTraced: Bool = false) throws {
     var configuration = RPCServer.Configuration.defaults
     configuration.maximumReceiveMessageBytes = 1000
     configuration.maximumBufferedResponseBytes = 10
@@ -33,11 +34,16 @@ final class EmbeddedStream {
       RPCMethod("/t/Silent") { _ in SilentHandler() },
       RPCMethod("/t/Early") { RecordingHandler(call: $0, heard: heard, finishesEarly: true) },
       .unary("/t/Unary") { request, call in call.respond(request) },
+      .unary("/t/Span") { request, call in
+        heard.append(ServiceContext.current == nil ? "no span" : "span")
+        call.respond(request)
+      },
     ])
+    let tracer: RPCTracer = { _ in NoOpTracer.NoOpSpan(context: .topLevel) }
     let environment = RPCServerEnvironment(
       configuration: configuration, router: router,
       interceptors: [{ $0.metadata.first("refuse") == nil ? nil : RPCStatus(.permissionDenied, "refused") }],
-      observer: nil, tracer: nil, logger: Logger(label: "test"))
+      observer: nil, tracer: isTraced ? tracer : nil, logger: Logger(label: "test"))
     connection = RPCConnectionHandler(
       environment: environment, eventLoop: loop, flushes: FlushCoalescingHandler(),
       abuse: AbuseGuard(limits: .init(), frameTimeout: .seconds(10)))

@@ -142,4 +142,12 @@ struct StreamHandlerTests {
     #expect(stream.heard.value == testCase.heard)
     try stream.finish()
   }
+
+  @Test("a unary method runs in its call's span, so that its log lines name the trace", arguments: [true, false])
+  func currentSpan(isTraced: Bool) throws {
+    let stream = try EmbeddedStream(isTraced: isTraced)
+    for step in [Step.headers(), .data(Self.message, end: true)] { try stream.perform(step, path: "/t/Span") }
+    #expect(stream.heard.value == [isTraced ? "span" : "no span"])
+    try stream.finish()
+  }
 }

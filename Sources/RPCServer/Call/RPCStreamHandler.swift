@@ -362,7 +362,7 @@ final class RPCStreamHandler: CallStream {
       guard isEndPending else { return }
       isEndPending = false
       if framer.hasPartialMessage { throw RPCStatus(.internal, "the request ended within a message") }
-      handler?.receiveEnd()
+      call.withCurrentSpan { handler?.receiveEnd() }
     } catch {
       fail(error)
     }

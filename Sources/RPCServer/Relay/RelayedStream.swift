@@ -67,7 +67,7 @@ final class RelayedStream: CallStream, @unchecked Sendable {  // Only the handle
     if owedCredit >= RelayWindow.step { post(.credit(exchange(&owedCredit, with: 0))) }
     guard isEndPending, !isPaused else { return }
     isEndPending = false
-    handler?.receiveEnd()
+    call.withCurrentSpan { handler?.receiveEnd() }
   }
 
   private func changeUncredited(by bytes: Int) {
