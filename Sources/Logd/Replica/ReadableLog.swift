@@ -52,10 +52,7 @@ struct ReadableLog: Equatable {
 
   /// The log is replaced by an empty one.
   mutating func reset(to start: LogEnd) {
-    let before = end
     self = ReadableLog(start: start, found: start)
-    // Readers have seen more than that only of a log that was committed as far.
-    if before.nextIndex > start.nextIndex { end = start }
   }
 
   /// - Parameters:

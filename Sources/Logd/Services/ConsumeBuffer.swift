@@ -1,10 +1,10 @@
 import CommitLog
 import NIOCore
 
-/// Where a consumer stands in what was read for it, and what makes its answers of that, in the order of the log.
+/// The batches that were read for a consumer of `log.v1`, and its position in them.
 ///
-/// A value type without I/O: `need` says what it lacks for the next answer.
-struct ConsumeBuffer {
+/// A value type without I/O: `prepare` says what it lacks for the next answer.
+struct ConsumeBuffer: ConsumeBuffering {
   let shape: ConsumeShape
   /// The offset of the next record to be sent.
   private(set) var next: Offset

@@ -34,7 +34,7 @@ final class ConsumeCall<Session: ConsumeSession> {
 
   /// The call's callbacks keep this object, so that it lives as long as the call.
   func start() {
-    // Whoever has to wait already may wait a little longer, but not with more and more calls.
+    // Refuses a client that is already too far over its limit.
     do throws(RPCStatus) { _ = try meter?.charge(0, call) } catch { return call.finish(error) }
     if kind == .stream {
       call.onWritabilityChange = { self.advance() }
@@ -51,7 +51,7 @@ final class ConsumeCall<Session: ConsumeSession> {
   private func advance() {
     while !call.isEnded, call.isWritable, !isReading, waiter == nil {
       do {
-        switch try session.prepare() {
+        switch try session.buffer.prepare() {
         case .nothing: answer()
         case .batches: findBatches()
         case .decompression(let batch): decompress(batch)
@@ -64,12 +64,12 @@ final class ConsumeCall<Session: ConsumeSession> {
 
   private func answer() {
     var bytes = 0
-    call.send(capacity: session.answerCapacity) {
-      session.writeAnswer(to: &$0)
+    call.send(capacity: session.buffer.answerCapacity) {
+      session.buffer.writeAnswer(to: &$0)
       session.writeOffsets(to: &$0)
       bytes = $0.readableBytes
     }
-    // Who is refused for its debt has been served already, and waits the longest.
+    // The answer has been sent, so a charge that is refused means the longest wait.
     guard let wait = meter.map({ (try? $0.charge(bytes, call)) ?? UsageMeter.longestWait }), wait > .zero else {
       return kind == .unary ? call.finish(.ok) : ()
     }
@@ -89,7 +89,12 @@ final class ConsumeCall<Session: ConsumeSession> {
     let next = session.next
     if extent.contains(next) { return read() }
     switch kind {
-    case .stream where next == extent.end: waitForever()
+    case .stream where next == extent.end:
+      // A node that no longer receives entries sends the client elsewhere.
+      wait { reason in
+        self.waiter = nil
+        self.call.finish(RPCStatus(reason))
+      }
     case .unary where next == extent.end && session.wait != nil: waitForAWhile()
     case _ where next >= extent.end && !hasConfirmedEnd: confirmEnd()
     default: call.finish(.outOfRange(next, extent))
@@ -116,11 +121,11 @@ final class ConsumeCall<Session: ConsumeSession> {
     let span = followRead()
     if let batches = session.readCached(forStream: isStream) {
       span?.end(reading: Session.summary(of: batches), fromMemory: true)
-      return session.add(batches)
+      return session.buffer.add(batches)
     }
     continueWhenDone(session.read(forStream: isStream)) { batches in
       span?.end(reading: Session.summary(of: batches), fromMemory: false)
-      if !batches.isEmpty { return self.session.add(batches) }
+      if !batches.isEmpty { return self.session.buffer.add(batches) }
       // It was removed meanwhile. What can be read now is looked at again, and has to be something else.
       if self.session.extent?.contains(self.session.next) == true { self.call.finish(.unreadable(self.session.next)) }
     }
@@ -134,8 +139,8 @@ final class ConsumeCall<Session: ConsumeSession> {
     }
   }
 
-  private func decompress(_ batch: Session.Batch) {
-    continueWhenDone(session.decompress(batch)) { self.session.add($0) }
+  private func decompress(_ batch: Session.Buffer.Batch) {
+    continueWhenDone(session.decompress(batch)) { self.session.buffer.addDecompressed($0) }
   }
 
   private func continueWhenDone<Value: Sendable>(_ work: EventLoopFuture<Value>, _ take: @escaping (Value) -> Void) {
@@ -153,14 +158,6 @@ final class ConsumeCall<Session: ConsumeSession> {
   }
 
   // MARK: Waiting
-
-  /// At a node to which nothing comes any more, the client is sent elsewhere.
-  private func waitForever() {
-    wait { reason in
-      self.waiter = nil
-      self.call.finish(RPCStatus(reason))
-    }
-  }
 
   private func wait(orElse giveUp: ((EndUnconfirmed) -> Void)? = nil) {
     waiter = session.whenReadable(orElse: giveUp) {

@@ -4,40 +4,52 @@ import RPCServer
 
 /// What one consumer reads, and how its answers look: what ``ConsumeCall`` needs to know of `log.v1`, and of `log.v2`.
 protocol ConsumeSession {
-  /// As it is stored.
-  associatedtype Batch: Sendable
-  /// The records of a compressed batch.
-  associatedtype Records: Sendable
+  associatedtype Buffer: ConsumeBuffering
 
-  /// The offset of the next record to be sent.
-  var next: Offset { get }
+  var buffer: Buffer { get set }
   /// What can be read; nil when it is gone altogether.
   var extent: LogExtent? { get }
   /// How long a call that is answered once waits at the end; nil: not at all.
   var wait: TimeAmount? { get }
 
-  /// What must be added before an answer can be written. Throws when the records at `next` cannot be read.
-  mutating func prepare() throws -> ConsumeNeed<Batch>
-  /// Takes what was read from `next` on.
-  mutating func add(_ batches: [Batch])
-  mutating func add(_ records: Records)
-
-  /// About how many bytes the next answer has.
-  var answerCapacity: Int { get }
-  mutating func writeAnswer(to buffer: inout ByteBuffer)
   func writeOffsets(to buffer: inout ByteBuffer)
 
   /// From memory, for an answer or for a stream of them; nil when `next` is not there.
-  func readCached(forStream: Bool) -> [Batch]?
-  func read(forStream: Bool) -> EventLoopFuture<[Batch]>
-  func decompress(_ batch: Batch) -> EventLoopFuture<Records>
+  func readCached(forStream: Bool) -> [Buffer.Batch]?
+  func read(forStream: Bool) -> EventLoopFuture<[Buffer.Batch]>
+  func decompress(_ batch: Buffer.Batch) -> EventLoopFuture<Buffer.Decompressed>
   func confirmEnd(completion: @escaping (Result<Void, EndUnconfirmed>) -> Void)
   func whenReadable(
     orElse giveUp: ((EndUnconfirmed) -> Void)?, _ action: @escaping () -> Void
   ) -> ReadWaiter
   func cancel(_ waiter: ReadWaiter)
 
-  static func summary(of batches: [Batch]) -> ReadSummary
+  static func summary(of batches: [Buffer.Batch]) -> ReadSummary
+}
+
+extension ConsumeSession {
+  var next: Offset { buffer.next }
+}
+
+/// Holds what was read for a consumer, and writes answers from it.
+protocol ConsumeBuffering {
+  /// As it is stored.
+  associatedtype Batch: Sendable
+  /// The records of a compressed batch.
+  associatedtype Decompressed: Sendable
+
+  /// The offset of the next record to be sent.
+  var next: Offset { get }
+
+  /// What must be added before an answer can be written. Throws when the records at `next` cannot be read.
+  mutating func prepare() throws -> ConsumeNeed<Batch>
+  /// Takes what was read from `next` on.
+  mutating func add(_ batches: [Batch])
+  mutating func addDecompressed(_ records: Decompressed)
+
+  /// About how many bytes the next answer has.
+  var answerCapacity: Int { get }
+  mutating func writeAnswer(to buffer: inout ByteBuffer)
 }
 
 /// What a consumer lacks for its next answer.
@@ -64,7 +76,7 @@ struct LogConsumeSession: ConsumeSession {
 
   let log: any RecordLog
   let request: ConsumeRequest
-  private var buffer: ConsumeBuffer
+  var buffer: ConsumeBuffer
 
   init(log: any RecordLog, request: ConsumeRequest) {
     self.log = log
@@ -72,16 +84,8 @@ struct LogConsumeSession: ConsumeSession {
     buffer = ConsumeBuffer(shape: request.shape, from: request.offset)
   }
 
-  var next: Offset { buffer.next }
   var extent: LogExtent? { log.extent }
   var wait: TimeAmount? { request.wait }
-
-  mutating func prepare() throws -> ConsumeNeed<RecordBatch> { try buffer.prepare() }
-  mutating func add(_ batches: [RecordBatch]) { buffer.add(batches) }
-  mutating func add(_ records: CommitLog.Records) { buffer.addDecompressed(records) }
-
-  var answerCapacity: Int { buffer.answerCapacity }
-  mutating func writeAnswer(to output: inout ByteBuffer) { buffer.writeAnswer(to: &output) }
 
   func writeOffsets(to output: inout ByteBuffer) {
     if !request.isPlain { LogMessages.writeOffsets(next: next, end: log.extent.end, to: &output) }

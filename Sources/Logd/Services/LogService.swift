@@ -23,8 +23,8 @@ struct LogService: Sendable {
     let producing = LogProduceMethods(log: log, limiter: limiter, addresses: addresses)
     return [
       .unary("/\(Self.name)/Produce", producing.produce),
-      .unary("/\(Self.name)/Consume", consume),
-      .serverStreaming("/\(Self.name)/ConsumeStream", consumeStream),
+      .unary("/\(Self.name)/Consume") { consume(.unary, $0, $1) },
+      .serverStreaming("/\(Self.name)/ConsumeStream") { consume(.stream, $0, $1) },
       RPCMethod("/\(Self.name)/ProduceStream") {
         ProduceStreamHandler(producing, tracer: tracer, call: $0)
       },
@@ -33,15 +33,7 @@ struct LogService: Sendable {
     ]
   }
 
-  @Sendable private func consume(_ request: ByteBuffer, _ call: RPCCall) {
-    startConsuming(.unary, request, call)
-  }
-
-  @Sendable private func consumeStream(_ request: ByteBuffer, _ call: RPCCall) {
-    startConsuming(.stream, request, call)
-  }
-
-  private func startConsuming(_ kind: ConsumeCallKind, _ request: ByteBuffer, _ call: RPCCall) {
+  private func consume(_ kind: ConsumeCallKind, _ request: ByteBuffer, _ call: RPCCall) {
     do {
       let session = LogConsumeSession(log: log, request: try LogMessages.decodeConsumeRequest(request))
       ConsumeCall(

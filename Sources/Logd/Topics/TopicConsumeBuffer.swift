@@ -3,7 +3,7 @@ import NIOCore
 
 /// Where a consumer of a partition stands in what was read for it, and what makes its answers of that. As ``ConsumeBuffer``, for records
 /// with keys and headers.
-struct TopicConsumeBuffer {
+struct TopicConsumeBuffer: ConsumeBuffering {
   let limits: ConsumeLimits
   /// The offset of the next record to be sent.
   private(set) var next: Offset
@@ -37,7 +37,7 @@ struct TopicConsumeBuffer {
   }
 
   /// The records that were asked for.
-  mutating func addOpened(_ records: OpenedRecords) {
+  mutating func addDecompressed(_ records: OpenedRecords) {
     precondition(!batches.isEmpty, "records of a batch came, and no batch waits for them")
     begin(records)
   }

@@ -5,7 +5,7 @@ import NIOCore
 struct TopicConsumeSession: ConsumeSession {
   private let reader: any PartitionReader
   private let request: TopicMessages.ConsumeRequest
-  private var buffer: TopicConsumeBuffer
+  var buffer: TopicConsumeBuffer
 
   init(_ reader: any PartitionReader, _ request: TopicMessages.ConsumeRequest) {
     self.reader = reader
@@ -13,20 +13,12 @@ struct TopicConsumeSession: ConsumeSession {
     buffer = TopicConsumeBuffer(limits: request.limits, from: request.offset)
   }
 
-  var next: Offset { buffer.next }
   var extent: LogExtent? { reader.extent }
 
   var wait: TimeAmount? {
     request.waitMilliseconds == 0
       ? nil : min(.milliseconds(Int64(request.waitMilliseconds)), ConsumeRequest.maximumWait)
   }
-
-  mutating func prepare() throws -> ConsumeNeed<StoredRecords> { try buffer.prepare() }
-  mutating func add(_ batches: [StoredRecords]) { buffer.add(batches) }
-  mutating func add(_ records: OpenedRecords) { buffer.addOpened(records) }
-
-  var answerCapacity: Int { buffer.answerCapacity }
-  mutating func writeAnswer(to output: inout ByteBuffer) { buffer.writeAnswer(to: &output) }
 
   func writeOffsets(to output: inout ByteBuffer) {
     TopicMessages.writeOffsets(next: next, end: max(extent?.end ?? next, next), to: &output)
