@@ -69,10 +69,10 @@ struct NodeService: Service {
     }.get()
     var gossip = gossip
     gossip.name = MemberName(name)
-    let looks = try await loop.submit {
+    let periodicTasks = try await loop.submit {
       loop.scheduleRepeatedTask(initialDelay: .zero, delay: .seconds(1)) { _ in replica.performPeriodicTasks() }
     }.get()
-    defer { looks.cancel() }
+    defer { periodicTasks.cancel() }
     let retention = Retention(
       replica: replica, policy: configuration.retention, interval: TimeAmount(configuration.retentionInterval),
       logger: logger)

@@ -89,7 +89,7 @@ package struct AdminService: Sendable {
 
   private func change(_ change: MembershipChange, _ call: RPCCall) {
     control.change(change) { result in
-      finish(call, "\(change)", result) { Proglog_Admin_V1_ChangeResponse($0) }
+      finish(call, change.text, result) { Proglog_Admin_V1_ChangeResponse($0) }
     }
   }
 
@@ -109,7 +109,7 @@ package struct AdminService: Sendable {
     guard case .change(let change) = plan else { return answer(plan, to: request, call) }
     control.change(change) { result in
       guard case .failure(let refusal) = result else {
-        return finish(call, "\(change), requested by \(request.peer)", result) { status in
+        return finish(call, "\(change.text), requested by \(request.peer)", result) { status in
           Proglog_Admin_V1_JoinResponse(.changed, for: request.peer, status)
         }
       }

@@ -2,6 +2,7 @@ import Authorization
 import Logging
 import NIOCore
 import RPCServer
+import Raft
 import SwiftProtobuf
 
 /// Notes what an administrator, or a node, has asked for, and answers.
@@ -28,6 +29,19 @@ struct AdministrationLog: Sendable {
     metadata["subject"] = caller.map { "\($0.identity.subject)" }
     metadata["why"] = refusal.map { "\($0)" }
     logger.notice(refusal == nil ? "administration: done" : "administration: refused", metadata: metadata)
+  }
+}
+
+extension MembershipChange {
+  /// For log lines.
+  var text: String {
+    switch self {
+    case .addLearner(let peer, let address): "add \(peer) at \(address) as a learner"
+    case .promote(let node): "promote \(node)"
+    case .demote(let node): "demote \(node)"
+    case .remove(let node): "remove \(node)"
+    case .setAddress(let node, let address): "change the address of \(node) to \(address)"
+    }
   }
 }
 

@@ -13,7 +13,7 @@ struct Membership {
   let configuration: NodeConfiguration
   let logger: Logger
 
-  /// Reads the keyring and looks up the addresses. Blocks on the disk and on the resolver.
+  /// Reads the keyring and checks up the addresses. Blocks on the disk and on the resolver.
   ///
   /// - Throws: what is wrong with a file or an address.
   func gossipConfiguration() throws -> GossipConfiguration {
@@ -69,10 +69,10 @@ struct Membership {
     control: any ClusterControl, gossip configuration: GossipConfiguration, contact: GossipContact,
     kafkaAddresses: KafkaAddresses, eventLoop: any EventLoop, didStart: @escaping @Sendable (GossipAddress) -> Void
   ) -> MembershipService {
-    let looks = LookRequests()
-    let gossip = GossipNode(configuration, eventLoop: eventLoop, logger: logger) { _ in looks.request() }
+    let checks = MemberChecks()
+    let gossip = GossipNode(configuration, eventLoop: eventLoop, logger: logger) { _ in checks.request() }
     return MembershipService(
-      control: control, gossip: gossip, looks: looks, mode: self.configuration.membership,
+      control: control, gossip: gossip, checks: checks, mode: self.configuration.membership,
       seeds: GossipSeeds(addresses: self.configuration.startJoinAddresses, contact: contact),
       kafkaAddresses: kafkaAddresses, didStart: didStart,
       logger: logger)

@@ -10,15 +10,14 @@ import ServiceLifecycle
 ///
 /// It is the shell of `Discovery` and `MembershipState`.
 struct MembershipService: Service {
-  /// Between looks, beside those that gossip asks for.
-  private static let lookInterval = Duration.milliseconds(500)
+  /// Between checks of the members, besides those that gossip asks for.
+  private static let checkInterval = Duration.milliseconds(500)
   /// Of leaving, within which most others hear of it; a stop does not wait longer.
   private static let leaveTimeout = TimeAmount.seconds(3)
 
   let control: any ClusterControl
   let gossip: GossipNode
-  /// Asks for a look.
-  let looks: LookRequests
+  let checks: MemberChecks
   let mode: MembershipMode
   let seeds: GossipSeeds
   let kafkaAddresses: KafkaAddresses
@@ -43,8 +42,8 @@ struct MembershipService: Service {
       tasks.addTask { try await seeds.join(gossip, logger: logger) }
       tasks.addTask {
         while true {
-          try await Task.sleep(for: Self.lookInterval)
-          looks.request()
+          try await Task.sleep(for: Self.checkInterval)
+          checks.request()
         }
       }
       tasks.addTask { try await updateMembers() }
@@ -57,7 +56,7 @@ struct MembershipService: Service {
     var told: [String: String]?
     var reports = FindingReports(logger: logger)
     var comparison = SettingsComparison()
-    for await _ in looks.requests {
+    for await _ in checks.requests {
       let status = try await control.eventLoop.submit { [control] in control.nodeStatus }.get()
       guard let request = state.request(status) else { continue }
       let tags = MemberTags(request).encoded
@@ -79,7 +78,7 @@ struct MembershipService: Service {
     }
   }
 
-  /// What not every node needs goes along where there is room, the settings' digest last of all; everything else has to.
+  /// Publishes `tags`, and the optional ones if they fit: the settings' digest is dropped first.
   private func tell(_ tags: [String: String], _ more: [String: String], settings: SharedSettings) async throws {
     for extra in [more.merging(SettingsComparison.tag(settings)) { $1 }, more] {
       do { return try await gossip.update(tags: tags.merging(extra) { own, _ in own }) } catch is TagsTooLong {}
@@ -109,15 +108,15 @@ struct MembershipService: Service {
     }.get()
     switch result {
     case .success:
-      logger.notice("\(change), as seen in gossip", metadata: ["node": "\(peer)"])
-      looks.request()
+      logger.notice("\(change.text), as seen in gossip", metadata: ["node": "\(peer)"])
+      checks.request()
     case .failure(let refusal): reports.report([.init(peer: peer, plan: .after(refusal))], status)
     }
   }
 }
 
-/// Asks for a look at who is there. Several requests before one are worth one look.
-package final class LookRequests: Sendable {
+/// Requests to compare gossip's members with the cluster's. Those that are waiting count as one.
+package final class MemberChecks: Sendable {
   let requests: AsyncStream<Void>
   private let continuation: AsyncStream<Void>.Continuation
 
