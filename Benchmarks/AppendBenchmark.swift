@@ -15,17 +15,18 @@ struct AppendBenchmark: Benchmark {
     let loop = try BareLoop(
       path: "\(environment.directory)/loop", bytes: Self.rounds * Self.appendsPerRound * Self.payloadBytes)
     let value = ByteBuffer(repeating: 7, count: Self.payloadBytes)
+    // One batch for all appends: like the loops' bytes, and like a batch that has just arrived, it is in the processor's cache.
+    // Stamping copies it, as on a leader.
+    let batch = Self.batch(of: value)
     // With its header, a batch does not end where a block does.
-    let entry = ByteBuffer(repeating: 7, count: Self.batch(of: value).byteCount)
+    let entry = ByteBuffer(repeating: 7, count: batch.byteCount)
     let unaligned = try BareLoop(
       path: "\(environment.directory)/unaligned", bytes: Self.rounds * Self.appendsPerRound * entry.readableBytes)
     var rates: (log: [Double], loop: [Double], unaligned: [Double]) = ([], [], [])
     for _ in 0..<Self.rounds {
       rates.loop.append(try Self.rate { try loop.append(value) })
       rates.unaligned.append(try Self.rate { try unaligned.append(entry) })
-      // Building a batch is its producer's.
-      var batches = (0..<Self.appendsPerRound).map { _ in Self.batch(of: value) }
-      rates.log.append(try Self.rate { try append(batches.removeLast(), to: log) })
+      rates.log.append(try Self.rate { try append(batch, to: log) })
     }
     try log.close()
     return [
