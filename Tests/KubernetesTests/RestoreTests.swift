@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// A log that lives on in object storage, which runs on this machine. Not released yet, like ``TeamTests``.
+/// A log that lives on in object storage, which runs on this machine.
 @Suite(
   .enabled(if: Cluster.isAvailable, "\(Cluster.reason)"))
 struct RestoreTests {

@@ -270,7 +270,7 @@ package final class LogWriter: Sendable {
     onEvent(.flushed(flushed, through: ticket, statistics))
   }
 
-  /// Drops everything, for what waits continues what was refused.
+  /// Drops the queue, because its writes depend on the refused one.
   private func refuse(_ error: LogError) {
     let isFinal = log.hasFailed
     queue.withLock { queue in

@@ -160,7 +160,7 @@ final class GossipHub {
     case .lasting:
       guard let leftOut = conflictLog.admit(at: .now()) else { break }
       logger.error(
-        "two nodes have one name, and only the first is accepted: give the other another name",
+        "two nodes have one name, and only the first is accepted: rename the second",
         metadata: metadata.merging(["left_out": "\(leftOut)"]) { _, new in new })
     case nil: break
     }
@@ -243,7 +243,7 @@ final class GossipHub {
       "gossip refused: \(error)", metadata: metadata.merging(["left_out": "\(leftOut)"]) { _, new in new })
   }
 
-  /// Whether an open port meets with it though all is well: a health check connects and says nothing, a node asks whether
+  /// Whether the error is normal on an open port: a health check connects and says nothing, a node asks whether
   /// gRPC is spoken here, a member stops in the middle of a message.
   private static func isEveryday(_ error: any Error) -> Bool {
     switch error {

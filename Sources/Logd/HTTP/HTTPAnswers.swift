@@ -66,7 +66,7 @@ struct HTTPAnswers: Sendable {
     return kinds.contains { access.permits($0, on: Object(topic: topic), to: identity) }
   }
 
-  /// Waits as long as the limits on a topic and on the caller ask for, now that he has had so many bytes.
+  /// Waits as long as the limits on a topic and on the caller require after this many bytes.
   func pace(
     _ direction: UsageMeter.Direction, bytes: Int, on topic: String = TopicName.log.rawValue,
     _ context: APIRequestContext

@@ -55,7 +55,7 @@ package struct UsageLimits: Sendable, Hashable {
 
 /// Why somebody gets no more.
 package enum UsageRefusal: Error, Sendable, Hashable, CustomStringConvertible {
-  /// Others of his calls wait already.
+  /// Other calls of this caller are already waiting.
   case rate(UsageLimits.Scope, UsageMeter.Direction, bytesPerSecond: Int)
   case partitions(UsageLimits.Scope, wanted: Int, limit: Int)
   case keptBytes(UsageLimits.Scope, wanted: UInt64, limit: UInt64)

@@ -7,7 +7,7 @@ import NIOPosix
 import Raft
 import Synchronization
 
-/// What the core says is done.
+/// Carries out the core's actions.
 extension Replica {
   func carryOut(_ action: Action) {
     switch action {
@@ -195,7 +195,7 @@ extension Replica {
       state.affiliation.owesBeginning = true
     case .probed(true): roomReturned()
     case .probed(false):
-      // What the leader has more than this node does not come before there is room: others can answer at once.
+      // This node cannot catch up until it has room, so its readers should try another node.
       endReads { _ in true }
       runDeliveries()
     case .refused(let end, let error): storageRefused(end, error)
@@ -230,7 +230,7 @@ extension Replica {
     noteCommitted()
   }
 
-  /// Without room for records a node may find no leader when it starts again, who would say what is committed and so may be removed.
+  /// Saves the commit index: after a restart with a full disk, there may be no leader to say what can be deleted.
   func noteCommitted() {
     let committed = state.readable.end.lastIndex
     guard state.disk.refusal != nil, committed > state.disk.notedCommit else { return }

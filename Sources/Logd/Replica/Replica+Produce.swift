@@ -89,7 +89,7 @@ extension Replica {
       return completion(.failure(refusal))
     }
     let completion = ReplicaState.Completion(body: completion)
-    // What came before it comes before it.
+    // Earlier records must stay in front of it.
     state.proposals.closeOpenBatch()
     guard batch.batch.producer.id != 0 else {
       state.proposals.turn.append(batch.batch, [completion])
@@ -125,8 +125,8 @@ extension Replica {
     }
   }
 
-  /// It is in the log. What this leader proposed itself and does not wait for is committed; what leaders before it did is with its
-  /// first entry.
+  /// The retried batch is in the log. If it is from this term and no longer pending, it is committed. An older one is committed
+  /// with this leader's first entry.
   private func acknowledgeRetry(at offset: Offset, _ completion: ReplicaState.Completion) {
     let state = state
     if state.proposals.pending.join(completion, at: offset) { return }

@@ -7,8 +7,8 @@ package import Raft
 import Synchronization
 package import Telemetry
 
-/// The log of one node, as its APIs and its cluster see it: the shell around a ``RaftCore``. It carries out what the core says and
-/// decides nothing itself.
+/// The log of one node, as its APIs and its cluster see it: the shell around a ``RaftCore``. It admits or refuses calls; what
+/// concerns replication is decided by the core and only carried out here.
 ///
 /// All state is confined to one event loop, so that a produce call goes from its socket to the log without a hop. Writes and syncs
 /// are the storage thread's; reads from disk run on threads that may block.

@@ -44,7 +44,7 @@ struct ProduceRefusal: Error {
 
 extension ProduceMethods {
   /// Whether a request may be carried out.
-  /// - Returns: how long its caller has to wait until he asks for more.
+  /// - Returns: how long its caller has to wait before the next request.
   func admit(_ contents: Contents, bytes: Int, for call: RPCCall) throws(RPCStatus) -> TimeAmount {
     let topic = try topic(of: contents, for: call)
     return try limiter?.charge(.produce, bytes: bytes, on: topic, by: call) ?? .zero

@@ -7,7 +7,7 @@ import X509
 /// operator may stop anywhere.
 ///
 /// First the authority, then what it signs and who is trusted, in every Secret; and only when all that is there, the
-/// next stage of a roll. Trust goes ahead of what relies on it: nobody is shown a certificate before he trusts its
+/// next stage of a roll. Trust goes ahead of what relies on it: nobody is shown a certificate before trusting its
 /// authority, and no authority is dropped before everybody has stopped showing what it has signed
 /// (cloudnative-pg#10433).
 struct ManagedCertificates {
@@ -28,7 +28,7 @@ struct ManagedCertificates {
       return [step] + secretSteps.map { $0.held(by: "\(step.object) must be up to date first") } + refused
     }
     let steps = secretSteps
-    // Nobody keeps a log from another key by a Secret that he stands in the way of.
+    // A user's Secret that cannot be written must not block a change of the key.
     return steps + (steps.allSatisfy(isBlockedByTeam) ? rollSteps : []) + refused
   }
 

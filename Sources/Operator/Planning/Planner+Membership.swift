@@ -230,7 +230,7 @@ extension Planner {
   }
 
   /// To a voter that stays and need not be restarted, if there is one.
-  /// - Parameter staysForGood: whether one that the spec does not have will not do.
+  /// - Parameter staysForGood: whether the target must be a pod that the spec keeps.
   func moveLeadership(_ situation: Situation, because: String, staysForGood: Bool = true) -> Step {
     let cluster = situation.cluster
     let leader = cluster.leaderPod ?? ""

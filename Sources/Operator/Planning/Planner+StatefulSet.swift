@@ -26,7 +26,7 @@ extension Planner {
     return [step]
   }
 
-  /// How many pods there are to be now, why, and what holds further ones back.
+  /// How many pods there should be now, and why.
   ///
   /// Up at once, for a server that is no member yet costs nothing. Down one by one, and only below a server that the cluster
   /// has let go: with parallel pods a larger step would take servers that still vote (redpanda-operator#1906).
@@ -45,7 +45,7 @@ extension Planner {
         ? "\(situation.podName(ceiling - 1)) is still a member of the cluster" : "spec.replicas is \(spec.replicas)"
       return (least, .scalingUp, because)
     }
-    guard current > least, situation.isLetGo(current - 1) else { return (current, .specChanged, "") }
+    guard current > least, situation.hasLeftCluster(current - 1) else { return (current, .specChanged, "") }
     return (current - 1, .scalingDown, "spec.replicas is \(spec.replicas) and the server has left the cluster")
   }
 }

@@ -51,7 +51,7 @@ extension Planner {
       guard claim.name.hasPrefix("\(Names.dataVolume)-"), !claim.isBeingDeleted,
         claim.labels[Names.managedByLabel] == Names.fieldManager,
         let ordinal = situation.ordinal(of: String(claim.name.dropFirst(Names.dataVolume.utf8.count + 1))),
-        ordinal >= max(replicas, situation.spec.replicas), situation.isLetGo(ordinal),
+        ordinal >= max(replicas, situation.spec.replicas), situation.hasLeftCluster(ordinal),
         situation.observation[.pod, situation.podName(ordinal)] == nil
       else { return nil }
       return Step(

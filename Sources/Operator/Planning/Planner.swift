@@ -168,7 +168,7 @@ struct Planner: Sendable {
       because: error.description)
   }
 
-  /// - Parameter ofUsers: of the users' Secrets, without which the log is whole, and not of all others.
+  /// - Parameter ofUsers: true checks only the users' Secrets, which the log can run without; false checks all other objects.
   private func foreignObjects(_ contents: Assessment.Contents, ofUsers: Bool = false) -> [Step] {
     let (builder, observation) = (contents.situation.builder, contents.situation.observation)
     let ofTeams = Set(builder.certifiedUsers.filter { $0.owner != nil }.map(\.secret))

@@ -12,7 +12,7 @@ extension Situation {
 
   /// The same, if stopping the server now could cost records: the cluster counts on it, or what it has is not known.
   func claimAtRisk(_ ordinal: Int) -> KubernetesObject? {
-    guard let claim = deletedClaim(ordinal), pod(ordinal)?.isBeingDeleted == false, !isLetGo(ordinal) else {
+    guard let claim = deletedClaim(ordinal), pod(ordinal)?.isBeingDeleted == false, !hasLeftCluster(ordinal) else {
       return nil
     }
     // What is in no cluster holds nothing, unless the log is just about to begin there.
@@ -35,14 +35,6 @@ extension Situation {
     guard deletedClaim(ordinal) != nil, let pod = self.pod(ordinal), !pod.isBeingDeleted else { return false }
     // One that is on no node does not keep the claim: it goes by itself.
     return claimAtRisk(ordinal) == nil && pod.condition("PodScheduled")?["status"]?.string != "False"
-  }
-
-  /// Whether the cluster, asked just now, does not count on a server: only a leader's committed word is believed.
-  func isLetGo(_ ordinal: Int) -> Bool {
-    guard let leader = cluster.leader, leader.isConfigurationCommitted, !leader.members.isEmpty,
-      cluster.clusterIDs.count == 1
-    else { return false }
-    return cluster.member(podName(ordinal)) == nil
   }
 }
 

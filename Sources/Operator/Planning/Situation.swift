@@ -56,4 +56,12 @@ struct Situation {
 
   /// Of the StatefulSet; nil when there is none.
   var currentReplicas: Int? { statefulSet.map { Int($0.spec["replicas"]?.integer ?? 1) } }
+
+  /// Whether a server is no member any more. Only a leader's committed configuration is believed.
+  func hasLeftCluster(_ ordinal: Int) -> Bool {
+    guard let leader = cluster.leader, leader.isConfigurationCommitted, !leader.members.isEmpty,
+      cluster.clusterIDs.count == 1
+    else { return false }
+    return cluster.member(podName(ordinal)) == nil
+  }
 }

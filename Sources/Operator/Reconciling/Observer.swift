@@ -43,7 +43,7 @@ struct Observer: Sendable {
     let selector = "\(Names.instanceLabel)=\(identity.name)"
     let claims = try await api.list(.persistentVolumeClaim, namespace: identity.namespace, labelSelector: selector)
     for claim in claims.items { observation[.persistentVolumeClaim, claim.name] = claim }
-    // A pod that the caches do not know yet may hold such a claim. Of the others the older sight stays, as old as what their servers said.
+    // A pod that the caches do not know yet may hold such a claim. The others keep their cached state, to match their servers' reports.
     let pods = try await api.list(.pod, namespace: identity.namespace, labelSelector: selector)
     for pod in pods.items where observation[.pod, pod.name] == nil { observation[.pod, pod.name] = pod }
     let statefulSet = Names.statefulSet(identity.name)

@@ -221,7 +221,7 @@ extension Reconciler {
     if !reasons.isDisjoint(with: Step.Reason.unwatched) || assessment.observation.podRefusal != nil {
       return .again(after: Self.foreignObjectInterval)
     }
-    // Whoever is being made says so himself.
+    // No server has answered yet. A change of a pod starts the next pass.
     guard !assessment.observation.answers.isEmpty else { return .done }
     return .again(after: min(Self.restInterval, untilCertificatesChange(assessment)))
   }
@@ -288,8 +288,7 @@ enum StepError: Error, Sendable, Hashable, CustomStringConvertible {
 extension StepError {
   /// Whether it stays so until somebody does something, and is for the status; the rest is repeated, and logged.
   ///
-  /// Among it is 500: with that a server-side apply is answered that has an unknown field or one of a wrong type. A webhook that cannot be
-  /// reached gives it too, and is as well worth telling.
+  /// This includes 500, which server-side apply returns for an unknown or mistyped field, and for a webhook that cannot be reached.
   var isRefusal: Bool {
     switch self {
     case .kubernetes(let error): error.code == 500 || !error.isWorthRepeating && !error.isConflict

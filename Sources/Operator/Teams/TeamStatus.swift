@@ -82,7 +82,7 @@ enum TeamStatus {
     if situation.spec.acl.configMap != nil {
       return Condition(
         "Ready", true, "RulesElsewhere",
-        "Secret \(resource.name) has its certificate; what it may do is said by the ConfigMap that the ProgLog's spec.acl names"
+        "Secret \(resource.name) has its certificate; its rights come from the ConfigMap named in the ProgLog's spec.acl"
       )
     }
     return Condition("Ready", true, "Serving", "Secret \(resource.name) has its certificate and the servers' addresses")

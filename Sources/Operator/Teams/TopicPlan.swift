@@ -155,7 +155,7 @@ struct TopicPlan {
   /// As many bytes as the servers keep.
   private static let longestOwner = 255
 
-  /// A topic that somebody else made is his, unless the resource says in so many words that it takes it.
+  /// A topic that somebody else made is left alone, unless the resource explicitly adopts it.
   private static func checkOwner(
     of topic: TopicDescription, for spec: TopicSpec, _ owner: TopicOwner, present: Set<ObjectKey>
   ) throws(TeamRefusal) {

@@ -68,11 +68,11 @@ package final class RPCCall {
 
   package func resumeReading() { stream.resumeReading() }
 
-  /// The client comes here for what not every server does at the moment.
+  /// Marks the connection as relying on a role that only this server has now, such as leader.
   package func settleConnection() { stream.settleConnection() }
 
-  /// Another server does it now. A client that has settled here may never look again while its connection works: so that takes no more
-  /// calls, and the next one begins with the question who does what. Calls that are open go on.
+  /// That role has moved. A client may never look for it while its connection works, so a marked connection takes no more calls
+  /// and the client has to reconnect. Open calls continue.
   package func unsettleConnection() { stream.unsettleConnection() }
 
   /// For other threads and async code.

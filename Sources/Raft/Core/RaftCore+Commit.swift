@@ -55,9 +55,8 @@ extension RaftCore {
     leadership.map { commitIndex >= $0.firstIndex } ?? false
   }
 
-  /// What is sent next carries the commit index; who gets nothing for a moment is told, so that its readers need not wait for a
-  /// heartbeat. A caller that waits for each answer would else cost every follower a message and a wake-up more, for what its
-  /// next call says as well.
+  /// The next append carries the commit index. A follower that gets none soon is notified, so that its readers need not wait for a
+  /// heartbeat. Notifying at once would cost every follower a message and a wake-up for each call of a lone caller.
   mutating func scheduleCommitNotice() {
     guard leadership?.followers.contains(where: { $0.lacksCommit(commitIndex) }) == true else {
       leadership?.commitNoticeAt = nil

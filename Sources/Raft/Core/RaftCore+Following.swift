@@ -49,7 +49,7 @@ extension RaftCore {
       return reject(request.previous, to: sender)
     }
     let fitting = fitting(batches)
-    // Who accepts is sent all the rest. So one who has no room for anything of it says nothing, and is asked again after a while.
+    // Accepting makes the leader send the rest. So a follower with no room for any of it stays silent, and is asked again later.
     let isAccepted = !fitting.isEmpty || batches.isEmpty
     if isAccepted { take(fitting) }
     let last = fitting.count == batches.count ? request.last.index : fitting.last?.index ?? previous

@@ -19,7 +19,7 @@ extension RaftCore {
     if wasNotFollowed, batches.contains(where: { $0.kind == .records }) {
       return .overloaded(uncommittedBytes: leadership.uncommittedBytes)
     }
-    // It is proposed with each look at the log. While nothing is committed, for want of room, those entries would fill the disks.
+    // Retention is proposed at every check. While a lack of room stops commits, those entries would fill the disks.
     if let retention = leadership.retention, retention > commitIndex, batches.allSatisfy({ $0.kind == .retention }) {
       return .overloaded(uncommittedBytes: leadership.uncommittedBytes)
     }
