@@ -21,7 +21,8 @@ deps: ## Install what building and testing need (apt packages, .venv); run and t
 build: ## Build logd, logctl and proglog-operator for release, into .build/release
 	hack/build logd logctl proglog-operator
 
-run: deps ## Start a Kubernetes, install the operator, make a log, produce and consume
+run: ## Start a Kubernetes, install the operator, make a log, produce and consume
+	@hack/deps --run
 	@hack/run
 
 stop: ## End what 'make run' started
