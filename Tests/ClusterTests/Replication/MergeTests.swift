@@ -115,8 +115,13 @@ extension ReplicationTests {
     @Test func `A member that lacks a file is not promoted, is not ready, and sends readers elsewhere`() async throws {
       try await LogdCluster.with(1, arguments: Self.arguments()) { cluster in
         try await createTopics(at: cluster.addresses)
-        try await write(0..<4, at: cluster.addresses)
-        try await awaitMerge(cluster)
+        try await write(0..<1, at: cluster.addresses)
+        let firstRound = try await cluster.status(of: cluster.nodes[0]).lastIndex
+        try await write(1..<4, at: cluster.addresses)
+        // A node makes a lost file again while it has the segments that it was made from.
+        try await eventually("the first round's segments are gone") {
+          try await cluster.status(of: cluster.nodes[0]).firstIndex > firstRound ? () : nil
+        }
         _ = try await cluster.nodes[0].stop()
         let files = try mergedFiles(of: cluster.nodes[0])
         for file in files { try FileManager.default.moveItem(at: file, to: file.appendingPathExtension("away")) }
@@ -135,7 +140,8 @@ extension ReplicationTests {
         }
         #expect(refusal.map { "\($0)" }?.contains("does not have all merged files") == true)
         #expect(try await cluster.status(of: cluster.nodes[0]).members[1].progress?.isReplicating == false)
-        for file in files { try FileManager.default.moveItem(at: file.appendingPathExtension("away"), to: file) }
+        // `rename` replaces the newest file, if the node has made that again.
+        for file in files { try #require(rename(file.appendingPathExtension("away").path, file.path) == 0) }
         try await cluster.awaitJoined(second)
         try await expectRecords(0..<4, at: cluster.addresses)
       }
