@@ -13,7 +13,7 @@ struct Membership {
   let configuration: NodeConfiguration
   let logger: Logger
 
-  /// Reads the keyring and checks up the addresses. Blocks on the disk and on the resolver.
+  /// Reads the keyring and looks up the addresses. Blocks on the disk and on the resolver.
   ///
   /// - Throws: what is wrong with a file or an address.
   func gossipConfiguration() throws -> GossipConfiguration {
