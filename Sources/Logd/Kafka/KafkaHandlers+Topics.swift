@@ -32,7 +32,7 @@ extension KafkaHandlers {
           ? topic.partitions == -1 ? self.firstUse?.partitions ?? 1 : Int(topic.partitions) : topic.assignments.count
         return (
           .create(id: .random(), name: name, partitions: partitions, settings: settings),
-          "create topic \(name) with \(partitions) partitions"
+          "create topic \(name) with \(partitions) partition\(partitions == 1 ? "" : "s")"
         )
       },
       completion: { outcomes in

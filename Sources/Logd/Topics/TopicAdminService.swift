@@ -87,7 +87,8 @@ struct TopicAdminService: Sendable {
     let change = TopicChange.create(
       id: .random(), name: name, partitions: partitions,
       settings: try TopicSettings(request.settings, request.cleanup, owner: request.owner))
-    carryOut(change, "create topic \(name) with \(partitions) partitions", call) { () throws(RPCStatus) in
+    let deed = "create topic \(name) with \(partitions) partition\(partitions == 1 ? "" : "s")"
+    carryOut(change, deed, call) { () throws(RPCStatus) in
       var response = Proglog_Admin_V1_CreateTopicResponse()
       response.topic = try message(for: name)
       return response
