@@ -12,7 +12,9 @@ struct ModelTests {
     var flushed = 0
   }
 
-  @Test("any sequence of operations and crashes leaves what the model has", arguments: 0..<60 as Range<UInt64>)
+  @Test(
+    "any sequence of operations and crashes leaves what the model has",
+    arguments: TestLength.sample(0..<60 as Range<UInt64>, oneOf: 3))
   func operations(seed: UInt64) throws {
     var random = SeededGenerator(seed: seed)
     var directory = try TemporaryDirectory()

@@ -176,7 +176,9 @@ struct TopicProducersTests {
 
   // MARK: Against a model
 
-  @Test("any batches are told apart as by a plain list of them", arguments: 0..<40 as Range<UInt64>)
+  @Test(
+    "any batches are told apart as by a plain list of them",
+    arguments: TestLength.sample(0..<40 as Range<UInt64>, oneOf: 3))
   func model(seed: UInt64) throws {
     struct Key: Hashable {
       var id: Int64

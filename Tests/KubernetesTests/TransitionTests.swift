@@ -62,6 +62,8 @@ struct TransitionTests {
         try await isMadeAnew(leader, before, log)
       }
     }
+    // A second roll takes minutes, and `LifecycleTests` kill the operator too.
+    guard TestLength.isFull else { return }
     try await load.goes(through: "new settings, and the operator killed meanwhile", restarting: .all) {
       let before = try await log.pods()
       try await log.patch(#"{"spec":{"logLevel":"info"}}"#)

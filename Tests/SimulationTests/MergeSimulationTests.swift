@@ -18,12 +18,17 @@ import Testing
     #expect(try await MergeSimulation.run(seed: 95012)["restores", default: 0] > 0)
   }
 
+  /// Where the search for a rare fault begins, to save time. Any other seed would do.
+  private static let firstSeeds: [PlantedMergeFault: UInt64] = [
+    .unreadableMeansEmpty: 8, .tombstonesGoAtOnce: 8, .absenceIsAFact: 7, .deletedTopicStays: 13,
+  ]
+
   /// No simulation writes two billion records; `CompactionTests` finds the narrow difference.
   @Test(arguments: PlantedMergeFault.allCases.filter { $0 != .narrowDifference })
   func `A planted fault is found`(fault: PlantedMergeFault) async {
     let failure = await #expect(throws: SimulationFailure.self) {
       try await PlantedMergeFault.$planted.withValue(fault) {
-        for seed in 0..<600 as Range<UInt64> { _ = try await MergeSimulation.run(seed: seed) }
+        for seed in Self.firstSeeds[fault, default: 0]..<600 { _ = try await MergeSimulation.run(seed: seed) }
       }
     }
     guard let failure else { return }

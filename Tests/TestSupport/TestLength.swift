@@ -7,4 +7,9 @@ package enum TestLength {
 
   /// One of how many moments, seeds or the like is enough in each change's tests.
   package static func share(_ short: Int) -> Int { isFull ? 1 : short }
+
+  /// All of the seeds or cases before a release, and otherwise one of each `short`.
+  package static func sample<Case>(_ cases: some Sequence<Case>, oneOf short: Int) -> [Case] {
+    cases.enumerated().filter { $0.offset % share(short) == 0 }.map(\.element)
+  }
 }

@@ -1,5 +1,6 @@
 import Gossip
 import Simulation
+import TestSupport
 import Testing
 
 @Suite("Gossip: simulated clusters")
@@ -21,7 +22,7 @@ struct GossipSimulationTests {
   }
 
   #if PLANTED_BUGS
-  /// With the first seed, among few, that finds it.
+  /// Each with the checks that may find it.
   static let defects: [(GossipDefect, Set<GossipCheck>)] = [
     (.noRefutation, [.falseFailure, .convergence]),
     (.noSuspicion, [.falseFailure]),
@@ -35,7 +36,8 @@ struct GossipSimulationTests {
     (.noReconnect, [.convergence]),
   ]
 
-  @Test("a mistake made on purpose is found by the check that is for it", arguments: defects)
+  @Test(
+    "a mistake made on purpose is found by the check that is for it", arguments: TestLength.sample(defects, oneOf: 3))
   func planted(defect: GossipDefect, checks: Set<GossipCheck>) {
     var found: GossipCheck?
     for seed in UInt64(1)...120 where found == nil {

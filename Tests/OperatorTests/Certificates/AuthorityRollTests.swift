@@ -148,7 +148,7 @@ import X509
 
   @Test(
     "at every moment everybody believes everybody, though pods and users lag and the operator stops anywhere",
-    arguments: 0..<4)
+    arguments: TestLength.sample(0..<4 as Range<UInt64>, oneOf: 2))
   func property(seed: UInt64) throws {
     var random = SeededGenerator(seed: seed)
     var lab = try settled(users: ["alice", "bob"])

@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import Operator
@@ -32,7 +33,7 @@ import Testing
     .servesWhatIsAnothers,
   ]
 
-  @Test("each planted mistake is found", arguments: wideMistakes + narrowMistakes)
+  @Test("each planted mistake is found", arguments: TestLength.sample(wideMistakes + narrowMistakes, oneOf: 3))
   func planted(mistake: TraceMistake) {
     let isWide = Self.wideMistakes.contains(mistake)
     let found = (0..<60).first { !Trace(seed: $0, mistake: mistake, isWide: isWide).run().violations.isEmpty }
