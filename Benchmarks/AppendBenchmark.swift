@@ -15,18 +15,15 @@ struct AppendBenchmark: Benchmark {
     let loop = try BareLoop(
       path: "\(environment.directory)/loop", bytes: Self.rounds * Self.appendsPerRound * Self.payloadBytes)
     let value = ByteBuffer(repeating: 7, count: Self.payloadBytes)
-    // One batch for all appends: like the loops' bytes, and like a batch that has just arrived, it is in the processor's cache.
-    // Stamping copies it, as on a leader.
-    let batch = Self.batch(of: value)
     // With its header, a batch does not end where a block does.
-    let entry = ByteBuffer(repeating: 7, count: batch.byteCount)
+    let entry = ByteBuffer(repeating: 7, count: Self.batch(of: value).byteCount)
     let unaligned = try BareLoop(
       path: "\(environment.directory)/unaligned", bytes: Self.rounds * Self.appendsPerRound * entry.readableBytes)
     var rates: (log: [Double], loop: [Double], unaligned: [Double]) = ([], [], [])
     for _ in 0..<Self.rounds {
-      rates.loop.append(try Self.rate { try loop.append(value) })
-      rates.unaligned.append(try Self.rate { try unaligned.append(entry) })
-      rates.log.append(try Self.rate { try append(batch, to: log) })
+      rates.loop.append(try Self.rate(of: value) { _ in try loop.append(value) })
+      rates.unaligned.append(try Self.rate(of: value) { _ in try unaligned.append(entry) })
+      rates.log.append(try Self.rate(of: value) { try append(&$0, to: log) })
     }
     try log.close()
     return [
@@ -39,10 +36,12 @@ struct AppendBenchmark: Benchmark {
     ]
   }
 
-  /// Appends a second.
-  private static func rate(_ append: () throws -> Void) throws -> Double {
-    let time = try ContinuousClock().measure {
-      for _ in 0..<appendsPerRound { try append() }
+  /// Appends a second. Each gets a batch that was just built, as a leader's does; the building is not timed.
+  private static func rate(of value: ByteBuffer, _ append: (inout RecordBatch) throws -> Void) throws -> Double {
+    var time = Duration.zero
+    for _ in 0..<appendsPerRound {
+      var batch = batch(of: value)
+      time += try ContinuousClock().measure { try append(&batch) }
     }
     return Double(appendsPerRound) / (time / .seconds(1))
   }
@@ -53,9 +52,10 @@ struct AppendBenchmark: Benchmark {
     return batch.finish()
   }
 
-  private func append(_ batch: RecordBatch, to log: Log) throws {
+  private func append(_ batch: inout RecordBatch, to log: Log) throws {
     let end = log.acceptedEnd
-    try log.append([batch.stamped(index: end.nextIndex, term: Term(1), baseOffset: end.nextOffset, appendTime: .now)])
+    batch.stamp(index: end.nextIndex, term: Term(1), baseOffset: end.nextOffset, appendTime: .now)
+    try log.append([batch])
     try log.flush()
   }
 }

@@ -1,5 +1,6 @@
 import Basics
 import CommitLog
+import NIOCore
 import Testing
 
 @testable import Raft
@@ -16,6 +17,21 @@ struct ReplicationTests {
       #expect(cluster.values(of: name) == ["one", "two"])
       #expect(cluster.nodes[name]?.committed == LogIndex(4))
     }
+  }
+
+  @Test("a leader stamps a batch without copying it")
+  func stampsInPlace() throws {
+    func address(of batch: RecordBatch) -> Int {
+      batch.buffer.withUnsafeReadableBytes { Int(bitPattern: $0.baseAddress) }
+    }
+    var cluster = TestCluster(voters: ["a", "b", "c"])
+    cluster.elect("a")
+    var core = try #require(cluster.nodes["a"]?.core)
+    let batch = RecordBatch.record("one")
+    let proposed = address(of: batch)
+    let actions = core.step(.propose([consume batch], RequestID(1)), at: cluster.now)
+    let written = actions.flatMap { if case .append(let batches, _) = $0 { batches } else { [RecordBatch]() } }
+    #expect(written.map(address) == [proposed])
   }
 
   @Test("a follower that was away gets what it missed; another leader's tail is cut off")

@@ -14,12 +14,22 @@ extension KafkaHandlers {
     var records: ByteBuffer
   }
 
-  /// The answer while batches are still on their way.
+  /// The answer while batches are still on their way. It holds none of the request's bytes, so the next request can use their memory.
   private final class Progress {
+    let wantsAnswer: Bool
+    /// Whether the request has the first batch that an idempotent producer sends to some partition.
+    let beginsProducer: Bool
     var response = ProduceRequest.Response()
     var missing = 0
     var pause = TimeAmount.zero
     var hasFailed = false
+
+    init(_ request: ProduceRequest) {
+      wantsAnswer = request.acks != 0
+      beginsProducer = request.topics.contains { topic in
+        topic.partitions.contains { $0.records.parts?.first.map(TopicBatch.beginsProducer) ?? false }
+      }
+    }
 
     func set(_ result: Result<(offset: Offset, start: Offset?), KafkaFailure>, topic: Int, partition: Int) {
       switch result {
@@ -41,7 +51,7 @@ extension KafkaHandlers {
   }
 
   private func take(_ request: ProduceRequest, _ call: KafkaCall, doubt: KafkaFailure?) {
-    let progress = Progress()
+    let progress = Progress(request)
     var writes: [Write] = []
     for (topicPlace, topic) in request.topics.enumerated() {
       progress.response.topics.append(
@@ -67,9 +77,9 @@ extension KafkaHandlers {
     decode(writes, call) { batches in
       progress.missing = writes.count
       for (write, batch) in zip(writes, batches) { self.append(batch, write, request, progress, call) }
-      if writes.isEmpty { self.answer(progress, request, call) }
+      if writes.isEmpty { self.answer(progress, call) }
       // Nothing may follow a producer's first batch before its fate is known.
-      if !request.beginsProducer { call.handOver() }
+      if !progress.beginsProducer { call.handOver() }
     }
   }
 
@@ -140,11 +150,12 @@ extension KafkaHandlers {
     _ decoded: Result<TopicBatch, KafkaFailure>, _ write: Write, _ request: ProduceRequest, _ progress: Progress,
     _ call: KafkaCall
   ) {
+    let (number, topic, partition) = (write.number, write.topic, write.partition)
     func finish(_ result: Result<Offset, KafkaFailure>) {
-      let start = reader(of: write.number, readsCommitted: false).extent?.start
-      progress.set(result.map { ($0, start) }, topic: write.topic, partition: write.partition)
+      let start = reader(of: number, readsCommitted: false).extent?.start
+      progress.set(result.map { ($0, start) }, topic: topic, partition: partition)
       progress.missing -= 1
-      if progress.missing == 0 { answer(progress, request, call) }
+      if progress.missing == 0 { answer(progress, call) }
     }
     let batch: TopicBatch
     do throws(KafkaFailure) {
@@ -175,23 +186,16 @@ extension KafkaHandlers {
     }
   }
 
-  private func answer(_ progress: Progress, _ request: ProduceRequest, _ call: KafkaCall) {
+  private func answer(_ progress: Progress, _ call: KafkaCall) {
     // A closed connection is all that tells such a producer to look for the leader.
-    guard request.acks != 0 else { return call.finish(.init(pause: progress.pause, closes: progress.hasFailed)) }
+    guard progress.wantsAnswer else { return call.finish(.init(pause: progress.pause, closes: progress.hasFailed)) }
     progress.response.throttleMilliseconds = Int32(clamping: progress.pause.nanoseconds / 1_000_000)
     // The log accepts any sequence from a producer that it does not know. So batches that are on their way behind a first one which is to be sent
     // again would overtake it; on a new connection they come in order.
     let closes =
-      progress.hasFailed && request.beginsProducer
+      progress.hasFailed && progress.beginsProducer
       && progress.response.topics.contains { $0.partitions.contains(where: \.error.isPassing) }
     call.finish(
       .init(parts: ProduceRequest.encode(progress.response, to: call.header), pause: progress.pause, closes: closes))
-  }
-}
-
-extension KafkaHandlers.ProduceRequest {
-  /// Whether it has the first batch that an idempotent producer sends to some partition.
-  fileprivate var beginsProducer: Bool {
-    topics.contains { $0.partitions.contains { $0.records.parts?.first.map(TopicBatch.beginsProducer) ?? false } }
   }
 }

@@ -62,7 +62,7 @@ extension Replica {
     let batch: RecordBatch
     do throws(ProduceError) {
       if let refusal = refusalToProduce { throw refusal }
-      batch = try ProducerBatch.decode(encoded, limits: limits)
+      batch = try ProducerBatch.decode(encoded, limits: limits).detached()
       if batch.codec == .none { return completion(.success(try ProducerBatch(batch, limits: limits))) }
       if let error = overload(adding: batch.byteCount) { throw error }
     } catch {
@@ -158,9 +158,9 @@ extension Replica {
     var turn = ReplicaState.Turn()
     swap(&turn, &state.proposals.turn)
     let request = state.steps.makeRequest()
-    let batches = turn.batches
+    let batches = turn.takeBatches()
     state.proposals.current = (request, turn)
-    step(.propose(batches, request))
+    step(.propose(consume batches, request))
     precondition(state.proposals.current == nil, "the core neither accepted nor refused proposal \(request.number)")
   }
 
@@ -170,14 +170,14 @@ extension Replica {
     var offset = baseOffset
     var last = index
     let now = NIODeadline.now()
-    for (place, batch) in turn.batches.enumerated() {
+    for batch in turn.summaries {
       state.proposals.pending.append(
         .init(
-          index: next, term: term, baseOffset: offset, bytes: batch.byteCount, records: turn.records[place],
-          proposedAt: now, completions: turn.completions[place]))
+          index: next, term: term, baseOffset: offset, bytes: batch.bytes, records: batch.records,
+          proposedAt: now, completions: batch.completions))
       last = next
       next = next.advanced(by: 1)
-      offset = offset.advanced(by: batch.count)
+      offset = offset.advanced(by: batch.offsets)
     }
     metrics.queuedBytes.record(state.proposals.pending.bytes)
     updateTraces { $0.proposed(through: last, term, at: $1) }
@@ -193,9 +193,9 @@ extension Replica {
       case .overloaded(let bytes): .overloaded(queuedBytes: bytes)
       case .noRoom: .refused(state.disk.refusal ?? .noSpace(file: log.path))
       }
-    metrics.rejected.increment(by: turn.records.reduce(0) { $0 + Int64($1) })
+    metrics.rejected.increment(by: turn.summaries.reduce(0) { $0 + Int64($1.records) })
     deliver {
-      for completion in turn.completions.joined() { completion(.failure(error)) }
+      for completion in turn.summaries.flatMap(\.completions) { completion(.failure(error)) }
     }
   }
 

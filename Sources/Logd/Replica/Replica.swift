@@ -114,13 +114,14 @@ package final class Replica: Sendable {
   // MARK: Stepping the core
 
   /// Hands an event to the core and carries out what it says. What happens meanwhile waits for its turn.
-  func step(_ event: Event) {
+  func step(_ event: consuming Event) {
     let state = state
     state.steps.inbox.append(event)
     guard !state.steps.isStepping else { return }
     state.steps.isStepping = true
     while let event = state.nextEvent() {
-      for action in state.core.step(event, at: .current) { carryOut(action) }
+      let actions = state.core.step(consume event, at: .current)
+      for action in actions { carryOut(action) }
       settleReaders()
     }
     state.steps.isStepping = false

@@ -137,17 +137,32 @@ extension ReplicaState {
 
   /// Closed batches and whom to tell of each.
   struct Turn {
-    var batches: [RecordBatch] = []
-    var completions: [[Completion]] = []
-    /// Records of each batch, of topics too.
-    var records: [Int] = []
-    var bytes = 0
+    /// What is remembered of a batch once the core has it.
+    struct Summary {
+      var bytes: Int
+      /// How many offsets of topic `log` it takes.
+      var offsets: UInt32
+      /// Of topics too.
+      var records: Int
+      var completions: [Completion]
+    }
 
-    mutating func append(_ batch: RecordBatch, _ batchCompletions: [Completion], records: Int? = nil) {
+    private(set) var batches: [RecordBatch] = []
+    private(set) var summaries: [Summary] = []
+    private(set) var bytes = 0
+
+    mutating func append(_ batch: RecordBatch, _ completions: [Completion], records: Int? = nil) {
       batches.append(batch)
-      completions.append(batchCompletions)
-      self.records.append(records ?? Int(batch.count))
+      summaries.append(
+        Summary(
+          bytes: batch.byteCount, offsets: batch.count, records: records ?? Int(batch.count), completions: completions))
       bytes += batch.byteCount
+    }
+
+    /// Gives the batches away, so that the core can stamp them in place.
+    mutating func takeBatches() -> [RecordBatch] {
+      defer { batches = [] }
+      return batches
     }
   }
 

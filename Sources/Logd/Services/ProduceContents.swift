@@ -46,9 +46,8 @@ extension RecordLog {
     case .numbered(let values, let producer, let isSingle):
       do throws(ProduceError) {
         let batch = try ProducerBatch(values, producer: producer, limits: batchLimits, now: .now)
-        produce(batch, trace: trace) {
-          completion($0.map { AppendedRecords(place: $0, count: isSingle ? nil : batch.count) })
-        }
+        let count = isSingle ? nil : batch.count
+        produce(batch, trace: trace) { completion($0.map { AppendedRecords(place: $0, count: count) }) }
       } catch {
         completion(.failure(error))
       }
@@ -68,7 +67,9 @@ extension RecordLog {
     _ batch: ProducerBatch, _ trace: TraceContext?,
     _ completion: @escaping (Result<AppendedRecords, ProduceError>) -> Void
   ) {
-    produce(batch, trace: trace) { completion($0.map { AppendedRecords(place: $0, count: batch.count) }) }
+    // A completion that held the batch would have it copied when it is stamped.
+    let count = batch.count
+    produce(batch, trace: trace) { completion($0.map { AppendedRecords(place: $0, count: count) }) }
   }
 
   /// `append` for async code.

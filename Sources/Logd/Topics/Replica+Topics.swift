@@ -152,8 +152,8 @@ extension Replica: TopicLog {
     state.proposals.turn.append(
       closed.entry,
       [
-        .init { result in
-          for (completion, places) in closed.calls { completion(result.map { _ in places }) }
+        .init { [calls = closed.calls] result in
+          for (completion, places) in calls { completion(result.map { _ in places }) }
         }
       ], records: closed.records)
   }

@@ -99,7 +99,7 @@ package struct RaftCore: Sendable {
   }
 
   /// Takes one event. Carry out the actions in their order.
-  package mutating func step(_ event: Event, at now: Moment) -> [Action] {
+  package mutating func step(_ event: consuming Event, at now: Moment) -> [Action] {
     precondition(now.instant >= self.now.instant, "time went back from \(self.now.instant) to \(now.instant)")
     self.now = now
     // First what is due: a node that was paused finds that its time is over before it answers anybody.
@@ -111,12 +111,12 @@ package struct RaftCore: Sendable {
     return actions
   }
 
-  private mutating func handle(_ event: Event) {
-    switch event {
+  private mutating func handle(_ event: consuming Event) {
+    switch consume event {
     case .timer: break
     case .received(let message, let sender): receive(message, from: sender)
     case .disconnected(let peer): connectionLost(to: peer)
-    case .propose(let batches, let request): propose(batches, request)
+    case .propose(let batches, let request): propose(consume batches, request)
     case .change(let change, let request): begin(change, request)
     case .transferLeadership(let target, let request): beginTransfer(to: target, request)
     case .read(let request): beginRead(request)

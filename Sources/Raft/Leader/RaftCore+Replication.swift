@@ -3,7 +3,7 @@ import CommitLog
 /// Proposals, and sending the log: pipelined, bounded in bytes, and back to where the logs agree in a few steps (paper §5.3; thesis
 /// §10.2.1).
 extension RaftCore {
-  mutating func propose(_ batches: [RecordBatch], _ request: RequestID) {
+  mutating func propose(_ batches: consuming [RecordBatch], _ request: RequestID) {
     if let refusal = proposalRefusal(batches) { return actions.append(.refusedProposal(request, refusal)) }
     let end = log.end
     actions.append(.accepted(request, index: end.nextIndex, baseOffset: end.nextOffset, term: term))
@@ -33,16 +33,17 @@ extension RaftCore {
   }
 
   /// Stamps batches, gives them to the disk and, at the same time, to the followers (thesis §10.2.1).
-  mutating func appendAsLeader(_ unstamped: [RecordBatch]) {
+  ///
+  /// Batches are consumed all the way from the shell to here, because stamping copies one that somebody else still holds.
+  mutating func appendAsLeader(_ unstamped: consuming [RecordBatch]) {
+    var batches = consume unstamped
     var end = log.end
-    let stamped = unstamped.map { batch in
-      let stamped = batch.stamped(
-        index: end.nextIndex, term: term, baseOffset: end.nextOffset, appendTime: now.time)
-      end = LogEnd(nextIndex: end.nextIndex.following, nextOffset: stamped.nextOffset, lastTerm: term)
-      return stamped
+    for place in batches.indices {
+      batches[place].stamp(index: end.nextIndex, term: term, baseOffset: end.nextOffset, appendTime: now.time)
+      end = LogEnd(nextIndex: end.nextIndex.following, nextOffset: batches[place].nextOffset, lastTerm: term)
     }
-    append(stamped)
-    leadership?.proposed(stamped)
+    append(batches)
+    leadership?.proposed(batches)
     for position in leadership?.followers.indices ?? 0..<0 { replicate(to: position) }
   }
 
