@@ -17,7 +17,7 @@ COPY Sources Sources
 COPY Benchmarks Benchmarks
 COPY Tests Tests
 COPY Fuzzing Fuzzing
-COPY hack/build hack/common.sh hack/release.ld hack/
+COPY hack/build hack/common.sh hack/release.ld hack/release.order.gz hack/
 RUN hack/build proglog logctl && strip -o /logctl .build/release/logctl
 COPY hack/kube/image hack/kube/image
 RUN program=.build/release/proglog \

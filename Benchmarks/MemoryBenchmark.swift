@@ -11,6 +11,7 @@ struct MemoryBenchmark: Benchmark {
   private static let connectionTarget = 32.0
 
   func run(_ environment: BenchmarkEnvironment) async throws -> [Measurement] {
+    try evictFromPageCache(Products.path("logd"))
     let logd = try await LogdProcess(dataDirectory: "\(environment.directory)/logd")
     let memory = ProcessMemory(process: logd.child)
     let idle = try memory.resident()
@@ -34,6 +35,14 @@ struct MemoryBenchmark: Benchmark {
       Measurement("logd with 10,000 others after them", ours: held[1], unit: "MiB"),
       Measurement("logd when they have gone", ours: after, unit: "MiB"),
     ]
+  }
+
+  /// The linker leaves the program cached in pieces of megabytes, each of which counts as resident once a byte of it is used. An installed
+  /// program is read from the disk.
+  private func evictFromPageCache(_ path: String) throws {
+    let file = try FileHandle(forReadingFrom: URL(fileURLWithPath: path))
+    try file.synchronize()
+    posix_fadvise(file.fileDescriptor, 0, 0, POSIX_FADV_DONTNEED)
   }
 
   private func descriptors(_ process: LogdProcess) throws -> Int {
