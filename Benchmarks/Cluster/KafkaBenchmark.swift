@@ -45,10 +45,12 @@ struct KafkaBenchmark: Benchmark {
     let targets = [ports[try await three.leader(environment.grpcGo)]] + ports.suffix(2)
     var rates = [[(produced: Double, consumed: Double)]](repeating: [], count: targets.count)
     var streamed: [Double] = []
+    var mocked: [Double] = []
     for round in 0..<Self.rounds {
       for (place, port) in targets.enumerated() {
         rates[place].append(try await load(program, port, topic: "round-\(round)"))
       }
+      mocked += try await run(program, ["mock"], rates: 1)
       streamed += try await environment.grpcGo.load(
         [stream], Load(recordsPerMessage: 100, recordsInFlight: 20_000, rounds: 1))[0].rates
     }
@@ -69,16 +71,24 @@ struct KafkaBenchmark: Benchmark {
         "librdkafka produces, three nodes", ours: rates[0].map(\.produced), peer: "gRPC stream", values: streamed,
         unit: "records/s", goal: .ratioAtLeast(0.9)),
       limit,
+      Measurement(
+        "the client's limit: librdkafka's mock of a broker", ours: mocked, peer: "Tansu",
+        values: rates[2].map(\.produced), unit: "records/s", goal: .none),
     ]
   }
 
   private func load(_ program: String, _ port: Int, topic: String) async throws -> (produced: Double, consumed: Double)
   {
-    let result = try await TestSupport.run(program, ["127.0.0.1:\(port)", topic], within: .seconds(300))
-    let rates = result.output.split(whereSeparator: \.isWhitespace).compactMap { Double($0) }
-    guard rates.count == 2 else {
-      throw NeverHappened(description: "the load on port \(port) failed: \(result.errors)")
-    }
+    let rates = try await run(program, ["127.0.0.1:\(port)", topic], rates: 2)
     return (rates[0], rates[1])
+  }
+
+  private func run(_ program: String, _ arguments: [String], rates count: Int) async throws -> [Double] {
+    let result = try await TestSupport.run(program, arguments, within: .seconds(300))
+    let rates = result.output.split(whereSeparator: \.isWhitespace).compactMap { Double($0) }
+    guard rates.count == count else {
+      throw NeverHappened(description: "the load on \(arguments[0]) failed: \(result.errors)")
+    }
+    return rates
   }
 }
