@@ -31,20 +31,34 @@ struct KafkaCluster: Hashable, Sendable {
     // Clients ignore what comes from an epoch before one that they know, so a term beyond 32 bits must not wrap.
     leaderEpoch = Int32(clamping: status.raft.role.term.rawValue)
     let own = status.peer.id.name
-    let members = status.configuration?.members.map { ($0.peer.id.name, $0.address) } ?? [(own, status.address)]
-    for (name, registered) in members {
+    let members: [(name: String, rpcAddress: String)] =
+      status.configuration?.members.map { ($0.peer.id.name, $0.address) } ?? [(own, status.address)]
+    let located = Self.locate(members, known: addresses, usualPort: usualPort)
+    for (name, _) in members {
       // `east-1` and `west-1` cannot both have 1.
       let number = replicas.contains(Self.number(of: name)) ? Self.hashedNumber(of: name) : Self.number(of: name)
       replicas.append(number)
-      let guess = HostPort(registered).flatMap { rpc in usualPort.map { HostPort(host: rpc.host, port: $0) } }
       let follower = status.raft.followers.first { $0.peer.id.name == name }
       let leads = name == status.leader?.peer.id.name
       if leads || name == own || follower?.isActive == true || !failed.contains(name) { alive.append(number) }
-      guard let address = addresses[name] ?? guess else { continue }
+      guard let address = located[name] else { continue }
       brokers.append(.init(id: number, host: address.host, port: Int32(address.port), rack: racks[name]))
       if leads { leader = number }
       if let follower, follower.isActive, follower.isReplicating, !follower.refusesEntries { followers.insert(number) }
     }
+  }
+
+  /// Adds a guess for each member without a known address, unless another member would have the same. librdkafka takes brokers with one
+  /// address for one broker, and then waits for ever for the leader.
+  private static func locate(
+    _ members: [(name: String, rpcAddress: String)], known: [String: HostPort], usualPort: Int?
+  ) -> [String: HostPort] {
+    guard let usualPort else { return known }
+    var all: [String: HostPort] = [:]
+    for (name, rpcAddress) in members {
+      all[name] = known[name] ?? HostPort(rpcAddress).map { HostPort(host: $0.host, port: usualPort) }
+    }
+    return all.filter { name, address in known[name] != nil || all.values.count { $0 == address } == 1 }
   }
 
   /// The follower that a consumer is to read from (KIP-392), in its own rack if a member is there; nil: whoever is asked.

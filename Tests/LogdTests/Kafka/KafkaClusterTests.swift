@@ -30,6 +30,16 @@ import Testing
     #expect(KafkaCluster(status(at: 0, leader: nil), addresses: [:]).leader == nil)
   }
 
+  @Test func `No address is guessed that another member has`() {
+    let members = Raft.Configuration(
+      clusterID: "c",
+      members: zip(Self.peers, ["h:1", "h:2", "other:1"]).map { Member(peer: $0, address: $1, role: .voter) })
+    let cluster = KafkaCluster(
+      .make(Self.peers[0], address: "h:1", configuration: members, leader: Self.peers[0]),
+      addresses: ["log-0": HostPort(host: "h", port: 9092)], usualPort: 9092)
+    #expect(cluster.brokers.map(\.id) == [0, 2] && cluster.leader == 0)
+  }
+
   @Test func `A member that is down stays a broker, and is not in sync`() {
     let cluster = KafkaCluster(status(at: 1), addresses: [:], usualPort: 9092, failed: ["log-2"])
     #expect(cluster.brokers.map(\.id) == [0, 1, 2] && cluster.alive == [0, 1])
