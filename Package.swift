@@ -152,8 +152,8 @@ let package = Package(
     .package(url: "https://github.com/apple/swift-distributed-tracing", from: "1.7.3"),
     // Start order, signals and graceful stop.
     .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.13.0"),
-    // The HTTP/JSON API and the ops endpoints.
-    .package(url: "https://github.com/hummingbird-project/hummingbird", from: "2.28.1"),
+    // The HTTP/JSON API and the ops endpoints. One trait only: SwiftPM passes several in a random order, and rebuilds when that changes.
+    .package(url: "https://github.com/hummingbird-project/hummingbird", from: "2.28.1", traits: ["FullFoundation"]),
     // The operator's way to the Kubernetes API, and the archive's to S3.
     .package(url: "https://github.com/swift-server/async-http-client", from: "1.37.0"),
     // Configuration files and kubeconfig.
