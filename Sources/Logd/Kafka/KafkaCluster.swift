@@ -49,7 +49,7 @@ struct KafkaCluster: Hashable, Sendable {
   }
 
   /// Adds a guess for each member without a known address, unless another member would have the same. librdkafka takes brokers with one
-  /// address for one broker, and then waits for ever for the leader.
+  /// address for one broker, and then waits forever for the leader.
   private static func locate(
     _ members: [(name: String, rpcAddress: String)], known: [String: HostPort], usualPort: Int?
   ) -> [String: HostPort] {
