@@ -10,6 +10,8 @@ kafka='^ClusterTests\.ReplicationTests/KafkaTests'
 files='^(ArchiveTests|ClusterTests\.ReplicationTests/MergeTests)'
 # Half of what speaks over sockets: all of it at once would keep each other waiting for longer than a client waits.
 servers='^(RPCServerTests|KubernetesClientTests|LogdTests)'
+# They wait out real time-outs of a few seconds, and expect a server's answer within them.
+client='^ProgLogClientTests'
 # An operator that dies at each of its writes: minutes of computing, in which nothing else would get on.
 crashes='^OperatorTests\.OperatorCrashTests'
 gossip='^GossipTests\.(GossipNodeTests|RefusalTests|SerfInteroperationTests|StockAgentTests)'
@@ -22,7 +24,9 @@ each_part() {
     return
   fi
   say "unit tests, over sockets too"
-  "$1" unit --skip '^KubernetesTests' --skip "$computing" --skip "$processes" --skip "$servers" --skip "$files" &&
+  "$1" unit --skip '^KubernetesTests' --skip "$computing" --skip "$processes" --skip "$servers" --skip "$files" \
+    --skip "$client" &&
+    "$1" client --filter "$client" &&
     "$1" servers --filter "$servers" &&
     say "real processes" &&
     "$1" processes --filter "$processes" --skip "$kafka" --skip "$files" &&
