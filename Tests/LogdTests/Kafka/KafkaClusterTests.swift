@@ -48,9 +48,9 @@ import Testing
   @Test func `Members whose names end alike have different numbers`() {
     let peers = ["east-1", "west-1"].map { Peer(id: NodeID($0), incarnation: LogIncarnation(high: 0, low: 1)) }
     let members = Raft.Configuration(
-      clusterID: "c", members: peers.map { Member(peer: $0, address: "h:1", role: .voter) })
+      clusterID: "c", members: peers.map { Member(peer: $0, address: "\($0.id.name):1", role: .voter) })
     let cluster = KafkaCluster(
-      .make(peers[0], address: "h:1", configuration: members, leader: peers[1]), addresses: [:], usualPort: 1)
+      .make(peers[0], address: "east-1:1", configuration: members, leader: peers[1]), addresses: [:], usualPort: 1)
     #expect(Set(cluster.replicas).count == 2 && cluster.leader == cluster.replicas[1])
   }
 
