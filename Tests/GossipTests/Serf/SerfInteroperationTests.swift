@@ -73,8 +73,9 @@ struct SerfInteroperationTests {
     #expect(ours.events(of: "other") == [.joined, .left])
     try await theirs.sees("ours", "alive")
     try await ours.leave()
+    // Only the end is certain. An agent takes waiting datagrams last in, first out, and may hear of a death before the intent to
+    // leave; then it shows "failed" for a moment. `ExchangeTests.leaving` checks the order in which we send the two.
     try await theirs.sees("ours", "left")
-    #expect(!theirs.log.contains("EventMemberFailed"), "\(theirs.log)")
   }
 
   @Test("who is killed is seen to have failed, and to be back", arguments: encryptions)
