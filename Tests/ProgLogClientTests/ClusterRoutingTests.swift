@@ -140,25 +140,12 @@ struct ClusterRoutingTests {
       let first = try await offset
       #expect(first == 0)
     }
-    // On a busy machine the time may be over before the server has answered at all, and then there is no reason to tell.
-    var wait = ""
-    for seconds in [3, 10, 30] where !wait.contains("not in a cluster") {
-      wait = try await waitAtLonelyServer(for: .seconds(seconds))
-    }
-    #expect(wait.hasPrefix("a server of the cluster to answer at 127.0.0.1:"), "\(wait)")
-    #expect(wait.contains("not in a cluster"), "\(wait)")
-  }
-
-  /// What a call says it waited for, when its only server is in no cluster.
-  private func waitAtLonelyServer(for timeout: Duration) async throws -> String {
     let lonely = FakeLog()
     lonely.update { $0.unlisted = [0] }
-    var wait = ""
-    try await lonely.serve(timeout: timeout) { client in
-      let error = await #expect(throws: ProgLogError.self) { try await client.consume(at: 0) }
-      if case .deadlineExceeded(let said, _) = error { wait = said } else { wait = String(describing: error) }
+    let wait = try await expectTimeout(mentioning: "not in a cluster") { timeout in
+      try await lonely.serve(timeout: timeout) { client in _ = try await client.consume(at: 0) }
     }
-    return wait
+    #expect(wait.hasPrefix("a server of the cluster to answer at 127.0.0.1:"), "\(wait)")
   }
 
   @Test("a server that joins is used, and one that leaves is not")

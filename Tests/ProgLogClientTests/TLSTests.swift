@@ -107,28 +107,22 @@ struct TLSTests {
   func askedName(serverName: String?, isGood: Bool) async throws {
     let certificates = try await Certificates()
     let log = FakeLog()
-    func serve(for seconds: Int, _ body: (ProgLogClient) async throws -> Void) async throws {
+    func serve(for timeout: Duration, _ body: (ProgLogClient) async throws -> Void) async throws {
       // The leader is not among the seeds: it is found by their answer.
       try await log.serve(
-        nodes: 3, timeout: .seconds(seconds), seedNodes: [1, 2], tls: certificates.server("addressed"),
+        nodes: 3, timeout: timeout, seedNodes: [1, 2], tls: certificates.server("addressed"),
         security: certificates.client("client", serverName: serverName), body)
     }
     if isGood {
-      try await serve(for: 60) { client in
+      try await serve(for: .seconds(60)) { client in
         let offset = try await client.produce([1])
         #expect(offset == 0)
       }
     } else {
       let reason = "it is not for '\(serverName ?? "")', but for DNS:addressed, DNS:localhost, IP:127.0.0.1"
-      var said = ""
-      // On a busy machine the time may be over before the first handshake is.
-      for seconds in [5, 15, 45] where !said.contains(reason) {
-        try await serve(for: seconds) { client in
-          let error = await #expect(throws: ProgLogError.self) { try await client.produce([1]) }
-          said = error?.description ?? ""
-        }
+      try await expectTimeout(mentioning: reason) { timeout in
+        try await serve(for: timeout) { client in _ = try await client.produce([1]) }
       }
-      #expect(said.contains(reason), "\(said)")
     }
     #expect(log.state.values.count == (isGood ? 1 : 0))
   }
