@@ -75,8 +75,8 @@ import Testing
     let essence = expected.essence
     #expect(moments.count >= 3, "the transition writes at least an object, an event and the status")
     // How the caches lag is drawn for each moment: fewer of them have enough.
-    let step = caches == .fresh ? TestLength.share(4) : 3 * TestLength.share(3)
-    for (number, cluster) in moments.enumerated() where number % step == 0 {
+    let candidates = moments.enumerated().filter { caches == .fresh || $0.offset % 3 == 0 }
+    for (number, cluster) in TestLength.sample(candidates, oneOf: caches == .fresh ? 4 : 3) {
       let subject = OperatorUnderTest(cluster)
       if caches == .stale { await subject.stumble(seed: UInt64(number)) }
       #expect(try await subject.settle(), "after a crash at moment \(number)")

@@ -17,11 +17,9 @@ struct LogSimulationTests {
 
   @Test(
     "whenever the power is lost, everything acknowledged is there, and nothing half",
-    arguments: 0..<20 as Range<UInt64>)
-  func crashes(group: UInt64) throws {
-    for seed in group * 10..<group * 10 + 10 where seed % UInt64(TestLength.share(3)) == 0 {
-      _ = try LogSimulation.run(seed: seed, options: Self.short)
-    }
+    arguments: TestLength.sample(0..<200 as Range<UInt64>, oneOf: 3))
+  func crashes(seed: UInt64) throws {
+    _ = try LogSimulation.run(seed: seed, options: Self.short)
   }
 
   @Test("a seed repeats its run")

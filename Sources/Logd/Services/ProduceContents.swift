@@ -46,8 +46,7 @@ extension RecordLog {
     case .numbered(let values, let producer, let isSingle):
       do throws(ProduceError) {
         let batch = try ProducerBatch(values, producer: producer, limits: batchLimits, now: .now)
-        let count = isSingle ? nil : batch.count
-        produce(batch, trace: trace) { completion($0.map { AppendedRecords(place: $0, count: count) }) }
+        produce(batch, isSingle: isSingle, trace, completion)
       } catch {
         completion(.failure(error))
       }
@@ -64,11 +63,11 @@ extension RecordLog {
   }
 
   private func produce(
-    _ batch: ProducerBatch, _ trace: TraceContext?,
+    _ batch: ProducerBatch, isSingle: Bool = false, _ trace: TraceContext?,
     _ completion: @escaping (Result<AppendedRecords, ProduceError>) -> Void
   ) {
     // A completion that held the batch would have it copied when it is stamped.
-    let count = batch.count
+    let count = isSingle ? nil : batch.count
     produce(batch, trace: trace) { completion($0.map { AppendedRecords(place: $0, count: count) }) }
   }
 
