@@ -142,7 +142,7 @@ struct LineSplitter {
   mutating func lines(in chunk: [UInt8]) throws(LineTooLong) -> [[UInt8]] {
     var lines: [[UInt8]] = []
     var rest = chunk[...]
-    while let end = rest.firstIndex(of: UInt8(ascii: "\n")) {
+    while let end = Self.endOfLine(in: rest) {
       try self.append(rest[..<end])
       lines.append(self.partial)
       self.partial = []
@@ -157,6 +157,16 @@ struct LineSplitter {
   mutating func finish() -> [UInt8]? {
     defer { self.partial = [] }
     return self.partial.isEmpty ? nil : self.partial
+  }
+
+  /// `firstIndex(of:)` takes the bytes one by one, and is most of the work for long lines.
+  private static func endOfLine(in bytes: ArraySlice<UInt8>) -> Int? {
+    bytes.withUnsafeBytes { buffer in
+      guard let start = buffer.baseAddress, let end = memchr(start, Int32(UInt8(ascii: "\n")), buffer.count) else {
+        return nil
+      }
+      return bytes.startIndex + start.distance(to: UnsafeRawPointer(end))
+    }
   }
 
   private mutating func append(_ bytes: ArraySlice<UInt8>) throws(LineTooLong) {
