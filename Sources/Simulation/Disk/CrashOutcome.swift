@@ -51,7 +51,7 @@ struct CrashOutcome: Sendable {
 
   mutating func unwrittenSector(bytes: Int) -> [UInt8] {
     // One in 16: garbage must not hide what zeros lead to.
-    guard isTorn, Int.random(in: 0..<16, using: &random) == 0 else { return Array(repeating: 0, count: bytes) }
+    guard isTorn, Int.random(in: 0..<16, using: &random) == 0 else { return .zeros(bytes) }
     return (0..<bytes).map { _ in UInt8.random(in: 0...255, using: &random) }
   }
 }

@@ -1,3 +1,4 @@
+import Glibc
 import TestSupport
 
 /// One file: what the page cache has, what is on the platter, and everything in between that a loss of power may leave.
@@ -72,7 +73,7 @@ struct FileImage: Sendable {
 
   mutating func grow(to length: Int) {
     guard length > bytes.count else { return }
-    bytes.append(contentsOf: repeatElement(0, count: length - bytes.count))
+    bytes += [UInt8].zeros(length - bytes.count)
     lengths.append(length)
   }
 
@@ -128,7 +129,7 @@ struct FileImage: Sendable {
   /// The platter when the length has come as far as `lengths[change]`.
   private func settled(at change: Int, length: Int, _ outcome: inout CrashOutcome) -> [UInt8] {
     var found = Array(durable.prefix(length))
-    found.append(contentsOf: repeatElement(0, count: length - found.count))
+    found += [UInt8].zeros(length - found.count)
     let hasCuts = zip(lengths, lengths.dropFirst()).contains { $0 > $1 }
     var start = 0
     while start < length {
@@ -157,10 +158,10 @@ struct FileImage: Sendable {
     }
     let chosen = candidates[outcome.choice(of: candidates.count)]
     var content = chosen.content
-    content.append(contentsOf: repeatElement(0, count: Self.sectorBytes - content.count))
+    content += [UInt8].zeros(Self.sectorBytes - content.count)
     for cut in cuts(after: chosen.change, through: change) {
       let kept = min(max(0, lengths[cut] - start), Self.sectorBytes)
-      content.replaceSubrange(kept..., with: repeatElement(0, count: Self.sectorBytes - kept))
+      content.replaceSubrange(kept..., with: [UInt8].zeros(Self.sectorBytes - kept))
     }
     return content
   }
@@ -176,5 +177,15 @@ struct FileImage: Sendable {
   private func cuts(after first: Int, through last: Int) -> [Int] {
     guard first < last else { return [] }
     return (first + 1...last).filter { lengths[$0] < lengths[$0 - 1] }
+  }
+}
+
+extension [UInt8] {
+  /// Without optimisation `repeatElement` sets the bytes one by one, which is most of a simulation's time.
+  static func zeros(_ count: Int) -> [UInt8] {
+    Array(unsafeUninitializedCapacity: count) { buffer, initialized in
+      if let start = buffer.baseAddress { memset(start, 0, count) }
+      initialized = count
+    }
   }
 }
