@@ -34,7 +34,7 @@ struct FullDiskTests {
   private func count(at address: String) async throws -> Int {
     let result = try await run(Products.path("logctl"), ["consume", "--addr", address, "--format", "offset-value"])
     #expect(result.status == 0, "\(result.errors)")
-    return result.output.split(separator: "\n").count
+    return result.output.lines(containing: "x").count
   }
 
   /// Produces more than the disks hold, until nothing is taken for a while.

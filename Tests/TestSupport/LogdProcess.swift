@@ -29,7 +29,7 @@ package final class LogdProcess: Sendable {
 
   /// The first log line with a message, as its fields.
   package static func logLine(_ message: String, in log: String, isPrefix: Bool = false) -> [String: String]? {
-    for line in log.split(separator: "\n") {
+    for line in log.lines(containing: message) {
       guard let object = try? JSONSerialization.jsonObject(with: Data(line.utf8)) as? [String: Any],
         let text = object["msg"] as? String, isPrefix ? text.hasPrefix(message) : text == message
       else { continue }

@@ -154,11 +154,10 @@ final class ClusterNode: Sendable {
   }
 
   /// How often it has said something in this life.
-  func count(_ message: String) -> Int { log.split(separator: "\n").count { $0.contains("\"msg\":\"\(message)\"") } }
+  func count(_ message: String) -> Int { log.lines(containing: "\"msg\":\"\(message)\"").count }
 
   private func lastLine(_ message: String) -> [String: String]? {
-    let lines = log.split(separator: "\n").filter { $0.contains(message) }
-    return lines.last.flatMap { LogdProcess.logLine(message, in: String($0)) }
+    log.lines(containing: message).last.flatMap { LogdProcess.logLine(message, in: $0) }
   }
 
   /// Asks one of its HTTP ports: what it answers, with the status in the last line.
@@ -173,7 +172,7 @@ final class ClusterNode: Sendable {
   /// - Parameter name: with its labels.
   func metric(_ name: String) async throws -> Int {
     let metrics = try await get("\(opsAddress)/metrics")
-    let line = metrics.split(separator: "\n").first { $0.hasPrefix("\(name) ") }
+    let line = metrics.lines(containing: name).first { $0.hasPrefix("\(name) ") }
     guard let value = line.flatMap({ Double($0.dropFirst(name.count + 1)) }) else {
       throw NeverHappened(description: "\(self.name) has no \(name): \(metrics)")
     }
