@@ -8,6 +8,10 @@ spec:
   replicas: 3 # bear the loss of one
   storage:
     size: 1Gi
+  resources:
+    requests: # without them a busy node gives the servers next to no processor time
+      cpu: 100m
+      memory: 128Mi
   access:
     type: LoadBalancer # NodePort or ClusterIP where the cluster has no load balancers
   users:
