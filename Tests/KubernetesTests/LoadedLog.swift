@@ -20,7 +20,7 @@ struct LoadedLog {
     var retries: Int
     var longestGap: Double?
 
-    private enum CodingKeys: String, CodingKey {
+    enum CodingKeys: String, CodingKey {
       case event, retries
       case records = "acknowledged_records"
       case failedCalls = "failed_calls"
@@ -32,6 +32,8 @@ struct LoadedLog {
   private static let patience = "8m"
   /// How many records must come through before a transition begins, and after it.
   private static let fewRecords = 20
+  /// Producers that never pause keep all processors busy, and the pods that a transition waits for start many times slower.
+  private static let pause = TestLength.isFull ? "0s" : "150ms"
 
   let log: ProgLogResource
   private let directory: TemporaryDirectory
@@ -57,7 +59,7 @@ struct LoadedLog {
       try await ClusterClient.program.path(),
       [
         "produce", "--history", history, "--producers", "2", "--inflight", "2", "--batch-records", "2",
-        "--batch-timeout", Self.patience, "--progress-interval", "100ms",
+        "--batch-timeout", Self.patience, "--progress-interval", "100ms", "--pause", Self.pause,
       ] + flags)
     let consumers = try ChildProcess(
       try await ClusterClient.program.path(), ["consume", "--seen", seen, "--progress-interval", "10s"] + flags)
@@ -99,7 +101,7 @@ struct LoadedLog {
   }
 
   private func totals(_ producers: ChildProcess) -> Totals? {
-    producers.output.split(separator: "\n").reversed().lazy
+    producers.output.lines(containing: Totals.CodingKeys.records.rawValue).reversed().lazy
       .compactMap { try? JSONDecoder().decode(Totals.self, from: Data($0.utf8)) }.first
   }
 

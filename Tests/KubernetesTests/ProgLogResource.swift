@@ -18,7 +18,10 @@ struct ProgLogResource {
 
   /// Applies a ProgLog of one server, unless `spec` says otherwise, whose user may do what users may.
   func apply(spec: [String: Any] = [:]) async throws {
-    let defaults: [String: Any] = ["replicas": 1, "users": [["name": Self.user]]]
+    // Without a request a server gets next to no processor time while the other tests keep the node busy.
+    let defaults: [String: Any] = [
+      "replicas": 1, "users": [["name": Self.user]], "resources": ["requests": ["cpu": "30m"]],
+    ]
     let object: [String: Any] = [
       "apiVersion": "proglog.io/v1alpha1", "kind": "ProgLog", "metadata": ["name": name, "namespace": namespace],
       "spec": defaults.merging(spec) { _, new in new },
@@ -47,12 +50,35 @@ struct ProgLogResource {
   private func becomes(
     _ what: String, within limit: Duration, _ isSo: ([String: Any]) -> Bool
   ) async throws {
-    try await Cluster.eventually("\(name) is \(what)", within: limit) { () -> Void? in
-      guard let object = try await Cluster.get("plog", name, in: namespace),
-        let metadata = object["metadata"] as? [String: Any], let status = object["status"] as? [String: Any],
+    try await watch(until: what, within: limit) { object -> Void? in
+      guard let metadata = object["metadata"] as? [String: Any], let status = object["status"] as? [String: Any],
         status["observedGeneration"] as? Int == metadata["generation"] as? Int
       else { return nil }
       return isSo(status) ? () : nil
+    }
+  }
+
+  /// Waits until `condition` gives a value for the newest state of the resource.
+  ///
+  /// One kubectl watches all the while. Starting one for each look would take a fifth of a small machine.
+  private func watch<Value>(
+    until what: String, within limit: Duration, _ condition: ([String: Any]) -> Value?
+  ) async throws -> Value {
+    // As a list: when it is given a name, kubectl may miss a change between its first read and its watch.
+    let command = [
+      "kubectl", "get", "plog", "--field-selector=metadata.name=\(name)", "-n", namespace, "--watch", "-o",
+      #"jsonpath={@}{"\n"}"#,
+    ]
+    var kubectl = try ChildProcess("/usr/bin/env", command)
+    return try await Cluster.eventually("\(name) is \(what)", within: limit) {
+      guard kubectl.isRunning else {
+        guard try await kubectl.ended() == 0 else { throw Cluster.Failure(description: kubectl.errors) }
+        // The API server may end a watch at any time.
+        kubectl = try ChildProcess("/usr/bin/env", command)
+        return nil
+      }
+      guard let line = kubectl.output.lastWholeLine else { return nil }
+      return (try JSONSerialization.jsonObject(with: Data(line.utf8)) as? [String: Any]).flatMap(condition)
     }
   }
 
@@ -67,8 +93,8 @@ struct ProgLogResource {
   /// Waits for a condition with a reason; its message.
   @discardableResult
   func hasCondition(_ type: String, reason: String, within limit: Duration = .seconds(180)) async throws -> String {
-    try await Cluster.eventually("\(name) is \(type) because of \(reason)", within: limit) { () -> String? in
-      let condition = condition(type, of: try await status())
+    try await watch(until: "\(type) because of \(reason)", within: limit) { object -> String? in
+      let condition = condition(type, of: object["status"] as? [String: Any] ?? [:])
       return condition?["reason"] as? String == reason ? condition?["message"] as? String : nil
     }
   }

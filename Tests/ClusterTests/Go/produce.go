@@ -32,6 +32,7 @@ func produce(ctx context.Context, arguments []string, output io.Writer) error {
 	inflight := flags.Int("inflight", maximumInflight, "batches from a producer's oldest not acknowledged to its newest")
 	records := flags.Int("batch-records", 10, "records of a batch")
 	valueBytes := flags.Int("value-bytes", 128, "bytes of a value, 24 at least")
+	pause := flags.Duration("pause", 0, "how long a new batch waits before it is sent")
 	duration := flags.Duration("duration", 0, "how long new batches are begun; 0: until a SIGTERM")
 	untilStdinCloses := flags.Bool("until-stdin-closes", false, "begin no new batches once the standard input ends")
 	callTimeout := flags.Duration("call-timeout", 2*time.Second, "how long one attempt may take")
@@ -71,7 +72,7 @@ func produce(ctx context.Context, arguments []string, output io.Writer) error {
 	progress := newProgress(report, *gap)
 	runProducers(ctx, *producers, *interval, load{
 		router: router, journal: journal, progress: progress, inflight: *inflight, records: *records,
-		valueBytes: *valueBytes, callTimeout: *callTimeout, batchTimeout: *batchTimeout,
+		valueBytes: *valueBytes, pause: *pause, callTimeout: *callTimeout, batchTimeout: *batchTimeout,
 	})
 	if err := journal.close(); err != nil {
 		return err

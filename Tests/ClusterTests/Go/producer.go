@@ -16,6 +16,7 @@ type load struct {
 	inflight     int
 	records      int
 	valueBytes   int
+	pause        time.Duration
 	callTimeout  time.Duration
 	batchTimeout time.Duration
 }
@@ -25,7 +26,7 @@ type sending struct {
 	batch
 	request  *encodedRequest
 	deadline nanoseconds
-	// When it may be sent again.
+	// When it may be sent, or sent again.
 	notBefore nanoseconds
 	// Attempts that failed in a row.
 	failures int
@@ -102,8 +103,9 @@ func (p *producer) fill() {
 		}
 		request := produceRequest{values: values, stamp: &producerStamp{id: p.id, sequence: p.next}}
 		p.window = append(p.window, &sending{
-			batch:   batch{Producer: p.id, Sequence: p.next, Count: count},
-			request: &encodedRequest{data: request.marshal()},
+			batch:     batch{Producer: p.id, Sequence: p.next, Count: count},
+			request:   &encodedRequest{data: request.marshal()},
+			notBefore: now().plus(p.pause),
 		})
 		p.next += count
 	}
