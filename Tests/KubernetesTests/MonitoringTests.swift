@@ -22,37 +22,45 @@ struct MonitoringTests {
       let log = try ProgLogResource(namespace: namespace)
       try await log.apply(spec: ["replicas": 3])
       try await log.converges()
-      let operators = try await Cluster.kubectl(
-        "get", "pods", "-n", "proglog-system", "-l", "app.kubernetes.io/name=proglog-operator", "-o",
-        "jsonpath={.items[*].metadata.name}")
-      let name = "\(namespace)/\(log.name)"
-      let prometheus = try await Prometheus([
-        .init(name: name, namespace: namespace, port: 8402, pods: (0..<3).map { "\(log.name)-\($0)" }),
-        .init(
-          name: "operator", namespace: "proglog-system", port: 8081,
-          pods: operators.split(separator: " ").map(String.init)),
-      ])
-      // A rate takes a value from before something happens, and one from after.
-      try await Cluster.eventually("all pods are scraped") { () -> Void? in
-        try await prometheus.query("count(up == 0) or count(up) < 5").isEmpty ? () : nil
-      }
-      try await log.produce(["seen"])
-      try await Cluster.kubectl("annotate", "plog", log.name, "-n", namespace, "example.org/look=again")
-      let expressions = try Self.expressions("proglog-log") + Self.expressions("proglog-operator")
-      #expect(expressions.count > 30)
-      for expression in expressions {
-        let filled = expression.replacing("$job", with: name).replacing("$by", with: "pod")
-          .replacing("$__rate_interval", with: "2m")
-        try await Cluster.eventually("\(filled) gives something") { () -> Void? in
-          try await prometheus.query(filled).isEmpty ? nil : ()
-        }
-      }
-      let rules = try String(contentsOfFile: "\(Self.folder)/alerts.yaml", encoding: .utf8)
-      let metrics = Set(
-        rules.matches(of: /\b(proglog_operator|controller_runtime)_[a-z_]+/).map { String($0.output.0) })
-      #expect(metrics.count > 6)
-      for metric in metrics { #expect(try await !prometheus.query("count(\(metric))").isEmpty, "\(metric)") }
+      // An operator that another test kills takes its metrics with it.
+      try await Cluster.operatorTurn.whileMine { try await checkQueries(about: log) }
     }
+  }
+
+  private func checkQueries(about log: ProgLogResource) async throws {
+    let namespace = log.namespace
+    try await Cluster.operatorIsReady()
+    let operators = try await Cluster.kubectl(
+      "get", "pods", "-n", "proglog-system", "-l", "app.kubernetes.io/name=proglog-operator", "-o",
+      "go-template={{range .items}}{{if not .metadata.deletionTimestamp}}{{.metadata.name}} {{end}}{{end}}")
+    let name = "\(namespace)/\(log.name)"
+    let prometheus = try await Prometheus([
+      .init(name: name, namespace: namespace, port: 8402, pods: (0..<3).map { "\(log.name)-\($0)" }),
+      .init(
+        name: "operator", namespace: "proglog-system", port: 8081,
+        pods: operators.split(separator: " ").map(String.init)),
+    ])
+    func expectResult(of query: String) async throws {
+      try await Cluster.eventually("\(query) gives something") { try await prometheus.query(query).isEmpty ? nil : () }
+    }
+    // A rate takes a value from before something happens, and one from after.
+    try await Cluster.eventually("all pods are scraped") { () -> Void? in
+      try await prometheus.query("count(up == 0) or count(up) < 5").isEmpty ? () : nil
+    }
+    try await log.produce(["seen"])
+    try await Cluster.kubectl("annotate", "plog", log.name, "-n", namespace, "example.org/look=again")
+    let expressions = try Self.expressions("proglog-log") + Self.expressions("proglog-operator")
+    #expect(expressions.count > 30)
+    for expression in expressions {
+      let filled = expression.replacing("$job", with: name).replacing("$by", with: "pod")
+        .replacing("$__rate_interval", with: "2m")
+      try await expectResult(of: filled)
+    }
+    let rules = try String(contentsOfFile: "\(Self.folder)/alerts.yaml", encoding: .utf8)
+    let metrics = Set(
+      rules.matches(of: /\b(proglog_operator|controller_runtime)_[a-z_]+/).map { String($0.output.0) })
+    #expect(metrics.count > 6)
+    for metric in metrics { try await expectResult(of: "count(\(metric))") }
   }
 
   private static func expressions(_ dashboard: String) throws -> [String] {
