@@ -12,6 +12,8 @@ files='^(ArchiveTests|ClusterTests\.ReplicationTests/MergeTests)'
 servers='^(RPCServerTests|KubernetesClientTests|LogdTests)'
 # They wait out real time-outs of a few seconds, and expect a server's answer within them.
 client='^ProgLogClientTests'
+# They have a minute, and among the simulations each of their steps would wait for a thread about as long.
+timed='^(OperatorTests\.(ControllerTests|LeaderTests)|AuthorizationTests\.ReloadTests)'
 # An operator that dies at each of its writes: minutes of computing, in which nothing else would get on.
 crashes='^OperatorTests\.OperatorCrashTests'
 gossip='^GossipTests\.(GossipNodeTests|RefusalTests|SerfInteroperationTests|StockAgentTests)'
@@ -35,6 +37,7 @@ each_part() {
     say "gossip, and agents of Serf" &&
     "$1" gossip --filter "$gossip" &&
     say "logic, simulations and the corpus of the fuzzers" &&
-    "$1" logic --filter "$computing" --skip "$gossip" --skip "$crashes" &&
+    "$1" timed --filter "$timed" &&
+    "$1" logic --filter "$computing" --skip "$gossip" --skip "$timed" --skip "$crashes" &&
     "$1" crashes --filter "$crashes"
 }
