@@ -36,6 +36,8 @@ struct RecoveryTests {
       #expect(status["recovery"] == nil)
       let members = status["members"] as? [[String: Any]] ?? []
       #expect(members.map { $0["role"] as? String } == ["voter", "voter", "voter"])
+      // A roll takes more than a minute.
+      guard TestLength.isFull else { return }
       try await load.goes(through: "a restart after it", restarting: .all) {
         try await log.patch(#"{"spec":{"logLevel":"debug"}}"#)
       }

@@ -38,7 +38,7 @@ struct TransitionTests {
 
   private func sizes(_ load: inout LoadedLog) async throws {
     let log = load.log
-    for count in [5, 3, 1, 3] {
+    for count in TestLength.isFull ? [5, 3, 1, 3] : [5, 3] {
       try await load.goes(through: "to \(count) servers") { try await log.patch(#"{"spec":{"replicas":\#(count)}}"#) }
     }
   }

@@ -1,5 +1,6 @@
 import CommitLog
 import Simulation
+import TestSupport
 import Testing
 
 @Suite struct MergeSimulationTests {
@@ -24,7 +25,7 @@ import Testing
   ]
 
   /// No simulation writes two billion records; `CompactionTests` finds the narrow difference.
-  @Test(arguments: PlantedMergeFault.allCases.filter { $0 != .narrowDifference })
+  @Test(arguments: TestLength.sample(PlantedMergeFault.allCases.filter { $0 != .narrowDifference }, oneOf: 3))
   func `A planted fault is found`(fault: PlantedMergeFault) async {
     let failure = await #expect(throws: SimulationFailure.self) {
       try await PlantedMergeFault.$planted.withValue(fault) {

@@ -78,7 +78,7 @@ struct SerfInteroperationTests {
     try await theirs.sees("ours", "left")
   }
 
-  @Test("who is killed is seen to have failed, and to be back", arguments: encryptions)
+  @Test("who is killed is seen to have failed, and to be back", arguments: TestLength.sample(encryptions, oneOf: 2))
   func killing(key: GossipKey?) async throws {
     let theirs = try await SerfAgent("theirs", encrypt(key))
     let victim = try await SerfAgent("victim", tags: ["life": "1"], joining: theirs.address, encrypt(key))
