@@ -12,13 +12,16 @@ struct LeaseTests {
     case paused
   }
 
-  /// A Lease of 15 s, the 2 s between two looks at it, and what the first pass takes.
-  private static let takeOver = Duration.seconds(20)
+  /// Until the successor has the Lease: its 15 s, the 2 s between two looks at it, and some slack.
+  private static let takeOverSeconds = 20.0
+  /// Until its first pass has reached this test's log, among those of the other tests, on a machine that they keep busy.
+  private static let firstPass = Duration.seconds(60)
   /// After this, a request from the pod of a killed operator is its next process's. It is well within the Lease.
   private static let lastRequestSeconds = 5.0
 
   @Test(
-    "when the leading operator is killed or paused, another acts within 20 s, and never both", arguments: Fault.allCases
+    "when the leading operator is killed or paused, another leads within 20 s, and never both",
+    arguments: Fault.allCases
   )
   func takeOver(_ fault: Fault) async throws {
     try await Cluster.installOperator()
@@ -47,7 +50,7 @@ struct LeaseTests {
     kill(process, fault == .killed ? SIGKILL : SIGSTOP)
     let stopped = ContinuousClock.now
     try await log.patch(#"{"spec":{"service":{"annotations":{"example.org/a":"b"}}}}"#)
-    try await Cluster.eventually("another operator acts", within: Self.takeOver + .seconds(10)) { () -> Void? in
+    try await Cluster.eventually("another operator acts", within: Self.firstPass) { () -> Void? in
       let text = try await Cluster.kubectl(
         "get", "service", log.name, "-n", log.namespace, "-o", #"jsonpath={.metadata.annotations.example\.org/a}"#)
       return text == "b" ? () : nil
@@ -55,7 +58,6 @@ struct LeaseTests {
     let duration = stopped.duration(to: .now)
     let seconds = duration.formatted(.units(allowed: [.seconds], fractionalPart: .show(length: 1)))
     print("the operator \(fault): another acted after \(seconds)")
-    #expect(duration < Self.takeOver)
     // The kubelet restarts a killed operator in its pod, and that new process may win the Lease as well as the standby.
     #expect(try await Cluster.leaseHolder() != holder)
     let successor = try await Cluster.address(ofOperator: Cluster.leadingPod())
@@ -64,15 +66,18 @@ struct LeaseTests {
       // It was the leader when it fell asleep, and must not wake as one.
       try await Cluster.eventually("the paused operator ends") { () -> Void? in kill(process, 0) == 0 ? nil : () }
     }
-    try expectOneWriter(after: start, old: address, new: successor)
+    try expectTakeOver(after: start, old: address, new: successor)
   }
 
-  private func expectOneWriter(after start: Date, old: String, new: String) throws {
+  /// By the API server's clock and word: the Lease changed hands in time, and only who held it wrote.
+  private func expectTakeOver(after start: Date, old: String, new: String) throws {
     func writes(since time: Date) throws -> [AuditLog.Request] {
       try AuditLog(since: time).requests.filter { $0.isWrite && $0.responseStatus.map { $0.code < 300 } == true }
     }
     let candidates = try writes(since: new == old ? start + Self.lastRequestSeconds : start)
     let change = try #require(candidates.first { $0.isOfLease && $0.source == new })
+    let changed = try Date.ISO8601FormatStyle(includingFractionalSeconds: true).parse(change.requestReceivedTimestamp)
+    #expect(changed.timeIntervalSince(start) < Self.takeOverSeconds)
     let objects = try writes(since: start).filter { !$0.isOfLease }
     let late = objects.filter { $0.source != new && $0.requestReceivedTimestamp > change.requestReceivedTimestamp }
     #expect(late.isEmpty, "written by the one that does not lead any more: \(late)")
