@@ -181,7 +181,7 @@ struct FileImage: Sendable {
 }
 
 extension [UInt8] {
-  /// Without optimisation `repeatElement` sets the bytes one by one, which is most of a simulation's time.
+  /// Without optimisation `repeatElement` sets the bytes one by one, which is the largest cost of simulating a disk.
   static func zeros(_ count: Int) -> [UInt8] {
     Array(unsafeUninitializedCapacity: count) { buffer, initialized in
       if let start = buffer.baseAddress { memset(start, 0, count) }
