@@ -2,7 +2,7 @@
 extension SerfLayer {
   var state: SerfState {
     SerfState(
-      time: clock.time, statusTimes: members.mapValues(\.statusTime),
+      time: clock.time, statusTimes: members.mapValues(\.exchangedStatusTime),
       leftMembers: members.values.filter { $0.status == .left }.map(\.name).sorted(), eventTime: eventClock.time,
       events: Dictionary(uniqueKeysWithValues: events.all.map { ($0.time, $0.messages) }), queryTime: queryClock.time)
   }
@@ -66,6 +66,10 @@ struct SerfMember: Hashable, Sendable {
     self.status = status
     self.statusTime = statusTime
   }
+
+  /// A state exchange cannot say "leaving": the receiver takes the time for that of a join. Given the time of the leave itself, it
+  /// would ignore the leave as old news, and an agent of Serf would then list the member as failed.
+  var exchangedStatusTime: LamportTime { status == .leaving ? statusTime.preceding : statusTime }
 
   var isGone: Bool { status == .left || status == .failed }
 

@@ -155,9 +155,23 @@ struct SerfLayerTests {
     #expect(member.core.serf.clock.time == LamportTime(20))
     #expect(member.transcript.last == "event deploy")
     let told = member.core.serf.state
-    #expect(told.statusTimes["b"] == LamportTime(7) && told.statusTimes["c"] == LamportTime(10))
+    #expect(told.statusTimes["b"] == LamportTime(7) && told.statusTimes["c"] == LamportTime(9))
     #expect(told.events == state.events)
     #expect(member.core.serf.eventQueue.isEmpty)
+  }
+
+  @Test("a leave still counts after a state exchange with someone who knew of it", arguments: ["a", "c"])
+  func stateBeforeLeave(leaver: String) {
+    let leave = LeaveIntent(time: LamportTime(1), member: MemberName(leaver), prunes: false)
+    var sender = TestMember(knowing: ["b", "c"])
+    if leaver == "a" { sender.step(.leave) } else { sender.hear(.leave(leave)) }
+    #expect(sender.core.serf.intentQueue.messages.map(\.text) == ["leave \(leaver) at 1"])
+    var receiver = GossipCore(name: "b", address: GossipAddress("b"), meta: [], seed: 1, at: sender.now)
+    sender.step(.stateOffered(.question, StreamID(number: 1)))
+    for state in sender.offers { _ = receiver.step(.stateOffered(state, StreamID(number: 1)), at: sender.now) }
+    #expect(receiver.memberView(of: leave.member)?.status == .alive)
+    _ = receiver.step(.packet([.user(SerfCodec.encode(.leave(leave)))], from: GossipAddress("a")), at: sender.now)
+    #expect(receiver.memberView(of: leave.member)?.status == .leaving)
   }
 
   // MARK: Events and queries
