@@ -92,9 +92,14 @@ final class SerfAgent: Sendable {
 
   /// Waits until it shows a member so.
   func sees(_ name: String, _ status: String, tags: [String: String]? = nil) async throws {
-    try await eventually("\(self.name) sees \(name) \(status) with \(tags ?? [:])") {
-      let member = try await members().first { $0.name == name }
-      return member?.status == status && (tags == nil || member?.tags == tags) ? true : nil
+    var member: Member?
+    do {
+      try await eventually("\(self.name) sees \(name) \(status) with \(tags ?? [:])") {
+        member = try await members().first { $0.name == name }
+        return member?.status == status && (tags == nil || member?.tags == tags) ? true : nil
+      }
+    } catch {
+      throw NeverHappened(description: "\(error); last seen: \(member.map { "\($0)" } ?? "not listed")\n\(log)")
     }
   }
 
