@@ -16,12 +16,19 @@ extension Cluster {
       "get", "lease", "proglog-operator", "-n", operatorNamespace, "-o", "jsonpath={.spec.holderIdentity}")
   }
 
+  /// The operator's pods, without those that are being deleted.
+  static func operatorPods() async throws -> [String] {
+    try await kubectl(
+      "get", "pods", "-n", operatorNamespace, "-l", selector, "-o",
+      "go-template={{range .items}}{{if not .metadata.deletionTimestamp}}{{.metadata.name}} {{end}}{{end}}"
+    ).split(separator: " ").map(String.init)
+  }
+
   /// The pod that holds the Lease.
   static func leadingPod() async throws -> String {
     try await Cluster.eventually("an operator leads", within: .seconds(60)) { () -> String? in
       let holder = try await leaseHolder()
-      let pods = try await kubectl(
-        "get", "pods", "-n", operatorNamespace, "-l", selector, "-o", "jsonpath={.items[*].metadata.name}")
+      let pods = try await operatorPods()
       // The identity is the pod's name, `_` and what tells its processes apart.
       return holder.split(separator: "_").first.map(String.init).flatMap { pods.contains($0) ? $0 : nil }
     }

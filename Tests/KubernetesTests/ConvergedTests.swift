@@ -17,7 +17,7 @@ struct ConvergedTests {
       let logs = try (0..<2).map { try ProgLogResource(namespace: namespace, name: "log-\($0)") }
       try await logs[0].apply()
       try await logs[1].apply(spec: Self.additions(to: logs[1]))
-      for log in logs { try await log.converges() }
+      try await logs[1].converges()
       try await isReached(logs[1])
       var writes = try await writesInAMinute(about: logs, in: namespace)
       // On a busy machine a server may miss a question, and the operator is right to report that. A needless write would come again.

@@ -30,15 +30,11 @@ struct MonitoringTests {
   private func checkQueries(about log: ProgLogResource) async throws {
     let namespace = log.namespace
     try await Cluster.operatorIsReady()
-    let operators = try await Cluster.kubectl(
-      "get", "pods", "-n", "proglog-system", "-l", "app.kubernetes.io/name=proglog-operator", "-o",
-      "go-template={{range .items}}{{if not .metadata.deletionTimestamp}}{{.metadata.name}} {{end}}{{end}}")
+    let operators = try await Cluster.operatorPods()
     let name = "\(namespace)/\(log.name)"
     let prometheus = try await Prometheus([
       .init(name: name, namespace: namespace, port: 8402, pods: (0..<3).map { "\(log.name)-\($0)" }),
-      .init(
-        name: "operator", namespace: "proglog-system", port: 8081,
-        pods: operators.split(separator: " ").map(String.init)),
+      .init(name: "operator", namespace: Cluster.operatorNamespace, port: 8081, pods: operators),
     ])
     func expectResult(of query: String) async throws {
       try await Cluster.eventually("\(query) gives something") { try await prometheus.query(query).isEmpty ? nil : () }
