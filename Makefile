@@ -47,13 +47,13 @@ test-upgrade: ## Test the way from an earlier release of the servers, FROM=COMMI
 
 crash: ## Kill a server under load, ROUNDS times (default 200), and look for lost records
 	hack/quick build --build-tests
-	PROGLOG_CRASH_ROUNDS=$(or $(ROUNDS),200) hack/quick test --skip-build --filter ClusterTests.CrashTests
+	PROGLOG_CRASH_ROUNDS=$(or $(ROUNDS),200) hack/quick run-tests --filter ClusterTests.CrashTests
 
 cluster-faults: ## Kill, stop, cut off, fill and wipe nodes of clusters under load, ROUNDS times each (default 100); SEED=N
 	hack/build logd
 	hack/quick build --build-tests
 	PROGLOG_LOGD=$(CURDIR)/.build/release/logd PROGLOG_CLUSTER_ROUNDS=$(or $(ROUNDS),100) \
-		$(if $(SEED),PROGLOG_CLUSTER_SEED=$(SEED)) hack/quick test --skip-build --filter ClusterTests.ReplicationTests
+		$(if $(SEED),PROGLOG_CLUSTER_SEED=$(SEED)) hack/quick run-tests --filter ClusterTests.ReplicationTests
 
 scale: ## Measure the operator with RESOURCES ProgLogs (default 1000) at rest for SECONDS (default 600), and after a 410
 	@hack/scale $(or $(RESOURCES),1000) $(or $(SECONDS),600)
