@@ -148,6 +148,23 @@ struct ClusterRoutingTests {
     #expect(wait.hasPrefix("a server of the cluster to answer at 127.0.0.1:"), "\(wait)")
   }
 
+  @Test(
+    "a first server that is slow to answer is waited for, also beside one that refuses",
+    arguments: [[], ["127.0.0.1:1"]])
+  func waitsForSlowSeed(otherSeeds: [String]) async throws {
+    let log = FakeLog()
+    log.update { $0.silent = [0] }
+    try await log.serve(attemptTimeout: .milliseconds(200), discoveryTimeout: .zero, extraSeeds: otherSeeds) { client in
+      async let offset = client.produce([1])
+      async let servers = client.servers()
+      // Two ask at a time, so by now each has had a question time out.
+      try await log.until { $0.calls["GetServers", default: 0] >= 4 }
+      log.update { $0.silent = [] }
+      let (first, known) = try await (offset, servers)
+      #expect(first == 0 && known.count == 1)
+    }
+  }
+
   @Test("a server that joins is used, and one that leaves is not")
   func membership() async throws {
     let log = FakeLog(["a"])

@@ -204,6 +204,28 @@ struct ScheduleTests {
     #expect(attempts.pause(after: failure, canGoOn: true, at: self.now, random: 0) == .milliseconds(100))
   }
 
+  @Test("the search for a first server ends early only if no one may be merely slow, and grows more patient")
+  func discovery() {
+    var configuration = ClientConfiguration(seeds: [])
+    configuration.discoveryTimeout = .seconds(1)
+    var discovery = Discovery(configuration)
+    let refused = ProgLogError.unreachable(address: "a", cause: "connection refused")
+    #expect(discovery.reasonToGiveUp(after: .seconds(5)) == nil)
+    discovery.asked(failure: .init(cause: refused))
+    #expect(discovery.reasonToGiveUp(after: .milliseconds(999)) == nil)
+    #expect(discovery.reasonToGiveUp(after: .seconds(1)) == refused)
+    for seconds in [6, 10, 10] {
+      discovery.asked(failure: .init(cause: refused, hasTimedOut: true))
+      #expect(discovery.reasonToGiveUp(after: .seconds(5)) == nil)
+      #expect(discovery.patience == .seconds(seconds))
+    }
+    let denied = ProgLogError.server(.init(code: "PERMISSION_DENIED", message: "", reason: nil, metadata: [:]))
+    discovery.asked(failure: .init(cause: denied, hasTimedOut: true))
+    #expect(discovery.reasonToGiveUp(after: .seconds(1)) == denied)
+    discovery.asked(failure: nil)
+    #expect(discovery.reasonToGiveUp(after: .seconds(5)) == nil && discovery.patience == .seconds(3))
+  }
+
   @Test("a doubt stays; a stream that got on has all of its time again")
   func doubtAndProgress() {
     var attempts = self.attempts()

@@ -10,11 +10,10 @@ final class Cluster: Sendable {
   private struct State {
     var directory: ServerDirectory
     var schedule: RefreshSchedule
+    var discovery: Discovery
     /// Of the calls, by which readers are spread. Begins anywhere: the clients of many processes begin alike.
     var turn = Int.random(in: 0..<1 << 16)
     var questions = 0
-    /// Of the last question that nobody answered; `nil` since somebody has.
-    var failure: ProgLogError?
   }
 
   let pool: ConnectionPool
@@ -31,7 +30,7 @@ final class Cluster: Sendable {
     self.state = Mutex(
       State(
         directory: ServerDirectory(seeds: configuration.seeds),
-        schedule: RefreshSchedule(interval: configuration.refreshInterval)))
+        schedule: RefreshSchedule(interval: configuration.refreshInterval), discovery: Discovery(configuration)))
   }
 
   // MARK: Finding a server
@@ -65,15 +64,21 @@ final class Cluster: Sendable {
   private static let lookAgain = Duration.milliseconds(100)
 
   private func checkDiscovery(since start: Instant, at now: Instant) throws(ProgLogError) {
-    guard let limit = self.configuration.discoveryTimeout, now >= start + limit else { return }
-    let failure = self.state.withLock { $0.directory.servers.isEmpty ? $0.failure : nil }
+    let failure = self.state.withLock {
+      $0.directory.servers.isEmpty ? $0.discovery.reasonToGiveUp(after: now - start) : nil
+    }
     if let failure { throw failure }
   }
 
   /// What a call waits for, in words.
   private func absence(of route: Route) -> String {
     self.state.withLock { state in
-      let because = state.failure.map { " (\($0))" } ?? ""
+      let because =
+        switch state.discovery.failure?.cause {
+        case nil: ""
+        case .deadlineExceeded: " (no answer yet)"
+        case let cause?: " (\(cause))"
+        }
       if state.directory.servers.isEmpty {
         let seeds = state.directory.seeds.map(\.description).joined(separator: ", ")
         return "a server of the cluster to answer at \(seeds)\(because)"
@@ -136,7 +141,7 @@ final class Cluster: Sendable {
   ///   the time for that, or `CancellationError`.
   func servers(since start: Instant, until end: Instant) async throws -> [ClusterServer] {
     while true {
-      if case .success(let answer) = await self.ask() { return answer.servers }
+      if case .success(let answer) = await self.ask(until: end) { return answer.servers }
       try Task.checkCancellation()
       try self.checkDiscovery(since: start, at: .now)
       guard .now < end else {
@@ -146,12 +151,16 @@ final class Cluster: Sendable {
     }
   }
 
-  private func ask() async -> Result<ServerQuestion.Answer, ProgLogError> {
-    let (candidates, known) = self.state.withLock { state in
+  private func ask(until end: Instant? = nil) async -> Result<ServerQuestion.Answer, Discovery.Failure> {
+    let (candidates, known, patience) = self.state.withLock { state in
       state.questions += 1
-      return (state.directory.candidates(turn: state.questions, at: .now), Set(state.directory.servers))
+      let known = Set(state.directory.servers)
+      // Once servers are known, a long question would only delay the news that they are back.
+      let patience = known.isEmpty ? state.discovery.patience : self.configuration.attemptTimeout
+      return (state.directory.candidates(turn: state.questions, at: .now), known, patience)
     }
-    let question = ServerQuestion(pool: self.pool, known: known, timeout: self.configuration.attemptTimeout)
+    let timeout = end.map { max(min(patience, $0 - .now), Self.lookAgain) } ?? patience
+    let question = ServerQuestion(pool: self.pool, known: known, timeout: timeout)
     let answer = await question.ask(candidates)
     let (hasChanged, addresses) = self.state.withLock { state in
       let before = state.directory.generation
@@ -159,10 +168,9 @@ final class Cluster: Sendable {
       case .success(let answer):
         state.directory.learn(answer.servers)
         state.directory.succeeded(answer.teller)
-        state.failure =
-          answer.servers.isEmpty
-          ? .unavailable(address: answer.teller.description, cause: "it is not in a cluster") : nil
-      case .failure(let error): state.failure = error
+        let alone = ProgLogError.unavailable(address: answer.teller.description, cause: "it is not in a cluster")
+        state.discovery.asked(failure: answer.servers.isEmpty ? Discovery.Failure(cause: alone) : nil)
+      case .failure(let failure): state.discovery.asked(failure: failure)
       }
       let hasChanged = state.directory.generation != before
       state.schedule.asked(at: .now, changed: hasChanged)

@@ -27,7 +27,7 @@ struct ServerQuestion: Sendable {
   let timeout: Duration
 
   /// - Returns: the first answer that names somebody, else an empty one, else why there is none.
-  func ask(_ candidates: [NodeAddress]) async -> Result<Answer, ProgLogError> {
+  func ask(_ candidates: [NodeAddress]) async -> Result<Answer, Discovery.Failure> {
     await withTaskGroup(of: Event.self) { group in
       var waiting = candidates[...]
       var targets: [ConnectionPool.Target] = []
@@ -35,6 +35,7 @@ struct ServerQuestion: Sendable {
       var underWay = 0
       var loner: NodeAddress?
       var failure: ProgLogError?
+      var hasTimedOut = false
       func next() {
         while let target = targets.popLast() {
           guard asked.insert(target).inserted else { continue }
@@ -66,14 +67,16 @@ struct ServerQuestion: Sendable {
           group.cancelAll()
           return .success(Answer(servers: servers, teller: teller))
         case .answer(_, let teller): loner = teller
-        case .failure(let error): failure = failure ?? error
+        case .failure(let error):
+          failure = failure ?? error
+          if case .deadlineExceeded = error { hasTimedOut = true }
         }
         underWay -= 1
         next()
       }
       group.cancelAll()
       if let loner { return .success(Answer(servers: [], teller: loner)) }
-      return .failure(failure ?? .closed)
+      return .failure(Discovery.Failure(cause: failure ?? .closed, hasTimedOut: hasTimedOut))
     }
   }
 
