@@ -11,7 +11,8 @@ import kafka
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewPartitions, NewTopic, OffsetSpec
 
-from kafka_support import BROKERS, CODECS, HOSTS, PATIENCE, eventually, logctl, new_topic, only, read, settings, unique, values, write
+from kafka_support import (BROKERS, CODECS, HOSTS, PATIENCE, eventually, logctl, new_topic, only, python_consumer, read, settings, unique,
+                           values, write)
 
 # Long enough that clients compress it.
 TEXT = b"text " * 100
@@ -51,8 +52,8 @@ class Libraries(unittest.TestCase):
                 producer.send(topic, TEXT, timestamp_ms=1000 + number).get(PATIENCE)
                 end()
             producer.close()
-        consumer = kafka.KafkaConsumer(topic, bootstrap_servers=BROKERS, group_id=topic, auto_offset_reset="earliest",
-                                       isolation_level="read_committed", consumer_timeout_ms=PATIENCE * 1000)
+        consumer = python_consumer(topic, group_id=topic, auto_offset_reset="earliest", isolation_level="read_committed",
+                                   consumer_timeout_ms=PATIENCE * 1000)
         self.assertEqual([(m.offset, m.value) for _, m in zip(CODECS, consumer)], [(offset, TEXT) for offset in (2, 6, 10, 14)])
         place = kafka.TopicPartition(topic, 0)
         self.assertEqual(consumer.offsets_for_times({place: 1001})[place][:2], (6, 1001))
@@ -66,7 +67,7 @@ class Libraries(unittest.TestCase):
             producer.close()
         self.assertEqual([(m.key(), m.value(), m.timestamp()[1]) for m in read(topic)[0]], [(b"old", TEXT, 7)] * 4)
         write(topic, [TEXT, None], compression_type="zstd")
-        consumer = kafka.KafkaConsumer(topic, auto_offset_reset="earliest", consumer_timeout_ms=PATIENCE * 1000, **old)
+        consumer = python_consumer(topic, auto_offset_reset="earliest", consumer_timeout_ms=PATIENCE * 1000, **old)
         self.assertEqual([(m.key, m.value) for _, m in zip(range(6), consumer)], [(b"old", TEXT)] * 4 + [(None, TEXT), (None, None)])
         consumer.close()
 

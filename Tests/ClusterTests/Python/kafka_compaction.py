@@ -9,7 +9,7 @@ import sys
 import kafka
 from confluent_kafka import Producer
 
-from kafka_support import BROKERS, PATIENCE, logctl, read, settings
+from kafka_support import PATIENCE, logctl, python_consumer, read, settings
 
 KEYS, FIRST, END = map(int, sys.argv[1:])
 PARTITIONS = 2
@@ -44,7 +44,7 @@ def write():
 
 
 def read_with_kafka_python():
-    consumer, places = kafka.KafkaConsumer(bootstrap_servers=BROKERS), [kafka.TopicPartition("prices", p) for p in range(PARTITIONS)]
+    consumer, places = python_consumer(), [kafka.TopicPartition("prices", p) for p in range(PARTITIONS)]
     consumer.assign(places)
     consumer.seek_to_beginning()
     ends = consumer.end_offsets(places)

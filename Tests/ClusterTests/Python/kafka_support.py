@@ -6,6 +6,7 @@ import time
 import uuid
 
 import confluent_kafka
+import kafka
 from confluent_kafka.admin import AdminClient, NewTopic
 
 BROKERS = os.environ["BROKERS"]
@@ -17,6 +18,12 @@ PATIENCE = 120
 
 def settings(**more):
     return {"bootstrap.servers": BROKERS, "log_level": 0, **{name.replace("_", "."): value for name, value in more.items()}}
+
+
+def python_consumer(*topics, **more):
+    """A consumer of kafka-python. Its 3.0 forgets to ask about a topic that is named while its first request for metadata is under
+    way, whatever the broker, and would then wait five minutes for the next one."""
+    return kafka.KafkaConsumer(*topics, **{"bootstrap_servers": BROKERS, "metadata_max_age_ms": 1000, **more})
 
 
 def unique(prefix="t"):
