@@ -5,6 +5,8 @@
 # sockets; and so have real processes, which would keep the processors from both, and nodes that watch each other by the clock.
 computing='^(SimulationTests|FuzzCorpusTests|RaftTests|CommitLogTests|CompressionTests|OperatorTests|AuthorizationTests|GossipTests)'
 processes='^ClusterTests'
+# Some sixty of them at once would keep each other waiting for longer than their clients wait, and finish no sooner.
+few_at_a_time=(--experimental-maximum-parallelization-width "$((3 * $(nproc)))")
 # Their clients are many, and would slow all other processes down.
 kafka='^ClusterTests\.ReplicationTests/KafkaTests'
 files='^(ArchiveTests|ClusterTests\.ReplicationTests/MergeTests)'
@@ -31,7 +33,7 @@ each_part() {
     "$1" client --filter "$client" &&
     "$1" servers --filter "$servers" &&
     say "real processes" &&
-    "$1" processes --filter "$processes" --skip "$kafka" --skip "$files" &&
+    "$1" processes --filter "$processes" --skip "$kafka" --skip "$files" "${few_at_a_time[@]}" &&
     "$1" files --filter "$files" &&
     "$1" kafka --filter "$kafka" &&
     say "gossip, and agents of Serf" &&
