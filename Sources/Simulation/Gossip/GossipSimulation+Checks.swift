@@ -62,10 +62,11 @@ extension GossipSimulation {
         throw failure(.resurrection, "n\(index) has n\(other) \(state) at \(incarnation), where it was \(old.state)")
       }
     }
-    if state == .dead, let left = nodes[other].leftAt, isCalm(since: left) {
+    let isSame = nodes[index].views[other]?.state == state
+    // If it was dead here already, that was in an earlier life.
+    if state == .dead, !isSame, let left = nodes[other].leftAt, isCalm(since: left) {
       throw failure(.leave, "n\(index) has n\(other) dead, which left")
     }
-    let isSame = nodes[index].views[other]?.state == state
     nodes[index].views[other] = SimulatedGossipNode.View(
       incarnation: incarnation, state: state, since: isSame ? nodes[index].views[other]?.since ?? now : now)
   }
@@ -160,8 +161,12 @@ extension GossipSimulation {
       guard let crashed = node.crashedAt, plan.isLossOnly, let reported = reporters[node.index], reported.isEmpty else {
         continue
       }
-      let known = nodes.contains { $0.isUp && $0.views[node.index] != nil }
-      if known { throw failure(.detection, "nobody reports n\(node.index), which crashed at \(crashed)") }
+      // Those who have had it dead since an earlier crash never saw it come back, and have nothing new to report.
+      let isKnown = nodes.contains { other in
+        guard other.isUp, let view = other.views[node.index] else { return false }
+        return view.state != .dead || view.since > crashed
+      }
+      if isKnown { throw failure(.detection, "nobody reports n\(node.index), which crashed at \(crashed)") }
     }
   }
 }

@@ -53,11 +53,12 @@ extension GossipSimulation {
 
   private mutating func crash(_ index: Int) {
     guard nodes[index].isUp else { return }
+    // One that crashes while it leaves may be reported as left, and never as failed.
+    reporters[index] = nodes[index].process == .leaving ? nil : []
     nodes[index].process = .down
     nodes[index].crashedAt = now
     nodes[index].leftAt = nil
     nodes[index].timerAt = nil
-    reporters[index] = []
   }
 
   private mutating func pause(_ index: Int, _ time: UInt64) {
