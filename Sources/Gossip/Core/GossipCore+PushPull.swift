@@ -130,7 +130,7 @@ extension GossipCore {
 
   private mutating func merge(_ state: PushPull) {
     for summary in state.members { merge(summary) }
-    serf.merge(state.userState)
+    serf.merge(state.userState) { [members] in members.record(of: $0)?.state == .alive }
   }
 
   private mutating func merge(_ summary: MemberSummary) {

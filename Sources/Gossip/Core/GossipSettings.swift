@@ -44,6 +44,9 @@ package struct GossipSettings: Sendable {
   package var recentIntentTimeout: Duration = .seconds(5 * 60)
   /// For so long a leave waits for each of its messages to go out.
   package var broadcastTimeout: Duration = .seconds(5)
+  /// A member that is still there this long after it was said to leave counts as alive again. A leave takes 11 s at most, and
+  /// the longest suspicion, among 1024 members, 72 s.
+  package var leavingTimeout: Duration = .seconds(120)
   /// For so long a node that has left stays, and answers probes of those who have not heard of it.
   package var leavePropagation: Duration = .seconds(1)
 

@@ -61,7 +61,7 @@ extension SerfLayer {
     member.statusTime = leave.time
     let previous = member.status
     switch previous {
-    case .alive: member.status = .leaving
+    case .alive: member.beginLeaving(at: now)
     case .failed:
       member.status = .left
       member.goneSince = now

@@ -7,7 +7,8 @@ extension SerfLayer {
       events: Dictionary(uniqueKeysWithValues: events.all.map { ($0.time, $0.messages) }), queryTime: queryClock.time)
   }
 
-  mutating func merge(_ bytes: [UInt8]) {
+  /// - Parameter isHealthy: whether memberlist has that member alive and not suspected.
+  mutating func merge(_ bytes: [UInt8], isHealthy: (MemberName) -> Bool) {
     guard let state = SerfCoding.decodeState(bytes) else {
       counters.malformed += 1
       return
@@ -16,7 +17,7 @@ extension SerfLayer {
     clock.witness(state.time.preceding)
     eventClock.witness(state.eventTime.preceding)
     queryClock.witness(state.queryTime.preceding)
-    mergeStatus(state)
+    mergeStatus(state, isHealthy: isHealthy)
     for (time, events) in state.events.sorted(by: { $0.key < $1.key }) {
       for var event in events {
         event.time = time
@@ -26,9 +27,11 @@ extension SerfLayer {
   }
 
   /// First who left. The time of the leave is not told, only the one that counted before: it was after.
-  private mutating func mergeStatus(_ state: SerfState) {
+  private mutating func mergeStatus(_ state: SerfState, isHealthy: (MemberName) -> Bool) {
     let left = Set(state.leftMembers)
-    for member in state.leftMembers {
+    // The sender may not know that a member is back. The times cannot show that, as a leave's grows with every exchange, and the
+    // member would not hear of the claim to refute it. So it counts only for those that look gone here too, and for this node.
+    for member in state.leftMembers where member == name || knows(member) && !isHealthy(member) {
       let time = state.statusTimes[member] ?? LamportTime(0)
       guard LamportClock.isPlausible(time) else { continue }
       _ = hear(LeaveIntent(time: time.following, member: member, prunes: false))
@@ -53,6 +56,8 @@ struct SerfMember: Hashable, Sendable {
   var status: MemberStatus
   /// Of the newest join or leave that counted.
   var statusTime: LamportTime
+  /// When its status last became `leaving`.
+  var leavingSince: GossipInstant?
   /// When it failed or left.
   var goneSince: GossipInstant?
   /// When it is to be forgotten: someone said that it leaves, and asked for that.
@@ -70,6 +75,11 @@ struct SerfMember: Hashable, Sendable {
   /// A state exchange cannot say "leaving": the receiver takes the time for that of a join. Given the time of the leave itself, it
   /// would ignore the leave as old news, and an agent of Serf would then list the member as failed.
   var exchangedStatusTime: LamportTime { status == .leaving ? statusTime.preceding : statusTime }
+
+  mutating func beginLeaving(at now: GossipInstant) {
+    status = .leaving
+    leavingSince = now
+  }
 
   var isGone: Bool { status == .left || status == .failed }
 

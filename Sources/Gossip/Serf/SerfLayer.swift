@@ -57,7 +57,7 @@ struct SerfLayer: Sendable {
       }
     } else if let intent = intents[record.name] {
       member.statusTime = intent.time
-      if intent.kind == .leave { member.status = .leaving }
+      if intent.kind == .leave { member.beginLeaving(at: now) }
     }
     put(member)
     report(.joined, member)
@@ -127,7 +127,17 @@ struct SerfLayer: Sendable {
     nextReap = now + settings.reapInterval
     intents.forget(olderThan: settings.recentIntentTimeout, at: now)
     ownQueries.removeAll { $0.end <= now }
+    expireLeaves()
     reap()
+  }
+
+  /// A member that is still there long after it was said to leave never heard that, so it cannot refute it.
+  private mutating func expireLeaves() {
+    for var member in members.values where member.status == .leaving && member.name != name {
+      guard let since = member.leavingSince, now.since(since) > settings.leavingTimeout else { continue }
+      member.status = .alive
+      put(member)
+    }
   }
 
   private mutating func reap() {

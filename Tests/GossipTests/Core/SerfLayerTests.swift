@@ -142,6 +142,7 @@ struct SerfLayerTests {
   @Test("Serf's state is merged: times, who left, recent events; and told")
   func state() {
     var member = TestMember(knowing: ["b", "c"])
+    member.hear(.suspect(.of("c", 1, by: "b")))
     var state = SerfState.nothing
     state.time = LamportTime(20)
     state.statusTimes = ["b": LamportTime(7), "c": LamportTime(9)]
@@ -158,6 +159,29 @@ struct SerfLayerTests {
     #expect(told.statusTimes["b"] == LamportTime(7) && told.statusTimes["c"] == LamportTime(9))
     #expect(told.events == state.events)
     #expect(member.core.serf.eventQueue.isEmpty)
+  }
+
+  @Test("a state that has not heard of a member's return does not make it leave again")
+  func staleLeave() {
+    var member = TestMember(knowing: ["healthy", "failed"])
+    member.hear(.dead(.of("failed", 1, by: "healthy")))
+    var state = SerfState.nothing
+    state.leftMembers = ["a", "healthy", "failed", "unknown"]
+    for name in state.leftMembers { state.statusTimes[name] = LamportTime(9) }
+    member.step(.stateOffered(.of([], serf: state), StreamID(number: 1)))
+    member.hear(.alive(.of("unknown", 2)))
+    #expect(["a", "healthy", "failed", "unknown"].map(member.status) == [.alive, .alive, .left, .alive])
+    #expect(member.core.serf.intentQueue.messages.map(\.text) == ["join a at 11"])
+  }
+
+  @Test("a member that was said to leave and stays for two minutes is alive again")
+  func leaveExpires() {
+    var member = TestMember(knowing: ["b"])
+    member.hear(leave("b", 5))
+    member.passAnsweringOthers(.seconds(119), except: "")
+    #expect(member.status(of: "b") == .leaving)
+    member.passAnsweringOthers(.seconds(20), except: "")
+    #expect(member.status(of: "b") == .alive)
   }
 
   @Test("a leave still counts after a state exchange with someone who knew of it", arguments: ["a", "c"])
