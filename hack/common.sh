@@ -2,6 +2,7 @@
 # What the scripts of this folder share. Sourced, never run; changes to the root of the repository.
 
 cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit
+export PATH=$PATH:$PWD/.venv/bin # where hack/deps puts Helm if the host has none
 
 say() { printf '\n==> %s\n' "$*"; }
 die() { printf '%s: error: %s\n' "$(basename "$0")" "$*" >&2; exit 1; }
