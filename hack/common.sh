@@ -1,19 +1,32 @@
 # shellcheck shell=bash
 # What the scripts of this folder share. Sourced, never run; changes to the root of the repository.
+#
+# `make run` sources it on a Mac too, so it keeps to bash 3.2 and to POSIX's programs (hack/test-scripts).
 
+case $0 in /*) script=$0 ;; *) script=$PWD/$0 ;; esac # for usage, after the change of folder
 cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit
-export PATH=$PATH:$PWD/.venv/bin # where hack/deps puts Helm if the host has none
+export PATH="$PATH:$PWD/.venv/bin" # where hack/deps puts Helm if the host has none
 
 say() { printf '\n==> %s\n' "$*"; }
 die() { printf '%s: error: %s\n' "$(basename "$0")" "$*" >&2; exit 1; }
 
 # Prints the comment at the head of the calling script: its manual.
-usage() { sed -n '2,/^[^#]/{s/^# \{0,1\}//;t print;q;:print;p}' "$script"; exit "${1:-0}"; }
-# shellcheck disable=SC2034  # read by usage, after the change of folder
-script=$(realpath "$0" 2>/dev/null || realpath "$OLDPWD/$0")
+usage() { awk 'NR == 1 { next } !/^#/ { exit } { sub(/^# ?/, ""); print }' "$script"; exit "${1:-0}"; }
 
-# A client without an engine behind it is common: ask the engine.
-engine_answers() { command -v "$1" >/dev/null && timeout 20 "$1" info >/dev/null 2>&1; }
+# within SECONDS COMMAND...: fails if COMMAND does, or if it takes longer. A Mac has no timeout(1).
+within() {
+  local deadline=$((SECONDS + $1)) process; shift
+  "$@" &
+  process=$!
+  while kill -0 "$process" 2>/dev/null; do
+    [ $SECONDS -lt $deadline ] || kill -KILL "$process" 2>/dev/null || true
+    sleep 0.05
+  done
+  wait "$process"
+}
+
+# A client without an engine behind it is common: ask the engine. One that is starting may not answer at all.
+engine_answers() { command -v "$1" >/dev/null && within "${ENGINE_SECONDS:-20}" "$1" info >/dev/null 2>&1; }
 
 # The first container engine that answers, or none.
 container_engine() {
@@ -23,3 +36,6 @@ container_engine() {
   done
   echo none
 }
+
+# The tag of the images that the charts install unless they are told another.
+chart_version() { sed -n 's/^appVersion: "\{0,1\}\([^"]*\).*/\1/p' charts/proglog-operator/Chart.yaml; }
