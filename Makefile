@@ -2,11 +2,10 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help deps build run stop test test-long test-upgrade crash cluster-faults scale simulate fuzz sanitize bench proto manifests format lint image build-docker kube-up kube-down clean
+.PHONY: help deps build run stop check test test-release test-long test-upgrade crash cluster-faults scale simulate fuzz sanitize bench proto manifests format lint image build-docker kube-up kube-down clean
 
 # The parts of `make test`, in order.
-PARTS ?= unit kube
-TAG ?= dev
+PARTS ?= unit scripts kube
 # Inputs to each target of `make fuzz`.
 RUNS ?= 10000000
 
@@ -19,21 +18,27 @@ deps: ## Install what building and testing need (apt packages, .venv); run and t
 	@hack/deps
 
 build: ## Build logd, logctl and proglog-operator for release, into .build/release
-	hack/build logd logctl proglog-operator
+	hack/build
 
 run: ## Start a Kubernetes, install the operator, make a log, produce and consume
-	@hack/deps --run
 	@hack/run
 
 stop: ## End what 'make run' started
 	@hack/run --stop
 
-test: deps ## Run all tests; PARTS="unit kube" chooses, FILTER=REGEX narrows
+check: deps ## Run the tests that changed files can affect, without real clusters; BASE=COMMIT to compare with
+	@hack/test changed
+
+test: deps ## Run all tests; PARTS="unit scripts kube" chooses, FILTER=REGEX narrows
 	@hack/test $(PARTS)
+
+test-release: deps ## Run the tests of real processes and pods against the programs of 'make build'; PARTS="programs kube"
+	@CONFIGURATION=release hack/test $(filter-out scripts,$(PARTS:unit=programs))
 
 test-long: ## Run the tests in full, then all that repeats for hours: what a release has to pass
 	@hack/deps --all
 	PROGLOG_LONG_TESTS=1 hack/test $(PARTS)
+	$(MAKE) test-release
 	$(MAKE) simulate WHAT=log SEEDS=20000
 	$(MAKE) simulate WHAT=cluster SEEDS=100000
 	$(MAKE) simulate WHAT=merge SEEDS=100000
@@ -46,14 +51,12 @@ test-upgrade: ## Test the way from an earlier release of the servers, FROM=COMMI
 	@hack/test-upgrade $(or $(FROM),$(error FROM=COMMIT names the earlier release))
 
 crash: ## Kill a server under load, ROUNDS times (default 200), and look for lost records
-	hack/quick build --build-tests
-	PROGLOG_CRASH_ROUNDS=$(or $(ROUNDS),200) hack/quick run-tests --filter ClusterTests.CrashTests
+	PROGLOG_CRASH_ROUNDS=$(or $(ROUNDS),200) hack/quick test --filter ClusterTests.CrashTests
 
 cluster-faults: ## Kill, stop, cut off, fill and wipe nodes of clusters under load, ROUNDS times each (default 100); SEED=N
-	hack/build logd
-	hack/quick build --build-tests
-	PROGLOG_LOGD=$(CURDIR)/.build/release/logd PROGLOG_CLUSTER_ROUNDS=$(or $(ROUNDS),100) \
-		$(if $(SEED),PROGLOG_CLUSTER_SEED=$(SEED)) hack/quick run-tests --filter ClusterTests.ReplicationTests
+	hack/build
+	PROGLOG_PROGRAMS=$(CURDIR)/.build/release PROGLOG_CLUSTER_ROUNDS=$(or $(ROUNDS),100) \
+		$(if $(SEED),PROGLOG_CLUSTER_SEED=$(SEED)) hack/quick test --filter ClusterTests.ReplicationTests
 
 scale: ## Measure the operator with RESOURCES ProgLogs (default 1000) at rest for SECONDS (default 600), and after a 410
 	@hack/scale $(or $(RESOURCES),1000) $(or $(SECONDS),600)
@@ -69,7 +72,7 @@ endif
 
 bench: ## Build and run the benchmarks; BENCH="NAME..." chooses
 	@hack/deps --all
-	hack/build logd logctl EchoServer Benchmarks
+	hack/build proglog EchoServer Benchmarks
 	sync # what the build has left for the disk to write would be measured
 	.build/release/Benchmarks $(BENCH)
 
@@ -86,17 +89,16 @@ manifests: ## Generate manifests/ and the chart's resource definition from their
 	@hack/manifests
 
 format: ## Format the Swift code in place
-	find Package.swift Sources Tests Fuzzing -name '*.swift' -not -path '*/Generated/*' -print0 | xargs -0 swift format --in-place
+	find Package.swift Sources Tests Fuzzing Benchmarks -name '*.swift' -not -path '*/Generated/*' -print0 | xargs -0 swift format --in-place
 
-lint: ## Check format, generated files, charts and scripts
+lint: deps ## Check format, generated files, charts and scripts
 	@hack/lint
 
-image: ## Build the images; without a container engine into .build/images; TAG=dev
-	@hack/image --tag $(TAG)
+image: ## Build the images; without a container engine into .build/images; TAG is the charts' unless set
+	@hack/image $(if $(TAG),--tag $(TAG))
 
 build-docker: ## Build the images with Docker
-	docker build --target logd --tag proglog/logd:$(TAG) .
-	docker build --target operator --tag proglog/operator:$(TAG) .
+	@hack/image --engine docker $(if $(TAG),--tag $(TAG))
 
 kube-up: ## Start the one-node Kubernetes of hack/kube
 	@hack/kube/up

@@ -8,6 +8,9 @@ let buildsFuzzers = Context.environment["PROGLOG_FUZZERS"] != nil
 let buildsTraces = Context.environment["PROGLOG_TRACES"] != nil
 /// `hack/build` sets this. It turns off the run-time checks of exclusive access in the dependencies; our own code keeps them.
 let buildsRelease = Context.environment["PROGLOG_RELEASE"] != nil
+/// `hack/quick` and `hack/build` set this to `all`, or to names of targets with commas between them. Only those and their
+/// dependencies are declared then: SwiftPM links all test targets into one program, and wants the folder of every target.
+let chosenTargets = Context.environment["PROGLOG_ONLY"].map { $0.split(separator: ",").map(String.init) }
 
 /// One set of rules for every target of ours: Swift 6 mode, the upcoming features, and no warnings.
 let swiftSettings: [SwiftSetting] =
@@ -21,7 +24,7 @@ let swiftSettings: [SwiftSetting] =
   ] + (buildsFuzzers ? [.unsafeFlags(["-sanitize=fuzzer,address"])] : [])
   + (buildsRelease ? [.unsafeFlags(["-Xfrontend", "-enforce-exclusivity=checked"])] : [])
 
-/// The executables, each a few lines in Sources/Programs around libraries. The images have `proglog`, which is all three in one file.
+/// The executables, each a few lines in Sources/Programs around libraries. Our scripts build `proglog`, which is all three in one file.
 let programs: [(product: String, target: String, libraries: [Target.Dependency])] = [
   ("logd", "LogdMain", ["Logd"]),
   ("logctl", "LogctlMain", ["Logctl"]),
@@ -119,47 +122,79 @@ let traceTargets: [Target] =
       swiftSettings: swiftSettings + [.define("TRACE_PROGRAM")])
   ] : []
 
-let package = Package(
-  name: "proglog",
-  platforms: [.macOS(.v15)],
-  products: [.library(name: "ProgLogClient", targets: ["ProgLogClient"])]
-    + programs.map { .executable(name: $0.product, targets: [$0.target]) },
-  dependencies: [
-    // A double-ended queue that does not move its elements.
-    .package(url: "https://github.com/apple/swift-collections", from: "1.6.0"),
-    // Event loops and byte buffers: everything that touches a socket.
-    .package(url: "https://github.com/apple/swift-nio", from: "2.101.2"),
-    // HTTP/2 framing, flow control and HPACK under the gRPC server.
-    .package(url: "https://github.com/apple/swift-nio-http2", from: "1.46.0"),
-    // TLS.
-    .package(url: "https://github.com/apple/swift-nio-ssl", from: "2.37.6"),
-    // X.509: certificates are made, read and verified with it.
-    .package(url: "https://github.com/apple/swift-certificates", from: "1.21.1"),
-    .package(url: "https://github.com/apple/swift-asn1", from: "1.7.4"),
-    // Keys of certificates, the encryption of gossip, and SCRAM.
-    .package(url: "https://github.com/apple/swift-crypto", from: "4.5.2"),
-    // Messages of the public APIs. No traits: its optional helpers pull in the whole of Foundation.
-    .package(url: "https://github.com/apple/swift-protobuf", from: "1.39.0", traits: []),
-    // The client side of gRPC; the server's is RPCServer, see docs/architecture.md.
-    .package(url: "https://github.com/grpc/grpc-swift-2", from: "2.4.3"),
-    .package(url: "https://github.com/grpc/grpc-swift-nio-transport", from: "2.9.2"),
-    .package(url: "https://github.com/grpc/grpc-swift-protobuf", from: "2.4.1"),
-    // Command lines with help that teaches.
-    .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),
-    // The interfaces for logs, metrics and traces that every library here speaks.
-    .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),
-    .package(url: "https://github.com/apple/swift-metrics", from: "2.13.0"),
-    .package(url: "https://github.com/apple/swift-distributed-tracing", from: "1.7.3"),
-    // Start order, signals and graceful stop.
-    .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.13.0"),
-    // The HTTP/JSON API and the ops endpoints. One trait only: SwiftPM passes several in a random order, and rebuilds when that changes.
-    .package(url: "https://github.com/hummingbird-project/hummingbird", from: "2.28.1", traits: ["FullFoundation"]),
-    // The operator's way to the Kubernetes API, and the archive's to S3.
-    .package(url: "https://github.com/swift-server/async-http-client", from: "1.37.0"),
-    // Configuration files and kubeconfig.
-    .package(url: "https://github.com/jpsim/Yams", from: "6.2.2"),
-  ],
-  targets: [
+/// A package of others, and the version of it that is tested.
+struct Library {
+  let repository: String
+  let version: Version
+  /// Any one of its products.
+  let product: String
+  let traits: Set<Package.Dependency.Trait>
+
+  init(_ repository: String, _ version: Version, product: String, traits: Set<Package.Dependency.Trait> = [.defaults]) {
+    (self.repository, self.version, self.product, self.traits) = (repository, version, product, traits)
+  }
+
+  var url: String { "https://github.com/\(repository)" }
+
+  /// Names the package without building it. SwiftPM warns of a package that no target names.
+  var mention: Target.Dependency {
+    .product(name: product, package: String(repository.split(separator: "/")[1]), condition: .when(platforms: [.wasi]))
+  }
+}
+
+let libraries: [Library] = [
+  // A double-ended queue that does not move its elements.
+  Library("apple/swift-collections", "1.6.0", product: "DequeModule"),
+  // Event loops and byte buffers: everything that touches a socket.
+  Library("apple/swift-nio", "2.101.2", product: "NIOCore"),
+  // HTTP/2 framing, flow control and HPACK under the gRPC server.
+  Library("apple/swift-nio-http2", "1.46.0", product: "NIOHTTP2"),
+  // TLS.
+  Library("apple/swift-nio-ssl", "2.37.6", product: "NIOSSL"),
+  // X.509: certificates are made, read and verified with it.
+  Library("apple/swift-certificates", "1.21.1", product: "X509"),
+  Library("apple/swift-asn1", "1.7.4", product: "SwiftASN1"),
+  // Keys of certificates, the encryption of gossip, and SCRAM.
+  Library("apple/swift-crypto", "4.5.2", product: "Crypto"),
+  // Messages of the public APIs. No traits: its optional helpers pull in the whole of Foundation.
+  Library("apple/swift-protobuf", "1.39.0", product: "SwiftProtobuf", traits: []),
+  // The client side of gRPC; the server's is RPCServer, see docs/architecture.md.
+  Library("grpc/grpc-swift-2", "2.4.3", product: "GRPCCore"),
+  Library("grpc/grpc-swift-nio-transport", "2.9.2", product: "GRPCNIOTransportHTTP2Posix"),
+  Library("grpc/grpc-swift-protobuf", "2.4.1", product: "GRPCProtobuf"),
+  // Command lines with help that teaches.
+  Library("apple/swift-argument-parser", "1.8.2", product: "ArgumentParser"),
+  // The interfaces for logs, metrics and traces that every library here speaks.
+  Library("apple/swift-log", "1.16.2", product: "Logging"),
+  Library("apple/swift-metrics", "2.13.0", product: "CoreMetrics"),
+  Library("apple/swift-distributed-tracing", "1.7.3", product: "Tracing"),
+  // Start order, signals and graceful stop.
+  Library("swift-server/swift-service-lifecycle", "2.13.0", product: "ServiceLifecycle"),
+  // The HTTP/JSON API and the ops endpoints. One trait only: SwiftPM passes several in a random order, and rebuilds when that changes.
+  Library("hummingbird-project/hummingbird", "2.28.1", product: "Hummingbird", traits: ["FullFoundation"]),
+  // The operator's way to the Kubernetes API, and the archive's to S3.
+  Library("swift-server/async-http-client", "1.37.0", product: "AsyncHTTPClient"),
+  // Configuration files and kubeconfig.
+  Library("jpsim/Yams", "6.2.2", product: "Yams"),
+]
+
+/// What those depend on. Listed only to be pinned.
+let indirectLibraries: [Library] = [
+  Library("apple/swift-algorithms", "1.2.1", product: "Algorithms"),
+  Library("apple/swift-async-algorithms", "1.1.4", product: "AsyncAlgorithms"),
+  Library("apple/swift-atomics", "1.3.0", product: "Atomics"),
+  Library("apple/swift-configuration", "1.4.0", product: "Configuration", traits: []),
+  Library("apple/swift-http-structured-headers", "1.7.0", product: "StructuredFieldValues"),
+  Library("apple/swift-http-types", "1.8.0", product: "HTTPTypes"),
+  Library("apple/swift-nio-extras", "1.35.2", product: "NIOExtras"),
+  Library("apple/swift-nio-transport-services", "1.28.0", product: "NIOTransportServices"),
+  Library("apple/swift-numerics", "1.1.1", product: "RealModule"),
+  Library("apple/swift-service-context", "1.5.1", product: "ServiceContextModule"),
+  Library("apple/swift-system", "1.8.1", product: "SystemPackage"),
+]
+
+let allTargets: [Target] =
+  [
     .systemLibrary(name: "CZlib", providers: [.apt(["zlib1g-dev"])]),
     .target(name: "Compression", dependencies: ["CZlib", nioCore], swiftSettings: swiftSettings),
     // The codecs of Kafka's clients, by their own libraries.
@@ -208,7 +243,7 @@ let package = Package(
     .target(
       name: "TraceExport",
       dependencies: [
-        "Compression", "Telemetry", tracing, logging, metrics, grpcCore, grpcTransport, asyncHTTPClient,
+        "Basics", "Compression", "Telemetry", tracing, logging, metrics, grpcCore, grpcTransport, asyncHTTPClient,
         nioCore, nioHTTP1, nioSSL, serviceLifecycle,
       ], swiftSettings: swiftSettings),
     .target(
@@ -350,6 +385,42 @@ let package = Package(
     // A real API server, real pods; run by `make test` with a cluster.
     .testTarget(
       name: "KubernetesTests", dependencies: ["KubernetesClient", "TestSupport", logging], swiftSettings: swiftSettings),
-  ] + programTargets + fuzzTargets + traceTargets,
+  ] + programTargets + fuzzTargets + traceTargets
+
+/// The named targets and all that they depend on.
+func targets(neededBy names: [String], among all: [Target]) -> [Target] {
+  // `proglog` stands in for the other three programs, and linking takes time.
+  if names == ["all"] { return all.filter { target in !programs.dropLast().contains { $0.target == target.name } } }
+  var (needed, pending) = (Set<String>(), names)
+  while let name = pending.popLast() {
+    guard needed.insert(name).inserted else { continue }
+    guard let target = all.first(where: { $0.name == name }) else {
+      fatalError("PROGLOG_ONLY: there is no target \(name)")
+    }
+    for case .byNameItem(let dependency, _) in target.dependencies { pending.append(dependency) }
+  }
+  return all.filter { needed.contains($0.name) }
+}
+
+let declaredTargets = chosenTargets.map { targets(neededBy: $0, among: allTargets) } ?? allTargets
+let isDeclared = Set(declaredTargets.map(\.name)).contains
+
+// Our own builds take exactly the tested versions: a new deprecation would fail them, and a release must be what was tested. A
+// program that uses the client library may take later ones.
+let pinned = chosenTargets == nil ? nil : libraries + indirectLibraries
+if let pinned, let target = declaredTargets.last {
+  var named: Set<String> = []
+  for case .productItem(let product, _, _, _) in target.dependencies { named.insert(product) }
+  target.dependencies += pinned.filter { !named.contains($0.product) }.map(\.mention)
+}
+
+let package = Package(
+  name: "proglog",
+  platforms: [.macOS(.v15)],
+  products: (isDeclared("ProgLogClient") ? [.library(name: "ProgLogClient", targets: ["ProgLogClient"])] : [])
+    + programs.filter { isDeclared($0.target) }.map { .executable(name: $0.product, targets: [$0.target]) },
+  dependencies: pinned?.map { .package(url: $0.url, exact: $0.version, traits: $0.traits) }
+    ?? libraries.map { .package(url: $0.url, from: $0.version, traits: $0.traits) },
+  targets: declaredTargets,
   swiftLanguageModes: [.v6]
 )

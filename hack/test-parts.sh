@@ -20,26 +20,29 @@ timed='^(OperatorTests\.(ControllerTests|LeaderTests)|AuthorizationTests\.Reload
 crashes='^OperatorTests\.OperatorCrashTests'
 gossip='^GossipTests\.(GossipNodeTests|RefusalTests|SerfInteroperationTests|StockAgentTests)'
 
-# each_part RUN: calls RUN with a part's name and the arguments that choose its tests, part after part. Ends where one fails.
-# With FILTER in the environment, the tests that match it are one part.
+# each_part RUN: calls RUN with a part's name and the arguments that choose its tests, part after part. RUN notes a failure and
+# returns, for one failure must not hide the next. With FILTER in the environment, the tests that match it are one part.
 each_part() {
   if [ -n "${FILTER:-}" ]; then
     "$1" unit --skip '^KubernetesTests' --filter "$FILTER"
     return
   fi
   say "unit tests, over sockets too"
-  "$1" unit --skip '^KubernetesTests' --skip "$computing" --skip "$processes" --skip "$servers" --skip "$files" \
-    --skip "$client" &&
-    "$1" client --filter "$client" &&
-    "$1" servers --filter "$servers" &&
-    say "real processes" &&
-    "$1" processes --filter "$processes" --skip "$kafka" --skip "$files" "${few_at_a_time[@]}" &&
-    "$1" files --filter "$files" &&
-    "$1" kafka --filter "$kafka" &&
-    say "gossip, and agents of Serf" &&
-    "$1" gossip --filter "$gossip" &&
-    say "logic, simulations and the corpus of the fuzzers" &&
-    "$1" timed --filter "$timed" &&
-    "$1" logic --filter "$computing" --skip "$gossip" --skip "$timed" --skip "$crashes" &&
-    "$1" crashes --filter "$crashes"
+  "$1" unit --skip '^KubernetesTests' --skip "$computing" --skip "$processes" --skip "$servers" --skip "$files" --skip "$client"
+  "$1" client --filter "$client"
+  "$1" servers --filter "$servers"
+  each_part_of_processes "$1"
+  say "gossip, and agents of Serf"
+  "$1" gossip --filter "$gossip"
+  say "logic, simulations and the corpus of the fuzzers"
+  "$1" timed --filter "$timed"
+  "$1" logic --filter "$computing" --skip "$gossip" --skip "$timed" --skip "$crashes"
+  "$1" crashes --filter "$crashes"
+}
+
+each_part_of_processes() {
+  say "real processes"
+  "$1" processes --filter "$processes" --skip "$kafka" --skip "$files" "${few_at_a_time[@]}"
+  "$1" files --filter "$files"
+  "$1" kafka --filter "$kafka"
 }

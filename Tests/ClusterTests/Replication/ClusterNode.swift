@@ -78,7 +78,7 @@ final class ClusterNode: Sendable {
       flags.append("--allow-plaintext-on-network")
     }
     let child = try launch(
-      environment["PROGLOG_PLANTED_BUG"] == nil ? Self.program : Products.path("logd"),
+      environment["PROGLOG_PLANTED_BUG"] == nil ? Products.path("logd") : Products.builtWithTests("logd"),
       flags + arguments + more, environment: environment)
     life.withLock {
       if let last = $0.child { $0.former = String(($0.former + last.errors).suffix(Self.keptLogBytes)) }
@@ -86,8 +86,6 @@ final class ClusterNode: Sendable {
     }
   }
 
-  /// `make cluster-faults` names a release build; what an environment plants is in debug builds alone.
-  private static let program = ProcessInfo.processInfo.environment["PROGLOG_LOGD"] ?? Products.path("logd")
   private static let keptLogBytes = 16 << 10
 
   /// Starts a program where the node is.
