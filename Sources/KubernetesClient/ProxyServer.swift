@@ -1,4 +1,4 @@
-import FoundationEssentials
+import Basics
 import Glibc
 
 /// An HTTP proxy, through which the API server is reached by CONNECT.
@@ -26,12 +26,8 @@ package struct ProxyServer: Sendable, Hashable {
 
   /// Reads `http://user:password@host:3128`; nil for anything else, proxies over TLS or SOCKS among it.
   init?(_ text: String) {
-    guard let address = ServerAddress(text), !address.usesTLS, let url = URL(string: text) else { return nil }
-    host = address.host
-    port = address.port
-    if let user = url.user(percentEncoded: false), !user.isEmpty {
-      login = Login(user: user, password: url.password(percentEncoded: false) ?? "")
-    }
+    guard let url = HTTPURL(text), !url.usesTLS else { return nil }
+    self.init(host: url.host, port: url.port, login: url.login.map { Login(user: $0.user, password: $0.password) })
   }
 
   /// With the login: not for logs.

@@ -79,6 +79,20 @@ struct TraceTests {
     }
   }
 
+  @Test(
+    "--check-config names the collector of a valid endpoint, and none for a wrong one",
+    arguments: [
+      ("http://127.0.0.1:4319", "http://127.0.0.1:4319"), ("https://otel.example", "https://otel.example:443"),
+      ("http://[::1]:4319", "http://[::1]:4319"), ("otel.example:4318", nil), ("http://bücher.example", nil),
+    ] as [(String, String?)])
+  func checkedEndpoint(endpoint: String, origin: String?) async throws {
+    let result = try await run(
+      Products.path("logd"), ["--check-config"], environment: ["OTEL_EXPORTER_OTLP_ENDPOINT": endpoint])
+    let expected = origin.map { ["# Traces go to \($0)/v1/traces (http/protobuf)"] } ?? []
+    #expect(result.output.lines(containing: "Traces go to") == expected)
+    #expect(result.errors.contains("no traces are sent") == (origin == nil), "\(result.errors)")
+  }
+
   @Test("a collector that is not there costs nothing but the traces, and is told of once")
   func absentCollector() async throws {
     try await withCollector { ports, _, end in

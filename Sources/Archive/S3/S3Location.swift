@@ -1,3 +1,4 @@
+import Basics
 import FoundationEssentials
 
 /// A folder in a bucket, and the service that has it, by the variables of AWS's own tools.
@@ -15,12 +16,12 @@ package struct S3Location: Hashable, Sendable {
     var host: String
 
     init(_ text: String) throws(ArchiveError) {
-      guard let url = URLComponents(string: text), let scheme = url.scheme,
-        let usual = ["http": 80, "https": 443][scheme],
-        let name = url.encodedHost, !name.isEmpty, url.path.count <= 1, url.query == nil, url.user == nil
-      else { throw ArchiveError("\"\(text)\" is not a valid endpoint; write https://HOST or http://HOST:PORT") }
-      host = name + (url.port.flatMap { $0 == usual ? nil : ":\($0)" } ?? "")
-      origin = "\(scheme)://\(host)"
+      guard let url = HTTPURL(text), url.path.count <= 1, url.query == nil, url.login == nil else {
+        throw ArchiveError("\"\(text)\" is not a valid endpoint; write https://HOST or http://HOST:PORT")
+      }
+      let name = url.host.contains(":") ? "[\(url.host)]" : url.host
+      host = url.port == (url.usesTLS ? 443 : 80) ? name : "\(name):\(url.port)"
+      origin = "\(url.usesTLS ? "https" : "http")://\(host)"
     }
   }
 

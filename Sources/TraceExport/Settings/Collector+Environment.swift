@@ -1,25 +1,26 @@
-import FoundationEssentials
+import Basics
 
 extension Collector {
   /// Each variable has a name for all kinds of telemetry, and one for traces alone, which takes precedence.
-  init(_ variables: inout OpenTelemetryVariables) {
+  ///
+  /// - Returns: nil if the protocol or the endpoint is wrong. With a default in their place, spans and API keys would go to a
+  ///   destination that the user did not choose.
+  init?(_ variables: inout OpenTelemetryVariables) {
     encoding = .protobuf
-    if let name = variables["OTEL_EXPORTER_OTLP_TRACES_PROTOCOL"] ?? variables["OTEL_EXPORTER_OTLP_PROTOCOL"] {
-      if let known = Encoding(rawValue: name) {
-        encoding = known
-      } else {
+    if let (name, text) = variables.exporter("PROTOCOL") {
+      guard let known = Encoding(rawValue: text.lowercased()) else {
         let names = Encoding.allCases.map(\.rawValue).joined(separator: ", ")
-        variables.warn("OTEL_EXPORTER_OTLP_PROTOCOL", "unknown protocol '\(name)'; use one of \(names)")
+        variables.warn(name, "unknown protocol '\(text)', so no traces are sent; use one of \(names)")
+        return nil
       }
+      encoding = known
     }
     isSecure = false
     host = "localhost"
     port = encoding == .grpc ? 4317 : 4318
     path = "/v1/traces"
-    readEndpoint(&variables)
-    func value(_ suffix: String) -> String? {
-      variables["OTEL_EXPORTER_OTLP_TRACES_\(suffix)"] ?? variables["OTEL_EXPORTER_OTLP_\(suffix)"]
-    }
+    guard readEndpoint(&variables) else { return nil }
+    func value(_ suffix: String) -> String? { variables.exporter(suffix)?.value }
     authorities = value("CERTIFICATE")
     certificate = value("CLIENT_CERTIFICATE")
     privateKey = value("CLIENT_KEY")
@@ -29,7 +30,7 @@ extension Collector {
         "ignored, because certificate and OTEL_EXPORTER_OTLP_CLIENT_KEY must be set together")
       (certificate, privateKey) = (nil, nil)
     }
-    switch value("COMPRESSION") {
+    switch value("COMPRESSION")?.lowercased() {
     case "gzip"?: isCompressed = true
     case nil, "none"?: break
     case let name?: variables.warn("OTEL_EXPORTER_OTLP_COMPRESSION", "unknown compression '\(name)'; use gzip or none")
@@ -42,28 +43,29 @@ extension Collector {
       ?? variables.milliseconds("OTEL_EXPORTER_OTLP_TIMEOUT", atLeast: 1) ?? timeout
   }
 
-  private mutating func readEndpoint(_ variables: inout OpenTelemetryVariables) {
-    let own = "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"
-    let general = "OTEL_EXPORTER_OTLP_ENDPOINT"
-    let name = variables[own] == nil ? general : own
-    guard let text = variables[name] else { return }
+  /// - Returns: false if the endpoint is set and cannot be used.
+  private mutating func readEndpoint(_ variables: inout OpenTelemetryVariables) -> Bool {
+    guard let (name, text) = variables.exporter("ENDPOINT") else { return true }
     // gRPC clients also accept an address without a scheme.
     let hasScheme = text.contains("://")
     let isInsecure =
       variables.bool("OTEL_EXPORTER_OTLP_TRACES_INSECURE") || variables.bool("OTEL_EXPORTER_OTLP_INSECURE")
-    let url = hasScheme || encoding != .grpc ? text : "\(isInsecure ? "http" : "https")://\(text)"
-    guard let parts = URLComponents(string: url), let scheme = parts.scheme?.lowercased(),
-      scheme == "http" || scheme == "https", let host = parts.host, !host.isEmpty
-    else {
-      return variables.warn(
-        name, "'\(text)' is not a valid URL, such as http://collector:\(port); using http://localhost:\(port)")
+    guard let url = HTTPURL(hasScheme || encoding != .grpc ? text : "\(isInsecure ? "http" : "https")://\(text)") else {
+      // Without what may be a password.
+      let shown = text.contains("@") ? "the value" : "'\(text)'"
+      variables.warn(name, "\(shown) is not a valid URL, so no traces are sent; write it as http://collector:\(port)")
+      return false
     }
-    isSecure = scheme == "https"
-    self.host = host.hasPrefix("[") ? String(host.dropFirst().dropLast()) : host
-    port = parts.port ?? (isSecure ? 443 : 80)
-    guard encoding != .grpc else { return }
+    if url.login != nil {
+      variables.warn(name, "the user and password in the URL are ignored; use OTEL_EXPORTER_OTLP_HEADERS")
+    }
+    (isSecure, host, port) = (url.usesTLS, url.host, url.port)
+    guard encoding != .grpc else { return true }
     // The endpoint for traces is used as is; the general one is a base URL, with a path for each kind of telemetry.
-    let base = parts.percentEncodedPath
-    path = name == own ? (base.isEmpty ? "/" : base) : (base.hasSuffix("/") ? base : base + "/") + "v1/traces"
+    let base = url.path
+    let isOwn = name.contains("_TRACES_")
+    path = isOwn ? (base.isEmpty ? "/" : base) : (base.hasSuffix("/") ? base : base + "/") + "v1/traces"
+    if let query = url.query { path += "?\(query)" }
+    return true
   }
 }

@@ -10,6 +10,12 @@ struct OpenTelemetryVariables {
     return value?.isEmpty == false ? value : nil
   }
 
+  /// `OTEL_EXPORTER_OTLP_TRACES_…`, or else `OTEL_EXPORTER_OTLP_…`.
+  func exporter(_ suffix: String) -> (name: String, value: String)? {
+    ["OTEL_EXPORTER_OTLP_TRACES_\(suffix)", "OTEL_EXPORTER_OTLP_\(suffix)"].lazy
+      .compactMap { name in self[name].map { (name, $0) } }.first
+  }
+
   mutating func warn(_ name: String, _ what: String) { warnings.append("\(name): \(what)") }
 
   mutating func bool(_ name: String) -> Bool {

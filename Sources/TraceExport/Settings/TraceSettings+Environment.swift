@@ -2,7 +2,8 @@ import Telemetry
 import Tracing
 
 /// OpenTelemetry's variables, which all programs of a machine may share (specification/configuration/sdk-environment-variables.md). As
-/// the specification demands, an invalid value is reported and ignored: it must not keep a program from starting.
+/// the specification demands, an invalid value is reported and ignored: it must not keep a program from starting. An
+/// invalid destination turns the export off.
 extension TraceSettings {
   /// - Parameters:
   ///   - file: from the program's own option.
@@ -31,7 +32,7 @@ extension TraceSettings {
 
   /// Whether to send spans to a collector: if its address is set, or the exporter is chosen by name.
   private static func exports(_ variables: inout OpenTelemetryVariables) -> Bool {
-    let chosen = variables.list("OTEL_TRACES_EXPORTER")
+    let chosen = variables.list("OTEL_TRACES_EXPORTER").map { $0.lowercased() }
     for name in chosen where name != "otlp" && name != "none" {
       variables.warn(
         "OTEL_TRACES_EXPORTER", "unknown exporter '\(name)'; use otlp or none, or --traces-file")
@@ -43,7 +44,7 @@ extension TraceSettings {
 
   private static func sampler(_ variables: inout OpenTelemetryVariables) -> Sampler {
     let name = "OTEL_TRACES_SAMPLER"
-    guard let chosen = variables[name] else { return .always }
+    guard let chosen = variables[name]?.lowercased() else { return .always }
     let followsParent = chosen.hasPrefix("parentbased_")
     switch followsParent ? String(chosen.dropFirst("parentbased_".count)) : chosen {
     case "always_on": return Sampler(ratio: 1, followsParent: followsParent)

@@ -58,6 +58,8 @@ package struct Collector: Hashable, Sendable {
     return "\(isSecure ? "https" : "http")://\(host):\(port)"
   }
 
-  /// Without the headers.
-  package var description: String { "\(origin)\(encoding == .grpc ? "" : path) (\(encoding.rawValue))" }
+  /// Without the headers and the query, which may hold secrets.
+  package var description: String {
+    "\(origin)\(encoding == .grpc ? "" : path.prefix { $0 != "?" }) (\(encoding.rawValue))"
+  }
 }

@@ -44,6 +44,30 @@ struct TraceSettingsTests {
     #expect(settings(["OTEL_EXPORTER_OTLP_PROTOCOL": encoding, name: value]).collector?.description == expected)
   }
 
+  @Test(
+    "a wrong destination turns the export off, and is not replaced by a default",
+    arguments: [
+      ("OTEL_EXPORTER_OTLP_ENDPOINT", "collector", "'collector' is not a valid URL, so no traces are sent"),
+      ("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "http://c:99999", "'http://c:99999' is not a valid URL"),
+      ("OTEL_EXPORTER_OTLP_ENDPOINT", "htp://u:secret@c", "the value is not a valid URL"),
+      ("OTEL_EXPORTER_OTLP_TRACES_PROTOCOL", "http", "unknown protocol 'http', so no traces are sent"),
+    ])
+  func wrongDestination(name: String, value: String, warning: String) {
+    let environment = ["OTEL_TRACES_EXPORTER": "otlp", "OTEL_EXPORTER_OTLP_ENDPOINT": "http://all:1"]
+    #expect(!settings(environment.merging([name: value]) { $1 }, warnings: ["\(name): \(warning)"]).isOn)
+  }
+
+  @Test("a query is sent and not shown, and choices may be written in capitals")
+  func queryAndCapitals() {
+    let settings = settings([
+      "OTEL_EXPORTER_OTLP_ENDPOINT": "http://c/x?key=secret", "OTEL_EXPORTER_OTLP_PROTOCOL": "HTTP/JSON",
+      "OTEL_TRACES_SAMPLER": "ALWAYS_OFF", "OTEL_TRACES_EXPORTER": "OTLP",
+    ])
+    #expect(settings.collector?.path == "/x/v1/traces?key=secret")
+    #expect(settings.collector?.description == "http://c:80/x/v1/traces (http/json)")
+    #expect(settings.sampler == Sampler(ratio: 0, followsParent: false))
+  }
+
   @Test("names for traces alone win over those for all telemetry")
   func winsByName() {
     let collector = settings([
@@ -79,18 +103,19 @@ struct TraceSettingsTests {
   func warns() {
     let settings = settings(
       [
-        "OTEL_EXPORTER_OTLP_ENDPOINT": "collector", "OTEL_EXPORTER_OTLP_HEADERS": "secret",
+        "OTEL_EXPORTER_OTLP_ENDPOINT": "http://u:secret@c:4318", "OTEL_EXPORTER_OTLP_HEADERS": "secret",
         "OTEL_TRACES_SAMPLER": "sometimes", "OTEL_BSP_SCHEDULE_DELAY": "5s", "OTEL_BSP_MAX_QUEUE_SIZE": "-1",
         "OTEL_EXPORTER_OTLP_CLIENT_KEY": "key.pem", "OTEL_EXPORTER_OTLP_COMPRESSION": "zstd",
       ],
       warnings: [
-        "OTEL_EXPORTER_OTLP_ENDPOINT: 'collector' is not a valid URL", "OTEL_EXPORTER_OTLP_CLIENT_CERTIFICATE: ignored",
+        "OTEL_EXPORTER_OTLP_ENDPOINT: the user and password in the URL are ignored",
+        "OTEL_EXPORTER_OTLP_CLIENT_CERTIFICATE: ignored",
         "OTEL_EXPORTER_OTLP_COMPRESSION: unknown compression 'zstd'",
         "OTEL_EXPORTER_OTLP_HEADERS: entry 1 is not KEY=VALUE",
         "OTEL_TRACES_SAMPLER: unknown sampler 'sometimes'", "OTEL_BSP_SCHEDULE_DELAY: '5s'",
         "OTEL_BSP_MAX_QUEUE_SIZE: '-1'",
       ])
-    #expect(settings.collector?.description == "http://localhost:4318/v1/traces (http/protobuf)")
+    #expect(settings.collector?.description == "http://c:4318/v1/traces (http/protobuf)")
     #expect(settings.sampler == .always)
     #expect(settings.interval == .seconds(5))
     #expect(settings.collector?.privateKey == nil)
