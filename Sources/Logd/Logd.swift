@@ -14,8 +14,9 @@ struct Logd: AsyncParsableCommand {
     commandName: "logd",
     abstract: "Run a node of the ProgLog commit log.",
     discussion: """
-      With --bootstrap alone, logd is a useful single node: it keeps its log in ./proglog-data, listens on loopback and \
-      prints what to type next. Nodes started with --start-join-addrs join it to form a cluster.
+      With --dev alone, logd is a useful single node: it keeps its log in ./proglog-data, listens on loopback, creates \
+      topics on first use and prints what to type next. For a cluster, start the first node with --bootstrap and the \
+      others with --start-join-addrs.
 
       Every flag can also be given as an environment variable (--rpc-port as LOGD_RPC_PORT) or as a key of the YAML file \
       that --config-file names (rpc-port: 8400). Flags override variables, and variables override the file. \
@@ -33,6 +34,7 @@ struct Logd: AsyncParsableCommand {
   /// Behind the rest of the help, as they are: the parser would break lines where the terminal ends, and commands with them.
   private static let examples = """
     EXAMPLES:
+      logd --dev
       logd --bootstrap
       logd --data-dir /var/lib/proglog --node-name b --start-join-addrs a:8401
       logd --config-file /etc/proglog/logd.yaml --log-level debug
@@ -82,7 +84,9 @@ struct Logd: AsyncParsableCommand {
     let logger = Logger(label: "logd")
     if checkConfig {
       print(configuration.report(settings))
-      _ = traceSettings(configuration, logger)
+      if let collector = traceSettings(configuration, logger).collector {
+        print("# Traces go to \(collector.description)")
+      }
       do throws(ConfigurationError) { try await NamedFiles(configuration, settings).check(logger) } catch {
         throw Self.refuse(error)
       }
@@ -137,6 +141,7 @@ struct Logd: AsyncParsableCommand {
     }
     settings.override(with: try RawSettings(environment: environment))
     settings.override(with: flags.settings)
+    settings.addDevelopmentDefaults()
     try settings.expandHome(home, isThere: SmallFile.exists)
     return settings
   }

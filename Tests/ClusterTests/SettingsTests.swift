@@ -25,6 +25,8 @@ import Testing
     case .httpValues: "text"
     case .opsPort: "9402"
     case .bootstrap, .allowPlaintextOnNetwork: "true"
+    case .initialClusterVersion: "1"
+    case .development: "true"
     case .electionTimeout: "2s"
     case .heartbeatInterval: "50ms"
     case .maximumStoreBytes: "9MiB"
@@ -60,7 +62,7 @@ import Testing
   func everySetting(source: Source, leftOut: SettingKey) async throws {
     let directory = try TemporaryDirectory()
     // A node that begins a cluster has none to join: the two are never given together.
-    let keys = SettingKey.allCases.filter { $0 != leftOut }
+    let keys = SettingKey.allCases.filter { $0 != leftOut && ($0 != .development || leftOut != .bootstrap) }
     let file = directory.file("logd.yaml")
     let lines = source == .file ? keys.map { "\($0.rawValue): \(Self.sample($0))\n" } : []
     try lines.joined().write(toFile: file, atomically: true, encoding: .utf8)
@@ -112,6 +114,20 @@ import Testing
     let result = try await run(Products.path("logd"), ["--check-config"] + arguments)
     #expect(result.status == 0, "\(result.errors)")
     #expect(Self.report(result.output)["bootstrap"]?.value == value)
+  }
+
+  @Test("--dev stands for other settings, which can still be set")
+  func development() async throws {
+    let report = Self.report(try await run(Products.path("logd"), ["--check-config", "--dev"]).output)
+    #expect(try #require(report["bootstrap"]) == ("true", "--dev"))
+    #expect(try #require(report["kafka-auto-create"]) == ("1", "--dev"))
+    #expect(report["bind-addr"]?.value == "127.0.0.1:8401")
+    let set = try await run(Products.path("logd"), ["--check-config", "--dev", "--kafka-auto-create", "6"])
+    #expect(Self.report(set.output)["kafka-auto-create"]?.value == "6")
+    let off = try await run(Products.path("logd"), ["--check-config", "--dev=false"], environment: ["LOGD_DEV": "1"])
+    #expect(Self.report(off.output)["bootstrap"]?.value == "false")
+    let joining = try await run(Products.path("logd"), ["--check-config", "--dev", "--start-join-addrs", "a:1"])
+    #expect(joining.status == 64 && joining.errors.contains("give --dev only to the first node"))
   }
 
   @Test("addresses to join add up when the flag is given more than once")

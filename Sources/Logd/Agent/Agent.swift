@@ -102,7 +102,8 @@ struct Agent {
 
   /// Says that the node serves, once all its listeners do.
   private func announce(board: ListenerBoard, health: NodeHealth) async {
-    guard let addresses = await board.all(), let rpc = addresses[.rpc], let http = addresses[.http],
+    let listeners = ListenerBoard.Listener.allCases.filter { $0 != .kafka || configuration.kafkaPort != nil }
+    guard let addresses = await board.addresses(of: listeners), let rpc = addresses[.rpc], let http = addresses[.http],
       let ops = addresses[.ops], let gossip = addresses[.gossip]
     else { return }
     health.enter(.serving)
@@ -118,30 +119,11 @@ struct Agent {
       return logger.notice(
         """
         this node is in no cluster and takes no records: start a cluster with 'logd --bootstrap', or join one with \
-        'logd --start-join-addrs HOST:PORT'
+        'logd --start-join-addrs HOST:PORT'; to try things, use 'logd --dev'
         """)
     }
     guard !configuration.logFormat.usesJSON else { return }
-    // A client needs a certificate of its own, whose file nobody knows here.
-    let files = configuration.serverTLS.map { (authorities: $0.authorities, client: "CLIENT") }
-    let url = files == nil ? "\(http)" : "https://\(http)"
-    let curl = files.map { " --cacert \($0.authorities) --cert \($0.client).pem --key \($0.client)-key.pem" } ?? ""
-    let logctl =
-      files.map {
-        " --tls-ca-file \($0.authorities) --tls-cert-file \($0.client).pem --tls-key-file \($0.client)-key.pem"
-      } ?? ""
-    let value = configuration.httpValues == .text ? "hello" : "aGVsbG8K"
-    print(
-      """
-
-      Append:  curl\(curl) -X POST \(url) -d '{"record":{"value":"\(value)"}}'
-               logctl produce --addr \(rpc)\(logctl) hello
-      Read:    curl\(curl) -X GET \(url) -d '{"offset":0}'
-               logctl consume --addr \(rpc)\(logctl) --from 0 --follow
-      Look:    curl \(ops)/metrics
-      Stop:    Ctrl-C
-
-      """)
+    print(Banner(configuration: configuration, rpc: rpc, http: http, ops: ops, kafka: addresses[.kafka]).text)
     fflush(nil)
   }
 }

@@ -7,6 +7,7 @@ struct ListenerBoard: Sendable {
     case http
     case ops
     case gossip
+    case kafka
   }
 
   private let posts: AsyncStream<(Listener, HostPort)>
@@ -16,12 +17,12 @@ struct ListenerBoard: Sendable {
 
   func post(_ listener: Listener, _ address: HostPort) { continuation.yield((listener, address)) }
 
-  /// Waits until every listener has posted; nil when the task was cancelled before.
-  func all() async -> [Listener: HostPort]? {
+  /// Waits until these listeners have posted; nil when the task was cancelled before.
+  func addresses(of listeners: [Listener]) async -> [Listener: HostPort]? {
     var addresses: [Listener: HostPort] = [:]
     for await (listener, address) in posts {
       addresses[listener] = address
-      if addresses.count == Listener.allCases.count { return addresses }
+      if listeners.allSatisfy(addresses.keys.contains) { return addresses }
     }
     return nil
   }

@@ -94,7 +94,9 @@ struct NodeService: Service {
       access: security?.access, limiter: limiter, addresses: addresses, values: configuration.httpValues,
       batchLimits: replica.batchLimits)
     RecordsAPI(log: replica, answers: answers).addRoutes(to: router)
-    TopicsAPI(directory: TopicDirectory(log: replica, topics: replica), answers: answers).addRoutes(to: router)
+    let directory = TopicDirectory(
+      log: replica, topics: replica, autoCreator: configuration.isDevelopment ? kafka.handlers.autoCreator : nil)
+    TopicsAPI(directory: directory, answers: answers).addRoutes(to: router)
     let http = HTTPListener(
       responder: router.buildResponder(), tls: security?.tls,
       address: HostPort(host: configuration.bindAddress.host, port: configuration.httpPort),
@@ -112,7 +114,8 @@ struct NodeService: Service {
     let nodeFiles = try NodeFiles(replica, configuration, logger: logger)
     let rpc = RPCService(
       configuration: configuration, security: security, limiter: limiter, addresses: addresses, replica: replica,
-      kafka: kafka.handlers, files: nodeFiles, peers: peers, ioLoops: ioLoops, board: board, tracer: tracer,
+      directory: directory, kafka: kafka.handlers, files: nodeFiles, peers: peers, ioLoops: ioLoops, board: board,
+      tracer: tracer,
       logger: logger
     )
     let contact = GossipContact()
@@ -186,7 +189,8 @@ struct NodeService: Service {
     return KafkaListener(
       handlers: handlers, settings: settings, host: configuration.bindAddress.host, port: configuration.kafkaPort,
       advertisedHost: (configuration.advertiseRPCAddress ?? configuration.bindAddress).host, security: security,
-      eventLoop: eventLoop, shutdownTimeout: configuration.shutdownTimeout, logger: logger)
+      eventLoop: eventLoop, shutdownTimeout: configuration.shutdownTimeout, logger: logger
+    ) { [board] in board.post(.kafka, $0) }
   }
 
   private func openLog(on readers: NIOThreadPool) async throws -> Log {
@@ -303,7 +307,8 @@ extension NodeConfiguration {
 
   fileprivate var replica: Replica.Configuration {
     Replica.Configuration(
-      maximumRecordBytes: maximumRecordBytes, maximumProducerBatchBytes: maximumBatchBytes, raft: raft)
+      maximumRecordBytes: maximumRecordBytes, maximumProducerBatchBytes: maximumBatchBytes, raft: raft,
+      initialClusterVersion: ClusterVersion(rawValue: UInt32(initialClusterVersion)))
   }
 
   fileprivate var peers: PeerHub.Configuration {

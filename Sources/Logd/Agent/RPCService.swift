@@ -22,6 +22,7 @@ struct RPCService: Service {
   let limiter: UsageLimiter?
   let addresses: ClientAddresses
   let replica: Replica
+  let directory: TopicDirectory
   let kafka: KafkaHandlers
   let files: NodeFiles
   let peers: NIOLoopBound<PeerHub>
@@ -44,22 +45,31 @@ struct RPCService: Service {
   private func joinCluster() async throws {
     let led = replica.eventLoop.makePromise(of: Void.self)
     try await replica.eventLoop.submit {
-      let status = replica.nodeStatus
-      if configuration.bootstrap, status.configuration == nil { begin(status.clusterID ?? ClusterID.random()) }
-      guard replica.nodeStatus.configuration?.voters == [replica.peer] else { return led.succeed() }
       let timer = replica.eventLoop.assumeIsolated().scheduleTask(in: Self.soleVoterPatience) { led.succeed() }
-      replica.whenLed {
+      func serve() {
         timer.cancel()
         led.succeed()
+      }
+      let status = replica.nodeStatus
+      if configuration.bootstrap, status.configuration == nil {
+        begin(status.clusterID ?? ClusterID.random(), completion: serve)
+      } else if status.configuration?.voters != [replica.peer] {
+        serve()
+      } else if configuration.bootstrap {
+        replica.resumeBootstrap(completion: serve)
+      } else {
+        replica.whenLed(serve)
       }
     }.get()
     try await led.futureResult.get()
   }
 
-  private func begin(_ clusterID: String) {
+  private func begin(_ clusterID: String, completion: @escaping () -> Void) {
     replica.bootstrap(clusterID: clusterID) { result in
+      defer { completion() }
       switch result {
-      case .success: logger.notice("began a cluster", metadata: ["cluster": "\(clusterID)"])
+      case .success:
+        logger.notice("began a cluster", metadata: ["cluster": "\(clusterID)", "version": "\(replica.clusterVersion)"])
       case .failure(let refusal):
         let why = RPCStatus(refusal, replica.nodeStatus).message
         logger.warning("could not start a cluster", metadata: ["cluster": "\(clusterID)", "why": "\(why)"])
@@ -81,10 +91,11 @@ struct RPCService: Service {
   private var topicMethods: [RPCMethod] {
     let access = TopicAccess(control: security?.access)
     let service = TopicService(
-      directory: TopicDirectory(log: replica, topics: replica), access: access, limiter: limiter,
+      directory: directory, access: access, limiter: limiter,
       addresses: addresses, tracer: tracer)
     let admin = TopicAdminService(
-      topics: replica, access: access, limiter: limiter, createsOnFirstUse: kafka.firstUse != nil, addresses: addresses,
+      topics: replica, access: access, limiter: limiter, createsOnFirstUse: kafka.autoCreator != nil,
+      partitionsOnProduce: directory.autoCreator?.partitions, addresses: addresses,
       logger: logger)
     let groupService = GroupService(
       replica: replica, coordinator: kafka.groups, access: access, addresses: addresses, logger: logger)

@@ -18,7 +18,9 @@ extension NodeConfiguration {
     guard !bootstrap || startJoinAddresses.isEmpty else {
       throw ConfigurationError(
         origin: settings.origin(of: .startJoinAddresses), problem: "a node that starts a cluster cannot join another",
-        allowed: "give --bootstrap only to the first node, and --start-join-addrs to the others")
+        allowed:
+          "give \(isDevelopment ? "--dev" : "--bootstrap") only to the first node, and --start-join-addrs to the others"
+      )
     }
     if maximumRecordBytes + Self.recordOverheadBytes > maximumStoreBytes {
       throw ConfigurationError(

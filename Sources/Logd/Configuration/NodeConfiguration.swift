@@ -23,6 +23,10 @@ package struct NodeConfiguration: Sendable, Equatable {
   package var clientAddressesFile: String?
   /// Begin a cluster of this node alone, if it has never been in one.
   package var bootstrap = false
+  /// The version of a cluster that this node begins.
+  package var initialClusterVersion = Int(ClusterVersion.newest.rawValue)
+  /// A node to try things on. See ``RawSettings/addDevelopmentDefaults()``.
+  package var isDevelopment = false
   /// Members of the cluster that this node is to join.
   package var startJoinAddresses: [HostPort] = []
   /// A follower that hears nothing for this to one and a half times this time asks for an election.

@@ -23,6 +23,17 @@ package struct RawSettings: Sendable, Equatable {
     values = Dictionary(uniqueKeysWithValues: flags.map { ($0, Value(text: $1, origin: "--\($0.rawValue)")) })
   }
 
+  /// With `dev`, sets what it stands for, unless that was set otherwise.
+  package mutating func addDevelopmentDefaults() {
+    // A value that cannot be read is reported with all others.
+    guard let given = values[.development], (try? SettingType<Bool>.toggle.parse(given.text.trimmingBlanks)) == true
+    else { return }
+    // One partition, as in Kafka: records then come back in the order in which they were typed.
+    for (key, text) in [SettingKey.bootstrap: "true", .kafkaAutoCreate: "1"] where values[key] == nil {
+      values[key] = Value(text: text, origin: given.origin)
+    }
+  }
+
   /// Where the first of some settings that was given stands, for an error about all of them.
   func origin(of keys: SettingKey...) -> String {
     keys.lazy.compactMap { values[$0]?.origin }.first ?? keys[0].rawValue

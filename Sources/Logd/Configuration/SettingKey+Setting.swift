@@ -160,6 +160,20 @@ extension SettingKey {
       Setting(
         .count(0...64), \.ioThreads,
         "Extra threads for TLS and HTTP/2 of gRPC clients. They help with many small calls, where cores are idle.")
+    case .initialClusterVersion:
+      Setting(
+        .count(Int(ClusterVersion.log.rawValue)...Int(ClusterVersion.newest.rawValue)), \.initialClusterVersion,
+        """
+        The version of a cluster that this node starts. Choose 1, which has no topics, if nodes of a release without \
+        topics are to join.
+        """)
+    case .development:
+      Setting(
+        .toggle, \.isDevelopment,
+        """
+        A single node to try things on: implies --bootstrap and --kafka-auto-create 1, and also creates a topic when a \
+        gRPC or HTTP client first produces to it. Records are kept as on any node.
+        """)
     }
   }
 }

@@ -53,6 +53,8 @@ package enum SettingKey: String, CaseIterable, Sendable {
   case archiveInterval = "archive-interval"
   case archiveRetention = "archive-retention"
   case ioThreads = "io-threads"
+  case initialClusterVersion = "initial-cluster-version"
+  case development = "dev"
 
   package static let environmentPrefix = "LOGD_"
 

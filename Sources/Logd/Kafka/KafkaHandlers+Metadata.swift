@@ -32,10 +32,10 @@ extension KafkaHandlers {
   }
 
   private func createMissing(_ names: [String], _ call: KafkaCall, _ next: @escaping () -> Void) {
-    guard let firstUse else { return next() }
+    guard let autoCreator else { return next() }
     call.inTurn(names.filter { lookUp($0) == nil }) { (name, done: @escaping (()) -> Void) in
       guard let name = self.creatable(name, call) else { return done(()) }
-      firstUse.create(name) { done(()) }
+      autoCreator.create(name) { done(()) }
     } then: { _ in
       next()
     }
@@ -43,12 +43,22 @@ extension KafkaHandlers {
 
   /// nil: the topic is there, or is not created on first use.
   private func creatable(_ text: String?, _ call: KafkaCall) -> TopicName? {
-    guard let firstUse, let text, let name = try? TopicName(text), let table = directory.topics.topics,
-      directory.topics.clusterVersion >= .topics, table.verdict(on: firstUse.change(name)) == .next,
+    guard let autoCreator, let text, let name = try? TopicName(text), autoCreator.obstacle(to: name) == nil,
       access.permits(.produce, on: text, call)
     else { return nil }
-    do { try limiter?.check(firstUse.change(name), in: table) } catch { return nil }
     return name
+  }
+
+  /// How a topic that was not created on first use can come to exist.
+  private func remedy(forMissing name: TopicName, _ request: MetadataRequest) -> String {
+    let version = directory.topics.clusterVersion
+    guard version >= .topics else { return "\(TopicLookupError.unsupported(version))" }
+    let create = "create it with 'logctl topics create \(name)'"
+    guard let autoCreator else {
+      return "\(create), or start logd with --\(SettingKey.kafkaAutoCreate.rawValue) 1 to create topics on first use"
+    }
+    guard request.createsTopics else { return "\(create), or produce to it: this client did not ask to create it" }
+    return autoCreator.obstacle(to: name) ?? "\(create), or allow this client to produce to it"
   }
 
   /// - Parameter isSure: whether a topic that is missing here is missing everywhere.
@@ -66,11 +76,12 @@ extension KafkaHandlers {
     if let topics = request.topics {
       response.topics = topics.map(\.normalized).distinct(by: \.self).map { wanted in
         var result = describe(wanted, cluster, call)
-        // Clients ask again after this one.
-        if result.error == .unknownTopicOrPartition,
-          !isSure || request.createsTopics && creatable(wanted.name, call) != nil
-        {
+        guard result.error == .unknownTopicOrPartition else { return result }
+        if !isSure || request.createsTopics && creatable(wanted.name, call) != nil {
+          // Clients ask again after this one.
           result.error = .leaderNotAvailable
+        } else if let name = wanted.name.flatMap({ try? TopicName($0) }) {
+          reportMissing(name, call, remedy: remedy(forMissing: name, request))
         }
         return result
       }

@@ -29,7 +29,7 @@ extension KafkaHandlers {
         for config in topic.configs { try self.set(config.name, config.value, in: &settings) }
         let partitions =
           topic.assignments.isEmpty
-          ? topic.partitions == -1 ? self.firstUse?.partitions ?? 1 : Int(topic.partitions) : topic.assignments.count
+          ? topic.partitions == -1 ? self.autoCreator?.partitions ?? 1 : Int(topic.partitions) : topic.assignments.count
         return (
           .create(id: .random(), name: name, partitions: partitions, settings: settings),
           "create topic \(name) with \(partitions) partition\(partitions == 1 ? "" : "s")"
@@ -231,9 +231,9 @@ extension KafkaHandlers {
     let largest = "\(directory.log.batchLimits.maximumBatchBytes - RecordBatch.topicOverheadBytes)"
     if resource.type == ConfigResource.broker {
       return [
-        ("auto.create.topics.enable", "\(firstUse != nil)"),
+        ("auto.create.topics.enable", "\(autoCreator != nil)"),
         ("default.replication.factor", "\(cluster(for: call).replicas.count)"), ("delete.topic.enable", "true"),
-        ("message.max.bytes", largest), ("num.partitions", "\(firstUse?.partitions ?? 1)"),
+        ("message.max.bytes", largest), ("num.partitions", "\(autoCreator?.partitions ?? 1)"),
         ("transaction.max.timeout.ms", "\(TransactionPlanner.timeouts.upperBound)"),
       ].map { ($0, $1, false) }
     }

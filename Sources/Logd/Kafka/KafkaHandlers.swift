@@ -30,7 +30,7 @@ final class KafkaHandlers: Sendable {
   let limiter: UsageLimiter?
   let groups: NIOLoopBound<GroupCoordinator>
   /// nil: a topic that a client names first is an error.
-  let firstUse: FirstUse?
+  let autoCreator: TopicAutoCreator?
   let maximumRequestBytes: Int
   /// nil: nobody can log in with a password.
   let users: EditedFile<PasswordUsers>?
@@ -42,6 +42,7 @@ final class KafkaHandlers: Sendable {
   private let tracer: SpanTracer?
   private let logger: Logger
   private let throttle = Mutex(LogThrottle())
+  private let missingTopics = Mutex(MissingTopicReports())
 
   /// Call it on the replica's event loop.
   init(
@@ -56,8 +57,9 @@ final class KafkaHandlers: Sendable {
     self.limiter = limiter
     groups = NIOLoopBound(
       GroupCoordinator(topics: replica, control: replica, logger: logger), eventLoop: replica.eventLoop)
-    firstUse = settings.partitionsOfNewTopics.map {
-      FirstUse(partitions: $0, replica: replica, security: configuration.clientSecurity, logger: logger)
+    autoCreator = settings.partitionsOfNewTopics.map {
+      TopicAutoCreator(
+        partitions: $0, replica: replica, limiter: limiter, security: configuration.clientSecurity, logger: logger)
     }
     // A producer sends a batch of each partition in one request; librdkafka and Java keep such requests to 1 MB unless told otherwise.
     maximumRequestBytes = max(16 << 20, 2 * replica.batchLimits.maximumBatchBytes)
@@ -148,8 +150,23 @@ final class KafkaHandlers: Sendable {
   }
 
   private static func client(_ header: RequestHeader) -> String {
-    // What a client calls itself may be anything, and long.
-    header.client.map { " (client \"\($0.prefix(100).filter { !$0.isNewline })\")" } ?? ""
+    clientID(header).map { " (client \"\($0)\")" } ?? ""
+  }
+
+  /// For the log: a client's ID may be anything, and long.
+  private static func clientID(_ header: RequestHeader) -> String? {
+    header.client.map { $0.prefix(100).filter { !$0.isNewline } }
+  }
+
+  /// - Parameter remedy: evaluated only if the topic is logged.
+  func reportMissing(_ topic: TopicName, _ call: KafkaCall, remedy: @autoclosure () -> String) {
+    guard missingTopics.withLock({ $0.admit(topic, at: .now()) }) else { return }
+    var metadata: Logger.Metadata = [
+      "topic": "\(topic)", "peer": "\(call.address.map { "\($0)" } ?? "unknown")", "what_to_do": "\(remedy())",
+    ]
+    metadata["client_id"] = Self.clientID(call.header).map { "\($0)" }
+    metadata["subject"] = call.caller.map { "\($0.identity.subject)" }
+    logger.notice("a Kafka client asked for a topic that does not exist", metadata: metadata)
   }
 
   /// For a refusal whose reason the protocol has no room for.

@@ -25,6 +25,7 @@ struct KafkaListener: Service {
   let eventLoop: any EventLoop
   let shutdownTimeout: Duration
   let logger: Logger
+  let onListening: @Sendable (HostPort) -> Void
 
   func run() async throws {
     guard let port else { return }
@@ -39,6 +40,7 @@ struct KafkaListener: Service {
     let advertised = settings.advertised ?? HostPort(host: advertisedHost, port: bound.port)
     handlers.addresses.listen(at: advertised, rack: settings.rack)
     logger.info("serving Kafka's clients", metadata: ["kafka_addr": "\(bound)", "advertised": "\(advertised)"])
+    onListening(bound)
     let sweep = eventLoop.scheduleRepeatedTask(initialDelay: Self.sweepInterval, delay: Self.sweepInterval) { _ in
       connections.value.closeOverdue(at: .now())
     }

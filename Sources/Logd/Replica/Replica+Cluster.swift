@@ -68,7 +68,39 @@ extension Replica: ClusterControl {
   package func bootstrap(clusterID: String, completion: @escaping (Result<Void, ChangeRefusal>) -> Void) {
     if let noted = state.affiliation.notedID, noted != clusterID { return completion(.failure(.alreadyBootstrapped)) }
     let address = state.peers.address
-    ask(completion) { .bootstrap(clusterID: clusterID, address: address, $0) }
+    // A log that has entries is older than clusters, and its release must be able to open it again.
+    let isNew = state.core.status.lastIndex == LogIndex(0) && configuration.initialClusterVersion > .log
+    guard isNew else { return ask(completion) { .bootstrap(clusterID: clusterID, address: address, $0) } }
+    let founded = eventLoop.makePromise(of: Result<Void, ChangeRefusal>.self)
+    ask(founded.succeed) { .bootstrap(clusterID: clusterID, address: address, $0) }
+    // In the same turn, so that no member can be added and no record written before the version.
+    beginInitialVersion { founded.futureResult.assumeIsolated().whenSuccess(completion) }
+  }
+
+  /// Completes a bootstrap that a crash has interrupted between its two entries.
+  ///
+  /// - Parameter completion: runs once this node, the only voter, leads.
+  func resumeBootstrap(completion: @escaping () -> Void) {
+    whenLed { [self] in
+      guard lastIndexAtStart == LogIndex(1), nodeStatus.configuration?.members.count == 1,
+        configuration.initialClusterVersion > .log
+      else { return completion() }
+      beginInitialVersion(completion)
+    }
+  }
+
+  private func beginInitialVersion(_ completion: @escaping () -> Void) {
+    // Otherwise the bootstrap was refused, and says so itself.
+    guard state.isLeader else { return completion() }
+    let version = configuration.initialClusterVersion
+    propose(RecordBatch(clusterVersion: version)) { result in
+      if case .failure(let error) = result {
+        self.logger.warning(
+          "the new cluster could not begin its version",
+          metadata: ["version": "\(version)", "why": "\(error)", "what_to_do": "run 'logctl cluster upgrade'"])
+      }
+      completion()
+    }
   }
 
   func ask(_ completion: @escaping ReplicaState.ChangeCompletion, _ event: (RequestID) -> Event) {

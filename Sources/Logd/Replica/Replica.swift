@@ -21,18 +21,21 @@ package final class Replica: Sendable {
     /// The largest batch that is taken from a producer; the largest record is taken in a batch of its own all the same.
     package var maximumProducerBatchBytes: Int
     package var raft: Raft.Settings
+    /// Of a cluster that this node begins with an empty log.
+    package var initialClusterVersion: ClusterVersion
 
     /// Bytes that may be proposed and not committed before producers are told to come back later.
     package var maximumUncommittedBytes: Int { raft.maximumUncommittedBytes }
 
     package init(
       maximumRecordBytes: Int, maximumBatchBytes: Int = 1 << 20, maximumProducerBatchBytes: Int = 1 << 20,
-      raft: Raft.Settings = Raft.Settings()
+      raft: Raft.Settings = Raft.Settings(), initialClusterVersion: ClusterVersion = .newest
     ) {
       self.maximumRecordBytes = maximumRecordBytes
       self.maximumBatchBytes = maximumBatchBytes
       self.maximumProducerBatchBytes = maximumProducerBatchBytes
       self.raft = raft
+      self.initialClusterVersion = initialClusterVersion
     }
   }
 
@@ -41,6 +44,7 @@ package final class Replica: Sendable {
   package let peer: Peer
   let log: Log
   let configuration: Configuration
+  let lastIndexAtStart: LogIndex
   let readers: NIOThreadPool
   let logger: Logger
   let metrics: ReplicaMetrics
@@ -63,6 +67,7 @@ package final class Replica: Sendable {
     self.log = log
     self.peer = peer
     self.configuration = configuration
+    lastIndexAtStart = state.core.status.lastIndex
     self.eventLoop = eventLoop
     self.readers = readers
     self.logger = logger

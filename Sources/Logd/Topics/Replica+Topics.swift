@@ -203,7 +203,7 @@ extension Replica: TopicLog {
   }
 
   /// Answers when the entry can be read here, so that who asks next sees what it did.
-  private func propose(_ entry: RecordBatch, _ completion: @escaping (Result<Void, ProduceError>) -> Void) {
+  func propose(_ entry: RecordBatch, _ completion: @escaping (Result<Void, ProduceError>) -> Void) {
     commit([entry]) { error in
       if let error { return completion(.failure(error)) }
       self.confirmEnd { completion($0.mapError { $0.produceError }) }

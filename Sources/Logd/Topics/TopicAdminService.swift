@@ -15,6 +15,8 @@ struct TopicAdminService: Sendable {
   var limiter: UsageLimiter?
   /// Then other members may create topics, for clients whose rights they have checked.
   var createsOnFirstUse = false
+  /// The partitions that a missing topic gets when a gRPC client produces to it; nil: that is an error.
+  var partitionsOnProduce: Int?
   let addresses: ClientAddresses
   let logger: Logger
 
@@ -74,7 +76,11 @@ struct TopicAdminService: Sendable {
 
   private func topic(named name: String, in table: TopicTable) throws(RPCStatus) -> Topic {
     let parsed = try TopicName(field: name)
-    do throws(TopicRefusal) { return try table.existingTopic(named: parsed) } catch { throw RPCStatus(error) }
+    do throws(TopicRefusal) { return try table.existingTopic(named: parsed) } catch {
+      // A producer chooses partitions before it sends, so it must know how many there will be.
+      let metadata = partitionsOnProduce.map { ["partitions_on_produce": "\($0)"] } ?? [:]
+      throw RPCStatus(error, metadata: topics.clusterVersion >= .topics ? metadata : [:])
+    }
   }
 
   // MARK: Changing

@@ -41,7 +41,7 @@ extension TopicDirectory {
     _ request: TopicMessages.ProduceRequest, trace: TraceContext?, handedOver: @escaping () -> Void = {},
     completion: @escaping Completion
   ) {
-    find(request.topic) { found in
+    findOrCreate(request.topic) { found in
       switch found {
       case .failure(let error): completion(.failure(.lookup(error)))
       case .success(.log): appendToLog(request, trace, completion)

@@ -5,6 +5,8 @@ import NIOCore
 struct TopicDirectory: Sendable {
   let log: any RecordLog
   let topics: any TopicLog
+  /// Creates a missing topic that is appended to; nil: that is an error.
+  var autoCreator: TopicAutoCreator?
 
   /// What a request can be about.
   enum Found {
@@ -23,6 +25,16 @@ struct TopicDirectory: Sendable {
     topics.confirmEnd { result in
       if case .failure(let error) = result { return next(.failure(.unconfirmed(error))) }
       next(self.lookUp(parsed))
+    }
+  }
+
+  /// As `find`, for a request that appends.
+  func findOrCreate(_ name: String, _ next: @escaping (Result<Found, TopicLookupError>) -> Void) {
+    guard let autoCreator else { return find(name, next) }
+    find(name) { found in
+      guard case .failure(.unknown(.unknownName(let missing, _))) = found, autoCreator.obstacle(to: missing) == nil
+      else { return next(found) }
+      autoCreator.create(missing) { find(name, next) }
     }
   }
 

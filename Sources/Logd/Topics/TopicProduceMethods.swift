@@ -93,7 +93,7 @@ extension RPCStatus {
       }
   }
 
-  init(_ refusal: TopicRefusal) {
+  init(_ refusal: TopicRefusal, metadata: [String: String] = [:]) {
     let (code, reason): (RPCStatus.Code, String) =
       switch refusal {
       case .unknownName, .unknownID: (.notFound, "UNKNOWN_TOPIC")
@@ -104,6 +104,6 @@ extension RPCStatus {
       case .partitionsOfCluster, .numbersUsedUp: (.resourceExhausted, "TOO_MANY_PARTITIONS")
       case .startPastEnd: (.outOfRange, "OFFSET_OUT_OF_RANGE")
       }
-    self.init(code, refusal.description, details: [Self.errorInfo(reason)])
+    self.init(code, refusal.description, details: [Self.errorInfo(reason, metadata)])
   }
 }

@@ -60,9 +60,17 @@ extension ProgLogClient {
     return layout
   }
 
-  /// How many partitions a topic has. Asks the first time, and now and then beside the caller's work.
+  /// How many partitions a topic has for a producer. Asks the first time, and now and then beside the caller's work.
   func partitionCount(of topic: String) async throws -> Int {
-    guard let known = self.catalog.layout(of: topic) else { return try await self.topicLayout(topic).partitions }
+    guard let known = self.catalog.layout(of: topic) else {
+      do { return try await self.topicLayout(topic).partitions } catch ProgLogError.server(let refusal) {
+        // `logd --dev` creates the topic with its first record.
+        guard let count = refusal.metadata["partitions_on_produce"].flatMap({ Int($0) }), count > 0 else {
+          throw ProgLogError.server(refusal)
+        }
+        return count
+      }
+    }
     if self.catalog.isDue(topic, after: self.configuration.refreshInterval) {
       _ = self.spawn { if await (try? self.topicLayout(topic)) == nil { self.catalog.learn(topic, nil) } }
     }

@@ -34,7 +34,7 @@ extension ReplicationTests {
     }
 
     @Test func `Topics are kept by all nodes, through the death of a leader and a restart of all`() async throws {
-      try await LogdCluster.with(3, arguments: ["--io-threads", "2"]) { cluster in
+      try await LogdCluster.with(3, arguments: ["--io-threads", "2", "--initial-cluster-version", "1"]) { cluster in
         let addresses = cluster.addresses
         _ = try await logctl(["produce", "before topics"], at: addresses)
         let upgrade = try await logctl(["cluster", "upgrade", "--yes"], at: addresses)
@@ -80,7 +80,6 @@ extension ReplicationTests {
           "/usr/bin/curl", ["-sS", "--max-time", "60", "http://\(node.httpAddress)\(path)"] + data
         ).output
       }
-      _ = try await logctl(["cluster", "upgrade", "--yes"], at: node.rpcAddress)
       _ = try await logctl(["topics", "create", "orders"], at: node.rpcAddress)
       let body = #"{"record": {"key": "k", "value": "v", "headers": [{"name": "h", "value": "x"}], "timestamp": 5}}"#
       #expect(try await curl("/topics/orders", body) == #"{"places":[{"offset":0,"partition":0}]}"# + "\n")
@@ -103,7 +102,6 @@ extension ReplicationTests {
       let node = try await LogdProcess(
         dataDirectory: directory.file("data"),
         environment: ["LOGD_LIMITS_FILE": limits])
-      _ = try await logctl(["cluster", "upgrade", "--yes"], at: node.rpcAddress)
       _ = try await logctl(["topics", "create", "shop.a"], at: node.rpcAddress)
       let refused = await #expect(throws: NeverHappened.self) {
         try await logctl(["topics", "create", "shop.b", "--partitions", "2"], at: node.rpcAddress)
@@ -116,14 +114,6 @@ extension ReplicationTests {
       let metrics = try await run("/usr/bin/curl", ["-sS", "--max-time", "60", "http://\(node.opsAddress)/metrics"])
       #expect(metrics.output.contains(#"proglog_limited_calls_total{outcome="waited"} 1"#))
       #expect(try await logctl(["consume", "--topic", "shop.a"], at: node.rpcAddress).count == 2 * ((60 << 10) + 1))
-      #expect(try await node.stop() == 0)
-    }
-
-    @Test func `There are no topics until the cluster's version is raised`() async throws {
-      let directory = try TemporaryDirectory()
-      let node = try await LogdProcess(dataDirectory: directory.file("data"))
-      let refused = try await run(Products.path("logctl"), ["topics", "create", "orders", "--addr", node.rpcAddress])
-      #expect(refused.status != 0 && refused.errors.contains("cluster upgrade"), "\(refused)")
       #expect(try await node.stop() == 0)
     }
   }
