@@ -1,0 +1,10 @@
+# A topic in the log of proglog.yaml. `kubectl get plogtopic` shows whether it is in place.
+apiVersion: proglog.io/v1alpha1
+kind: ProgLogTopic
+metadata:
+  name: orders
+spec:
+  log:
+    name: log
+  partitions: 3
+  retentionAge: 7d
