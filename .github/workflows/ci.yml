@@ -13,31 +13,64 @@ concurrency:
 
 jobs:
   test:
-    name: Tests, on Kind
+    name: Tests
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 120
+    # The Kubernetes tests call load balancers and pods by their addresses, so they run on hack/kube, which needs Debian 12 and root.
+    container:
+      image: swift:6.3-bookworm
+      # The kubelet makes cgroups at the root of their tree, and init reaps the processes that the tests kill.
+      options: --privileged --cgroupns=host --init
+      # containerd's overlays cannot lie on the container's own.
+      volumes: [/tmp]
     steps:
       - uses: actions/checkout@v4
-      - name: Swift
-        run: |
-          docker create --name toolchain swift:6.3-noble
-          sudo mkdir -p /opt/swift && sudo docker cp toolchain:/usr /opt/swift/usr
-          docker rm toolchain
-          echo /opt/swift/usr/bin >> "$GITHUB_PATH"
+      - uses: ./.github/actions/set-up
       - uses: actions/cache@v4
         with:
           path: .build
-          key: swift-6.3-${{ runner.os }}-${{ hashFiles('Package.swift') }}-${{ github.sha }}
-          restore-keys: swift-6.3-${{ runner.os }}-${{ hashFiles('Package.swift') }}-
-      - run: sudo -E env "PATH=$PATH" make deps && sudo chown -R "$USER" .venv
+          key: swift-6.3-bookworm-${{ hashFiles('Package.swift') }}-${{ github.sha }}
+          restore-keys: swift-6.3-bookworm-${{ hashFiles('Package.swift') }}-
       - run: make lint
-      - run: make test CLUSTER=kind
+      - run: make test KEEP=1
       - name: Logs of the cluster
         if: failure()
-        run: kind export logs --name proglog .build/kind-logs || true
+        # As one file: an artifact cannot have every name that a pod's log has.
+        run: tar -czf kube-logs.tgz -C /tmp/proglog-kube log || true
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: kube-logs
+          path: kube-logs.tgz
+          if-no-files-found: ignore
+      - if: always()
+        run: make kube-down WIPE=1
+
+  kind:
+    name: The Dockerfile and the charts, on Kind
+    # As a new user would, without Swift: the runner comes with Docker, Kind, kubectl and Helm.
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    env:
+      CLUSTER: kind
+      KUBECONFIG: ${{ github.workspace }}/.build/kind/kubeconfig
+    steps:
+      - uses: actions/checkout@v4
+      - run: make run
+      - name: The charts' tests
+        run: |
+          helm test proglog-operator --namespace proglog-system
+          helm install mylog charts/proglog --set access.type=NodePort --set 'users[0].name=alice'
+          kubectl wait --for=condition=Ready plog/mylog --timeout=5m
+          helm test mylog
+      - name: Logs of the cluster
+        if: failure()
+        run: kind export logs --name proglog kind-logs || true
       - uses: actions/upload-artifact@v4
         if: failure()
         with:
           name: kind-logs
-          path: .build/kind-logs
+          path: kind-logs
           if-no-files-found: ignore
+      - if: always()
+        run: make stop

@@ -1,22 +1,43 @@
 # A tag such as v0.2.0 publishes the images for x86-64 and Arm, the charts as OCI artifacts, and a release with charts, manifests,
-# logctl, the list of images and checksums.
+# logctl, the list of images and checksums. Nothing is pushed unless the tests of real processes pass against the release programs.
 #
 # Secrets: REGISTRY_USER and REGISTRY_TOKEN. Variables: REGISTRY, the registry's host (empty: Docker Hub); NAMESPACE, where the images
-# go (empty: proglog, which the charts name); CHARTS, where the charts go, as oci://HOST/NAMESPACE (empty: to the release alone).
+# go (empty: proglog); CHARTS, where the charts go, as oci://HOST/NAMESPACE (empty: to the release alone). The published charts and
+# manifests name the images where they went.
 name: Release
 on:
   push:
     tags: ["v*"]
 
 permissions:
-  contents: write
+  contents: read
 
 env:
   IMAGES: ${{ vars.REGISTRY && format('{0}/', vars.REGISTRY) || '' }}${{ vars.NAMESPACE || 'proglog' }}
 
 jobs:
+  test:
+    name: Tests of the release programs
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    # The Dockerfile's toolchain. The rest is for hack/kube, as in ci.yml.
+    container:
+      image: swift:6.3-bookworm
+      options: --privileged --cgroupns=host --init
+      volumes: [/tmp]
+    steps:
+      - uses: actions/checkout@v4
+      - uses: ./.github/actions/set-up
+      - name: The tag is the version of the code and the charts
+        env:
+          REGISTRY: ${{ vars.REGISTRY }}
+          NAMESPACE: ${{ vars.NAMESPACE }}
+        run: hack/release "${GITHUB_REF_NAME#v}" "$(mktemp -d)"
+      - run: make test-release
+
   images:
     name: Images for ${{ matrix.platform }}
+    needs: test
     strategy:
       matrix:
         include:
@@ -31,17 +52,23 @@ jobs:
           registry: ${{ vars.REGISTRY }}
           username: ${{ secrets.REGISTRY_USER }}
           password: ${{ secrets.REGISTRY_TOKEN }}
-      - name: Build and push
+      - name: Build the images, and logctl from the same build
         run: |
           hack/image --engine docker --tag release
+          docker build --target logctl --output built .
+          mv built/logctl logctl-linux-${{ matrix.platform }}
+      - name: The images start, and so does logctl on bare systems
+        run: |
+          for name in logd operator; do docker run --rm "proglog/$name:release" --version; done
+          for system in debian:12-slim ubuntu:24.04; do
+            docker run --rm --volume "$PWD/logctl-linux-${{ matrix.platform }}:/logctl:ro" "$system" /logctl --version
+          done
+      - name: Push
+        run: |
           for name in logd operator; do
             docker tag "proglog/$name:release" "$IMAGES/$name:${GITHUB_REF_NAME#v}-${{ matrix.platform }}"
             docker push "$IMAGES/$name:${GITHUB_REF_NAME#v}-${{ matrix.platform }}"
           done
-      - name: logctl, from the same build
-        run: |
-          docker build --target logctl --output built .
-          mv built/logctl logctl-linux-${{ matrix.platform }}
       - uses: actions/upload-artifact@v4
         with:
           name: logctl-${{ matrix.platform }}
@@ -52,6 +79,8 @@ jobs:
     needs: images
     runs-on: ubuntu-24.04
     timeout-minutes: 15
+    permissions:
+      contents: write
     steps:
       - uses: actions/checkout@v4
       - uses: docker/login-action@v3
@@ -59,22 +88,23 @@ jobs:
           registry: ${{ vars.REGISTRY }}
           username: ${{ secrets.REGISTRY_USER }}
           password: ${{ secrets.REGISTRY_TOKEN }}
-      - name: One name for both platforms
-        run: |
-          version=${GITHUB_REF_NAME#v}
-          for name in logd operator; do
-            docker buildx imagetools create --tag "$IMAGES/$name:$version" "$IMAGES/$name:$version-amd64" "$IMAGES/$name:$version-arm64"
-          done
       - uses: actions/download-artifact@v4
         with:
           pattern: logctl-*
           merge-multiple: true
           path: built
       - name: Collect the files
+        env:
+          REGISTRY: ${{ vars.REGISTRY }}
+          NAMESPACE: ${{ vars.NAMESPACE }}
         run: |
-          version=${GITHUB_REF_NAME#v}
-          IMAGES="$IMAGES/logd:$version $IMAGES/operator:$version" \
-            hack/release "$version" dist built/logctl-linux-amd64=logctl-linux-amd64 built/logctl-linux-arm64=logctl-linux-arm64
+          hack/release "${GITHUB_REF_NAME#v}" dist built/logctl-linux-amd64=logctl-linux-amd64 built/logctl-linux-arm64=logctl-linux-arm64
+      # From the list, so that these are the images that the files name.
+      - name: One name for both platforms
+        run: |
+          while read -r image; do
+            docker buildx imagetools create --tag "$image" "$image-amd64" "$image-arm64"
+          done <dist/images.txt
       - name: Charts
         if: vars.CHARTS
         env:
