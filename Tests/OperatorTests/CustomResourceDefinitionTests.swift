@@ -292,6 +292,24 @@ import Yams
     for object in everything(schema) { #expect(object["description"] != nil, "\(object)") }
   }
 
+  @Test("every map may be null, as server-side apply leaves one that it has emptied, and is read as none")
+  func nullMaps() throws {
+    let maps = leaves(schema).filter { $0.value["type"] == "object" }
+    #expect(maps.keys.contains("podAnnotations"))
+    for (path, map) in maps {
+      #expect(map["nullable"] == true, "spec.\(path)")
+      #expect(try decode(path, .some(.null)) == decode(path, nil), "spec.\(path)")
+    }
+  }
+
+  @Test(
+    "a new resource has a status whose generation is not observed, so that Helm waits for it",
+    arguments: ["proglogs", "proglogtopics", "proglogusers"])
+  func defaultStatus(plural: String) throws {
+    let version = try Self.document("crd/\(plural).proglog.io.yaml")[path: "spec", "versions"]?.array?.first
+    #expect(version?[path: "schema", "openAPIV3Schema", "properties", "status", "default"] == ["observedGeneration": 0])
+  }
+
   @Test("every rule says what is wrong")
   func rules() {
     let rules = everything(schema).flatMap { $0["x-kubernetes-validations"]?.array ?? [] }

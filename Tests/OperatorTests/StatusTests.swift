@@ -17,6 +17,31 @@ import Testing
     return ready?["status"] == "True" && (ready?["observedGeneration"]?.integer ?? 0) >= log?.generation ?? 0
   }
 
+  /// As `helm --wait` decides it, by the rules of kstatus.
+  private var isCurrent: Bool {
+    guard let log = cluster[.progLog, "log"], log.status["observedGeneration"]?.integer == log.generation else {
+      return false
+    }
+    return log.condition("Reconciling")?["status"] != "True" && log.condition("Ready")?["status"] != "False"
+  }
+
+  @Test(
+    "Helm waits for a change exactly as long as kubectl does",
+    arguments: [["replicas": 3, "image": "logd:2"], ["replicas": 5], ["replicas": 1]] as [JSONValue])
+  func helmWaits(spec: JSONValue) async throws {
+    cluster.apply(spec: ["replicas": 3])
+    #expect(try await subject.settle())
+    cluster.apply(spec: spec)
+    for _ in 0..<120 where !isWaitedFor {
+      cluster.runControllers()
+      subject.servers.advance()
+      subject.sync()
+      try await subject.reconcile()
+      #expect(isCurrent == isWaitedFor)
+    }
+    #expect(isCurrent && cluster[.progLog, "log"]?.condition("Reconciling") == nil)
+  }
+
   @Test("Ready speaks of the new spec when the roll is through, and of the old one until then")
   func generations() async throws {
     cluster.apply(spec: ["replicas": 3])

@@ -128,6 +128,8 @@ spec:
             status:
               description: What was found. Written by the operator.
               type: object
+              # Helm 4 and Flux take a resource without a status for ready, and wait for one whose generation has not been observed.
+              default: {observedGeneration: 0}
               properties:
                 observedGeneration:
                   description: The metadata.generation that the status refers to.

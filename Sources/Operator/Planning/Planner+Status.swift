@@ -21,10 +21,14 @@ extension Planner {
     status["observedGeneration"] = .integer(resource.generation)
     status["plan"] = .array(steps.map(\.status))
     let ready = ready(steps, resource, assessment.valid?.situation.spec)
-    let conditions = [ready, progressing(steps), degraded(steps)]
-    let isUnderWay = ready.isTrue && steps.contains(where: \.isUnderWay)
-    status["conditions"] = conditions.status(
-      of: resource, now: now, readyGeneration: isUnderWay ? generationServed(before: resource) : nil)
+    var conditions = [ready, progressing(steps), degraded(steps)]
+    let underWay = ready.isTrue ? steps.first(where: \.isUnderWay) : nil
+    let readyGeneration = underWay == nil ? nil : generationServed(before: resource)
+    // Helm 4 and Flux (kstatus) do not read the generation of a condition, and wait for as long as there is one of this name.
+    if let underWay, readyGeneration != nil {
+      conditions.append(Condition("Reconciling", true, underWay.reason.rawValue, underWay.sentence))
+    }
+    status["conditions"] = conditions.status(of: resource, now: now, readyGeneration: readyGeneration)
     return status
   }
 

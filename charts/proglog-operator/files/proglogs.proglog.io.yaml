@@ -91,6 +91,7 @@ spec:
                   type: string
                   maxLength: 52
                   pattern: '^[a-z]([-a-z0-9]*[a-z0-9])?$'
+            # Maps are nullable: when a server-side apply takes the last entry out of one, the API server leaves null in its place.
             spec:
               description: >-
                 The desired state. Every field is optional; `spec: {}` is a working log with three servers.
@@ -284,6 +285,7 @@ spec:
                         Annotations, for example for a cloud's load balancer. The prefix proglog.io/ is reserved for the
                         operator.
                       type: object
+                      nullable: true
                       maxProperties: 64
                       additionalProperties:
                         type: string
@@ -293,6 +295,7 @@ spec:
                         Additional labels. The prefixes app.kubernetes.io/ and proglog.io/ are reserved for the
                         operator.
                       type: object
+                      nullable: true
                       maxProperties: 64
                       additionalProperties:
                         type: string
@@ -359,6 +362,7 @@ spec:
                             description: >-
                               Annotations of its Service, added to those of spec.access. These take precedence.
                             type: object
+                            nullable: true
                             maxProperties: 64
                             additionalProperties:
                               type: string
@@ -412,6 +416,7 @@ spec:
                         Annotations, for example for a cloud's load balancer. The prefix proglog.io/ is reserved for the
                         operator.
                       type: object
+                      nullable: true
                       maxProperties: 64
                       additionalProperties:
                         type: string
@@ -421,6 +426,7 @@ spec:
                         Additional labels. The prefixes app.kubernetes.io/ and proglog.io/ are reserved for the
                         operator.
                       type: object
+                      nullable: true
                       maxProperties: 64
                       additionalProperties:
                         type: string
@@ -630,6 +636,7 @@ spec:
                     requests:
                       description: What the node reserves for a server, such as `cpu` 500m and `memory` 256Mi.
                       type: object
+                      nullable: true
                       maxProperties: 16
                       additionalProperties:
                         x-kubernetes-int-or-string: true
@@ -638,6 +645,7 @@ spec:
                     limits:
                       description: What a server may use at most. It is killed if it exceeds the memory limit.
                       type: object
+                      nullable: true
                       maxProperties: 16
                       additionalProperties:
                         x-kubernetes-int-or-string: true
@@ -648,6 +656,7 @@ spec:
                     Additional annotations for the pods. The prefix proglog.io/ is reserved for the operator. Changing
                     them restarts the servers.
                   type: object
+                  nullable: true
                   maxProperties: 64
                   additionalProperties:
                     type: string
@@ -657,6 +666,7 @@ spec:
                     Additional labels for the pods. The prefixes app.kubernetes.io/ and proglog.io/ are reserved for the
                     operator. Changing them restarts the servers.
                   type: object
+                  nullable: true
                   maxProperties: 64
                   additionalProperties:
                     type: string
@@ -665,6 +675,7 @@ spec:
                 nodeSelector:
                   description: Labels that a node must have to run a server. Changing them restarts the servers.
                   type: object
+                  nullable: true
                   maxProperties: 64
                   additionalProperties:
                     type: string
@@ -675,6 +686,7 @@ spec:
                     Which nodes and pods to place the servers near to or away from, as in a pod's spec. Changing it
                     restarts the servers.
                   type: object
+                  nullable: true
                   x-kubernetes-preserve-unknown-fields: true
                 tolerations:
                   description: >-
@@ -709,6 +721,7 @@ spec:
                     standard. A field set to "" is omitted, so that the cluster chooses. Changing it restarts the
                     servers.
                   type: object
+                  nullable: true
                   x-kubernetes-preserve-unknown-fields: true
                 terminationGracePeriodSeconds:
                   description: >-
@@ -725,6 +738,7 @@ spec:
                     centre. Labels set for individual objects take precedence. The prefixes app.kubernetes.io/ and
                     proglog.io/ are reserved for the operator. Changing them restarts the servers.
                   type: object
+                  nullable: true
                   maxProperties: 64
                   additionalProperties:
                     type: string
@@ -735,6 +749,7 @@ spec:
                     Annotations for every object created for the log, as with commonLabels. Changing them restarts the
                     servers.
                   type: object
+                  nullable: true
                   maxProperties: 64
                   additionalProperties:
                     type: string
@@ -749,6 +764,7 @@ spec:
                         Annotations of the account, such as eks.amazonaws.com/role-arn, through which clouds assign
                         identities to containers that run beside the servers.
                       type: object
+                      nullable: true
                       maxProperties: 64
                       additionalProperties:
                         type: string
@@ -915,6 +931,7 @@ spec:
                     podMonitorLabels:
                       description: Labels of the PodMonitor, by which your Prometheus selects it.
                       type: object
+                      nullable: true
                       maxProperties: 64
                       additionalProperties:
                         type: string
@@ -1077,6 +1094,8 @@ spec:
             status:
               description: What the operator observed when something last changed. Only the operator writes it.
               type: object
+              # Helm 4 and Flux take a resource without a status for ready, and wait for one whose generation has not been observed.
+              default: {observedGeneration: 0}
               properties:
                 observedGeneration:
                   description: The metadata.generation that this status refers to.
@@ -1332,7 +1351,8 @@ spec:
                 conditions:
                   description: >-
                     Ready (everything in the spec is in place and working), Progressing (steps are in progress or
-                    waiting) and Degraded (a person has to act).
+                    waiting) and Degraded (a person has to act). Reconciling is present only while a ready log does not match a
+                    changed spec yet.
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
@@ -1342,7 +1362,7 @@ spec:
                     required: [type, status, reason, message, lastTransitionTime]
                     properties:
                       type:
-                        description: Ready, Progressing or Degraded.
+                        description: Ready, Progressing, Degraded or Reconciling.
                         type: string
                       status:
                         description: True, False or Unknown.
