@@ -43,12 +43,15 @@ package struct PolicyWarning: Sendable, Equatable, CustomStringConvertible {
 
 /// Warnings by their kind, in the order in which the kinds were met.
 struct PolicyWarnings: Sendable {
-  enum Kind: Sendable {
+  enum Kind: Sendable, Equatable {
     case unusedField
     case blankBeforeComma
     case literalName
     case repeatedLine
-    case neverAsked
+    /// Each cause has its own remedy, and a denial must not be hidden behind a permission.
+    case neverAsked(RuleReach.Miss, isAllow: Bool)
+    case ignoredDenial
+    case textAfterStar
     case roleWithoutEffect
   }
 

@@ -115,7 +115,7 @@ struct MisreadTests {
       ),
       (
         "p, mallory, log, consume, deny", true,
-        "3:13: the line denies nobody anything, because no call asks for this object; write *, the log"
+        "3:13: the line denies nobody anything, because the topic log is called * in rules; write *"
       ),
       (
         "p, *, *, consume, deny", true,
@@ -124,8 +124,8 @@ struct MisreadTests {
       ),
       (
         "p, mallory, orders, read, deny", true,
-        "3:1: the line denies nobody anything, because no call asks for this object or needs this action; "
-          + "leave it if the file is shared with another system"
+        "3:21: the line denies nobody anything, for no call needs this action; "
+          + "write produce, or consume, or admin, each on a line of its own"
       ), ("g, mallory, baned", true, "3:13: no line names the role 'baned'; check its spelling, or add what it may do"),
     ])
   func warned(line: String, isAllowed: Bool, message: String) throws {

@@ -82,6 +82,13 @@ struct ACLCheckTests {
         """)
   }
 
+  @Test("the topic log is checked as the server checks it")
+  func topicLog() throws {
+    #expect(
+      try text("alice", "log", "consume")
+        == text("alice", "*", "consume") + "note: the topic log is called * in rules\n")
+  }
+
   @Test("allowed by the model alone")
   func byModel() throws {
     let model = Self.model.split(separator: "m = ").first.map { "\($0)m = r.sub == 'root'" } ?? ""

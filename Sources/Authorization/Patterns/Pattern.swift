@@ -80,6 +80,17 @@ struct Pattern: Sendable, Equatable {
     return elements
   }
 
+  /// All texts that match; nil if the pattern has a wildcard or a class.
+  var literals: [String]? {
+    var texts: [String] = []
+    for choice in choices {
+      let bytes = choice.compactMap { element -> UInt8? in if case .byte(let byte) = element { byte } else { nil } }
+      guard bytes.count == choice.count else { return nil }
+      texts.append(bytes.text)
+    }
+    return texts
+  }
+
   func matches(_ text: Span<UInt8>) -> Bool {
     choices.contains { PatternWalk.matches(text, $0, $0.indices, classes) }
   }

@@ -1,5 +1,6 @@
 /// Looks for lines that cannot have an effect. What somebody believes to be denied must not be allowed in silence, so that a denial
-/// among them is an error where it is plainly meant for this log; what somebody believes to be allowed is denied, which they will see.
+/// among them is an error where it is about `*`, and so plainly meant for this log. Any other object may be that of a system that
+/// shares the file. What somebody believes to be allowed is denied, which they will see.
 struct EffectCheck {
   let model: AccessModel
   let policyName: String
@@ -9,27 +10,45 @@ struct EffectCheck {
   func warnings() throws(PolicyError) -> [PolicyWarning] {
     var warnings = PolicyWarnings()
     let reach = RuleReach(model: model, links: links)
+    let objects = field(comparedWith: .object).map { ObjectAdvice(field: $0, model: model, rules: rules, reach: reach) }
     // Where all is allowed that no line denies, the others are but notes.
     for rule in rules where !rule.isAllow || model.effect != .denyOverride {
-      let miss = reach.miss(of: rule)
-      if !rule.isAllow, model.effect == .allowOverride, miss == nil {
-        throw error(
+      if let miss = reach.miss(of: rule) {
+        let place = error(on: miss, of: rule, objects)
+        if !rule.isAllow, miss == .action, reach.namesLog(rule) { throw place }
+        warnings.add(.neverAsked(miss, isAllow: rule.isAllow), place)
+      } else if !rule.isAllow, model.effect == .allowOverride {
+        let place = error(
           rule, at: model.effectIndex,
           "the line denies nothing, because the model's effect only considers what is allowed",
           "write e = \(PolicyEffect.allowAndNoDeny.rawValue)")
+        if reach.reachesLog(rule) { throw place }
+        warnings.add(.ignoredDenial, place)
+      } else if let place = textAfterStar(in: rule) {
+        warnings.add(.textAfterStar, place)
       }
-      guard let miss else { continue }
-      let place = error(on: miss, of: rule)
-      if !rule.isAllow, case .action = miss { throw place }
-      warnings.add(.neverAsked, place)
     }
     try checkLinks(&warnings)
     return warnings.all
   }
 
+  /// `*.orders` looks narrow, and matches every name.
+  private func textAfterStar(in rule: PolicyRule) -> PolicyError? {
+    for test in model.tests {
+      guard case .pattern(.keyMatch, _, pattern: .policy(let field)) = test.kind, rule.fields[field].hasTextAfterStar
+      else { continue }
+      let prefix = rule.fields[field].utf8.prefix { $0 != Byte.star }.text
+      let names = prefix.isEmpty ? "every name" : "every name that begins with '\(prefix)'"
+      return error(
+        rule, at: field, "the line applies to \(names), because keyMatch ignores the text after a '*'",
+        "write a line for each name that is meant")
+    }
+    return nil
+  }
+
   // MARK: Lines that no request matches
 
-  private func error(on miss: RuleReach.Miss, of rule: PolicyRule) -> PolicyError {
+  private func error(on miss: RuleReach.Miss, of rule: PolicyRule, _ objects: ObjectAdvice?) -> PolicyError {
     let loss = rule.isAllow ? "allows nobody anything" : "denies nobody anything"
     switch miss {
     case .subject:
@@ -37,17 +56,17 @@ struct EffectCheck {
         rule, at: field(comparedWith: .subject), "the line \(loss), because '*' is a name here, and no client has it",
         "name the client, or a role that all clients have")
     case .object:
-      return error(
-        rule, at: field(comparedWith: .object), "the line \(loss), because no call asks for this object",
-        "write \(Object.log), the log")
+      guard let objects else { return error(on: .everything, of: rule, nil) }
+      let (cause, advice) = objects.explain(rule)
+      return error(rule, at: objects.field, "the line \(loss), because \(cause)", advice)
     case .action:
       return error(
         rule, at: field(comparedWith: .action), "the line \(loss), for no call needs this action",
         "write \(Action.known.map(\.text).joined(separator: ", or ")), each on a line of its own")
     case .everything:
       return error(
-        rule, at: nil, "the line \(loss), because no call asks for this object or needs this action",
-        "leave it if the file is shared with another system")
+        rule, at: nil, "the line \(loss), because the matcher holds for no call with it",
+        "compare the line with the matcher; leave it if the file is shared with another system")
     }
   }
 

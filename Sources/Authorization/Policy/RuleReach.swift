@@ -1,10 +1,14 @@
 /// Finds lines that no call of a client can match, whoever it is: what they grant nobody gets, and what they deny is not denied.
+///
+/// The server asks about `*` and about topics with every action, about groups with `consume`, and about transactional
+/// IDs with `produce`.
 struct RuleReach {
-  /// Why a line is never matched. One that is about other objects and other actions too is somebody else's: the file may be shared.
-  enum Miss {
+  /// The part of a line that keeps it from matching.
+  enum Miss: Equatable {
     case subject
     case object
     case action
+    /// The matcher fails for this line whatever the request is.
     case everything
   }
 
@@ -12,33 +16,57 @@ struct RuleReach {
   private enum Value {
     case anything
     /// The name of a client. None is called `*`.
-    case name
+    case client
+    /// An object other than `*`, with the test that its name passes.
+    case object(canBeCalled: (String) -> Bool)
     case text(String)
+
+    static var log: Value { .text(Object.log.text) }
+    static var knownActions: [Value] { Action.known.map { .text($0.text) } }
   }
 
   private let model: AccessModel
   /// Without what holds by itself: `|| r.sub == 'root'` makes no line mean more than it says.
   private let matcher: Condition
-  private let namesStar: Bool
+  /// The names that something can have as a role, as bytes.
+  private let roles: Set<[UInt8]>
 
   init(model: AccessModel, links: [RoleLink]) {
     self.model = model
     let ofLines = model.matcher.alternatives.filter { $0.tests.contains { model.tests[$0].isOfPolicy } }
     matcher = ofLines.isEmpty ? model.matcher : .any(ofLines)
-    // Then somebody can have it as a role.
-    namesStar = links.contains { $0.role == Object.log.text }
+    roles = Set(links.map { Array($0.role.utf8) })
   }
 
   func miss(of rule: PolicyRule) -> Miss? {
-    let actions = Action.known.map { Value.text($0.text) }
-    func isAsked(_ subject: Value, _ object: Value, _ actions: [Value]) -> Bool {
-      actions.contains { holds(matcher, rule, [subject, object, $0]) != false }
+    func isCalled(by subject: Value) -> Bool {
+      mayMatch(rule, subject, .log, Value.knownActions) || mayMatchOtherObjects(rule, subject)
     }
-    let log = Value.text(Object.log.text)
-    if isAsked(.name, log, actions) { return nil }
-    if isAsked(.anything, log, actions) { return .subject }
-    if isAsked(.anything, log, [.anything]) { return .action }
-    return isAsked(.anything, .anything, actions) ? .object : .everything
+    if isCalled(by: .client) { return nil }
+    if isCalled(by: .anything) { return .subject }
+    if mayMatch(rule, .anything, .anything, Value.knownActions) { return .object }
+    return mayMatch(rule, .anything, .anything, [.anything]) ? .action : .everything
+  }
+
+  /// Whether a client's call about `*` can match the line.
+  func reachesLog(_ rule: PolicyRule, by actions: [Action] = Action.known) -> Bool {
+    mayMatch(rule, .client, .log, actions.map { .text($0.text) })
+  }
+
+  /// Whether a client's call about a topic other than `log`, a group or a transactional ID can match the line.
+  func reachesOtherObjects(_ rule: PolicyRule) -> Bool { mayMatchOtherObjects(rule, .client) }
+
+  /// Whether the line is about `*`, whatever its subject and action are.
+  func namesLog(_ rule: PolicyRule) -> Bool { mayMatch(rule, .anything, .log, [.anything]) }
+
+  private func mayMatchOtherObjects(_ rule: PolicyRule, _ subject: Value) -> Bool {
+    let readAndWrite: [Value] = [.text(Action.produce.text), .text(Action.consume.text)]
+    return mayMatch(rule, subject, .object(canBeCalled: Object.isPlainName), readAndWrite)
+      || mayMatch(rule, subject, .object(canBeCalled: Object.isTopicName), [.text(Action.admin.text)])
+  }
+
+  private func mayMatch(_ rule: PolicyRule, _ subject: Value, _ object: Value, _ actions: [Value]) -> Bool {
+    actions.contains { holds(matcher, rule, [subject, object, $0]) != false }
   }
 
   /// Nil where it depends on what is not known.
@@ -77,22 +105,56 @@ struct RuleReach {
     case .member(let member, let list):
       let outcomes = list.map { areEqual(value(member), value($0)) }
       return outcomes.contains(true) ? true : outcomes.contains(nil) ? nil : false
-    case .role(let member, let role):
-      let isSame = areEqual(value(member), value(role))
-      // The links may make one of the other; but nobody has a role that is in no link.
-      if isSame == false, case .name = value(member), !namesStar { return false }
-      return isSame == true ? true : nil
+    case .role(let member, let role): return hasRole(value(member), value(role))
     case .pattern(let kind, let text, let pattern):
-      guard case .text(let text) = value(text), case .text(let pattern) = value(pattern) else { return nil }
-      return (try? Pattern(kind, pattern))?.matches(text.utf8.span)
+      guard case .text(let source) = value(pattern), let pattern = try? Pattern(kind, source) else { return nil }
+      return matches(value(text), pattern)
+    }
+  }
+
+  private func hasRole(_ member: Value, _ role: Value) -> Bool? {
+    guard let isSame = areEqual(member, role) else { return nil }
+    if isSame { return true }
+    // The links may make one of the other; but nothing has a role that is in no link.
+    switch (member, role) {
+    case (.client, .text(let role)), (.object, .text(let role)), (.text(Object.log.text), .text(let role)):
+      return roles.contains(Array(role.utf8)) ? nil : false
+    default: return nil
+    }
+  }
+
+  private func matches(_ value: Value, _ pattern: Pattern) -> Bool? {
+    switch value {
+    case .text(let text): pattern.matches(text.utf8.span)
+    case .object(let canBeCalled): pattern.literals?.contains(where: canBeCalled) == false ? false : nil
+    case .anything, .client: nil
     }
   }
 
   private func areEqual(_ left: Value, _ right: Value) -> Bool? {
     switch (left, right) {
     case (.text(let left), .text(let right)): left.isSame(as: right)
-    case (.name, .text(Object.log.text)), (.text(Object.log.text), .name): false
+    case (.client, .text(Object.log.text)), (.text(Object.log.text), .client): false
+    case (.object(let canBeCalled), .text(let text)), (.text(let text), .object(let canBeCalled)):
+      canBeCalled(text) ? nil : false
     default: nil
     }
+  }
+}
+
+extension Object {
+  /// Whether a topic, a group or a transactional ID is asked about by this name. Kafka lets the last two have a `*`,
+  /// but in a policy it is meant as a pattern.
+  fileprivate static func isPlainName(_ text: String) -> Bool { text != logTopic && !text.utf8.contains(Byte.star) }
+
+  /// By the characters that Kafka allows in the name of a topic.
+  fileprivate static func isTopicName(_ text: String) -> Bool {
+    isPlainName(text)
+      && text.unicodeScalars.allSatisfy {
+        switch $0 {
+        case "a"..."z", "A"..."Z", "0"..."9", ".", "_", "-": true
+        default: false
+        }
+      }
   }
 }

@@ -65,14 +65,16 @@ package struct Subject: Sendable, Hashable, CustomStringConvertible {
   package static func == (left: Self, right: Self) -> Bool { left.text.isSame(as: right.text) }
 }
 
-/// What is asked for. proglog knows one, the log as a whole.
+/// What is asked for: a topic, a group or a transactional ID by its name, or `*`.
 package struct Object: Sendable, Hashable, CustomStringConvertible {
   package let text: String
 
   package init(_ text: String) { self.text = text }
 
-  /// The log. It is this literal in proglog's policies and no pattern there.
+  /// The topic `log`, and with `admin` the cluster. It is this literal in proglog's policies and no pattern there.
   package static let log = Object("*")
+  /// The one name that the server never asks about: it asks about `*` instead.
+  package static let logTopic = "log"
 
   package var description: String { text }
 

@@ -25,8 +25,11 @@ struct ACLCheckCommand: ParsableCommand {
       Prints the decision, the policy line behind it, and which tests of the model's matcher that line passes; or the \
       lines that come closest to allowing the request, and which tests they fail.
 
-      The subject is the common name of a client's certificate. The object is '*', the log; quote it for the shell. \
-      The action is produce, consume or admin.
+      The subject is the common name of a client's certificate, or a user of Kafka's port. The object is the name of a \
+      topic, a consumer group or a transactional ID. The object '*' is the topic log, and with admin the cluster; \
+      quote it for the shell.
+
+      The action is produce, consume or admin. A group needs consume, and a transactional ID needs produce.
 
       Lines that probably do not do what they seem to are reported as warnings on standard error.
 
@@ -34,13 +37,13 @@ struct ACLCheckCommand: ParsableCommand {
 
       Examples:
         logctl acl check root '*' produce --model model.conf --policy policy.csv
-        logctl acl check nobody '*' produce --model model.conf --policy policy.csv
+        logctl acl check ann orders consume --model model.conf --policy policy.csv
       """)
 
   @Argument(help: ArgumentHelp("Who makes the request.", valueName: "subject"))
   var subject: String
 
-  @Argument(help: ArgumentHelp("What it is about: '*' is the log.", valueName: "object"))
+  @Argument(help: ArgumentHelp("A topic, group or transactional ID; '*' is the topic log.", valueName: "object"))
   var object: String
 
   @Argument(help: ArgumentHelp("produce, consume or admin.", valueName: "action"))
@@ -84,12 +87,16 @@ struct ACLCheck {
   let action: Action
   let explanation: Explanation
   private let policyName: String
+  /// Whether the object was given as `log`.
+  private let isRenamed: Bool
 
   init(subject: Subject, object: Object, action: Action, policy: AccessPolicy) {
     self.subject = subject
-    self.object = object
+    // As the server does: else a line for `log` would be shown to decide, which it never does.
+    isRenamed = object.text == Object.logTopic
+    self.object = isRenamed ? .log : object
     self.action = action
-    explanation = policy.explain(subject: subject, object: object, action: action)
+    explanation = policy.explain(subject: subject, object: self.object, action: action)
     policyName = policy.policyName
   }
 
@@ -103,6 +110,7 @@ struct ACLCheck {
       lines.append("role: \(path.names.joined(separator: " → ")) (\(places))")
     }
     for line in explanation.nearest { lines += text(of: line, prefix: "nearest: ") }
+    if isRenamed { lines.append("note: the topic \(Object.logTopic) is called \(Object.log) in rules") }
     if !Action.known.contains(action) {
       let known = Action.known.map(\.text).joined(separator: ", ")
       lines.append("note: the server asks for no action '\(action)'; it asks for \(known)")
