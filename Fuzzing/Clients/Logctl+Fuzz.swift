@@ -23,7 +23,7 @@ extension FuzzTarget {
       return true
     })
 
-  /// A record of a topic in JSON, as `logctl produce --input json` reads it.
+  /// A record of a topic in JSON, as `logctl produce --input json` finds and reads it.
   static let recordLine = FuzzTarget(
     "record-line", maximumBytes: 256,
     seeds: {
@@ -35,9 +35,11 @@ extension FuzzTarget {
     },
     dictionary: [
       "value", "value_base64", "key", "key_base64", "headers", "name", "timestamp_milliseconds", "topic", "partition",
-      "offset", "null", "\\u0000",
+      "offset", "null", "\\u0000", "```json\n", "\r\n", "\u{FEFF}", "\u{A0}",
     ],
     run: { input in
+      let whole = objects(in: [input])
+      try require(objects(in: input.map { [$0] }) == whole, "read byte by byte, the input has other records")
       let record: TopicRecord
       do {
         record = try JSONTopicRecord.record(line: input, number: 3)
@@ -50,8 +52,23 @@ extension FuzzTarget {
       try require(line.firstIndex(of: UInt8(ascii: "\n")) == line.count - 1, "a record takes more than one line")
       try require(
         try JSONTopicRecord.record(line: Array(line.dropLast()), number: 1) == record, "a record does not read back")
+      let printed = objects(in: [line], limit: line.count)
+      try require(
+        printed.0.map(\.bytes) == [Array(line.dropLast())] && printed.1 == nil, "a printed record is not found again")
       return true
     })
+
+  private static func objects(in pieces: [[UInt8]], limit: Int = 200) -> ([InputRecord], InvalidJSONInput?) {
+    var splitter = JSONSplitter(limit: limit)
+    var records: [InputRecord] = []
+    do throws(InvalidJSONInput) {
+      for piece in pieces { try splitter.split(piece, into: &records) }
+      try splitter.split(nil, into: &records)
+      return (records, nil)
+    } catch {
+      return (records, error)
+    }
+  }
 
   private static func lines(of pieces: [[UInt8]]) -> [[UInt8]]? {
     var splitter = LineSplitter(limit: 100)

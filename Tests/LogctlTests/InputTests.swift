@@ -49,7 +49,7 @@ struct InputTests {
 
   private func records(_ input: RecordInput) async throws -> [[UInt8]] {
     var records: [[UInt8]] = []
-    for try await record in input { records.append(record) }
+    for try await record in input { records.append(record.bytes) }
     return records
   }
 
@@ -79,6 +79,32 @@ struct InputTests {
   func takesValues() async throws {
     let records = try await self.records(.values(["a", "", "é"]))
     #expect(records == [[0x61], [], [0xC3, 0xA9]])
+  }
+
+  @Test("lines keep every byte that JSON input would skip")
+  func keepsBytes() async throws {
+    let lines: [[UInt8]] = [[0xEF, 0xBB, 0xBF, 0x61, 0x0D], [], [0x20], Array("```".utf8), [0xFF, 0, 0x0D, 0x62]]
+    let file = try TemporaryFile(lines.flatMap { $0 + [0x0A] })
+    #expect(try await self.records(.lines(of: InputFile(path: file.path), limit: 100)) == lines)
+  }
+
+  @Test("an array in one line may be larger than a record, and the records before a mistake are delivered")
+  func readsJSON() async throws {
+    let expected = (0..<20_000).map { Array(#"{"value":"\#($0)"}"#.utf8) }
+    let file = try TemporaryFile(Array("[".utf8) + expected.joined(separator: ",".utf8) + "]\nend\n".utf8)
+    var records: [[UInt8]] = []
+    let error = await #expect(throws: InvalidJSONInput.self) {
+      for try await record in RecordInput.json(try InputFile(path: file.path), limit: 20) {
+        records.append(record.bytes)
+      }
+    }
+    #expect(records == expected)
+    #expect(error == InvalidJSONInput(place: TextPlace(line: 2, column: 1), cause: .noRecord("e")))
+  }
+
+  @Test("values are read as lines of JSON")
+  func takesJSONValues() async throws {
+    #expect(try await self.records(.jsonValues(["{}", "", "[{},{}]"], limit: 2)).count == 3)
   }
 
   @Test("a file that is not there is named")

@@ -56,6 +56,9 @@ struct TopicFormatTests {
       (#"{"vaule":"a"}"#, "there is no field 'vaule'; known ones are topic, partition,"),
       (#"{"value":"a","headers":[{"name":"n"}]}"#, "it has neither value nor value_base64"),
       (#"{"value":"a","headers":[{"value":"n"}]}"#, "name is missing"), ("[]", "wrong type"),
+      (#"{"value":{"id":1}}"#, "it must be a string"), (#"{"value":"a","headers":{}}"#, "headers are written as"),
+      (#"{"value":"a","timestamp_milliseconds":"1"}"#, "must be a whole number"),
+      (#"{"value":"a","timestamp_milliseconds":1.5}"#, "must be a whole number"),
     ])
   func invalidLines(line: String, reason: String) {
     let error = #expect(throws: InvalidRecordLine.self) {
@@ -63,6 +66,20 @@ struct TopicFormatTests {
     }
     #expect(error?.description.hasPrefix("line 3 is not a record in JSON: ") == true)
     #expect(error?.reason.contains(reason) == true, "\(error?.reason ?? "")")
+  }
+
+  @Test("a record of the topic log, as consume prints it without --topic, can be read")
+  func recordOfLog() throws {
+    let line = Array(#"{"offset":1,"term":1,"value":"a"}"#.utf8)
+    #expect(try JSONTopicRecord.record(line: line, number: 1) == TopicRecord(value: [0x61]))
+  }
+
+  @Test("text in another encoding is named as such")
+  func latin1() {
+    let error = #expect(throws: InvalidRecordLine.self) {
+      try JSONTopicRecord.record(line: Array(#"{"value":""#.utf8) + [0xE9] + #""}"#.utf8, number: 1)
+    }
+    #expect(error?.reason == "it is not UTF-8")
   }
 
   @Test("an offset is printed with its partition")

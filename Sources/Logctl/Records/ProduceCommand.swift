@@ -23,7 +23,8 @@ struct ProduceCommand: AsyncParsableCommand {
         logctl produce --file picture.png --whole
         tail -F access.log | logctl produce --addr log-0.example.com:8400 -
 
-      With --topic, appends to a topic, and prints each record's partition and offset.
+      With --topic, appends to a topic, and prints each record's partition and offset. --input json reads objects \
+      such as {"key":"k","value":"v"}: one per line, spread over lines, or in an array.
 
         logctl produce --topic orders --key customer-7 "2 chairs"
         logctl produce --topic orders --partition 3 --header source=shop "1 table"
@@ -127,18 +128,24 @@ struct ProduceCommand: AsyncParsableCommand {
   }
 
   /// Sends what was read.
-  private typealias Send = @Sendable (_ value: [UInt8], _ number: Int) async throws -> SentRecord
+  private typealias Send = @Sendable (InputRecord) async throws -> SentRecord
 
   private func sender(_ client: ProgLogClient) -> Send {
     guard let topic = self.topic.topic else {
       let producer = client.makeProducer(self.producerConfiguration)
-      return { value, _ in SentRecord(acknowledgement: try await producer.send(value)) }
+      return { input in SentRecord(acknowledgement: try await producer.send(input.bytes)) }
     }
     let producer = client.makeTopicProducer(self.producerConfiguration)
     let options = self.topic
-    return { value, number in
-      let sent = try await producer.send(
-        try options.record(value, number: number), to: topic, partition: options.partition.map { Int($0) })
+    return { input in
+      let record: TopicRecord
+      do throws(InvalidRecordLine) {
+        record = try options.record(input.bytes, number: input.place.line)
+      } catch var error {
+        error.column = input.place.column
+        throw error
+      }
+      let sent = try await producer.send(record, to: topic, partition: options.partition.map { Int($0) })
       return SentRecord(acknowledgement: sent.acknowledgement, partition: sent.partition)
     }
   }
@@ -147,11 +154,9 @@ struct ProduceCommand: AsyncParsableCommand {
     _ input: RecordInput, _ send: Send, _ sent: BoundedChannel<SentRecord>, _ progress: ProduceProgress
   ) async {
     do {
-      var number = 0
-      for try await value in input {
-        number += 1
-        progress.sending(bytes: value.count)
-        try await sent.send(try await send(value, number), bytes: MemoryLayout<SentRecord>.size)
+      for try await record in input {
+        progress.sending(bytes: record.bytes.count)
+        try await sent.send(try await send(record), bytes: MemoryLayout<SentRecord>.size)
       }
       sent.finish(.success(()))
     } catch {
@@ -192,8 +197,12 @@ struct ProduceCommand: AsyncParsableCommand {
   }
 
   private func makeInput() throws -> RecordInput {
-    guard self.readsInput else { return .values(self.values) }
+    let isJSON = self.topic.input == .json
+    guard self.readsInput else {
+      return isJSON ? .jsonValues(self.values, limit: self.maxRecordBytes) : .values(self.values)
+    }
     let file = try InputFile(path: self.file)
+    if isJSON { return .json(file, limit: self.maxRecordBytes) }
     return self.whole ? .whole(file, limit: self.maxRecordBytes) : .lines(of: file, limit: self.maxRecordBytes)
   }
 }

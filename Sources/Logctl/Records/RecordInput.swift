@@ -1,11 +1,21 @@
 import Dispatch
 import Glibc
 
-/// The values to produce, from wherever they come.
+/// The bytes of one record, as they were read.
+struct InputRecord: Equatable, Sendable {
+  var bytes: [UInt8]
+  /// Where it begins, for errors. Known for JSON only: other input cannot be invalid.
+  var place = TextPlace()
+}
+
+/// The records to produce, from wherever they come.
 enum RecordInput: AsyncSequence, Sendable {
   case values([String])
   case lines(of: InputFile, limit: Int)
   case whole(InputFile, limit: Int)
+  /// Each value is a line of JSON.
+  case jsonValues([String], limit: Int)
+  case json(InputFile, limit: Int)
 
   /// The input of one record is larger than a record may be.
   struct TooLarge: Error, CustomStringConvertible {
@@ -20,21 +30,27 @@ enum RecordInput: AsyncSequence, Sendable {
 
   struct AsyncIterator: AsyncIteratorProtocol {
     private let input: RecordInput
-    private var splitter: LineSplitter
-    private var ready: ArraySlice<[UInt8]> = []
+    private var lines: LineSplitter
+    private var objects: JSONSplitter
+    private var ready: ArraySlice<InputRecord> = []
     private var hasEnded = false
+    /// Thrown after the records before it, so that the size of a read does not decide which are appended.
+    private var failure: InvalidJSONInput?
 
     init(input: RecordInput) {
       self.input = input
-      if case .lines(_, let limit) = input {
-        self.splitter = LineSplitter(limit: limit)
-      } else {
-        self.splitter = LineSplitter(limit: 0)
-      }
+      let limit =
+        switch input {
+        case .values: 0
+        case .lines(_, let limit), .whole(_, let limit), .jsonValues(_, let limit), .json(_, let limit): limit
+        }
+      self.lines = LineSplitter(limit: limit)
+      self.objects = JSONSplitter(limit: limit)
     }
 
-    mutating func next() async throws -> [UInt8]? {
+    mutating func next() async throws -> InputRecord? {
       try await self.fill()
+      if self.ready.isEmpty, let failure = self.failure.take() { throw failure }
       return self.ready.popFirst()
     }
 
@@ -42,20 +58,34 @@ enum RecordInput: AsyncSequence, Sendable {
       while self.ready.isEmpty, !self.hasEnded {
         switch self.input {
         case .values(let values):
-          self.ready = values.map { Array($0.utf8) }[...]
+          self.ready = values.map { InputRecord(bytes: Array($0.utf8)) }[...]
           self.hasEnded = true
         case .lines(let file, _):
           if let chunk = try await file.read() {
-            self.ready = try self.splitter.lines(in: chunk)[...]
+            self.ready = try self.lines.lines(in: chunk).map { InputRecord(bytes: $0) }[...]
           } else {
-            self.ready = self.splitter.finish().map { [$0] } ?? []
+            self.ready = self.lines.finish().map { [InputRecord(bytes: $0)] } ?? []
             self.hasEnded = true
           }
         case .whole(let file, let limit):
-          self.ready = [try await Self.contents(of: file, limit: limit)]
+          self.ready = [InputRecord(bytes: try await Self.contents(of: file, limit: limit))]
           self.hasEnded = true
+        case .jsonValues(let values, _): self.splitJSON([Array(values.joined(separator: "\n").utf8), nil])
+        case .json(let file, _): self.splitJSON([try await file.read()])
         }
       }
+    }
+
+    /// - Parameter chunks: `nil` stands for the end of the input.
+    private mutating func splitJSON(_ chunks: [[UInt8]?]) {
+      var records: [InputRecord] = []
+      do throws(InvalidJSONInput) {
+        for chunk in chunks { try self.objects.split(chunk, into: &records) }
+      } catch {
+        self.failure = error
+      }
+      self.ready = records[...]
+      self.hasEnded = self.failure != nil || chunks.contains(nil)
     }
 
     private static func contents(of file: InputFile, limit: Int) async throws -> [UInt8] {

@@ -40,6 +40,8 @@ struct JSONTopicRecord: Codable {
     case topic
     case partition
     case offset
+    /// Printed by `consume` without `--topic`; not read.
+    case term
     case timestampMilliseconds = "timestamp_milliseconds"
     case key
     case keyBase64 = "key_base64"
@@ -79,15 +81,30 @@ struct JSONTopicRecord: Codable {
       key: hasKey ? try JSONBytes(from: container, text: .key, base64: .keyBase64).bytes : nil,
       value: try JSONBytes(from: container, text: .value, base64: .valueBase64).bytes,
       headers: headers.map { TopicRecord.Header(name: $0.name, value: $0.value.bytes) })
-    record.timestampMilliseconds = try container.decodeIfPresent(Int64.self, forKey: .timestampMilliseconds)
+    do {
+      record.timestampMilliseconds = try container.decodeIfPresent(Int64.self, forKey: .timestampMilliseconds)
+    } catch {
+      // The decoder reports a fraction as invalid JSON, without the name of the field.
+      throw DecodingError.dataCorruptedError(
+        forKey: .timestampMilliseconds, in: container,
+        debugDescription: "timestamp_milliseconds must be a whole number of milliseconds since 1970, without quotes")
+    }
     self.record = record
     self.place = nil
   }
 
-  /// - Parameter number: of the line, from 1.
+  /// - Parameter number: of the line in which the record begins, from 1.
   static func record(line: [UInt8], number: Int) throws(InvalidRecordLine) -> TopicRecord {
     do {
       return try JSONDecoder().decode(JSONTopicRecord.self, from: Data(line)).record
+    } catch _ where String(validating: line, as: UTF8.self) == nil {
+      throw InvalidRecordLine(
+        line: number, reason: "it is not UTF-8", advice: "save the input as UTF-8, or give bytes as value_base64")
+    } catch let error as UnknownField {
+      throw InvalidRecordLine(
+        line: number,
+        reason: "there is no field '\(error.name)'; known ones are \(error.known.joined(separator: ", "))",
+        advice: "correct the name, or leave out --input json to send each line as a value")
     } catch let error as DecodingError {
       throw InvalidRecordLine(line: number, reason: error.reason)
     } catch {
@@ -100,10 +117,14 @@ struct JSONTopicRecord: Codable {
 struct InvalidRecordLine: Error, Equatable, CustomStringConvertible {
   /// From 1.
   let line: Int
+  /// Where the record begins, from 1: a line may have many.
+  var column = 1
   let reason: String
+  var advice = #"write, for example, {"key":"k","value":"v"}"#
 
   var description: String {
-    "line \(self.line) is not a record in JSON: \(self.reason): write, for example, {\"key\":\"k\",\"value\":\"v\"}"
+    let place = self.column == 1 ? "line \(self.line)" : "the object in line \(self.line), column \(self.column)"
+    return "\(place) is not a record in JSON: \(self.reason): \(self.advice)"
   }
 }
 
@@ -147,6 +168,11 @@ struct JSONBytes: Equatable {
   }
 }
 
+private struct UnknownField: Error {
+  let name: String
+  let known: [String]
+}
+
 /// A misspelt name would else be a record that lacks something.
 private struct UnknownKeys: CodingKey {
   let stringValue: String
@@ -158,12 +184,9 @@ private struct UnknownKeys: CodingKey {
   static func refuse(in decoder: any Decoder, known: [some CodingKey]) throws {
     let names = known.map(\.stringValue)
     let keys = try decoder.container(keyedBy: UnknownKeys.self).allKeys
-    guard let unknown = keys.first(where: { !names.contains($0.stringValue) }) else { return }
-    throw DecodingError.dataCorrupted(
-      .init(
-        codingPath: decoder.codingPath + [unknown],
-        debugDescription: "there is no field '\(unknown.stringValue)'; known ones are \(names.joined(separator: ", "))")
-    )
+    // The smallest, for the order of the keys differs from run to run.
+    guard let unknown = keys.map(\.stringValue).filter({ !names.contains($0) }).min() else { return }
+    throw UnknownField(name: unknown, known: names)
   }
 }
 
@@ -174,6 +197,10 @@ extension DecodingError {
       context.codingPath.map { $0.intValue.map { "[\($0)]" } ?? $0.stringValue }.joined(separator: ".")
     }
     return switch self {
+    case .typeMismatch(let type, let context) where type == String.self:
+      "\(path(context)) has the wrong type; it must be a string, even if it holds a number or JSON"
+    case .typeMismatch(_, let context) where context.codingPath.first?.stringValue == "headers":
+      #"\#(path(context)) has the wrong type; headers are written as [{"name":"n","value":"v"}]"#
     case .typeMismatch(_, let context), .valueNotFound(_, let context):
       "\(path(context)) has the wrong type"
     case .keyNotFound(let key, _): "\(key.stringValue) is missing"

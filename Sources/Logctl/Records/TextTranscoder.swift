@@ -1,0 +1,74 @@
+/// Turns JSON in UTF-8 or UTF-16 into UTF-8, piece by piece. A byte order mark is passed on, as U+FEFF.
+///
+/// JSON begins with an ASCII character, so its first four bytes tell the encoding even without a mark (RFC 4627 §3).
+struct TextTranscoder {
+  enum Failure: Error, Equatable {
+    case utf32
+    case gzip
+    case brokenUTF16
+  }
+
+  private enum Encoding {
+    case utf8
+    case utf16(isLittleEndian: Bool)
+  }
+
+  private static let telltaleBytes = 4
+
+  private var encoding: Encoding?
+  /// The first bytes while they are too few to tell the encoding; later, a part of a character in UTF-16.
+  private var held: [UInt8] = []
+
+  /// Appends the text in `chunk` to `text`; after a failure, the text before it.
+  ///
+  /// - Parameter chunk: `nil` at the end of the input.
+  mutating func transcode(_ chunk: [UInt8]?, into text: inout [UInt8]) throws(Failure) {
+    let bytes = self.held + (chunk ?? [])
+    self.held = []
+    if self.encoding == nil, bytes.count >= Self.telltaleBytes || chunk == nil {
+      self.encoding = try Self.encoding(of: Array(bytes.prefix(Self.telltaleBytes)))
+    }
+    switch self.encoding {
+    case nil: self.held = bytes
+    case .utf8: text += bytes
+    case .utf16(let isLittleEndian):
+      self.held = Array(try Self.decodeUTF16(bytes, isLittleEndian: isLittleEndian, into: &text))
+      if chunk == nil, !self.held.isEmpty { throw .brokenUTF16 }
+    }
+  }
+
+  private static func encoding(of start: [UInt8]) throws(Failure) -> Encoding {
+    if start.starts(with: [0x1F, 0x8B]) { throw .gzip }
+    if start.count == Self.telltaleBytes, (start[0...1] == [0, 0]) != (start[2...3] == [0, 0]) { throw .utf32 }
+    guard start.count >= 2 else { return .utf8 }
+    return switch (start[0], start[1]) {
+    case (0xFF, 0xFE), (1..., 0): .utf16(isLittleEndian: true)
+    case (0xFE, 0xFF), (0, 1...): .utf16(isLittleEndian: false)
+    default: .utf8
+    }
+  }
+
+  /// - Returns: the bytes of a last character that is not complete.
+  private static func decodeUTF16(
+    _ bytes: [UInt8], isLittleEndian: Bool, into text: inout [UInt8]
+  ) throws(Failure) -> ArraySlice<UInt8> {
+    func unit(at place: Int) -> UInt16? {
+      guard place + 1 < bytes.count else { return nil }
+      let (first, second) = (UInt16(bytes[place]), UInt16(bytes[place + 1]))
+      return isLittleEndian ? second << 8 | first : first << 8 | second
+    }
+    var place = 0
+    while let first = unit(at: place) {
+      var value = UInt32(first)
+      if UTF16.isLeadSurrogate(first) {
+        guard let second = unit(at: place + 2) else { break }
+        guard UTF16.isTrailSurrogate(second) else { throw .brokenUTF16 }
+        value = 0x10000 + (UInt32(first & 0x3FF) << 10 | UInt32(second & 0x3FF))
+      }
+      guard let scalar = Unicode.Scalar(value) else { throw .brokenUTF16 }
+      UTF8.encode(scalar) { text.append($0) }
+      place += 2 * UTF16.width(scalar)
+    }
+    return bytes[place...]
+  }
+}
