@@ -82,6 +82,9 @@ enum Names {
   /// Any text: every pod that was made under another one is restarted in turn.
   static let restartAnnotation = "proglog.io/restart"
 
+  /// Set by the chart `proglog`: the value `replicas` that it applied last.
+  static let chartReplicasAnnotation = "proglog.io/chart-replicas"
+
   // MARK: Objects
 
   /// `controller-revision-hash` is the StatefulSet's name, `-` and up to ten characters, in a label of at most 63.

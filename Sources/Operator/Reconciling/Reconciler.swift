@@ -46,7 +46,7 @@ struct Reconciler: Sendable {
       try await refuseTeams(of: key, logger: logger)
       return .done
     }
-    guard let resource = try await take(seen, logger: logger) else {
+    guard var resource = try await take(seen, logger: logger) else {
       rollouts.forget(key, in: view)
       return .again(after: Self.foreignObjectInterval)
     }
@@ -61,6 +61,7 @@ struct Reconciler: Sendable {
       }
       return .done
     }
+    resource = await releaseScale(of: resource, logger: logger)
     var (assessment, steps) = try await plan(resource)
     let executable = steps.filter(\.isExecutable)
     var (refused, failure): ([Step], StepError?) = ([], nil)
