@@ -3,11 +3,11 @@
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  name: proglog-operator
-  namespace: proglog-system
+  name: "proglog-operator"
+  namespace: "proglog-system"
   labels:
     app.kubernetes.io/name: proglog-operator
-    app.kubernetes.io/instance: proglog-operator
+    app.kubernetes.io/instance: "proglog-operator"
     app.kubernetes.io/version: "0.2.0"
 spec:
   # One acts, the one that holds the Lease; the others have their caches filled and wait for it.
@@ -20,17 +20,17 @@ spec:
   selector:
     matchLabels:
       app.kubernetes.io/name: proglog-operator
-      app.kubernetes.io/instance: proglog-operator
+      app.kubernetes.io/instance: "proglog-operator"
   template:
     metadata:
       labels:
         app.kubernetes.io/name: proglog-operator
-        app.kubernetes.io/instance: proglog-operator
+        app.kubernetes.io/instance: "proglog-operator"
         app.kubernetes.io/version: "0.2.0"
       annotations:
         kubectl.kubernetes.io/default-container: operator
     spec:
-      serviceAccountName: proglog-operator
+      serviceAccountName: "proglog-operator"
       automountServiceAccountToken: true
       # Longer than the step at hand may take, which the operator ends after 35 s.
       terminationGracePeriodSeconds: 45
@@ -94,16 +94,16 @@ spec:
                 labelSelector:
                   matchLabels:
                     app.kubernetes.io/name: proglog-operator
-                    app.kubernetes.io/instance: proglog-operator
+                    app.kubernetes.io/instance: "proglog-operator"
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: proglog-operator
-  namespace: proglog-system
+  name: "proglog-operator"
+  namespace: "proglog-system"
   labels:
     app.kubernetes.io/name: proglog-operator
-    app.kubernetes.io/instance: proglog-operator
+    app.kubernetes.io/instance: "proglog-operator"
     app.kubernetes.io/version: "0.2.0"
 spec:
   # A drain of nodes takes one after the other.
@@ -111,16 +111,16 @@ spec:
   selector:
     matchLabels:
       app.kubernetes.io/name: proglog-operator
-      app.kubernetes.io/instance: proglog-operator
+      app.kubernetes.io/instance: "proglog-operator"
 ---
 apiVersion: v1
 kind: Service
 metadata:
-  name: proglog-operator-metrics
-  namespace: proglog-system
+  name: "proglog-operator-metrics"
+  namespace: "proglog-system"
   labels:
     app.kubernetes.io/name: proglog-operator
-    app.kubernetes.io/instance: proglog-operator
+    app.kubernetes.io/instance: "proglog-operator"
     app.kubernetes.io/version: "0.2.0"
   annotations:
     prometheus.io/path: /metrics
@@ -130,7 +130,7 @@ spec:
   type: ClusterIP
   selector:
     app.kubernetes.io/name: proglog-operator
-    app.kubernetes.io/instance: proglog-operator
+    app.kubernetes.io/instance: "proglog-operator"
   ports:
     - name: ops
       port: 8081

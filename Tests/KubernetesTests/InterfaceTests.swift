@@ -166,7 +166,7 @@ struct InterfaceTests {
       ("proglog-operator", ["replicas=3"], ["replicas: 3", "--leader-elect", "PodDisruptionBudget", "leases"]),
       (
         "proglog-operator", ["fullnameOverride=mine"],
-        ["--lease-name=mine", "resourceNames: [mine]", "type: Recreate"]
+        ["--lease-name=mine", #"resourceNames: ["mine"]"#, "type: Recreate"]
       ),
       (
         "proglog-operator", ["rbac.create=false", "serviceAccount.name=mine"],

@@ -145,5 +145,10 @@ archive: {}
 # Starts a new log from such a backup, such as {url: s3://backups/logs, credentialsSecret: s3, time: "2026-11-21T15:04:05Z"}.
 restore: {}
 
+tests:
+  # The image with logctl that `helm test` runs. Empty: the value `image`, else that of the running servers when the release is upgraded,
+  # else proglog/logd with the chart's appVersion.
+  image: ""
+
 # Replaces the release's name.
 fullnameOverride: ""

@@ -11,7 +11,7 @@ groups:
         annotations:
           summary: "ProgLog {{ $labels.namespace }}/{{ $labels.name }} has not been ready for 10 minutes."
           description: "kubectl -n {{ $labels.namespace }} get plog {{ $labels.name }} -o wide says why."
-          runbook_url: docs/operations.md#proglognotready
+          runbook_url: "docs/operations.md#proglognotready"
       - alert: ProgLogNoLeader
         expr: |
           proglog_operator_has_leader == 0
@@ -21,7 +21,7 @@ groups:
         annotations:
           summary: "ProgLog {{ $labels.namespace }}/{{ $labels.name }} has no leader: nothing can be produced."
           description: "Fewer servers than a quorum reach each other, or none runs."
-          runbook_url: docs/operations.md#proglognoleader
+          runbook_url: "docs/operations.md#proglognoleader"
       - alert: ProgLogQuorumAtRisk
         expr: |
           proglog_operator_members_ready{role="voter"} < proglog_operator_members{role="voter"}
@@ -32,7 +32,7 @@ groups:
         annotations:
           summary: "ProgLog {{ $labels.namespace }}/{{ $labels.name }} has {{ $value }} voters that are ready: the next one lost takes the quorum."
           description: "status.members says which server is away."
-          runbook_url: docs/operations.md#proglogquorumatrisk
+          runbook_url: "docs/operations.md#proglogquorumatrisk"
       - alert: ProgLogArchiveBehind
         expr: |
           time() - proglog_archive_restorable_timestamp_seconds > 1200 and proglog_raft_is_leader == 1
@@ -42,7 +42,7 @@ groups:
         annotations:
           summary: "The archive that {{ $labels.namespace }}/{{ $labels.pod }} writes is more than 20 minutes behind."
           description: "A restore would lack all records since. status.archive says why."
-          runbook_url: docs/operations.md#proglogarchivebehind
+          runbook_url: "docs/operations.md#proglogarchivebehind"
       - alert: ProgLogCertificateExpires
         expr: |
           proglog_operator_certificate_expiry_timestamp_seconds - time() < 14 * 86400
@@ -52,7 +52,7 @@ groups:
         annotations:
           summary: "A certificate of ProgLog {{ $labels.namespace }}/{{ $labels.name }} ends in {{ $value | humanizeDuration }}."
           description: "It should have been renewed long before; status.certificates and the operator's log say more."
-          runbook_url: docs/operations.md#proglogcertificateexpires
+          runbook_url: "docs/operations.md#proglogcertificateexpires"
       - alert: ProgLogOperatorDown
         expr: |
           absent(controller_runtime_max_concurrent_reconciles{controller="proglog"})
@@ -62,7 +62,7 @@ groups:
         annotations:
           summary: "No ProgLog operator runs: servers go on, but nothing is repaired, renewed or changed."
           description: "Look at the operator's Deployment."
-          runbook_url: docs/operations.md#proglogoperatordown
+          runbook_url: "docs/operations.md#proglogoperatordown"
       - alert: ProgLogOperatorNotReconciling
         expr: |
           sum(rate(controller_runtime_reconcile_total{controller="proglog"}[30m])) == 0
@@ -73,7 +73,7 @@ groups:
         annotations:
           summary: "The ProgLog operator has planned nothing for half an hour, though it looks at each ProgLog every ten minutes."
           description: "It is stuck, or no pod of it holds the Lease."
-          runbook_url: docs/operations.md#proglogoperatornotreconciling
+          runbook_url: "docs/operations.md#proglogoperatornotreconciling"
       - alert: ProgLogOperatorErrors
         expr: |
           sum(rate(controller_runtime_reconcile_errors_total{controller="proglog"}[10m])) > 0
@@ -83,7 +83,7 @@ groups:
         annotations:
           summary: "Steps of the ProgLog operator fail again and again."
           description: "The condition Degraded with the reason StepFailed has the API server's words."
-          runbook_url: docs/operations.md#proglogoperatorerrors
+          runbook_url: "docs/operations.md#proglogoperatorerrors"
       - alert: ProgLogDiskNearlyFull
         expr: |
           label_replace(
@@ -96,7 +96,7 @@ groups:
         annotations:
           summary: "The volume {{ $labels.persistentvolumeclaim }} of ProgLog {{ $labels.namespace }}/{{ $labels.name }} has {{ $value | humanizePercentage }} left."
           description: "When it is full, the server takes no more records."
-          runbook_url: docs/operations.md#proglogdisknearlyfull
+          runbook_url: "docs/operations.md#proglogdisknearlyfull"
       - alert: ProgLogPlanBlocked
         expr: |
           proglog_operator_plan_blocked_seconds > 1800
@@ -106,4 +106,4 @@ groups:
         annotations:
           summary: "A step of ProgLog {{ $labels.namespace }}/{{ $labels.name }} has been held back for {{ $value | humanizeDuration }}."
           description: "status.plan says which, and by what."
-          runbook_url: docs/operations.md#proglogplanblocked
+          runbook_url: "docs/operations.md#proglogplanblocked"

@@ -1,55 +1,29 @@
 # What the operator may do; docs/operator.md says why. Written by 'make manifests'.
 ---
-# The Lease of the operators of this release, in their own namespace, whatever they watch; and a look at those of other releases there,
-# which may serve the same ProgLogs.
-apiVersion: rbac.authorization.k8s.io/v1
-kind: Role
+apiVersion: v1
+kind: ServiceAccount
 metadata:
-  name: proglog-operator-leader-election
-  namespace: proglog-system
+  name: "proglog-operator"
+  namespace: "proglog-system"
   labels:
     app.kubernetes.io/name: proglog-operator
-    app.kubernetes.io/instance: proglog-operator
+    app.kubernetes.io/instance: "proglog-operator"
     app.kubernetes.io/version: "0.2.0"
-rules:
-  - apiGroups: [coordination.k8s.io]
-    resources: [leases]
-    verbs: [get, create]
-  - apiGroups: [coordination.k8s.io]
-    resources: [leases]
-    resourceNames: [proglog-operator]
-    verbs: [update]
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: RoleBinding
-metadata:
-  name: proglog-operator-leader-election
-  namespace: proglog-system
-  labels:
-    app.kubernetes.io/name: proglog-operator
-    app.kubernetes.io/instance: proglog-operator
-    app.kubernetes.io/version: "0.2.0"
-roleRef:
-  apiGroup: rbac.authorization.k8s.io
-  kind: Role
-  name: proglog-operator-leader-election
-subjects:
-  - kind: ServiceAccount
-    name: proglog-operator
-    namespace: proglog-system
+# The operator's pods ask for its token themselves; no other pod gets it by chance.
+automountServiceAccountToken: false
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
-  name: proglog-operator
+  name: "proglog-operator"
   labels:
     app.kubernetes.io/name: proglog-operator
-    app.kubernetes.io/instance: proglog-operator
+    app.kubernetes.io/instance: "proglog-operator"
     app.kubernetes.io/version: "0.2.0"
 rules:
   - apiGroups: [proglog.io]
     resources: [proglogs]
-    verbs: [list, watch]
+    verbs: [list, watch, patch]
   - apiGroups: [proglog.io]
     resources: [proglogs/status]
     verbs: [patch]
@@ -102,29 +76,12 @@ rules:
     verbs: [get]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRoleBinding
-metadata:
-  name: proglog-operator
-  labels:
-    app.kubernetes.io/name: proglog-operator
-    app.kubernetes.io/instance: proglog-operator
-    app.kubernetes.io/version: "0.2.0"
-roleRef:
-  apiGroup: rbac.authorization.k8s.io
-  kind: ClusterRole
-  name: proglog-operator
-subjects:
-  - kind: ServiceAccount
-    name: proglog-operator
-    namespace: proglog-system
----
-apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
-  name: proglog-operator-view
+  name: "proglog-operator-view"
   labels:
     app.kubernetes.io/name: proglog-operator
-    app.kubernetes.io/instance: proglog-operator
+    app.kubernetes.io/instance: "proglog-operator"
     app.kubernetes.io/version: "0.2.0"
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
@@ -138,10 +95,10 @@ rules:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
-  name: proglog-operator-edit
+  name: "proglog-operator-edit"
   labels:
     app.kubernetes.io/name: proglog-operator
-    app.kubernetes.io/instance: proglog-operator
+    app.kubernetes.io/instance: "proglog-operator"
     app.kubernetes.io/version: "0.2.0"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
@@ -156,14 +113,57 @@ rules:
     resources: [proglogtopics, proglogusers]
     verbs: [create, update, patch, delete, deletecollection]
 ---
-apiVersion: v1
-kind: ServiceAccount
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
 metadata:
-  name: proglog-operator
-  namespace: proglog-system
+  name: "proglog-operator"
   labels:
     app.kubernetes.io/name: proglog-operator
-    app.kubernetes.io/instance: proglog-operator
+    app.kubernetes.io/instance: "proglog-operator"
     app.kubernetes.io/version: "0.2.0"
-# The operator's pods ask for its token themselves; no other pod gets it by chance.
-automountServiceAccountToken: false
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: "proglog-operator"
+subjects:
+  - kind: ServiceAccount
+    name: "proglog-operator"
+    namespace: "proglog-system"
+---
+# The Lease of the operators of this release, in their own namespace, whatever they watch; and a look at those of other releases there,
+# which may serve the same ProgLogs.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: "proglog-operator-leader-election"
+  namespace: "proglog-system"
+  labels:
+    app.kubernetes.io/name: proglog-operator
+    app.kubernetes.io/instance: "proglog-operator"
+    app.kubernetes.io/version: "0.2.0"
+rules:
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    verbs: [get, create]
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    resourceNames: ["proglog-operator"]
+    verbs: [update]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: "proglog-operator-leader-election"
+  namespace: "proglog-system"
+  labels:
+    app.kubernetes.io/name: proglog-operator
+    app.kubernetes.io/instance: "proglog-operator"
+    app.kubernetes.io/version: "0.2.0"
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: "proglog-operator-leader-election"
+subjects:
+  - kind: ServiceAccount
+    name: "proglog-operator"
+    namespace: "proglog-system"

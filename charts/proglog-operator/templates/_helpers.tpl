@@ -4,14 +4,31 @@
 
 {{- define "operator.selectorLabels" -}}
 app.kubernetes.io/name: proglog-operator
-app.kubernetes.io/instance: {{ .Release.Name }}
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end -}}
 
 {{- define "operator.labels" -}}
 {{ include "operator.selectorLabels" . }}
 app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
-helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
+helm.sh/chart: {{ include "operator.chart" . | quote }}
+{{- end -}}
+
+{{- /* Flux adds the commit to the version after a +, which no label may have. */ -}}
+{{- define "operator.chart" -}}
+{{- printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" | trunc 63 | trimAll "-_." -}}
+{{- end -}}
+
+{{- /* Unlike a release's name, that of a Service begins with a letter and has no dots. */ -}}
+{{- define "operator.metricsService" -}}
+{{- $name := include "operator.name" . | replace "." "-" -}}
+{{- if regexMatch "^[0-9]" $name }}p-{{ end }}{{ $name }}-metrics
+{{- end -}}
+
+{{- /* A namespace whose ProgLogs the operator serves: its own, if it can be. */ -}}
+{{- define "operator.servedNamespace" -}}
+{{- $watched := .Values.watchNamespaces | default list -}}
+{{- if or (not $watched) (has .Release.Namespace $watched) }}{{ .Release.Namespace }}{{ else }}{{ first $watched }}{{ end -}}
 {{- end -}}
 
 {{- /* `helm upgrade --reuse-values` from a chart that did not have the value goes on as that chart did. */ -}}
@@ -49,7 +66,7 @@ Roles that somebody else made may allow no other than the one that every release
 {{- define "operator.rules" -}}
 - apiGroups: [proglog.io]
   resources: [proglogs]
-  verbs: [list, watch]
+  verbs: [list, watch, patch]
 - apiGroups: [proglog.io]
   resources: [proglogs/status]
   verbs: [patch]

@@ -2,8 +2,8 @@
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ include "operator.name" . }}-dashboards
-  namespace: {{ .Release.Namespace }}
+  name: {{ printf "%s-dashboards" (include "operator.name" .) | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "operator.labels" . | nindent 4 }}
     {{- with .Values.monitoring.dashboards.labels }}

@@ -12,8 +12,8 @@ Where the cluster cannot be asked they may be of a release that had the same Lea
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  name: {{ include "operator.name" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "operator.name" . | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "operator.labels" . | nindent 4 }}
 spec:
@@ -44,14 +44,14 @@ spec:
         {{- toYaml . | nindent 8 }}
         {{- end }}
     spec:
-      serviceAccountName: {{ include "operator.serviceAccount" . }}
+      serviceAccountName: {{ include "operator.serviceAccount" . | quote }}
       automountServiceAccountToken: true
       {{- with .Values.imagePullSecrets }}
       imagePullSecrets:
         {{- toYaml . | nindent 8 }}
       {{- end }}
       {{- with .Values.priorityClassName }}
-      priorityClassName: {{ . }}
+      priorityClassName: {{ . | quote }}
       {{- end }}
       # Longer than the step at hand may take, which the operator ends after 35 s.
       terminationGracePeriodSeconds: 45

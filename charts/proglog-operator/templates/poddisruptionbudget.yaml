@@ -2,8 +2,8 @@
 apiVersion: {{ if semverCompare ">=1.21.0-0" .Capabilities.KubeVersion.Version }}policy/v1{{ else }}policy/v1beta1{{ end }}
 kind: PodDisruptionBudget
 metadata:
-  name: {{ include "operator.name" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "operator.name" . | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "operator.labels" . | nindent 4 }}
 spec:

@@ -2,8 +2,8 @@
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
-  name: {{ include "operator.name" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "operator.name" . | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "operator.labels" . | nindent 4 }}
     {{- with .Values.monitoring.podMonitor.labels }}

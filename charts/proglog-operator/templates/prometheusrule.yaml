@@ -3,8 +3,8 @@
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
-  name: {{ include "operator.name" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "operator.name" . | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "operator.labels" . | nindent 4 }}
     {{- with .Values.monitoring.alerts.labels }}
@@ -23,7 +23,7 @@ spec:
           annotations:
             summary: {{ `ProgLog {{ $labels.namespace }}/{{ $labels.name }} has not been ready for 10 minutes.` | quote }}
             description: {{ `kubectl -n {{ $labels.namespace }} get plog {{ $labels.name }} -o wide says why.` | quote }}
-            runbook_url: {{ $runbooks }}#proglognotready
+            runbook_url: {{ print $runbooks "#proglognotready" | quote }}
         - alert: ProgLogNoLeader
           expr: |
             proglog_operator_has_leader == 0
@@ -33,7 +33,7 @@ spec:
           annotations:
             summary: {{ `ProgLog {{ $labels.namespace }}/{{ $labels.name }} has no leader: nothing can be produced.` | quote }}
             description: {{ `Fewer servers than a quorum reach each other, or none runs.` | quote }}
-            runbook_url: {{ $runbooks }}#proglognoleader
+            runbook_url: {{ print $runbooks "#proglognoleader" | quote }}
         - alert: ProgLogQuorumAtRisk
           expr: |
             proglog_operator_members_ready{role="voter"} < proglog_operator_members{role="voter"}
@@ -44,7 +44,7 @@ spec:
           annotations:
             summary: {{ `ProgLog {{ $labels.namespace }}/{{ $labels.name }} has {{ $value }} voters that are ready: the next one lost takes the quorum.` | quote }}
             description: {{ `status.members says which server is away.` | quote }}
-            runbook_url: {{ $runbooks }}#proglogquorumatrisk
+            runbook_url: {{ print $runbooks "#proglogquorumatrisk" | quote }}
         - alert: ProgLogArchiveBehind
           expr: |
             time() - proglog_archive_restorable_timestamp_seconds > 1200 and proglog_raft_is_leader == 1
@@ -54,7 +54,7 @@ spec:
           annotations:
             summary: {{ `The archive that {{ $labels.namespace }}/{{ $labels.pod }} writes is more than 20 minutes behind.` | quote }}
             description: {{ `A restore would lack all records since. status.archive says why.` | quote }}
-            runbook_url: {{ $runbooks }}#proglogarchivebehind
+            runbook_url: {{ print $runbooks "#proglogarchivebehind" | quote }}
         - alert: ProgLogCertificateExpires
           expr: |
             proglog_operator_certificate_expiry_timestamp_seconds - time() < 14 * 86400
@@ -64,7 +64,7 @@ spec:
           annotations:
             summary: {{ `A certificate of ProgLog {{ $labels.namespace }}/{{ $labels.name }} ends in {{ $value | humanizeDuration }}.` | quote }}
             description: {{ `It should have been renewed long before; status.certificates and the operator's log say more.` | quote }}
-            runbook_url: {{ $runbooks }}#proglogcertificateexpires
+            runbook_url: {{ print $runbooks "#proglogcertificateexpires" | quote }}
         - alert: ProgLogOperatorDown
           expr: |
             absent(controller_runtime_max_concurrent_reconciles{controller="proglog"})
@@ -74,7 +74,7 @@ spec:
           annotations:
             summary: {{ `No ProgLog operator runs: servers go on, but nothing is repaired, renewed or changed.` | quote }}
             description: {{ `Look at the operator's Deployment.` | quote }}
-            runbook_url: {{ $runbooks }}#proglogoperatordown
+            runbook_url: {{ print $runbooks "#proglogoperatordown" | quote }}
         - alert: ProgLogOperatorNotReconciling
           expr: |
             sum(rate(controller_runtime_reconcile_total{controller="proglog"}[30m])) == 0
@@ -85,7 +85,7 @@ spec:
           annotations:
             summary: {{ `The ProgLog operator has planned nothing for half an hour, though it looks at each ProgLog every ten minutes.` | quote }}
             description: {{ `It is stuck, or no pod of it holds the Lease.` | quote }}
-            runbook_url: {{ $runbooks }}#proglogoperatornotreconciling
+            runbook_url: {{ print $runbooks "#proglogoperatornotreconciling" | quote }}
         - alert: ProgLogOperatorErrors
           expr: |
             sum(rate(controller_runtime_reconcile_errors_total{controller="proglog"}[10m])) > 0
@@ -95,7 +95,7 @@ spec:
           annotations:
             summary: {{ `Steps of the ProgLog operator fail again and again.` | quote }}
             description: {{ `The condition Degraded with the reason StepFailed has the API server's words.` | quote }}
-            runbook_url: {{ $runbooks }}#proglogoperatorerrors
+            runbook_url: {{ print $runbooks "#proglogoperatorerrors" | quote }}
         - alert: ProgLogDiskNearlyFull
           expr: |
             label_replace(
@@ -108,7 +108,7 @@ spec:
           annotations:
             summary: {{ `The volume {{ $labels.persistentvolumeclaim }} of ProgLog {{ $labels.namespace }}/{{ $labels.name }} has {{ $value | humanizePercentage }} left.` | quote }}
             description: {{ `When it is full, the server takes no more records.` | quote }}
-            runbook_url: {{ $runbooks }}#proglogdisknearlyfull
+            runbook_url: {{ print $runbooks "#proglogdisknearlyfull" | quote }}
         - alert: ProgLogPlanBlocked
           expr: |
             proglog_operator_plan_blocked_seconds > 1800
@@ -118,5 +118,5 @@ spec:
           annotations:
             summary: {{ `A step of ProgLog {{ $labels.namespace }}/{{ $labels.name }} has been held back for {{ $value | humanizeDuration }}.` | quote }}
             description: {{ `status.plan says which, and by what.` | quote }}
-            runbook_url: {{ $runbooks }}#proglogplanblocked
+            runbook_url: {{ print $runbooks "#proglogplanblocked" | quote }}
 {{- end }}

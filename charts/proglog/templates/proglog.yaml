@@ -1,13 +1,13 @@
 apiVersion: proglog.io/v1alpha1
 kind: ProgLog
 metadata:
-  name: {{ include "proglog.name" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "proglog.name" . | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     app.kubernetes.io/name: proglog
-    app.kubernetes.io/instance: {{ .Release.Name }}
+    app.kubernetes.io/instance: {{ .Release.Name | quote }}
     app.kubernetes.io/managed-by: {{ .Release.Service }}
-    helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
+    helm.sh/chart: {{ include "proglog.chart" . | quote }}
   annotations:
     proglog.io/chart-replicas: {{ .Values.replicas | int | quote }}
 spec:
