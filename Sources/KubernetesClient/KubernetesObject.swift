@@ -4,11 +4,14 @@ package struct KubernetesObject: Sendable, Hashable {
 
   package init(_ content: JSONValue) { self.content = content }
 
-  /// An object as the API server sent it, but for `managedFields`: they are the larger half of most objects, and nobody here
-  /// reads them.
+  /// An object as the API server sent it, but for `managedFields`: they are the larger half of most objects. They stay only
+  /// where they have a claim made through the `scale` subresource, which a controller may want to release.
   init(received content: JSONValue) {
     self.content = content
-    self.content["metadata"]?["managedFields"] = nil
+    let managers = content[path: "metadata", "managedFields"]?.array ?? []
+    if !managers.contains(where: { $0["subresource"]?.string == "scale" }) {
+      self.content["metadata"]?["managedFields"] = nil
+    }
   }
 
   package var apiVersion: String { content["apiVersion"]?.string ?? "" }

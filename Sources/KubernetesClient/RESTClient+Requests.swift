@@ -78,8 +78,9 @@ extension RESTClient {
   private func apply(
     _ object: KubernetesObject, as type: ResourceType, fieldManager: String, subresource: String?
   ) async throws(KubernetesError) -> KubernetesObject {
-    // apiVersion and kind are required in an apply; managedFields, which `object` leaves out, is refused.
-    let content = type.object(object.content).content
+    // apiVersion and kind are required in an apply; managedFields is refused.
+    var content = type.object(object.content).content
+    content["metadata"]?["managedFields"] = nil
     let request = APIRequest(
       method: .PATCH, path: type.path(to: object.key, subresource: subresource),
       query: [("fieldManager", fieldManager), ("force", "true")],

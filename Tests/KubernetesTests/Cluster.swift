@@ -55,7 +55,9 @@ enum Cluster {
   }
 
   static func helm(_ arguments: [String]) async throws -> (status: Int32, output: String, errors: String) {
-    try await run("\(root)/hack/helm", arguments, within: .seconds(180))
+    // Where hack/deps puts Helm if the host has none. The limit is longer than Helm's own, whose error says more.
+    let path = "\(environment["PATH"] ?? ""):\(root)/.venv/bin"
+    return try await run("/usr/bin/env", ["helm"] + arguments, environment: ["PATH": path], within: .seconds(330))
   }
 
   /// When the tests began.

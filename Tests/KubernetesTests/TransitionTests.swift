@@ -217,6 +217,7 @@ struct TransitionTests {
     .enabled(if: Cluster.auditLog != nil, "needs the API server's audit log"))
   func permissions() async throws {
     try await TeamTests.scenario.value
+    _ = try await HelmTests.scaling.value
     let granted = try await rules("clusterrole", "proglog-operator")
       .union(rules("role", "proglog-operator-leader-election"))
     let log = try AuditLog(since: Cluster.start)
