@@ -82,7 +82,7 @@ struct TopicProduceOptions: ParsableArguments {
 
   @Option(
     help: """
-      text: each line is a value; json: each line is a record as 'logctl consume --topic NAME --format json' prints it.
+      text: each line is a value; json: records as 'logctl consume --topic NAME --format json' prints them, or an array of them.
       """)
   var input = Input.text
 
