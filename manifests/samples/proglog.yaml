@@ -15,4 +15,8 @@ spec:
   access:
     type: LoadBalancer # NodePort or ClusterIP where the cluster has no load balancers
   users:
-    - name: alice # may produce and consume
+    - name: alice # may produce to the topic `log`, and consume it
+  acl:
+    rules:
+      - {subject: alice, object: orders, actions: [produce, consume]} # the topic of topic.yaml
+      - {subject: alice, object: billing, actions: [consume]} # a consumer group
