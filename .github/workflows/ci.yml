@@ -60,7 +60,9 @@ jobs:
       - name: The charts' tests
         run: |
           helm test proglog-operator --namespace proglog-system
-          helm install mylog charts/proglog --set access.type=NodePort --set 'users[0].name=alice'
+          # The node has the image under the tag that `make run` gave it, not under the chart's version.
+          image=$(kubectl get deployment logctl -o 'jsonpath={.spec.template.spec.containers[0].image}')
+          helm install mylog charts/proglog --set access.type=NodePort --set "tests.image=$image"
           kubectl wait --for=condition=Ready plog/mylog --timeout=5m
           helm test mylog
       - name: Logs of the cluster
