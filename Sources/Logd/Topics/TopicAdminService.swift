@@ -77,9 +77,13 @@ struct TopicAdminService: Sendable {
   private func topic(named name: String, in table: TopicTable) throws(RPCStatus) -> Topic {
     let parsed = try TopicName(field: name)
     do throws(TopicRefusal) { return try table.existingTopic(named: parsed) } catch {
+      guard topics.clusterVersion >= .topics else {
+        var status = RPCStatus(error)
+        status.message += "; \(TopicLookupError.unsupported(topics.clusterVersion))"
+        throw status
+      }
       // A producer chooses partitions before it sends, so it must know how many there will be.
-      let metadata = partitionsOnProduce.map { ["partitions_on_produce": "\($0)"] } ?? [:]
-      throw RPCStatus(error, metadata: topics.clusterVersion >= .topics ? metadata : [:])
+      throw RPCStatus(error, metadata: partitionsOnProduce.map { ["partitions_on_produce": "\($0)"] } ?? [:])
     }
   }
 
