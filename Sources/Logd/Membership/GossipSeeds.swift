@@ -5,7 +5,7 @@ import NIOCore
 import NIOPosix
 import Synchronization
 
-/// The nodes that a node joins by: until one of them has answered, and again when it finds itself alone.
+/// The nodes that a node joins by: until they have led it to a cluster, and again when it finds itself alone.
 struct GossipSeeds {
   private static let firstPause = Duration.milliseconds(200)
   private static let longestPause = Duration.seconds(10)
@@ -20,9 +20,8 @@ struct GossipSeeds {
     var pause = Self.firstPause
     var hasReported = false
     while true {
-      let isAlone = await gossip.members().count { $0.status == .alive } <= 1
-      contact.set(!isAlone)
-      guard isAlone else {
+      contact.set(Self.seesCluster(await gossip.members()))
+      if contact.isMade {
         hasReported = false
         pause = Self.firstPause
         try await Task.sleep(for: Self.checkInterval)
@@ -34,9 +33,16 @@ struct GossipSeeds {
         let seeds = addresses.map(\.description).joined(separator: ", ")
         logger.info("no node answers gossip at the join addresses yet", metadata: ["addresses": "\(seeds)"])
       }
-      try await Task.sleep(for: contacted > 0 ? Self.firstPause : pause)
+      // An answer brings the members with it.
+      try await Task.sleep(for: Self.seesCluster(await gossip.members()) ? Self.firstPause : pause)
       pause = min(pause * 2, Self.longestPause)
     }
+  }
+
+  /// New nodes that have found only each other have found no node that could add them.
+  private static func seesCluster(_ members: [MemberView]) -> Bool {
+    let alive = members.filter { $0.status == .alive }
+    return alive.count > 1 && alive.contains { MemberTags($0)?.request.clusterID != nil }
   }
 
   /// Looked up each time: the pod behind a name may have another address by now.
@@ -54,7 +60,7 @@ struct GossipSeeds {
   }
 }
 
-/// Whether this node sees others in gossip, and they see it.
+/// Whether this node is in touch with a cluster by gossip.
 final class GossipContact: Sendable {
   private let state = Atomic(false)
 
