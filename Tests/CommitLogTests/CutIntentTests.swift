@@ -41,6 +41,8 @@ struct CutIntentTests {
     func copy(with note: CutIntent) throws -> TemporaryDirectory {
       let copy = try Files.copy(path)
       try Files.write(copy.path + "/cut", Array(buffer: note.encoded()))
+      // A log lowers it before it makes the note.
+      try Files.remove(copy.path + "/" + EndMark.name)
       return copy
     }
   }

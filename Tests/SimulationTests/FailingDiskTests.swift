@@ -122,24 +122,28 @@ struct FailingDiskTests {
 
   @Test("an input/output error of a write refuses the batch, or ends the log; nothing of it is read")
   func failedWrite() throws {
-    for step in 1...6 {
+    var unnoticed = 0
+    for step in 1...7 {
       let disk = SimulatedDisk(seed: UInt64(step))
       let log = try log(on: disk)
       try log.append([batch("acknowledged", after: log.acceptedEnd)])
       try log.flush()
-      disk.plan(.inputOutputError, atStep: disk.step + step)
+      let failing = disk.step + step
+      disk.plan(.inputOutputError, atStep: failing)
       let large = String(repeating: "x", count: 3500)
-      _ = #expect(throws: LogError.self, "step \(step)") {
-        while true {
+      do throws(LogError) {
+        while disk.step <= failing {
           try log.append([batch(large, after: log.acceptedEnd)])
           try log.flush()
         }
-      }
+        unnoticed += 1
+      } catch {}
       let end = log.flushedEnd
       let reopened = try self.log(on: disk.afterKill(seed: 1))
       #expect(try values(reopened).first == "acknowledged")
       #expect(reopened.flushedEnd.nextIndex >= end.nextIndex)
     }
+    #expect(unnoticed <= 1, "only the write of the end's mark may fail without an error")
   }
 
   @Test("an append that was refused does not come back after a loss of power, whatever was already on the disk")

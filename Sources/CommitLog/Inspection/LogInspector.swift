@@ -15,6 +15,8 @@ package struct LogInspector: Sendable {
   let noteDamage: [LogFinding]
   /// Nobody can tell any more for whom this node voted.
   let voteDamage: LogFinding?
+  /// Read before the segments, which a running server makes longer meanwhile.
+  private let lastFlushed: LastEntry?
 
   /// - Throws: when the directory or its metadata cannot be read: then nothing else can be judged.
   package init(directory path: String, fileSystem: any FileSystem = DiskFileSystem()) throws(LogError) {
@@ -33,6 +35,7 @@ package struct LogInspector: Sendable {
     voteDamage = try Self.finding { () throws(LogError) in
       try VoteFile(in: directory, incarnation: metadata.incarnation, .reading)
     }.damage
+    lastFlushed = try EndMark.read(in: directory, metadata.incarnation)
     pendingCut = cut.value ?? nil
     pendingReset = reset.value ?? nil
     noteDamage = [cut.damage, reset.damage].compactMap(\.self)
@@ -81,11 +84,21 @@ package struct LogInspector: Sendable {
     }
     var previous: SegmentReport?
     for base in bases {
-      let segment = verify(base, after: previous)
+      var segment = verify(base, after: previous)
+      if base == bases.last { checkEnd(of: &segment) }
       try report(segment)
       // What follows damage is judged by itself.
       previous = segment.isDamaged ? nil : segment
     }
+  }
+
+  /// Entries that were synced and are gone leave no invalid bytes behind.
+  private func checkEnd(of last: inout SegmentReport) {
+    guard !last.isDamaged, let lastFlushed, let end = last.end, LastEntry(of: end) < lastFlushed else { return }
+    last.add(
+      .damage, directory.path(of: EndMark.name), FilePosition(0),
+      "the log had been synced up to index \(lastFlushed.index) of term \(lastFlushed.term), but ends before index "
+        + "\(end.nextIndex): its last segment was shortened or removed")
   }
 
   /// Reads every byte of a merged file; nil: it is sound.

@@ -63,7 +63,15 @@ package struct LogRepair {
     outcome.damage = reports.last?.findings.filter { $0.kind == .damage }.min { $0.position < $1.position }
     for finding in outcome.mended { try mend(finding, in: reports) }
     if let damage = outcome.damage {
-      if discardingDamage { try cut(reports, at: damage, &outcome) }
+      guard discardingDamage else { return outcome }
+      // The loss is accepted, so the node must not wait to get the entries back.
+      try directory.remove(EndMark.name)
+      try directory.sync()
+      if damage.file == directory.path(of: EndMark.name) {
+        outcome.cutTo = reports.last?.end
+      } else {
+        try cut(reports, at: damage, &outcome)
+      }
     } else if let intent = inspector.pendingCut {
       try intent.redo(in: directory)
       outcome.mended += reports.flatMap(\.findings).filter { $0.file == directory.path(of: CutIntent.name) }

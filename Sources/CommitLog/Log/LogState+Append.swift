@@ -328,6 +328,7 @@ extension LogState {
     sealedSinceFlush = []
     lastSegment.readableEnd = end
     flushed = accepted
+    endMark?.advance(to: flushed)
     owesMark = end > active.store.firstPosition
   }
 
@@ -350,7 +351,10 @@ extension LogState {
     if failure == nil {
       _ = try flush()
       mark()
-      try failing { (state) throws(LogError) in try state.active.store.file.sync() }
+      try failing { (state) throws(LogError) in
+        try state.active.store.file.sync()
+        try state.endMark?.sync()
+      }
     }
     failure = .closed
     lock = nil

@@ -42,6 +42,11 @@ extension LogState {
     }
     var state = try openSegments(in: directory, configuration, metadata.incarnation, &report)
     state.lock = lock
+    if let marked = try EndMark.read(in: directory, metadata.incarnation), marked > LastEntry(of: state.flushed) {
+      report.lostThrough = marked
+    }
+    state.endMark = try EndMark.open(
+      in: directory, metadata.incarnation, at: state.flushed, lostThrough: report.lostThrough)
     let committed = state.openReserve()
     return Opened(state: state, vote: vote, metadata: metadata, report: report, committed: committed)
   }

@@ -54,8 +54,19 @@ extension LogState {
     if flushed != accepted, cut.segments == segments.count {
       try failing { (state) throws(LogError) in try state.active.store.file.sync() }
     }
+    try lowerEndMark(to: cut.end)
     let note = CutIntent(incarnation: incarnation, base: cut.store.header.base.nextIndex, position: cut.position)
     try drawingOnReserve { (state) throws(LogError) in try state.announce(note) }
+  }
+
+  /// When the write is refused, the log is as it was and goes on: either mark is true of it.
+  private mutating func lowerEndMark(to end: LogEnd) throws(LogError) {
+    do throws(LogError) {
+      try drawingOnReserve { (state) throws(LogError) in try state.endMark?.lower(to: end) }
+    } catch {
+      if case .syncFailed = error { failure = error }
+      throw error
+    }
   }
 
   /// Cuts the files, the newest first, as the note says. After a crash in the middle the next opening does it again.
@@ -86,6 +97,7 @@ extension LogState {
   /// Notes on the disk that the log is to be replaced.
   mutating func announceReset(to start: LogEnd, state: DerivedState) throws(LogError) -> ResetIntent {
     try checkUsable()
+    try lowerEndMark(to: start)
     let intent = ResetIntent(incarnation: incarnation, start: start, state: state)
     try drawingOnReserve { (state) throws(LogError) in try state.announce(intent) }
     return intent

@@ -32,6 +32,7 @@ struct LogState {
   /// Why nothing more is done.
   var failure: LogError?
   var lock: DirectoryLock?
+  var endMark: EndMark?
 
   /// A write has reached this far.
   mutating func wrote(to position: FilePosition) {

@@ -17,6 +17,8 @@ package struct RecoveryReport: Hashable, Sendable {
   package internal(set) var created = false
   /// A write that was under way when the process or the machine stopped; it was never acknowledged.
   package internal(set) var tornTail: TornTail?
+  /// The log had been flushed up to this entry, and now ends before it.
+  package internal(set) var lostThrough: LastEntry?
   /// A cut from the back that was under way.
   package internal(set) var finishedCut: Cut?
   /// The file of votes had two slots that were not the same: its saving was interrupted, or one was damaged.

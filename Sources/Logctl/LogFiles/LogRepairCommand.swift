@@ -32,9 +32,9 @@ struct LogRepairCommand: ParsableCommand {
       var output = Output(isLive: true)
       for finding in outcome.mended { try output.write(line: "mended \(finding)") }
       if let damage = outcome.damage { try output.write(line: "\(damage.kind.label): \(damage)") }
-      if let end = outcome.cutTo, let aside = outcome.keptAside {
-        try output.write(
-          line: "cut: the log ends at offset \(end.nextOffset), index \(end.nextIndex) now; the rest is in \(aside)")
+      if let end = outcome.cutTo {
+        let rest = outcome.keptAside.map { "the rest is in \($0)" } ?? "the rest is lost"
+        try output.write(line: "cut: the log ends at offset \(end.nextOffset), index \(end.nextIndex) now; \(rest)")
       } else if outcome.damage != nil {
         isGood = false
         try output.write(

@@ -99,6 +99,7 @@ struct LogWorkload {
     if log.recovery.tornTail != nil { statistics.tornTails += 1 }
     if log.recovery.finishedCut != nil { statistics.finishedCuts += 1 }
     if log.recovery.finishedReset != nil { statistics.finishedResets += 1 }
+    if let lost = log.recovery.lostThrough { throw .broken("a crash is taken for a loss of entries up to \(lost)") }
     if let difference = model.reopen(log) { throw .broken("after opening, \(difference)") }
     try compare(log)
     statistics.rebuiltIndexes += log.rebuiltIndexes
