@@ -47,7 +47,8 @@ struct ClusterSimulationTests {
     let rare: [CoveragePoint] = [
       .crash, .pause, .wipe, .hungDisk, .refusedWrite, .bridge, .oneWayPartition, .truncation, .rejection,
       .snapshotInstalled, .transferDone, .preVoteRefused, .checkQuorumStepDown, .deduplicated, .removed, .promoted,
-      .topicCreated, .topicDeleted, .topicTrimmed, .topicWritten, .topicRetryTold,
+      .topicCreated, .topicDeleted, .topicTrimmed, .topicWritten, .topicRetryTold, .shortenedLog, .rolledBackLog,
+      .lossFound, .lossEnded,
     ]
     for point in rare { #expect(coverage[point] > 0, "\(point.label)") }
   }
@@ -63,15 +64,31 @@ struct ClusterSimulationTests {
     ])
   func plantedBug(_ bug: PlantedBug) throws { find(bug.rawValue, [bug], nil) }
 
+  /// Longer runs, and only those in which a disk loses entries: an election has to follow before everything heals.
+  @Test(
+    "a bug planted in what follows a loss of entries is found", arguments: [PlantedBug.lossIgnored, .matchNeverLowered])
+  func plantedLossBug(_ bug: PlantedBug) {
+    let plans = (0..<400 as Range<UInt64>).lazy.map { ClusterPlan(seed: $0, events: Self.events * 6) }
+    find(
+      bug.rawValue, [bug], nil, in: plans.filter { $0.voters >= 3 && $0.faults.contains { $0.kind == .shortenedLog } })
+  }
+
   @Test("a mistake with topics planted in the shell is found", arguments: PlantedTopicBug.allCases)
   func plantedTopicBug(_ bug: PlantedTopicBug) throws { find(bug.rawValue, [], bug) }
 
   private func find(_ name: String, _ bugs: Set<PlantedBug>, _ topicBug: PlantedTopicBug?) {
-    for seed in 0..<100 as Range<UInt64> {
+    find(
+      name, bugs, topicBug, in: (0..<100 as Range<UInt64>).lazy.map { ClusterPlan(seed: $0, events: Self.events * 2) })
+  }
+
+  private func find(
+    _ name: String, _ bugs: Set<PlantedBug>, _ topicBug: PlantedTopicBug?, in plans: some Sequence<ClusterPlan>
+  ) {
+    for plan in plans {
       do throws(ClusterFailure) {
-        _ = try ClusterSimulation.run(ClusterPlan(seed: seed, events: Self.events * 2), planting: bugs, topicBug)
+        _ = try ClusterSimulation.run(plan, planting: bugs, topicBug)
       } catch {
-        print("\(name) is found after \(seed + 1) seeds: \(error.check.rawValue)")
+        print("\(name) is found after \(plan.seed + 1) seeds: \(error.check.rawValue)")
         return
       }
     }

@@ -53,7 +53,7 @@ struct RPCService: Service {
       let status = replica.nodeStatus
       if configuration.bootstrap, status.configuration == nil {
         begin(status.clusterID ?? ClusterID.random(), completion: serve)
-      } else if status.configuration?.voters != [replica.peer] {
+      } else if status.configuration?.voters != [replica.peer] || status.raft.lostThrough != nil {
         serve()
       } else if configuration.bootstrap {
         replica.resumeBootstrap(completion: serve)

@@ -33,8 +33,18 @@ extension Replica {
     case .configurationChanged(let entry, let isCommitted): configurationChanged(to: entry, isCommitted: isCommitted)
     case .probeStorage:
       submit { (writer) throws(LogWriterError) in try writer.submitRoomProbe(bytes: Self.roomProbeBytes) }
+    case .entriesLost(let last, let lost):
+      metrics.losses.increment()
+      logger.error(
+        "the disk has lost entries that this node had acknowledged",
+        metadata: ["last_index": "\(last)", "had_index": "\(lost)", "what_to_do": "\(Self.lossRemedy)"])
+    case .lossEnded: logger.notice("the node has caught up with the entries that its disk had lost")
     }
   }
+
+  static let lossRemedy =
+    "check the disk. The node gets them back from a leader and cannot lead until then; if no other member has them, "
+    + "stop it and accept the loss with 'logctl log repair --discard-from-damage'"
 
   /// What a full disk must have free again before this node takes part: a batch of the default size, and the file system's own.
   private static let roomProbeBytes = 2 << 20

@@ -9,7 +9,7 @@ extension Replica: ClusterControl {
     var status = NodeStatus(
       peer: peer, address: state.peers.address, clusterID: clusterID, raft: state.core.status, extent: extent,
       leaderless: state.cluster.leaderlessSince.map { Duration(NIODeadline.now() - $0) })
-    status.problem = problem ?? state.files.lack
+    status.problem = loss(status.raft) ?? problem ?? state.files.lack
     status.archive = state.isLeader ? state.files.archive : nil
     // Operators of every release wait for a member that is not replicating.
     for (place, follower) in status.raft.followers.enumerated() where !isCopy(follower.peer) {
@@ -20,6 +20,10 @@ extension Replica: ClusterControl {
     status.supportedVersion = .newest
     status.reached = state.peers.transport?.reached ?? [:]
     return status
+  }
+
+  private func loss(_ status: Raft.Status) -> String? {
+    status.lostThrough.map { "its disk has lost acknowledged entries, up to index \($0): \(Self.lossRemedy)" }
   }
 
   private var problem: String? {

@@ -30,6 +30,9 @@ package enum Action: Sendable {
   case configurationChanged(ConfigurationHistory.Entry?, isCommitted: Bool)
   /// Find out whether the log has room again, and say so by ``Event/roomReturned``.
   case probeStorage
+  /// The disk has lost entries that were on it. Until ``lossEnded`` this node does not lead, and votes only for a node that has them.
+  case entriesLost(after: LogIndex, through: LogIndex)
+  case lossEnded
 }
 
 /// Who leads.

@@ -50,6 +50,10 @@ package enum PlantedBug: String, CaseIterable, Sendable {
   case noCheckQuorum
   /// A node whose disk is full of records neither leads nor takes what would empty it.
   case idleWithoutRoom
+  /// A node whose disk has lost acknowledged entries votes by what is left.
+  case lossIgnored
+  /// A leader never sends again what a follower has acknowledged once.
+  case matchNeverLowered
 }
 
 extension Settings {

@@ -59,7 +59,7 @@ extension RaftCore {
 
   var canCampaign: Bool {
     // Without room for a first entry no term could be used.
-    guard room.takesEntries, let newest = configurations.newest else { return false }
+    guard room.takesEntries, lostThrough == nil, let newest = configurations.newest else { return false }
     if newest.configuration.isVoter(peer) { return true }
     // Who is on its way out may be the only one with the entry that says so, and the others cannot win against its log
     // (thesis §4.2.2). Its own vote does not count.
@@ -120,7 +120,7 @@ extension RaftCore {
     // A node that does not know that it is a voter votes all the same: its configuration may be behind (thesis §4.2.1).
     if has(.learnerRefusesVote), configuration?.isVoter(peer) != true { return }
     let isFree = vote == sender || (vote == nil && leader == nil)
-    let isGranted = isFree && request.last.isUpToDate(with: log.last)
+    let isGranted = isFree && isElectable(request.last)
     if isGranted {
       vote = sender
       resetElectionTimer()
@@ -134,7 +134,7 @@ extension RaftCore {
       // The answer of a lower term would be read as a stale one; a leader that is alive speaks for itself.
       return
     }
-    let isUpToDate = request.last.isUpToDate(with: log.last)
+    let isUpToDate = isElectable(request.last)
     if !isUpToDate { following.blocksElection = true }
     let isGranted = request.term > term && isUpToDate && !goesBefore(sender, request)
     send(

@@ -117,8 +117,10 @@ extension RaftCore {
       following.answeredRound = heartbeat.round
       send(.heartbeatResponse(HeartbeatResponse(term: term, round: heartbeat.round)), to: sender)
     }
-    // The leader names no more than what this node acknowledged; a log that was full since may have less.
-    commit(through: min(heartbeat.commitIndex, log.lastIndex))
+    // The leader names no more than what this node acknowledged. A disk that was put back may have less, or other entries there.
+    let named = heartbeat.commitIndex
+    if named > log.lastIndex { noteLoss(through: EntryID(index: named, term: term)) }
+    commit(through: log.term(at: named) == term ? named : min(named, following.matched))
   }
 
   /// One cumulative acknowledgement for all that came to the disk at once.

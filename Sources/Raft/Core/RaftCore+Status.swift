@@ -29,6 +29,8 @@ package struct Status: Hashable, Sendable {
   package var uncommittedBytes: Int
   package var transferTarget: Peer?
   package var hasRoom: Bool
+  /// How far the log had come before the disk lost its end; nil: nothing is known to be missing.
+  package var lostThrough: LogIndex?
   /// Of a leader only.
   package var followers: [Follower]
 }
@@ -46,7 +48,7 @@ extension RaftCore {
       configuration: configurations.newest,
       isConfigurationCommitted: configurations.newest.map { $0.index <= commitIndex } ?? false,
       hasCommittedInTerm: hasCommittedInTerm, uncommittedBytes: leadership?.uncommittedBytes ?? 0,
-      transferTarget: transfer?.target, hasRoom: room == .available,
+      transferTarget: transfer?.target, hasRoom: room == .available, lostThrough: lostThrough?.index,
       followers: leadership?.followers.map { follower in
         Status.Follower(
           peer: follower.peer, match: follower.match, next: follower.next, inflightBytes: follower.inflightBytes,

@@ -40,6 +40,8 @@ package struct RaftCore: Sendable {
   var wasNotFollowed = false
   /// What the log is to be replaced by once there is room.
   var refusedReset: Snapshot?
+  /// How far the log had come before the disk lost its end; nil: nothing is known to be missing.
+  var lostThrough: EntryID?
 
   var electionDeadline: Instant
   /// Messages that wait for term and vote to be on the disk.
@@ -58,10 +60,12 @@ package struct RaftCore: Sendable {
     package var configurations: ConfigurationHistory
     /// Up to where the log is known to be committed, besides what is before its start; nil: not known.
     package var committed: LogIndex?
+    /// The last entry that was on the disk, by a note outside the log; nil: not known.
+    package var lastFlushed: EntryID?
 
     package init(
       hardState: HardState, start: LogEnd, end: LogEnd, terms: TermHistory, configurations: ConfigurationHistory,
-      committed: LogIndex? = nil
+      committed: LogIndex? = nil, lastFlushed: EntryID? = nil
     ) {
       self.hardState = hardState
       self.start = start
@@ -69,6 +73,7 @@ package struct RaftCore: Sendable {
       self.terms = terms
       self.configurations = configurations
       self.committed = committed
+      self.lastFlushed = lastFlushed
     }
   }
 
@@ -82,8 +87,9 @@ package struct RaftCore: Sendable {
     random = SplitMix64(seed: seed)
     forwardedReads = ForwardedReads(firstID: settings.has(.readIDsReused) ? 1 : random.next())
     // A follower may append entries of a term before that term is on its disk; it gave no vote in it then.
-    let isTermOfLog = restored.end.lastTerm > restored.hardState.term
-    term = isTermOfLog ? restored.end.lastTerm : restored.hardState.term
+    let termOfLog = max(restored.end.lastTerm, restored.lastFlushed?.term ?? Term(0))
+    let isTermOfLog = termOfLog > restored.hardState.term
+    term = isTermOfLog ? termOfLog : restored.hardState.term
     vote = isTermOfLog ? nil : restored.hardState.vote
     log = LogView(start: restored.start, end: restored.end, terms: restored.terms)
     durability = Durability(flushedThrough: log.lastIndex, hardState: restored.hardState)
@@ -94,6 +100,7 @@ package struct RaftCore: Sendable {
     following.matched = commitIndex
     electionDeadline = now.instant
     reportedRole = RoleSummary(role: .follower, term: term, leader: nil)
+    if let last = restored.lastFlushed { noteLoss(through: last) }
     resetElectionTimer()
     hurryIfAlone()
   }
@@ -135,6 +142,7 @@ package struct RaftCore: Sendable {
   /// What follows from any event.
   private mutating func settle() {
     saveHardState()
+    endLossIfCaughtUp()
     countOwnVote()
     advanceCommitIndex()
     reportCommittedConfiguration()

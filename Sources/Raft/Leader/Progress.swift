@@ -122,6 +122,17 @@ struct Progress: Sendable {
     return inflight.count < before
   }
 
+  /// Whether this answers the present question, which is for an entry that the follower has acknowledged.
+  func isLoss(rejecting previous: LogIndex) -> Bool {
+    guard case .probe = mode else { return false }
+    return previous == next.preceding && previous == match
+  }
+
+  /// Nothing is known of its log any more. A late copy of an old answer can lead here too, which costs a message or two.
+  mutating func forgetMatch() {
+    (match, held, toldCommit) = (LogIndex(0), LogIndex(0), LogIndex(0))
+  }
+
   /// - Returns: whether `next` moved back.
   mutating func rejected(previous: LogIndex, possibleMatch: LogIndex) -> Bool {
     switch mode {

@@ -142,7 +142,7 @@ extension RaftCore {
   /// The first and only configuration that no leader made. The entry is the first of its term, so it is committed like any other.
   /// A log without configuration that has entries was written before there were clusters; it is kept.
   mutating func bootstrap(_ clusterID: String, address: String, _ request: RequestID) {
-    guard configurations.newest == nil, leader == nil, room == .available else {
+    guard configurations.newest == nil, leader == nil, room == .available, lostThrough == nil else {
       return actions.append(.changed(request, .failure(.alreadyBootstrapped)))
     }
     beginAlone(clusterID, address: address, request)

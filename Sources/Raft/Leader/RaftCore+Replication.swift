@@ -128,6 +128,11 @@ extension RaftCore {
       // Before more is sent, so that it carries the news.
       advanceCommitIndex()
     case .rejected(let previous, let hint):
+      if leadership?.followers[position].isLoss(rejecting: previous) == true, !has(.matchNeverLowered) {
+        // It may not know of its loss. This tells it how much of what it had is committed, before that is forgotten here.
+        sendHeartbeat(to: position)
+        leadership?.followers[position].forgetMatch()
+      }
       let possible = log.lastPossibleMatch(at: min(hint.index, log.lastIndex), term: hint.term)
       guard leadership?.followers[position].rejected(previous: previous, possibleMatch: possible.index) == true else {
         return

@@ -58,6 +58,8 @@ extension Action: CustomStringConvertible {
     case .configurationChanged(let entry, let isCommitted):
       "members \(entry.map { "\($0.configuration) at \($0.index)" } ?? "-")" + (isCommitted ? " committed" : "")
     case .probeStorage: "probe storage"
+    case .entriesLost(let last, let lost): "lost entries \(last.following) to \(lost)"
+    case .lossEnded: "caught up with the lost entries"
     }
   }
 }

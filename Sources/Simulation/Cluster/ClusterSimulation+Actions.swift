@@ -37,6 +37,8 @@ extension ClusterSimulation {
     case .probeStorage:
       coverage.hit(.probedStorage)
       if hasRoomAgain(node) { answerLater(.event(.roomReturned), node) }
+    case .entriesLost: try lossFound(on: node)
+    case .lossEnded: coverage.hit(.lossEnded)
     }
   }
 
@@ -133,8 +135,10 @@ extension ClusterSimulation {
       let other = nodes[SimulatedNode.slot(of: voter.id)]
       // What an earlier life had is not known any more.
       guard other.peer == voter else { return true }
-      return other.storage.start.nextIndex.rawValue > index
-        || other.storage.term(at: LogIndex(index))?.rawValue == term
+      // An acknowledgement from before a loss was true when it was given.
+      return [other.storage, other.loss?.before].contains { disk in
+        disk.map { $0.start.nextIndex.rawValue > index || $0.term(at: LogIndex(index))?.rawValue == term } ?? false
+      }
     }
     guard holds else {
       throw Violation(

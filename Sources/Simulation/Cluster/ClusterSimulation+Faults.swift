@@ -19,6 +19,8 @@ extension ClusterSimulation {
       node.pauses += 1
       apply(.pause(slot: node.slot), of: fault)
     case .wipe: try wipe(target(&dice), fault)
+    case .shortenedLog, .rolledBackLog:
+      try loseEntries(of: target(&dice), isSilent: fault.kind == .rolledBackLog, fault, &dice)
     case .slowDisk:
       coverage.hit(.slowDisk)
       let node = target(&dice)
@@ -117,7 +119,7 @@ extension ClusterSimulation {
   /// The data directory is gone; the name stays. Not when more would be lost than a cluster can bear to lose: that is one
   /// voter at a time, until it is removed.
   private func wipe(_ node: SimulatedNode, _ fault: PlannedFault) throws(Violation) {
-    guard canBeWiped(node) else { return }
+    guard canBeWiped(node), !hasUnmendedLoss else { return }
     coverage.hit(.wipe)
     try crash(node)
     node.wipe()

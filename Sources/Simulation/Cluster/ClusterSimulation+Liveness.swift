@@ -83,8 +83,10 @@ extension ClusterSimulation {
 
   /// Time is up.
   func judgeProgress() throws(Violation) {
-    guard waitsForRoom else { throw Violation(.liveness, missing() ?? "everything is well, too late") }
-    note("== only room could help")
+    guard waitsForRoom || waitsForLostEntries else {
+      throw Violation(.liveness, missing() ?? "everything is well, too late")
+    }
+    note("== only disk space, or a voter that is down, could help")
     phase = .done
   }
 

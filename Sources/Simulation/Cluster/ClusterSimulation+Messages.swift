@@ -21,6 +21,7 @@ extension ClusterSimulation {
     guard connection == network.connection(from: from, to: node.slot), !network.isCut(from: from, to: node.slot) else {
       return coverage.hit(.brokenInFlight)
     }
+    guard !isInUnsafeWindow(message, between: nodes[from], node) else { return }
     if nodes[from].peer == sender, node.isResponsive { node.heard[from] = now }
     try give(.event(.received(message, from: sender)), to: node)
   }

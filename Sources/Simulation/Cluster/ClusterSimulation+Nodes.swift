@@ -25,6 +25,7 @@ extension ClusterSimulation {
     coverage.hit(.crash)
     let writes = Array(node.disk.waiting)
     let (whole, hasPart) = node.storage.crash(during: writes, keeping: diskDice.next())
+    noteMending(of: node)
     if whole < writes.count { coverage.hit(.lostWrites) }
     if hasPart { coverage.hit(.tornAppend) }
     note("\(node.id) crashes: of \(writes.count) writes \(whole) are there\(hasPart ? ", one in part" : "")")
@@ -165,6 +166,7 @@ extension ClusterSimulation {
         return heap.push(.input(slot: node.slot, run: node.run, .refused(node.storage.end)), at: time)
       }
       node.storage.carryOut(write)
+      noteMending(of: node)
       if case .save(let state, _) = write { try oracle.voted(state, by: node.peer) }
       last = write.id
     }

@@ -115,7 +115,7 @@ struct TestCluster {
         network.append(Packet(sender: node.core.peer, receiver: receiver, message: message))
       case .fetch, .fetchSnapshot: node.fetches.append(action)
       case .commit(let index): node.committed = index
-      case .accepted, .refusedProposal, .changed, .readIndex: node.answers.append("\(action)")
+      case .accepted, .refusedProposal, .changed, .readIndex, .entriesLost, .lossEnded: node.answers.append("\(action)")
       case .roleChanged, .configurationChanged, .probeStorage: break
       }
     }

@@ -10,6 +10,8 @@ struct TestDisk {
   var hardState = HardState()
   /// Of before `start`.
   var startConfiguration: ConfigurationHistory.Entry?
+  /// What the note of the log's end says after a loss.
+  var lastFlushed: EntryID?
 
   init(batches: [RecordBatch] = [], term: Term = Term(0)) {
     self.batches = batches
@@ -33,7 +35,8 @@ struct TestDisk {
     var terms = TermHistory()
     for batch in batches { terms.append(batch.term, at: batch.index) }
     return RaftCore.Restored(
-      hardState: hardState, start: start, end: end, terms: terms, configurations: configurations)
+      hardState: hardState, start: start, end: end, terms: terms, configurations: configurations,
+      lastFlushed: lastFlushed)
   }
 
   var snapshot: Snapshot? {

@@ -13,6 +13,7 @@ package enum ClusterCheck: String, Sendable, CaseIterable {
   case commitMonotonic = "the commit index never moves back"
   case stateMachineSafety = "one entry at each committed index"
   case committedKept = "what is committed is never removed"
+  case loss = "only a disk that has lost entries is said to have"
   case acknowledged = "acknowledged is readable"
   case exactlyOnce = "exactly once for idempotent producers"
   case denseOffsets = "dense offsets"

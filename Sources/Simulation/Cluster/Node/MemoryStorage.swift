@@ -10,6 +10,8 @@ struct MemoryStorage: ReplicaStorage {
   private var configurationAtStart: ConfigurationHistory.Entry?
   private(set) var stateAtStart = DerivedState()
   var committed: LogIndex?
+  /// Where the log ended before a loss, as the file `end` keeps it.
+  private var lostThrough: EntryID?
 
   init() {}
 
@@ -34,7 +36,7 @@ struct MemoryStorage: ReplicaStorage {
     }
     return RaftCore.Restored(
       hardState: hardState, start: start, end: end, terms: terms,
-      configurations: ConfigurationHistory(configurations), committed: committed)
+      configurations: ConfigurationHistory(configurations), committed: committed, lastFlushed: lostThrough)
   }
 
   var byteCount: Int { batches.reduce(0) { $0 + $1.byteCount } }
@@ -109,6 +111,12 @@ struct MemoryStorage: ReplicaStorage {
       batches.removeAll()
     case .save(let state, _): hardState = state
     }
+    if let lostThrough, end.reaches(lostThrough) { self.lostThrough = nil }
+  }
+
+  mutating func lose(from index: LogIndex, keepsMark: Bool) {
+    lostThrough = keepsMark ? end.lastEntry : nil
+    if let position = position(of: index) { batches.removeSubrange(position...) }
   }
 
   private mutating func append(_ new: [RecordBatch]) {
@@ -142,6 +150,13 @@ struct MemoryStorage: ReplicaStorage {
     }
     batches.removeFirst(count)
   }
+}
+
+extension LogEnd {
+  var lastEntry: EntryID { EntryID(index: LogIndex(nextIndex.rawValue - 1), term: lastTerm) }
+
+  /// Whether a log that ends here is at least as up to date as one whose last entry is `other`.
+  func reaches(_ other: EntryID) -> Bool { (lastEntry.term, lastEntry.index) >= (other.term, other.index) }
 }
 
 extension RecordBatch {

@@ -32,6 +32,10 @@ package protocol ReplicaStorage: Sendable {
   /// The power goes while these are under way: a number of them is there, the last one in part.
   /// - Returns: how many are there whole, and whether one is there in part.
   mutating func crash(during writes: [StorageWrite], keeping seed: UInt64) -> (whole: Int, hasPart: Bool)
+  /// The entries from `index` on are gone, though they were synced.
+  ///
+  /// - Parameter keepsMark: whether the note of the log's end outlives them, as it does not in a snapshot of the disk.
+  mutating func lose(from index: LogIndex, keepsMark: Bool)
   /// Retention: the log starts at `index` from now on.
   mutating func removeEntries(before index: LogIndex)
 }

@@ -27,6 +27,14 @@ final class SimulatedNode {
     var leader: Peer?
   }
 
+  struct Loss {
+    /// The disk before.
+    var before: any ReplicaStorage
+    /// Nothing on the disk tells of it.
+    var isSilent: Bool
+    var isMended = false
+  }
+
   struct WaitingProposal {
     var index: UInt64
     var term: UInt64
@@ -70,6 +78,8 @@ final class SimulatedNode {
   /// The transfer of leadership that it was asked for and has not answered.
   var transfer: UInt64?
   var hasTruncated = false
+  /// The last time that its disk lost entries.
+  var loss: Loss?
   /// Its log refused a write and has not had room since.
   var lacksRoom = false
   /// What the cluster has agreed on: records before it are not kept.
@@ -138,6 +148,7 @@ final class SimulatedNode {
     precondition(!isRunning, "\(id) is wiped while it runs")
     life += 1
     storage = MemoryStorage()
+    loss = nil
     configuration = nil
   }
 }

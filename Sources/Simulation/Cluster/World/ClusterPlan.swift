@@ -73,7 +73,8 @@ package struct ClusterPlan: Sendable {
     clients = Self.drawClients(&dice)
     leavesMinorityDown = dice.chance(perMille: 400)
     recoversWithMinorityDown = dice.chance(perMille: 300)
-    // Drawn by itself, so that it changes nothing else of a seed's plan.
+    // These two are drawn by themselves, so that they change nothing else of a seed's plan.
+    faults += Self.drawLosses(until: horizon, after: faults.count, Dice(seed: seed ^ 0x4C4F_5353))
     var topicDice = Dice(seed: seed ^ 0x544F_5049)
     guard topicDice.chance(perMille: 600) else { return }
     for _ in 0..<topicDice.within(1...2) {
@@ -115,7 +116,7 @@ package struct ClusterPlan: Sendable {
   /// (Groce et al., "Swarm testing", 2012).
   private static func drawFaults(until horizon: VirtualTime, _ dice: inout Dice) -> [PlannedFault] {
     let share = dice.pick([200, 400, 700]) ?? 400
-    let kinds = FaultKind.allCases.filter { _ in dice.chance(perMille: share) }
+    let kinds = FaultKind.allCases.filter { !FaultKind.losses.contains($0) && dice.chance(perMille: share) }
     guard !kinds.isEmpty else { return [] }
     let meanPause = dice.pick([UInt64.milliseconds(200), .milliseconds(700), .seconds(2)]) ?? .seconds(1)
     let longest = dice.pick([UInt64.milliseconds(500), .seconds(2), .seconds(5)]) ?? .seconds(2)
@@ -131,6 +132,17 @@ package struct ClusterPlan: Sendable {
       time = time + dice.below(2 * meanPause)
     }
     return faults
+  }
+
+  private static func drawLosses(until horizon: VirtualTime, after others: Int, _ source: Dice) -> [PlannedFault] {
+    var dice = source
+    guard dice.chance(perMille: 300) else { return [] }
+    return (0..<dice.within(1...4)).map { number in
+      PlannedFault(
+        number: others + number, kind: dice.pick(FaultKind.losses) ?? .shortenedLog,
+        time: .zero + dice.below(horizon.nanoseconds), duration: .milliseconds(10) + dice.below(.seconds(2)),
+        seed: dice.next())
+    }
   }
 
   private static func drawClients(_ dice: inout Dice) -> [PlannedClient] {

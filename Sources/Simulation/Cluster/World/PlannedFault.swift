@@ -4,6 +4,10 @@ package enum FaultKind: String, CaseIterable, Sendable {
   case symmetricPartition, oneWayPartition, bridge, isolation, stuckLeader, laggard, lossBurst, disconnection, clockJump
   // Not faults by themselves, and as unwelcome at a bad moment.
   case transfer, membership, rashMembership, retention, producerEpoch
+  // The disk loses what was acknowledged.
+  case shortenedLog, rolledBackLog
+
+  static let losses = [shortenedLog, rolledBackLog]
 }
 
 /// A fault of a run: when, for how long, and where, which its seed decides when it comes.

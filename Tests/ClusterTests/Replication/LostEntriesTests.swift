@@ -1,0 +1,106 @@
+import Foundation
+import ProgLogClient
+import TestSupport
+import Testing
+
+extension ReplicationTests {
+  /// Disks that lose entries after they were acknowledged.
+  @Suite struct LostEntriesTests {
+    private static let lossLine = "the disk has lost entries that this node had acknowledged"
+
+    @discardableResult
+    private func logctl(_ arguments: String...) async throws -> String {
+      let result = try await run(Products.path("logctl"), arguments)
+      guard result.status == 0 else { throw NeverHappened(description: "logctl \(arguments): \(result.errors)") }
+      return result.output
+    }
+
+    /// Cuts the last store of a stopped node in the batch that has `value`.
+    private func shorten(_ directory: String, at value: String) throws {
+      let name = try FileManager.default.contentsOfDirectory(atPath: directory).filter { $0.hasSuffix(".store") }.max()
+      let store = URL(filePath: directory).appending(path: try #require(name))
+      let bytes = try Data(contentsOf: store)
+      try bytes[..<(try #require(bytes.firstRange(of: Data(value.utf8))).lowerBound)].write(to: store)
+    }
+
+    private func awaitRecords(_ expected: String, at node: ClusterNode) async throws {
+      try await eventually("\(node.name) has all records") { () -> Void? in
+        let end = try await node.metric("proglog_log_end_offset")
+        return end == expected.split(separator: "\n").count ? () : nil
+      }
+      #expect(try await logctl("consume", "--addr", node.rpcAddress) == expected)
+    }
+
+    @Test("a follower whose log was shortened does not elect one that was behind, and both catch up")
+    func shortenedFollower() async throws {
+      try await LogdCluster.with(3) { cluster in
+        let leader = try await cluster.leader()
+        let (behind, damaged) = (cluster.others(than: leader)[0], cluster.others(than: leader)[1])
+        try await behind.crash()
+        try await logctl("produce", "--addr", leader.rpcAddress, "first record", "2", "3", "4", "5")
+        try await damaged.crash()
+        try await leader.crash()
+        try shorten(damaged.dataDirectory, at: "first record")
+        let verified = try await run(Products.path("logctl"), ["log", "verify", damaged.dataDirectory])
+        #expect(verified.status == 1 && verified.output.contains("was shortened"), "\(verified.output)")
+
+        for node in [damaged, behind] { try await cluster.restart(node) }
+        // It asks, is refused and asks again.
+        try await eventually("\(behind.name) has tried to be elected") {
+          behind.role?.name == "preCandidate" ? () : nil
+        }
+        let refused = try await run(
+          Products.path("logctl"), ["produce", "--addr", cluster.addresses, "--timeout", "4", "in their place"])
+        #expect(refused.status != 0)
+        #expect(try await cluster.status(of: damaged).problem?.contains("has lost acknowledged entries") == true)
+        #expect(try await damaged.metric("proglog_raft_entry_losses_total") == 1)
+
+        try await cluster.restart(leader)
+        for node in cluster.nodes { try await awaitRecords("first record\n2\n3\n4\n5\n", at: node) }
+        #expect(damaged.count(Self.lossLine) == 1)
+      }
+    }
+
+    @Test("a follower whose disk was put back from a snapshot catches up with the same leader")
+    func rolledBackFollower() async throws {
+      try await LogdCluster.with(3) { cluster in
+        let leader = try await cluster.leader()
+        let node = cluster.others(than: leader)[0]
+        let snapshot = node.dataDirectory + ".snapshot"
+        #expect(try await node.stop() == 0)
+        try FileManager.default.copyItem(atPath: node.dataDirectory, toPath: snapshot)
+        try await cluster.restart(node)
+        try await logctl("produce", "--addr", leader.rpcAddress, "a", "b")
+        try await awaitRecords("a\nb\n", at: node)
+        #expect(try await node.stop() == 0)
+        try FileManager.default.removeItem(atPath: node.dataDirectory)
+        try FileManager.default.moveItem(atPath: snapshot, toPath: node.dataDirectory)
+        try await cluster.restart(node)
+        try await awaitRecords("a\nb\n", at: node)
+      }
+    }
+
+    @Test("a single node gives no offset twice until its loss is accepted")
+    func singleNode() async throws {
+      let directory = try TemporaryDirectory()
+      let data = directory.file("data")
+      let first = try await LogdProcess(dataDirectory: data)
+      for value in ["kept", "to be lost"] { try await logctl("produce", "--addr", first.rpcAddress, value) }
+      try await first.crash()
+      try shorten(data, at: "to be lost")
+      let damaged = try await LogdProcess(dataDirectory: data)
+      let line = try await eventually("the loss is logged") {
+        LogdProcess.logLine(Self.lossLine, in: damaged.child.errors)
+      }
+      #expect(line["what_to_do"]?.contains("logctl log repair --discard-from-damage") == true)
+      let refused = try await run(
+        Products.path("logctl"), ["produce", "--addr", damaged.rpcAddress, "--timeout", "1", "x"])
+      #expect(refused.status != 0)
+      #expect(try await damaged.stop() == 0)
+      #expect(try await logctl("log", "repair", "--discard-from-damage", data).contains("the rest is lost"))
+      let repaired = try await LogdProcess(dataDirectory: data)
+      #expect(try await logctl("produce", "--addr", repaired.rpcAddress, "next") == "1\n")
+      #expect(try await repaired.stop() == 0)
+    }
+  }
+}
