@@ -351,7 +351,7 @@ let allTargets: [Target] =
     .testTarget(
       name: "KubernetesClientTests",
       dependencies: [
-        "KubernetesClient", asyncHTTPClient, nioCore, nioPosix, nioHTTP1, nioSSL, logging, metrics, tracing,
+        "Basics", "KubernetesClient", asyncHTTPClient, nioCore, nioPosix, nioHTTP1, nioSSL, logging, metrics, tracing,
         inMemoryTracing,
       ],
       swiftSettings: swiftSettings),

@@ -1,3 +1,4 @@
+package import Basics
 import FoundationEssentials
 
 /// How to reach an API server and how to prove who we are.
@@ -140,15 +141,16 @@ extension ClusterConfiguration {
     var configuration = try cluster.configuration()
     if let namespace = context.value.namespace, !namespace.isEmpty { configuration.namespace = namespace }
     if configuration.proxy == nil {
-      configuration.takeProxy(from: ProxyEnvironment(environment ?? ProcessInfo.processInfo.environment))
+      configuration.takeProxy(from: environment ?? ProcessInfo.processInfo.environment)
     }
     try user?.identify(in: &configuration)
     configuration.execPlugin?.clusterSettings = cluster.value.pluginSettings
     return configuration
   }
 
-  private mutating func takeProxy(from environment: ProxyEnvironment) {
-    switch environment.route(to: server) {
+  private mutating func takeProxy(from variables: [String: String]) {
+    guard let url = HTTPURL(server.description) else { return }
+    switch ProxyEnvironment({ variables[$0] }).route(to: url) {
     case .direct: break
     case .through(let proxy): self.proxy = proxy
     case .unknown(let variable):

@@ -1,5 +1,7 @@
+import Basics
 import FoundationEssentials
 import Logging
+import NIOPosix
 
 /// A program that gives credentials: `users[].user.exec` of a kubeconfig, as clouds use it (client-go's exec plugins).
 package struct ExecPlugin: Sendable, Hashable {
@@ -58,6 +60,17 @@ extension ExecPlugin {
     return environment
   }
 
+  /// Runs the program; cancellation ends it.
+  func output(environment: [String: String]) async throws(KubernetesError) -> [UInt8] {
+    do {
+      return try await Subprocess.output(of: command, arguments, environment: environment) {
+        try await NIOThreadPool.singleton.runIfActive($0)
+      }
+    } catch {
+      throw .configuration("\(origin): \(command) \(error)\(installHint.map { ". \($0)" } ?? "")")
+    }
+  }
+
   private func information(for cluster: ClusterConfiguration) throws(KubernetesError) -> JSONValue {
     var spec: JSONValue = ["interactive": false]
     if wantsCluster {
@@ -66,6 +79,15 @@ extension ExecPlugin {
       spec["cluster"] = information
     }
     return ["apiVersion": .string(apiVersion), "kind": "ExecCredential", "spec": spec]
+  }
+}
+
+extension ProxyServer {
+  /// With the login: not for logs.
+  var url: String {
+    let authority = ServerAddress(usesTLS: false, host: host, port: port).authority
+    guard let login else { return "http://\(authority)" }
+    return "http://\(PercentEncoding.encode(login.user)):\(PercentEncoding.encode(login.password))@\(authority)"
   }
 }
 
@@ -183,7 +205,7 @@ extension ExecCredentialSource {
       let inherited = ProcessInfo.processInfo.environment
       let environment = try plugin.environment(inherited, for: cluster)
       let output = try await withTimeLimit(Self.timeLimit) { () throws(KubernetesError) in
-        try await ChildProcess.output(of: plugin, environment: environment)
+        try await plugin.output(environment: environment)
       }
       let credential = try ExecCredential(output, of: plugin)
       logger.debug("a credential plugin answered", metadata: ["command": "\(plugin.command)"])

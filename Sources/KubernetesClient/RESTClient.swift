@@ -1,4 +1,5 @@
 import AsyncHTTPClient
+import Basics
 package import CoreMetrics
 package import Logging
 import NIOCore

@@ -25,7 +25,7 @@ struct ExecPluginTests {
   private func run(
     _ plugin: ExecPlugin, _ environment: [String: String] = [:]
   ) async throws(KubernetesError) -> ExecCredential {
-    try ExecCredential(try await ChildProcess.output(of: plugin, environment: environment), of: plugin)
+    try ExecCredential(try await plugin.output(environment: environment), of: plugin)
   }
 
   @Test("the plugin sees our environment, its own variables and the cluster that it was asked for")
@@ -100,7 +100,7 @@ struct ExecPluginTests {
     let plugin = plugin("sleep 1000 & sleep 1000")
     let error = await #expect(throws: KubernetesError.self) {
       try await withTimeLimit(.milliseconds(100)) { () throws(KubernetesError) in
-        try await ChildProcess.output(of: plugin, environment: ["PATH": "/bin:/usr/bin"])
+        try await plugin.output(environment: ["PATH": "/bin:/usr/bin"])
       }
     }
     #expect(error?.isTransport == true, "\(String(describing: error))")

@@ -1,36 +1,47 @@
 import Glibc
-import NIOPosix
 import Synchronization
 
 /// A program that is run for its standard output. Its errors go where ours go; it has nothing to read.
-enum ChildProcess {
+package enum Subprocess {
   /// A credential is a few KiB; a program that never stops writing must not fill the memory.
   private static let maximumOutputBytes = 1 << 20
 
-  static func output(
-    of plugin: ExecPlugin, environment: [String: String]
-  ) async throws(KubernetesError) -> [UInt8] {
-    func failed(_ what: String) -> KubernetesError {
-      let hint = plugin.installHint.map { ". \($0)" } ?? ""
-      return .configuration("\(plugin.origin): \(plugin.command) \(what)\(hint)")
-    }
+  /// Worded to follow the name of the program.
+  package struct Failure: Error, CustomStringConvertible {
+    package let description: String
+
+    fileprivate init(_ description: String) { self.description = description }
+  }
+
+  package typealias Ending = (output: [UInt8], status: Int32)
+
+  /// Cancellation kills the program, with all that it has started.
+  ///
+  /// - Parameters:
+  ///   - command: a path, or a name that is looked up in `PATH`.
+  ///   - offloading: runs its argument on a thread that may block.
+  package static func output(
+    of command: String, _ arguments: [String], environment: [String: String],
+    offloading: (@escaping @Sendable () -> Ending) async throws -> Ending
+  ) async throws(Failure) -> [UInt8] {
     let child: Child
     do {
-      child = try Child.start(plugin.command, plugin.arguments, environment)
+      child = try Child.start(command, arguments, environment)
     } catch {
-      throw failed("cannot be run: \(String(cString: strerror(error.number)))")
+      throw Failure("cannot be run: \(String(cString: strerror(error.number)))")
     }
     let ending = await withTaskCancellationHandler {
-      // Reading blocks, so it has a thread of NIO's pool for blocking work.
-      try? await NIOThreadPool.singleton.runIfActive { child.finish(maximumOutputBytes) }
+      try? await offloading { child.finish(maximumOutputBytes) }
     } onCancel: {
       child.kill()
     }
-    guard let ending else { throw failed("was abandoned because this process is shutting down") }
-    guard ending.output.count <= maximumOutputBytes else { throw failed("wrote more than \(maximumOutputBytes) bytes") }
+    guard let ending else { throw Failure("was abandoned because this process is shutting down") }
+    guard ending.output.count <= maximumOutputBytes else {
+      throw Failure("wrote more than \(maximumOutputBytes) bytes")
+    }
     // As wait(2) codes it: the low 7 bits are the signal, the next byte is what the program returned.
-    if ending.status & 0x7f != 0 { throw failed("was killed by signal \(ending.status & 0x7f)") }
-    guard ending.status == 0 else { throw failed("exited with \((ending.status >> 8) & 0xff)") }
+    if ending.status & 0x7f != 0 { throw Failure("was killed by signal \(ending.status & 0x7f)") }
+    guard ending.status == 0 else { throw Failure("exited with \((ending.status >> 8) & 0xff)") }
     return ending.output
   }
 
@@ -87,7 +98,7 @@ enum ChildProcess {
     }
 
     /// Reads to the end of the output, since a program that cannot write never ends, and waits for the program.
-    func finish(_ limit: Int) -> (output: [UInt8], status: Int32) {
+    func finish(_ limit: Int) -> Ending {
       var output: [UInt8] = []
       var chunk = [UInt8](repeating: 0, count: 16_384)
       while true {

@@ -1,7 +1,4 @@
-import Basics
-import Glibc
-
-/// An HTTP proxy, through which the API server is reached by CONNECT.
+/// An HTTP proxy, through which a server is reached by CONNECT.
 package struct ProxyServer: Sendable, Hashable {
   package struct Login: Sendable, Hashable {
     package var user: String
@@ -25,33 +22,27 @@ package struct ProxyServer: Sendable, Hashable {
   }
 
   /// Reads `http://user:password@host:3128`; nil for anything else, proxies over TLS or SOCKS among it.
-  init?(_ text: String) {
+  package init?(_ text: String) {
     guard let url = HTTPURL(text), !url.usesTLS else { return nil }
     self.init(host: url.host, port: url.port, login: url.login.map { Login(user: $0.user, password: $0.password) })
-  }
-
-  /// With the login: not for logs.
-  var url: String {
-    let authority = ServerAddress(usesTLS: false, host: host, port: port).authority
-    guard let login else { return "http://\(authority)" }
-    return "http://\(PercentEncoding.encode(login.user)):\(PercentEncoding.encode(login.password))@\(authority)"
   }
 }
 
 /// The proxy that the environment asks for, read as Go's httpproxy does, by which kubectl goes.
-struct ProxyEnvironment {
-  enum Route: Hashable {
+package struct ProxyEnvironment {
+  package enum Route: Hashable, Sendable {
     case direct
     case through(ProxyServer)
     /// The variable asks for a proxy of a kind that we cannot use.
     case unknown(variable: String)
   }
 
-  private let variables: [String: String]
+  private let variable: (String) -> String?
 
-  init(_ variables: [String: String]) { self.variables = variables }
+  /// - Parameter variable: gives the value of an environment variable.
+  package init(_ variable: @escaping (String) -> String?) { self.variable = variable }
 
-  func route(to server: ServerAddress) -> Route {
+  package func route(to server: HTTPURL) -> Route {
     guard let (name, value) = first(server.usesTLS ? ["HTTPS_PROXY", "https_proxy"] : ["HTTP_PROXY", "http_proxy"]),
       !ProxyExceptions(first(["NO_PROXY", "no_proxy"])?.value ?? "").contains(server)
     else { return .direct }
@@ -64,7 +55,7 @@ struct ProxyEnvironment {
 
   private func first(_ names: [String]) -> (name: String, value: String)? {
     for name in names {
-      if let value = variables[name], !value.isEmpty { return (name, value) }
+      if let value = variable(name), !value.isEmpty { return (name, value) }
     }
     return nil
   }
@@ -89,10 +80,10 @@ struct ProxyExceptions {
     rules = list.lowercased().split(separator: ",").compactMap { Self.rule(String($0.filter { !$0.isWhitespace })) }
   }
 
-  func contains(_ server: ServerAddress) -> Bool {
+  func contains(_ server: HTTPURL) -> Bool {
     let host = server.host.lowercased()
     let address = IPAddress(host)
-    if host == "localhost" || address?.isLoopback == true { return true }
+    if server.isLoopback { return true }
     return rules.contains { rule in
       switch rule {
       case .everything: true
@@ -130,35 +121,5 @@ struct ProxyExceptions {
       return (String(host.dropFirst().dropLast()), port.isEmpty ? nil : String(port))
     }
     return host.contains(":") ? (text, nil) : (String(host), port.isEmpty ? nil : String(port))
-  }
-}
-
-/// An address of IPv4 or IPv6 in network order.
-private struct IPAddress: Hashable {
-  /// 4 or 16.
-  let bytes: [UInt8]
-
-  init?(_ text: String) {
-    var bytes = [UInt8](repeating: 0, count: 16)
-    if inet_pton(AF_INET, text, &bytes) == 1 {
-      self.bytes = Array(bytes.prefix(4))
-    } else if inet_pton(AF_INET6, text, &bytes) == 1 {
-      // `::ffff:10.0.0.1` is 10.0.0.1.
-      let isMapped = bytes.starts(with: [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xFF, 0xFF])
-      self.bytes = isMapped ? Array(bytes.suffix(4)) : bytes
-    } else {
-      return nil
-    }
-  }
-
-  var isLoopback: Bool {
-    bytes.count == 4 ? bytes[0] == 127 : bytes.last == 1 && bytes.dropLast().allSatisfy { $0 == 0 }
-  }
-
-  func isWithin(_ network: IPAddress, prefix: Int) -> Bool {
-    guard bytes.count == network.bytes.count else { return false }
-    return (0..<prefix).allSatisfy { bit in
-      (bytes[bit / 8] ^ network.bytes[bit / 8]) & (0x80 >> UInt8(bit % 8)) == 0
-    }
   }
 }

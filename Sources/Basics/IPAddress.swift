@@ -1,0 +1,36 @@
+import Glibc
+
+/// An address of IPv4 or IPv6 in network order.
+struct IPAddress: Hashable {
+  /// 4 or 16.
+  let bytes: [UInt8]
+
+  init?(_ text: String) {
+    var bytes = [UInt8](repeating: 0, count: 16)
+    if inet_pton(AF_INET, text, &bytes) == 1 {
+      self.bytes = Array(bytes.prefix(4))
+    } else if inet_pton(AF_INET6, text, &bytes) == 1 {
+      // `::ffff:10.0.0.1` is 10.0.0.1.
+      let isMapped = bytes.starts(with: [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xFF, 0xFF])
+      self.bytes = isMapped ? Array(bytes.suffix(4)) : bytes
+    } else {
+      return nil
+    }
+  }
+
+  var isLoopback: Bool {
+    bytes.count == 4 ? bytes[0] == 127 : bytes.last == 1 && bytes.dropLast().allSatisfy { $0 == 0 }
+  }
+
+  func isWithin(_ network: IPAddress, prefix: Int) -> Bool {
+    guard bytes.count == network.bytes.count else { return false }
+    return (0..<prefix).allSatisfy { bit in
+      (bytes[bit / 8] ^ network.bytes[bit / 8]) & (0x80 >> UInt8(bit % 8)) == 0
+    }
+  }
+}
+
+extension HTTPURL {
+  /// Whether the host is this machine, as far as that can be told without resolving a name.
+  package var isLoopback: Bool { host.lowercased() == "localhost" || IPAddress(host)?.isLoopback == true }
+}
