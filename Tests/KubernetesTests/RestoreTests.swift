@@ -32,6 +32,7 @@ struct RestoreTests {
       try await Cluster.kubectl("create", "secret", "generic", "keys", "-n", namespace, keys[0], keys[1])
       var spec: [String: Any] = [
         "archive": bucket.merging(["interval": "1s"]) { $1 }, "log": ["maxStoreBytes": 2 << 20],
+        "env": [["name": "AWS_EC2_METADATA_DISABLED", "value": "true"]],
         "acl": [
           "rules": ["*", "noise"].map {
             ["subject": ProgLogResource.user, "object": $0, "actions": ["produce", "admin"]]

@@ -13,15 +13,21 @@ package final class ChildProcess: Sendable {
 
   /// - Parameters:
   ///   - executable: a path.
-  ///   - environment: added to the test's own.
+  ///   - environment: added to the test's own, which is passed on without its settings for AWS.
   package init(
     _ executable: String, _ arguments: [String], environment: [String: String] = [:], input: Data? = nil
   ) throws {
     directory = try TemporaryDirectory()
     try (input ?? Data()).write(to: URL(fileURLWithPath: directory.file("in")))
-    identifier = try Self.spawn(
-      executable, arguments, ProcessInfo.processInfo.environment.merging(environment) { _, new in new }, directory)
+    let inherited = ProcessInfo.processInfo.environment.filter { !$0.key.hasPrefix("AWS_") }
+      .merging(Self.withoutCloud) { _, new in new }
+    identifier = try Self.spawn(executable, arguments, inherited.merging(environment) { _, new in new }, directory)
   }
+
+  /// No test may find the AWS account of its developer, or the role of the machine that it runs on.
+  private static let withoutCloud = [
+    "AWS_EC2_METADATA_DISABLED": "true", "AWS_CONFIG_FILE": "/dev/null", "AWS_SHARED_CREDENTIALS_FILE": "/dev/null",
+  ]
 
   /// How many descriptors other tests may open while this one looks which there are.
   private static let descriptorsOpenedMeanwhile: Int32 = 64
