@@ -64,6 +64,10 @@ extension FuzzTarget {
       let text = String(decoding: input, as: UTF8.self)
       let escaped = text.unicodeScalars.map { $0 == "&" ? "&amp;" : $0 == "<" ? "&#60;" : String($0) }.joined()
       try require(XMLText(ByteBuffer(string: "<Key>\(escaped)</Key>"))["Key"] == text, "an escaped text has changed")
-      return XMLText(ByteBuffer(bytes: input)).all("Contents").count { $0["Key"] != nil } > 0
+      let page = XMLText(ByteBuffer(bytes: input))
+      try require(
+        page.contains("</Key>") == (input.firstRange(of: Array("</Key>".utf8)) != nil), "two searches disagree")
+      try require(page.root == nil || page.contains("<"), "a text without markup has a root")
+      return page.all("Contents").count { $0["Key"] != nil } > 0
     })
 }

@@ -1,30 +1,40 @@
+import Glibc
 import NIOCore
 
 /// Picks elements out of the flat XML that S3 and STS answer with. Foundation's parser would bring libxml2 into the image for this.
+///
+/// Each call passes over the bytes once at most, and an element shares the bytes of its document.
 struct XMLText {
-  private let bytes: ArraySlice<UInt8>
+  private let buffer: ByteBuffer
 
-  init(_ buffer: ByteBuffer) { bytes = Array(buffer.readableBytesView)[...] }
+  init(_ buffer: ByteBuffer) { self.buffer = buffer }
 
-  private init(bytes: ArraySlice<UInt8>) { self.bytes = bytes }
+  func contains(_ markup: String) -> Bool { range(of: markup, from: 0) != nil }
 
-  func contains(_ markup: String) -> Bool { bytes.firstRange(of: Array(markup.utf8)) != nil }
+  /// The name of the outermost element; nil if the text does not begin as XML does.
+  var root: String? {
+    var rest = buffer.readableBytesView.drop(while: Self.isSpace)
+    if rest.starts(with: "<?".utf8) {
+      rest = rest.drop { $0 != UInt8(ascii: ">") }.dropFirst().drop(while: Self.isSpace)
+    }
+    guard rest.first == UInt8(ascii: "<") else { return nil }
+    let name = rest.dropFirst().prefix { $0 != UInt8(ascii: ">") && $0 != UInt8(ascii: "/") && !Self.isSpace($0) }
+    return String(decoding: name, as: UTF8.self)
+  }
 
   /// The elements of that name that have no attributes.
   func all(_ name: String) -> [XMLText] {
-    let (open, close) = (Array("<\(name)>".utf8), Array("</\(name)>".utf8))
-    var (found, rest) = ([XMLText](), bytes)
-    while let start = rest.firstRange(of: open)?.upperBound, let end = rest[start...].firstRange(of: close) {
-      found.append(XMLText(bytes: rest[start..<end.lowerBound]))
-      rest = rest[end.upperBound...]
-    }
+    var (found, position) = ([XMLText](), 0)
+    while let content = element(name, from: &position) { found.append(XMLText(content)) }
     return found
   }
 
   /// The text of the first such element.
   subscript(name: String) -> String? {
-    guard let parts = all(name).first?.bytes.split(separator: UInt8(ascii: "&"), omittingEmptySubsequences: false)
-    else { return nil }
+    var position = 0
+    guard let content = element(name, from: &position) else { return nil }
+    guard XMLText(content).contains("&") else { return String(buffer: content) }
+    let parts = content.readableBytesView.split(separator: UInt8(ascii: "&"), omittingEmptySubsequences: false)
     return parts.dropFirst().reduce(into: String(decoding: parts[0], as: UTF8.self)) { text, part in
       let entity = part.prefix { $0 != UInt8(ascii: ";") }
       text +=
@@ -32,6 +42,36 @@ struct XMLText {
         + String(decoding: part.dropFirst(entity.count + 1), as: UTF8.self)
     }
   }
+
+  /// The content of the next such element; moves `position` behind it.
+  private func element(_ name: String, from position: inout Int) -> ByteBuffer? {
+    guard let start = range(of: "<" + name + ">", from: position)?.upperBound,
+      let end = range(of: "</" + name + ">", from: start)
+    else { return nil }
+    position = end.upperBound
+    return buffer.getSlice(at: buffer.readerIndex + start, length: end.lowerBound - start)
+  }
+
+  /// With the C library: `firstRange(of:)` is not specialised for bytes, and costs many times as much.
+  private func range(of markup: String, from position: Int) -> Range<Int>? {
+    var markup = markup
+    return markup.withUTF8 { wanted in
+      buffer.withUnsafeReadableBytes { bytes -> Range<Int>? in
+        guard let base = bytes.baseAddress, let pattern = wanted.baseAddress else { return nil }
+        let (first, length) = (Int32(pattern.pointee), wanted.count)
+        let last = bytes.count - length
+        var start = position
+        while start <= last, let found = memchr(base + start, first, last - start + 1) {
+          start = UnsafeRawPointer(found) - base
+          if memcmp(found, pattern, length) == 0 { return start..<start + length }
+          start += 1
+        }
+        return nil
+      }
+    }
+  }
+
+  private static func isSpace(_ byte: UInt8) -> Bool { byte <= UInt8(ascii: " ") }
 
   private static func character(_ entity: String) -> String {
     if let named = ["amp": "&", "lt": "<", "gt": ">", "quot": "\"", "apos": "'"][entity] { return named }
