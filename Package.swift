@@ -322,8 +322,8 @@ let allTargets: [Target] =
       dependencies: ["Basics", "Certificates", "TestSupport", nioCore, nioPosix, nioSSL, nioTLS, crypto, x509, asn1],
       swiftSettings: swiftSettings),
     .testTarget(
-      name: "ArchiveTests", dependencies: ["Archive", "CommitLog", "TestSupport", nioCore], swiftSettings: swiftSettings
-    ),
+      name: "ArchiveTests", dependencies: ["Archive", "CommitLog", "TestSupport", nioCore, nioHTTP1, nioPosix],
+      swiftSettings: swiftSettings),
     .testTarget(name: "BasicsTests", dependencies: ["Basics", "TestSupport"], swiftSettings: swiftSettings),
     .testTarget(
       name: "AuthorizationTests", dependencies: ["Authorization", "TestSupport"], swiftSettings: swiftSettings),

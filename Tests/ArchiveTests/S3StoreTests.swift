@@ -7,6 +7,7 @@ import Testing
 
 @Suite struct S3StoreTests {
   private func withStore(_ variables: [String: String], _ body: (S3Store) async throws -> Void) async throws {
+    let variables = StandIn.isolation.merging(variables) { $1 }
     try await S3Store.with(S3Location("s3://backups/a b&é") { variables[$0] }, environment: { variables[$0] }, body)
   }
 

@@ -33,7 +33,8 @@ import Testing
       ("s3://b/f\u{A0}", nil, nil), ("s3://b", "s3.example.com", nil),
     ] as [(String, String?, String?)])
   func `A bucket is found at its service`(url: String, endpoint: String?, expected: String?) {
-    let location = try? S3Location(url) { $0 == "AWS_ENDPOINT_URL" ? endpoint : nil }
+    let settings = AWSSettings({ $0 == "AWS_ENDPOINT_URL" ? endpoint : nil }, read: { _ in nil })
+    let location = try? S3Location(url, settings: settings)
     #expect(location.map { "\($0.endpoint.origin)\($0.bucketPath)/\($0.prefix)" } == expected)
   }
 
@@ -53,16 +54,20 @@ import Testing
       (["AWS_PROFILE": "p"], .keys(Credentials(id: "file", secret: "s=="))),
       (
         ["AWS_ROLE_ARN": "role", "AWS_WEB_IDENTITY_TOKEN_FILE": directory.file("token")],
-        .webIdentity(role: "role", token: "jwt")
+        .issuer(
+          .webIdentity(
+            try .amazon("sts", region: "us-east-1"), role: "role", tokenFile: directory.file("token"),
+            session: "proglog"))
       ),
       (["AWS_ACCESS_KEY_ID": "a\r\nb", "AWS_SECRET_ACCESS_KEY": "s"], nil),
       (["AWS_ACCESS_KEY_ID": "a"], .keys(Credentials(id: "a", secret: "s"))),
       ([CredentialSource.directoryVariable: directory.path], .keys(Credentials(id: "mounted", secret: "s"))),
     ]
-    var variables: [String: String] = [:]
+    var variables = ["AWS_EC2_METADATA_DISABLED": "true"]
     for (more, expected) in steps {
       variables.merge(more) { $1 }
-      let found = try? CredentialSource { [variables] in variables[$0] }
+      let settings = AWSSettings({ [variables] in variables[$0] })
+      let found = try? CredentialSource(settings, for: S3Location("s3://b", settings: settings))
       #expect(found == expected, "\(more)")
     }
     withExtendedLifetime(directory) {}
@@ -71,5 +76,24 @@ import Testing
   @Test func `Elements are found with their entities resolved`() {
     let page = XMLText(ByteBuffer(string: "<C><Key>a&amp;lt;&#x41;&#66;</Key></C><C><Key></Key></C><C><Key>cut"))
     #expect(page.all("C").map { $0["Key"] } == ["a&lt;AB", ""])
+  }
+
+  @Test(
+    arguments: [
+      ("<Error>", "Error"), ("<?xml version=\"1.0\"?>\n \n<Error xmlns=\"a\">", "Error"), (" <a/>", "a"), ("", nil),
+      ("x<Error>", nil), ("<?xml", nil),
+    ] as [(String, String?)])
+  func `The outermost element is found behind a declaration and spaces`(text: String, root: String?) {
+    #expect(XMLText(ByteBuffer(string: text)).root == root)
+  }
+
+  @Test func `A day of objects is read from one text, and so is a text of tags that never close`() throws {
+    let objects = (0..<86_400).map {
+      "<Contents><Key>f/\($0)</Key><ETag>&quot;a&quot;</ETag><Size>\($0)</Size></Contents>"
+    }
+    let text = XMLText(ByteBuffer(string: "<ListBucketResult>\(objects.joined())</ListBucketResult>"))
+    let page = try #require(ListingPage(text, folder: "f/"))
+    #expect(page.objects.count { $0.key == "\($0.bytes)" } == 86_400)
+    #expect(XMLText(ByteBuffer(string: String(repeating: "<Key>", count: 800_000))).all("Key").isEmpty)
   }
 }

@@ -1,81 +1,92 @@
-import Basics
+import CommitLog
+import FoundationEssentials
+import NIOCore
 
 struct Credentials: Hashable, Sendable {
   var id: String
   var secret: String
   /// Of temporary ones.
   var token: String?
-}
 
-/// Where credentials come from. Files are read for each request, so that they can be replaced while a program runs.
-enum CredentialSource: Hashable {
-  case keys(Credentials)
-  /// A token that STS exchanges for keys.
-  case webIdentity(role: String, token: String)
-
-  /// A directory with a file for each variable, as Kubernetes mounts a Secret.
-  static let directoryVariable = "PROGLOG_ARCHIVE_CREDENTIALS_DIR"
-
-  /// The first of these that is there: the directory, the variables, a web identity, the shared file of AWS's tools.
-  init(_ environment: S3Location.Environment) throws {
-    if let directory = environment(Self.directoryVariable),
-      let keys = try Self.keys(in: directory, { try Self.text(of: "\(directory)/\($0)") })
-    {
-      self = keys
-    } else if let keys = try Self.keys(in: "the environment", environment) {
-      self = keys
-    } else if let role = environment("AWS_ROLE_ARN"), let path = environment("AWS_WEB_IDENTITY_TOKEN_FILE") {
-      guard let token = try Self.text(of: path) else {
-        throw ArchiveError("AWS_WEB_IDENTITY_TOKEN_FILE: there is no file \(path)")
-      }
-      self = .webIdentity(role: role, token: token.trimmed)
-    } else {
-      let path = environment("AWS_SHARED_CREDENTIALS_FILE") ?? "\(environment("HOME") ?? "")/.aws/credentials"
-      let profile = environment("AWS_PROFILE") ?? "default"
-      let values = Self.section(profile, of: try Self.text(of: path) ?? "")
-      guard let keys = try Self.keys(in: path, { values[$0] }) else {
-        throw ArchiveError(
-          "there are no credentials for the archive: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_ROLE_ARN and "
-            + "AWS_WEB_IDENTITY_TOKEN_FILE, or write profile [\(profile)] into \(path)")
-      }
-      self = keys
+  /// The text as it goes into a header; nil if it is empty.
+  ///
+  /// - Parameter name: says what the text is and where it is from. The error does not show the text.
+  static func checked(_ text: String?, as name: String) throws(ArchiveError) -> String? {
+    guard let text = text?.trimmed, !text.isEmpty else { return nil }
+    guard text.utf8.allSatisfy({ 0x20...0x7E ~= $0 }) else {
+      throw ArchiveError("\(name) has a line break or a character that is not ASCII; copy it again")
     }
-  }
-
-  private static func keys(in place: String, _ value: (String) throws -> String?) throws -> CredentialSource? {
-    func read(_ name: String) throws -> String? {
-      guard let text = try value(name)?.trimmed, !text.isEmpty else { return nil }
-      guard text.utf8.allSatisfy({ 0x20...0x7E ~= $0 }) else {
-        throw ArchiveError("\(name) in \(place) has a line break or a character that is not ASCII; copy it again")
-      }
-      return text
-    }
-    guard let id = try read("AWS_ACCESS_KEY_ID") else { return nil }
-    guard let secret = try read("AWS_SECRET_ACCESS_KEY") else {
-      throw ArchiveError("\(place) has AWS_ACCESS_KEY_ID, but no AWS_SECRET_ACCESS_KEY")
-    }
-    return .keys(Credentials(id: id, secret: secret, token: try read("AWS_SESSION_TOKEN")))
-  }
-
-  /// nil: there is no such file.
-  private static func text(of path: String) throws -> String? {
-    guard SmallFile.exists(path) else { return nil }
-    let bytes = try SmallFile.read(path)
-    do { return try EditedText(decoding: bytes).text } catch { throw ArchiveError("\(path): \(error)") }
-  }
-
-  /// The values of one section of an INI file, by their names in upper case.
-  private static func section(_ name: String, of text: String) -> [String: String] {
-    let lines = text.split(whereSeparator: \.isNewline).map(\.trimmed).drop { $0 != "[\(name)]" }.dropFirst()
-    return lines.prefix { !$0.hasPrefix("[") }.reduce(into: [:]) { values, line in
-      let parts = line.split(separator: "=", maxSplits: 1)
-      if parts.count == 2 { values[parts[0].trimmed.uppercased()] = String(parts[1]) }
-    }
+    return text
   }
 }
 
-extension StringProtocol {
-  fileprivate var trimmed: String {
-    String(drop(while: \.isWhitespace).reversed().drop(while: \.isWhitespace).reversed())
+/// Credentials as a service or a program has given them.
+struct IssuedCredentials: Hashable, Sendable {
+  var credentials: Credentials
+  /// Nil: until they are refused.
+  var expiry: Timestamp?
+}
+
+extension IssuedCredentials {
+  private struct Fields: Decodable {
+    var id: String?
+    var secret: String?
+    var token: String?
+    var sessionToken: String?
+    var expiration: String?
+    var version: Int?
+    var code: String?
+
+    enum CodingKeys: String, CodingKey {
+      case id = "AccessKeyId"
+      case secret = "SecretAccessKey"
+      case token = "Token"
+      case sessionToken = "SessionToken"
+      case expiration = "Expiration"
+      case version = "Version"
+      case code = "Code"
+    }
+  }
+
+  /// Reads an answer of STS.
+  init(xml: XMLText, from issuer: String) throws(ArchiveError) {
+    let fields = Fields(
+      id: xml["AccessKeyId"], secret: xml["SecretAccessKey"], sessionToken: xml["SessionToken"],
+      expiration: xml["Expiration"])
+    try self.init(fields, from: issuer)
+  }
+
+  /// Reads an answer of a container's or an instance's endpoint, or the output of a program.
+  ///
+  /// - Parameter version: what the field `Version` must be, if anything.
+  init(json: ByteBuffer, version: Int? = nil, from issuer: String) throws(ArchiveError) {
+    // The decoder's own error may quote the text.
+    guard let fields = try? JSONDecoder().decode(Fields.self, from: Data(json.readableBytesView)) else {
+      throw ArchiveError("\(issuer) gave \(json.readableBytes) bytes that are not credentials in JSON")
+    }
+    if let version, fields.version != version {
+      throw ArchiveError("\(issuer) gave credentials without \"Version\": \(version), the only one that is known")
+    }
+    try self.init(fields, from: issuer)
+  }
+
+  private init(_ fields: Fields, from issuer: String) throws(ArchiveError) {
+    guard let id = try Credentials.checked(fields.id, as: "AccessKeyId of \(issuer)"),
+      let secret = try Credentials.checked(fields.secret, as: "SecretAccessKey of \(issuer)")
+    else {
+      let code = fields.code.map { " (\($0.asQuoted))" } ?? ""
+      throw ArchiveError("\(issuer) gave no AccessKeyId and SecretAccessKey\(code)")
+    }
+    let token = try Credentials.checked(fields.sessionToken ?? fields.token, as: "the session token of \(issuer)")
+    self.init(credentials: Credentials(id: id, secret: secret, token: token))
+    guard let text = fields.expiration?.trimmed, !text.isEmpty else { return }
+    guard
+      let date = (try? Date(text, strategy: .iso8601))
+        ?? (try? Date(text, strategy: Date.ISO8601FormatStyle(includingFractionalSeconds: true))),
+      let microseconds = Int64(exactly: (date.timeIntervalSince1970 * 1e6).rounded())
+    else {
+      throw ArchiveError("\(issuer) gave the Expiration \"\(text.asQuoted)\", not a time such as 2026-11-21T15:04:05Z")
+    }
+    expiry = Timestamp(microseconds: microseconds)
   }
 }

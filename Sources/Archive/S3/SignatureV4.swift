@@ -1,5 +1,6 @@
 import CommitLog
 import Crypto
+import FoundationEssentials
 import NIOCore
 
 /// A request to S3, as signature version 4 sees it.
@@ -13,6 +14,14 @@ struct S3Request {
 
   var encodedPath: String {
     path.split(separator: "/", omittingEmptySubsequences: false).map(\.percentEncoded).joined(separator: "/")
+  }
+
+  /// A bucket with Object Lock takes no upload without a checksum. Unlike the newer ones, every service knows this header.
+  var withChecksum: S3Request {
+    var request = self
+    let digest = body.withUnsafeReadableBytes { Insecure.MD5.hash(data: $0) }
+    request.headers["content-md5"] = Data(digest).base64EncodedString()
+    return request
   }
 
   /// The headers to send. The hash of the body is among them, so the service refuses a body that was changed or cut short.
