@@ -7,13 +7,16 @@ extension ObjectBuilder {
   struct BucketAccess {
     let bucket: ProgLogSpec.Bucket
     let volume: String
+    /// The names in `spec.env`. Those go first, and the API server refuses a name that is there twice.
+    let ownVariables: [String]
 
     var variables: [JSONValue] {
       let values = [
-        ("AWS_ENDPOINT_URL", bucket.endpoint), ("AWS_REGION", bucket.region),
+        // Not AWS_ENDPOINT_URL, which also names STS: the store would get the token of the pod's identity.
+        ("AWS_ENDPOINT_URL_S3", bucket.endpoint), ("AWS_REGION", bucket.region),
         ("PROGLOG_ARCHIVE_CREDENTIALS_DIR", bucket.credentialsSecret.map { _ in "/etc/\(volume)" }),
       ]
-      return values.compactMap { name, value in value.map { variable(name, $0) } }
+      return values.compactMap { name, value in ownVariables.contains(name) ? nil : value.map { variable(name, $0) } }
     }
 
     var mounts: [JSONValue] {
@@ -33,9 +36,12 @@ extension ObjectBuilder {
     }
   }
 
-  var archiveAccess: BucketAccess? { spec.archive.map { BucketAccess(bucket: $0.bucket, volume: Names.archiveVolume) } }
-  var restoreAccess: BucketAccess? {
-    spec.restore.map { BucketAccess(bucket: $0.bucket, volume: Names.restoreContainer) }
+  var archiveAccess: BucketAccess? { spec.archive.map { access(to: $0.bucket, volume: Names.archiveVolume) } }
+  var restoreAccess: BucketAccess? { spec.restore.map { access(to: $0.bucket, volume: Names.restoreContainer) } }
+
+  private func access(to bucket: ProgLogSpec.Bucket, volume: String) -> BucketAccess {
+    BucketAccess(
+      bucket: bucket, volume: volume, ownVariables: spec.additions.environment.compactMap { $0["name"]?.string })
   }
 
   var archiveVariables: [JSONValue] {

@@ -1,0 +1,33 @@
+import KubernetesClient
+import Testing
+
+@testable import Operator
+
+extension ObjectBuilderTests {
+  @Suite struct ArchiveEndpoint {
+    /// Of the server, and of the container that restores.
+    private func endpoints(env: [JSONValue]) -> [[String]] {
+      let builder = ObjectBuilderTests.builder({ spec in
+        spec.archive = .init(bucket: .init(url: "s3://b", endpoint: "https://new"))
+        spec.restore = .init(bucket: .init(url: "s3://b", endpoint: "https://old"))
+        spec.additions.environment = env
+      })
+      return ([builder.container()] + builder.restoreContainers).map { container in
+        let variables: [JSONValue] = container["env"]?.array ?? []
+        return variables.map { "\($0["name"]?.string ?? "")=\($0["value"]?.string ?? "")" }
+          .filter { $0.hasPrefix("AWS_ENDPOINT") }
+      }
+    }
+
+    @Test("a bucket's endpoint names S3 alone, so the pod's token does not go there")
+    func onlyS3() {
+      #expect(endpoints(env: []) == [["AWS_ENDPOINT_URL_S3=https://new"], ["AWS_ENDPOINT_URL_S3=https://old"]])
+    }
+
+    @Test("the same variable in spec.env goes first, and is there once")
+    func ownVariable() {
+      let found = endpoints(env: [["name": "AWS_ENDPOINT_URL_S3", "value": "https://own"]])
+      #expect(found == [["AWS_ENDPOINT_URL_S3=https://own"], ["AWS_ENDPOINT_URL_S3=https://own"]])
+    }
+  }
+}
