@@ -323,6 +323,7 @@ let allTargets: [Target] =
       swiftSettings: swiftSettings),
     .testTarget(
       name: "ArchiveTests", dependencies: ["Archive", "CommitLog", "TestSupport", nioCore, nioHTTP1, nioPosix],
+      exclude: ["Golden"],
       swiftSettings: swiftSettings),
     .testTarget(name: "BasicsTests", dependencies: ["Basics", "TestSupport"], swiftSettings: swiftSettings),
     .testTarget(
