@@ -1,11 +1,14 @@
 package import CommitLog
 
-/// What one cluster has in its archive, by the names of the objects, and what follows from that. A value without I/O.
+/// What one folder of an archive has, by the names of the objects, and what follows from that. A value without I/O.
 ///
-/// No object is ever rewritten, and each holds only what is committed. So two nodes that both take themselves for the leader, or a
+/// A name never gets another content, and each object holds only what is committed. So two nodes that both take themselves for the leader, or a
 /// listing that is late, lead to entries being stored twice and to nothing worse.
 package struct ArchiveIndex: Sendable {
   /// Consecutive entries. One without any says that nothing was written until its time.
+  ///
+  /// A piece begins with the last entry of the piece before it. An entry has its term, its append time and a checksum, so only one
+  /// history has it: this chains the pieces, in a format that every version reads.
   package struct Piece: Hashable, Sendable {
     package var entries: Range<LogIndex>
     /// Whatever was acknowledged before this time comes before the piece's end.
@@ -31,11 +34,24 @@ package struct ArchiveIndex: Sendable {
     package var base: Base
     package var pieces: [Piece]
     package var until: Timestamp
+    /// No entry from here on is needed.
+    var end: LogIndex
   }
 
+  /// Pieces without a gap between them.
+  struct Run: Sendable {
+    var entries: Range<LogIndex>
+    /// The one with the latest time.
+    var latest: Piece
+  }
+
+  /// The name of the folder: see ``ArchiveFolder``.
   package let cluster: String
   /// Sorted by their first entries.
   private(set) var pieces: [Piece] = []
+  /// Sorted. They keep the cost of an upload independent of the number of pieces.
+  private(set) var runs: [Run] = []
+  private var pieceBytes: UInt64 = 0
   /// Sorted by their ends.
   private(set) var bases: [Base] = []
   /// The sizes of merged files, by name.
@@ -58,22 +74,25 @@ package struct ArchiveIndex: Sendable {
     }
   }
 
-  /// Of each cluster that has a base in the listing.
+  /// Of each folder that has a base or a piece in the listing.
   package static func all(in listing: [String: UInt64]) -> [ArchiveIndex] {
     Set(listing.keys.map { $0.prefix { $0 != "/" } }).sorted().map {
       ArchiveIndex(cluster: String($0), listing: listing)
     }
-    .filter { !$0.bases.isEmpty }
+    .filter { !$0.bases.isEmpty || !$0.pieces.isEmpty }
   }
 
-  package var bytes: UInt64 { (pieces.map(\.bytes) + bases.map(\.bytes) + files.values).reduce(0, &+) }
+  package var bytes: UInt64 { (bases.map(\.bytes) + files.values).reduce(pieceBytes, &+) }
+
+  package var objectCount: Int { pieces.count + bases.count + files.count }
+
+  /// As a store would list it.
+  var listing: [String: UInt64] {
+    let all = pieces.map { ($0.name, $0.bytes) } + bases.map { ($0.name, $0.bytes) } + files.map { ("files/\($0)", $1) }
+    return Dictionary(all.map { (key($0), $1) }) { $1 }
+  }
 
   func key(_ name: String) -> String { "\(cluster)/\(name)" }
-
-  func key(_ file: MergedFile) -> String {
-    key(
-      "files/" + (PlantedMergeFault.objectNameUsedTwice.isPlanted ? String(file.name.prefix { $0 != "-" }) : file.name))
-  }
 
   /// With as many digits as the largest number has, so that names sort as numbers do.
   private static func name(_ folder: String, _ indexes: LogIndex..., at time: Timestamp) -> String {
@@ -82,15 +101,38 @@ package struct ArchiveIndex: Sendable {
   }
 
   mutating func add(_ piece: Piece) {
-    pieces.insert(piece, at: (pieces.lastIndex { $0.entries.lowerBound <= piece.entries.lowerBound } ?? -1) + 1)
+    let place = (pieces.lastIndex { $0.entries.lowerBound <= piece.entries.lowerBound } ?? -1) + 1
+    let neighbours = pieces[..<place].reversed().prefix { $0.entries.lowerBound == piece.entries.lowerBound }
+    guard !neighbours.contains(where: { $0.entries == piece.entries && $0.until == piece.until }) else { return }
+    pieces.insert(piece, at: place)
+    pieceBytes &+= piece.bytes
+    var run = Run(entries: piece.entries, latest: piece)
+    let first = (runs.lastIndex { $0.entries.upperBound < piece.entries.lowerBound } ?? -1) + 1
+    let touched = runs[first...].prefix { $0.entries.lowerBound <= piece.entries.upperBound }
+    for other in touched {
+      let start = min(run.entries.lowerBound, other.entries.lowerBound)
+      run.entries = start..<max(run.entries.upperBound, other.entries.upperBound)
+      if other.latest.until > run.latest.until { run.latest = other.latest }
+    }
+    runs.replaceSubrange(first..<first + touched.count, with: [run])
   }
 
   mutating func add(_ base: Base) {
+    guard !bases.contains(base) else { return }
     bases.insert(base, at: (bases.lastIndex { $0.entries.upperBound <= base.entries.upperBound } ?? -1) + 1)
   }
 
+  mutating func add(contentsOf other: ArchiveIndex) {
+    for piece in other.pieces { add(piece) }
+    for base in other.bases { add(base) }
+    files.merge(other.files) { $1 }
+  }
+
   mutating func remove(_ keys: Set<String>) {
-    pieces = pieces.filter { !keys.contains(key($0.name)) }
+    guard !keys.isEmpty else { return }
+    let kept = pieces.filter { !keys.contains(key($0.name)) }
+    (pieces, runs, pieceBytes) = ([], [], 0)
+    for piece in kept { add(piece) }
     bases = bases.filter { !keys.contains(key($0.name)) }
     files = files.filter { !keys.contains(key("files/\($0.key)")) }
   }
@@ -100,29 +142,46 @@ package struct ArchiveIndex: Sendable {
   /// The entries from the first one at or after `start` that no piece has, up to the next that one has.
   func gap(from start: LogIndex) -> Range<LogIndex> {
     var end = start
-    for piece in pieces where !piece.entries.isEmpty {
-      guard piece.entries.lowerBound <= end else { return end..<piece.entries.lowerBound }
-      end = max(end, piece.entries.upperBound)
+    for run in runs where !run.entries.isEmpty {
+      guard run.entries.lowerBound <= end else { return end..<run.entries.lowerBound }
+      end = max(end, run.entries.upperBound)
     }
     return end..<LogIndex(.max)
   }
 
-  /// nil while the entries do not reach the base's own time.
-  private func backup(of base: Base) -> Backup? {
-    let end = gap(from: base.entries.lowerBound).lowerBound
-    let chain = pieces.filter { $0.entries.upperBound >= base.entries.lowerBound && $0.entries.upperBound <= end }
-    guard end >= base.entries.upperBound, let until = chain.map(\.until).max(), until >= base.time else { return nil }
-    return Backup(base: base, pieces: chain, until: until)
+  private func chain(from start: LogIndex, to end: LogIndex) -> [Piece] {
+    pieces.filter { $0.entries.upperBound >= start && $0.entries.upperBound <= end }
+  }
+
+  /// The newest moment that can be restored from a base; nil while the entries do not reach the base's own time.
+  func reach(of base: Base) -> Timestamp? {
+    let (start, end) = (base.entries.lowerBound, gap(from: base.entries.lowerBound).lowerBound)
+    guard end >= base.entries.upperBound, let latest = runs.last(where: { $0.entries.upperBound == end })?.latest
+    else { return nil }
+    let until = latest.entries.upperBound >= start ? latest.until : chain(from: start, to: end).map(\.until).max()
+    return until.flatMap { $0 >= base.time ? $0 : nil }
   }
 
   /// The newest moment that can be restored.
-  package var restorableUntil: Timestamp? { bases.reversed().lazy.compactMap(backup).first?.until }
+  package var restorableUntil: Timestamp? { bases.reversed().lazy.compactMap(reach).first }
+
+  /// The latest time of any piece, whether or not it can be restored.
+  var latestTime: Timestamp? { runs.map(\.latest.until).max() }
+
+  /// Whether a restore gets as far as the newest piece.
+  var isWhole: Bool { restorableUntil != nil && restorableUntil == latestTime }
+
+  /// Missing entries that keep a restore from the newest moment. An interrupted upload leaves none.
+  var holeAfterNewestBase: Range<LogIndex>? {
+    guard !isWhole, let hole = bases.last.map({ gap(from: $0.entries.lowerBound) }) else { return nil }
+    return hole.upperBound == LogIndex(.max) ? nil : hole
+  }
 
   /// All moments that can be restored, in order.
   package var periods: [ClosedRange<Timestamp>] {
     var periods: [ClosedRange<Timestamp>] = []
     for base in bases.sorted(by: { $0.time < $1.time }) {
-      guard let until = backup(of: base)?.until else { continue }
+      guard let until = reach(of: base) else { continue }
       let earlier = periods.last?.contains(base.time) == true ? periods.popLast() : nil
       periods.append((earlier?.lowerBound ?? base.time)...max(until, earlier?.upperBound ?? until))
     }
@@ -131,14 +190,16 @@ package struct ArchiveIndex: Sendable {
 
   /// - Parameter time: nil: the newest moment, provided that no later entries lie beyond a gap.
   package func backup(at time: Timestamp?) throws(ArchiveError) -> Backup {
-    if let wanted = time ?? pieces.map(\.until).max() {
+    if let wanted = time ?? latestTime {
       for base in bases.reversed() where base.time <= wanted {
-        guard var backup = backup(of: base), backup.until >= wanted else { continue }
-        if time != nil, let end = backup.pieces.filter({ $0.until >= wanted }).map(\.entries.upperBound).min() {
-          backup.pieces.removeAll { $0.entries.lowerBound >= max(end, base.entries.upperBound) }
-          backup.until = wanted
+        guard let until = reach(of: base), until >= wanted else { continue }
+        var end = gap(from: base.entries.lowerBound).lowerBound
+        var chain = chain(from: base.entries.lowerBound, to: end)
+        if time != nil, let enough = chain.filter({ $0.until >= wanted }).map(\.entries.upperBound).min() {
+          end = max(enough, base.entries.upperBound)
+          chain.removeAll { $0.entries.lowerBound >= end }
         }
-        return backup
+        return Backup(base: base, pieces: chain, until: time ?? until, end: end)
       }
     }
     guard !periods.isEmpty else { throw ArchiveError("the archive of cluster \(cluster) has no complete backup yet") }
@@ -146,37 +207,6 @@ package struct ArchiveIndex: Sendable {
     throw ArchiveError(
       "the archive of cluster \(cluster) \(problem); choose a time "
         + periods.map { "from \($0.seconds.first) to \($0.seconds.last)" }.joined(separator: ", or "))
-  }
-
-  // MARK: Retention
-
-  /// The keys of what no restore to `horizon` or later needs.
-  ///
-  /// Bases go first, and what they name only once a later listing lacks them, so a restore that has begun gets that long to finish.
-  ///
-  /// - Parameter oldestFiles: those of the first base. A file made before it that it lacks was replaced, and no later base can name it.
-  func garbage(before horizon: Timestamp, oldestFiles: [MergedFile]) -> [String] {
-    guard let oldest = bases.first, let start = bases.map(\.entries.lowerBound).min(), let until = restorableUntil
-    else { return [] }
-    let firstKept = bases.lastIndex { $0.time <= horizon && backup(of: $0) != nil } ?? 0
-    var names = bases[..<firstKept].map(\.name)
-    // A base before the first one may just not be listed yet, unless it would be too old anyway.
-    guard oldest.time <= horizon else { return (names + outdatedTimes(before: until)).map(key) }
-    names +=
-      pieces.filter { $0.entries.upperBound < start && !$0.entries.isEmpty }.map(\.name) + outdatedTimes(before: until)
-    let needed = Set(oldestFiles.map(\.name))
-    names += files.keys.sorted().filter { name in
-      !needed.contains(name) && MergedFile.point(inName: name).map { $0 <= oldest.generation } == true
-    }.map { "files/\($0)" }
-    return names.map(key)
-  }
-
-  /// Pieces without entries, where the next one at the same place tells a later time.
-  private func outdatedTimes(before until: Timestamp) -> [String] {
-    zip(pieces, pieces.dropFirst()).filter { piece, next in
-      piece.entries.isEmpty && next.entries.lowerBound == piece.entries.lowerBound
-        && piece.until < min(until, next.until)
-    }.map(\.0.name)
   }
 }
 

@@ -5,9 +5,10 @@ import NIOCore
 enum ArchiveObject {
   /// "PLA" and the format version.
   private static let magic: UInt32 = 0x01_41_4C_50
+  private static let versionMask: UInt32 = 0xFF_00_00_00
   private static let headerBytes = 8
   /// Above the largest entry and the largest state.
-  private static let maximumBytes: UInt64 = 2 << 30
+  static let maximumBytes: UInt64 = 2 << 30
 
   static func encoded(_ key: String, _ body: (inout ByteBuffer) -> Void) -> ByteBuffer {
     var buffer = ByteBuffer(repeating: 0, count: headerBytes)
@@ -21,16 +22,40 @@ enum ArchiveObject {
     return buffer
   }
 
+  /// - Throws: ``ObjectFault`` if the object is missing or damaged.
   static func body(of key: String, bytes: UInt64, in store: any ObjectStore) async throws -> ByteBuffer {
-    var buffer = 1..<maximumBytes ~= bytes ? try await store.get(key, 0..<bytes) : ByteBuffer()
-    guard let (found, checksum) = buffer.readMultipleIntegers(endianness: .little, as: (UInt32, UInt32).self),
-      found == magic
-    else { throw ArchiveError("\(key) is not in a format that this version knows") }
-    guard checksum == CRC32C.checksum(of: buffer) else {
-      throw ArchiveError("\(key) is damaged: it fails its checksum")
+    guard 1..<maximumBytes ~= bytes else { throw ObjectFault(key: key, damage: "it has \(bytes) bytes") }
+    do { return try body(of: key, in: await store.read(key, 0..<bytes, of: bytes)) } catch let fault as ObjectFault {
+      // The damage may have happened on the way.
+      guard fault.damage != nil else { throw fault }
+      return try body(of: key, in: await store.read(key, 0..<bytes, of: bytes))
     }
-    guard buffer.readNullTerminatedString() == key else { throw ArchiveError("\(key) was written under another name") }
+  }
+
+  private static func body(of key: String, in object: ByteBuffer) throws -> ByteBuffer {
+    var buffer = object
+    guard let (found, checksum) = buffer.readMultipleIntegers(endianness: .little, as: (UInt32, UInt32).self),
+      found & ~versionMask == magic & ~versionMask
+    else { throw ObjectFault(key: key, damage: "it does not begin as an object of an archive does") }
+    guard found == magic else { throw ArchiveError("\(key) is not in a format that this version knows") }
+    guard checksum == CRC32C.checksum(of: buffer) else { throw ObjectFault(key: key, damage: "it fails its checksum") }
+    guard buffer.readNullTerminatedString() == key else {
+      throw ObjectFault(key: key, damage: "it was written under another name")
+    }
     return buffer
+  }
+}
+
+extension ArchiveIndex.Piece {
+  /// - Throws: ``ObjectFault`` if the object is missing or damaged.
+  func read(from folder: ArchiveFolder, in store: any ObjectStore) async throws -> [RecordBatch] {
+    var body = try await ArchiveObject.body(of: folder.key(name), bytes: bytes, in: store)
+    var found: [RecordBatch] = []
+    while body.readableBytes > 0 { found.append(try RecordBatch(decoding: &body)) }
+    guard entries.lowerBound.advanced(by: found.count) == entries.upperBound,
+      found.enumerated().allSatisfy({ $1.index == entries.lowerBound.advanced(by: $0) })
+    else { throw ObjectFault(key: folder.key(name), damage: "its entries are not those that its name says") }
+    return found
   }
 }
 
@@ -60,7 +85,7 @@ extension BaseContents {
     self.state = state
   }
 
-  init(_ base: ArchiveIndex.Base, of index: ArchiveIndex, in store: any ObjectStore) async throws {
-    try self.init(decoding: await ArchiveObject.body(of: index.key(base.name), bytes: base.bytes, in: store))
+  init(_ base: ArchiveIndex.Base, from folder: ArchiveFolder, in store: any ObjectStore) async throws {
+    try self.init(decoding: await ArchiveObject.body(of: folder.key(base.name), bytes: base.bytes, in: store))
   }
 }

@@ -3,103 +3,161 @@ import NIOCore
 package import NIOPosix
 import Synchronization
 
-/// Copies a log into its cluster's archive, continuing what earlier leaders have left there.
+/// Copies a log into its cluster's archive, continuing what earlier leaders have left there if that is this log's history.
 ///
-/// Entries can be uploaded while a base is, which may take hours.
+/// One task may upload entries while another does all the rest, since a base may take hours.
 package final class Archiver: Sendable {
-  private static let pieceBytes = 8 << 20
-  /// A restore goes through all entries since its base. Up to this many segments' worth, that is no reason for another base.
-  private static let segmentsAfterBase = 16
+  package struct Limits: Sendable {
+    /// Of the new entries in a piece: S3 takes this much in one request.
+    package var pieceBytes = 8 << 20
+    /// Requests at a time. Times `pieceBytes`, this bounds what uploads hold in memory.
+    package var width = 4
+    /// Merged files that are held open for a base, well below the usual limit of 1,024 descriptors.
+    package var openFiles = 32
 
-  private let log: Log
-  private let store: any ObjectStore
-  private let retention: Duration
-  private let threads: NIOThreadPool?
-  private let known: Mutex<ArchiveIndex>
+    package init() {}
+  }
 
+  package struct Progress: Sendable {
+    /// The newest moment that can be restored.
+    package var until: Timestamp?
+    /// Whether a restore gets as far as the newest piece.
+    package var isWhole: Bool
+    package var bytes: UInt64
+    package var objects: Int
+  }
+
+  struct State {
+    var index: ArchiveIndex
+    /// Objects that may be listed, but are of no use.
+    var unusable: Set<String> = []
+    /// The archive's last entry, with which the next piece begins even if the log has removed it.
+    var link: RecordBatch?
+    /// Its files are uploaded. It waits for its entries, so that comparing the pieces with a log also vouches for the bases.
+    var pendingBase: (base: ArchiveIndex.Base, contents: BaseContents)?
+    /// The newest base that was read or written, and its files.
+    var newestBase: (name: String, files: [MergedFile])?
+    var needsBase = false
+    var checksSinceListing = 0
+    var scrub: ScrubCursor?
+  }
+
+  package let cluster: String
+  let log: Log
+  let store: any ObjectStore
+  let retention: Duration
+  let threads: NIOThreadPool?
+  let limits: Limits
+  let report: @Sendable (ArchiveFinding) -> Void
+  let state: Mutex<State>
+
+  /// Lists the archive and compares it with the log.
+  ///
   /// - Parameters:
   ///   - retention: how far back every moment can be restored.
   ///   - threads: for what blocks on the disk; nil: the caller may block.
+  ///   - committedEnd: behind all that was committed before the call. It is called after the listing, so that no other leader's
+  ///     upload can be beyond it.
   package init(
-    _ log: Log, cluster: String, store: any ObjectStore, retention: Duration, threads: NIOThreadPool?
+    _ log: Log, cluster: String, store: any ObjectStore, retention: Duration, threads: NIOThreadPool?,
+    limits: Limits = Limits(), committedEnd: () async throws -> LogIndex,
+    report: @escaping @Sendable (ArchiveFinding) -> Void
   ) async throws {
-    (self.log, self.store, self.retention, self.threads) = (log, store, retention, threads)
-    known = Mutex(ArchiveIndex(cluster: cluster, listing: try await store.list(cluster + "/")))
+    (self.log, self.cluster, self.store, self.retention, self.threads) = (log, cluster, store, retention, threads)
+    (self.limits, self.report) = (limits, report)
+    let listing = try await store.list(cluster)
+    let folder = ArchiveFolder(newestOf: cluster, in: listing)
+    state = Mutex(State(index: ArchiveIndex(cluster: folder.name, listing: listing)))
+    if let hole = index.holeAfterNewestBase { report(.hole(hole)) }
+    try await compareHistory(before: committedEnd())
+    try await checkNewestBase()
   }
 
-  package var index: ArchiveIndex { known.withLock { $0 } }
+  package var index: ArchiveIndex { state.withLock { $0.index } }
+
+  var folder: ArchiveFolder { state.withLock { $0.index.folder } }
 
   /// The first entry of the log that the archive lacks.
-  package var wantedFrom: LogIndex { index.gap(from: log.start.nextIndex).lowerBound }
+  package var wantedFrom: LogIndex { state.withLock { $0.index.gap(from: log.start.nextIndex).lowerBound } }
 
-  /// Uploads one piece.
+  package var progress: Progress {
+    state.withLock {
+      Progress(
+        until: $0.index.restorableUntil, isWhole: $0.index.isWhole, bytes: $0.index.bytes, objects: $0.index.objectCount
+      )
+    }
+  }
+
+  /// Changes nothing if a new period has begun since the caller learned the folder.
+  func update(_ folder: ArchiveFolder, _ change: (inout State) -> Void) {
+    state.withLock { if $0.index.folder == folder { change(&$0) } }
+  }
+
+  /// Uploads the next few pieces, or says that there are none if that is due.
   ///
   /// - Parameter end: behind committed entries that include all that was acknowledged before `time`.
-  /// - Returns: whether the archive now reaches that time.
+  /// - Returns: whether the archive now has all these entries.
   package func uploadEntries(before end: LogIndex, asOf time: Timestamp) async throws -> Bool {
-    let gap = index.gap(from: log.start.nextIndex)
-    let (first, limit) = (min(gap.lowerBound, end), min(gap.upperBound, end))
-    let entries = try await threads.run { [log] in
-      first < limit ? try log.read(from: first, maximumBytes: Self.pieceBytes).prefix { $0.index < limit } : []
+    let (folder, start) = (folder, log.start.nextIndex)
+    let gap = state.withLock { $0.index.gap(from: start) }
+    guard gap.lowerBound < end else {
+      try await uploadPendingBase(to: folder)
+      if state.withLock({ $0.index.isTimeDue(time) }) {
+        try await put(ArchiveIndex.Piece(entries: end..<end, until: time), [], to: folder)
+      }
+      return true
     }
-    var piece = ArchiveIndex.Piece(entries: first..<first.advanced(by: entries.count), until: time)
-    if piece.entries.upperBound < end, let last = entries.last {
-      piece.until = min(time, last.appendTime.advanced(by: .microseconds(-1)))
+    // One entry more, which links the last piece to the one behind the gap.
+    let limit = gap.upperBound < end ? gap.upperBound.advanced(by: 1) : end
+    let parts = try await read(gap.lowerBound..<limit, start: start)
+    let (reached, previousEnd) = state.withLock { state in
+      let index = state.index
+      let isContinued = index.bases.last.map { index.gap(from: $0.entries.lowerBound).lowerBound >= gap.lowerBound }
+      return (
+        isContinued == true ? index.restorableUntil : nil,
+        index.runs.last { !$0.entries.isEmpty && $0.entries.lowerBound <= gap.lowerBound }?.entries.upperBound
+      )
     }
-    let key = index.key(piece.name)
+    let plan = UploadPlan(
+      parts.map {
+        UploadPlan.Part(
+          entries: $0[0].index..<$0[0].index.advanced(by: $0.count), lastAppendTime: $0[$0.count - 1].appendTime)
+      }, end: end, time: time, reached: reached)
+    _ = try await Array(zip(plan.together, parts)).map(width: limits.width) {
+      try await self.put($0.0, $0.1, to: folder)
+    }
+    if let previousEnd, previousEnd < start { report(.gap(previousEnd..<start)) }
+    update(folder) { $0.link = parts[plan.together.count - 1].last?.detached() }
+    if let piece = plan.afterwards { try await put(piece, [], to: folder) }
+    try await uploadPendingBase(to: folder)
+    return wantedFrom >= end
+  }
+
+  /// The first of these entries, cut into pieces. There is at least one, and each begins with the entry before its new ones.
+  private func read(_ wanted: Range<LogIndex>, start: LogIndex) async throws -> [[RecordBatch]] {
+    let known = state.withLock { $0.link }.flatMap { $0.index.advanced(by: 1) == wanted.lowerBound ? $0 : nil }
+    return try await threads.run { [log, limits] in
+      var (parts, next, link) = ([[RecordBatch]](), wanted.lowerBound, known)
+      if link == nil, next > start { link = try log.read(from: LogIndex(next.rawValue - 1), maximumBytes: 1).first }
+      while next < wanted.upperBound, parts.count < limits.width {
+        let entries = try log.read(from: next, maximumBytes: limits.pieceBytes).prefix { $0.index < wanted.upperBound }
+        guard let last = entries.last else { throw ArchiveError("the log does not have entry \(next)") }
+        parts.append((link.map { [$0] } ?? []) + entries)
+        (next, link) = (last.index.advanced(by: 1), last)
+      }
+      return parts
+    }
+  }
+
+  func put(_ piece: ArchiveIndex.Piece, _ entries: [RecordBatch], to folder: ArchiveFolder) async throws {
+    let key = folder.key(piece.name)
     let content = ArchiveObject.encoded(key) { for entry in entries { $0.writeImmutableBuffer(entry.buffer) } }
     try await store.put(key, content)
-    piece.bytes = UInt64(content.readableBytes)
-    known.withLock { $0.add(piece) }
-    return piece.entries.upperBound == end
-  }
-
-  /// Uploads the merged files that the archive lacks, then the base that names them, if it is time for one.
-  ///
-  /// - Parameter now: not before the last entry of `committed` was appended.
-  package func uploadBase(_ committed: CommittedState, now: Timestamp) async throws {
-    let (manifest, needed) = (committed.state.manifest, committed.state.topics.neededFrom)
-    guard isBaseDue(manifest, now: now) else { return }
-    let (start, state) = try await threads.run { [log] in try log.checkpoint(before: needed) }
-    guard start.nextIndex <= (needed.rawValue == 0 ? committed.end.nextIndex : needed) else { return }
-    let stored = index.files
-    // All at once, for merges go on meanwhile. Each gives its room back when it is uploaded.
-    var files = try await threads.run { [log] in
-      try manifest.files.filter { stored[$0.name] != $0.bytes }.map { ($0, try log.merged.open($0)) }
+    var stored = piece
+    stored.bytes = UInt64(content.readableBytes)
+    update(folder) {
+      $0.index.add(stored)
+      $0.unusable.remove(key)
     }
-    while let (file, opened) = files.popLast() {
-      try await threads.run { [log] in try log.merged.verify(file, opened: opened) }
-      try await store.put(index.key(file), bytes: file.bytes) { part in
-        try await threads.run { try opened.read(at: part.lowerBound, count: part.count) }
-      }
-      known.withLock { $0.files[file.name] = file.bytes }
-    }
-    var base = ArchiveIndex.Base(
-      entries: start.nextIndex..<committed.end.nextIndex, generation: manifest.generation, time: now)
-    let key = index.key(base.name)
-    let content = ArchiveObject.encoded(key, BaseContents(start: start, files: manifest.files, state: state).encode)
-    try await store.put(key, content)
-    base.bytes = UInt64(content.readableBytes)
-    known.withLock { $0.add(base) }
-  }
-
-  private func isBaseDue(_ manifest: Manifest, now: Timestamp) -> Bool {
-    let (index, start) = (index, log.start.nextIndex)
-    guard let base = index.bases.last, index.gap(from: base.entries.lowerBound).lowerBound >= start else { return true }
-    guard start > base.entries.lowerBound || manifest.generation > base.generation else { return false }
-    let since = index.pieces.reduce(0) { $0 + ($1.entries.lowerBound >= base.entries.upperBound ? $1.bytes : 0) }
-    // The archive reaches back to the last base before its retention, so by a quarter further at most.
-    return base.time.advanced(by: retention / 4) <= now
-      || since >= max(manifest.bytes, UInt64(Self.segmentsAfterBase * log.configuration.maximumStoreBytes))
-  }
-
-  /// Deletes what retention no longer needs. Not while a base is being uploaded.
-  package func collect(now: Timestamp) async throws {
-    let listed = ArchiveIndex(cluster: index.cluster, listing: try await store.list(index.cluster + "/"))
-    guard let oldest = listed.bases.first else { return }
-    let files = try await BaseContents(oldest, of: listed, in: store).files
-    let garbage = listed.garbage(before: now.advanced(by: .zero - retention), oldestFiles: files)
-    known.withLock { $0.remove(Set(garbage)) }
-    for key in garbage { try await store.delete(key) }
   }
 }

@@ -6,22 +6,45 @@ import Raft
 ///
 /// Merges since the base are carried out again and must come to the checksums that the cluster committed. So the archive needs no
 /// file that lived between two bases, and a restore no more room than the cluster had.
-package struct Restore {
+package struct Restore: Sendable {
+  package struct Patience: Sendable {
+    /// How long the store may be out of reach at a time. Beginning again can cost hours.
+    package var outage = Duration.seconds(3600)
+    /// Between two attempts.
+    package var pause = Duration.seconds(2)
+
+    package init() {}
+  }
+
+  package struct Outcome: Sendable {
+    /// The damaged or missing objects that the restore did without.
+    package var faults: [String] = []
+    /// Places where a piece does not begin with the entry before it, so that only offsets and terms could be checked.
+    package var unchained = 0
+  }
+
   /// A file of this name in a data directory says that a restore into it has not finished.
   package static let markerName = "restoring"
 
   private static let partBytes: UInt64 = 8 << 20
+  /// Pieces that are fetched at a time, and their bytes together.
+  private static let (width, windowBytes): (Int, UInt64) = (16, 32 << 20)
   /// More elections than the old cluster will have had since. Kafka's clients ignore a leader whose epoch they have seen passed.
   private static let termLeap = 1_000_000
 
   private let index: ArchiveIndex
-  private let store: any ObjectStore
+  private let store: PatientStore
   private let time: Timestamp?
   private let backup: ArchiveIndex.Backup
 
-  /// - Parameter time: what was appended later is left out; nil: nothing is.
-  package init(_ index: ArchiveIndex, in store: any ObjectStore, to time: Timestamp?) throws(ArchiveError) {
-    (self.index, self.store, self.time) = (index, store, time)
+  /// - Parameters:
+  ///   - time: what was appended later is left out; nil: nothing is.
+  ///   - note: told why the restore waits or takes another way.
+  package init(
+    _ index: ArchiveIndex, in store: any ObjectStore, to time: Timestamp?, patience: Patience = Patience(),
+    note: @escaping @Sendable (String) -> Void = { _ in }
+  ) throws(ArchiveError) {
+    (self.index, self.store, self.time) = (index, PatientStore(store: store, patience: patience, note: note), time)
     backup = try index.backup(at: time)
   }
 
@@ -31,40 +54,102 @@ package struct Restore {
   /// - Parameters:
   ///   - log: a new one.
   ///   - progress: told of the bytes so far, and of all.
-  package func run(into log: Log, progress: (UInt64, UInt64) -> Void = { _, _ in }) async throws {
-    let base = try await BaseContents(backup.base, of: index, in: store)
+  @discardableResult
+  package func run(into log: Log, progress: (UInt64, UInt64) -> Void = { _, _ in }) async throws -> Outcome {
+    var (outcome, index, backup) = (Outcome(), index, backup)
+    var fileBytes: UInt64?
+    while fileBytes == nil {
+      do { fileBytes = try await begin(backup, in: log, progress) } catch let fault as ObjectFault {
+        outcome.faults.append(fault.description)
+        index.remove([index.key(backup.base.name)])
+        guard let earlier = try? index.backup(at: time), earlier.until == until else {
+          throw ArchiveError(
+            outcome.faults.joined(separator: "; ") + "; no earlier base reaches \(until.rfc3339): choose another time")
+        }
+        store.note("\(fault); going on with the base before")
+        backup = earlier
+      }
+    }
+    let before = fileBytes ?? 0
+    try await replay(backup, into: log, &outcome) { progress(before + $0, before + $1) }
+    return outcome
+  }
+
+  /// Gives the log the state and the files of the base.
+  ///
+  /// - Returns: the bytes of the files.
+  private func begin(
+    _ backup: ArchiveIndex.Backup, in log: Log, _ progress: (UInt64, UInt64) -> Void
+  ) async throws -> UInt64 {
+    let base = try await BaseContents(backup.base, from: index.folder, in: store)
     let all = (base.files.map(\.bytes) + backup.pieces.map(\.bytes)).reduce(0, &+)
     var done: UInt64 = 0
-    try log.reset(to: base.start, state: base.state)
     for file in base.files {
-      let copy = try log.merged.beginCopy(of: file)
+      let (key, copy) = (index.folder.key(file), try log.merged.beginCopy(of: file))
       for position in stride(from: 0, to: file.bytes, by: Int(Self.partBytes)) {
-        try copy.write(
-          await store.get(index.key(file), position..<min(file.bytes, position + Self.partBytes)), at: position)
+        try Task.checkCancellation()
+        let part = position..<min(file.bytes, position + Self.partBytes)
+        try copy.write(await store.read(key, part, of: file.bytes), at: position)
         progress(done + position, all)
       }
       do throws(LogError) { try log.merged.finish(copy, as: file) } catch {
         guard case .damaged(_, _, let what) = error else { throw error }
-        throw ArchiveError("\(index.key(file)) is damaged: \(what)")
+        throw ObjectFault(key: key, damage: what)
       }
       done += file.bytes
     }
+    // Last, so that the log is still new if another base has to stand in.
+    try log.reset(to: base.start, state: base.state)
+    return done
+  }
+
+  private func replay(
+    _ backup: ArchiveIndex.Backup, into log: Log, _ outcome: inout Outcome, _ progress: (UInt64, UInt64) -> Void
+  ) async throws {
     let keeper = FileKeeper(log)
-    // They are from after the time, unless one follows that is not: a leader's clock may have been ahead.
-    var waiting: [RecordBatch] = []
-    for piece in backup.pieces where !piece.entries.isEmpty {
-      let next = log.acceptedEnd.nextIndex.advanced(by: waiting.count)
-      if piece.entries.upperBound > next { waiting += try await entries(of: piece).filter { $0.index >= next } }
-      let isEarlier = time.map { piece.until.believable < $0 } ?? true
-      // Pieces overlap, so what waits may come from a later one that began further back.
-      let certainEnd = max(backup.base.entries.upperBound, isEarlier ? piece.entries.upperBound : LogIndex(0))
-      let last = waiting.lastIndex { $0.index < certainEnd || $0.appendTime <= until }
-      try append(waiting.prefix((last ?? -1) + 1), to: log, keeper)
-      waiting.removeFirst((last ?? -1) + 1)
-      done += piece.bytes
-      progress(done, all)
+    var chain = PieceChain(backup, to: time)
+    var (rest, unusable) = (chain.route(through: backup.pieces)[...], Set<String>())
+    var (done, all): (UInt64, UInt64) = (0, rest.map(\.bytes).reduce(0, &+))
+    var faults: [ObjectFault] = []
+    while !chain.isComplete {
+      try Task.checkCancellation()
+      guard !rest.isEmpty else {
+        throw ArchiveError(
+          faults.map { "\($0); " }.joined() + "no other object has entry \(chain.next): choose an earlier time")
+      }
+      var bytes: UInt64 = 0
+      let window = rest.prefix(Self.width).prefix { piece in
+        defer { bytes &+= piece.bytes }
+        return bytes < Self.windowBytes
+      }
+      rest = rest.dropFirst(window.count)
+      for (piece, result) in zip(window, try await fetch(window)) {
+        if case .failure(let fault) = result {
+          faults.append(fault)
+          unusable.insert(fault.key)
+          // The leader may have joined the piece with others, or uploaded its entries again.
+          let listing = try await store.list(index.key("entries/")).filter { !unusable.contains($0.key) }
+          rest = chain.route(through: ArchiveIndex(cluster: index.cluster, listing: listing).pieces)[...]
+          all = rest.map(\.bytes).reduce(done, &+)
+          break
+        }
+        let entries = try chain.accept(result.get(), of: index.key(piece.name))
+        try append(entries[...], to: log, keeper, from: backup.base)
+        done += piece.bytes
+        progress(done, all)
+      }
     }
     try settle(log, keeper)
+    outcome.faults += faults.filter { $0.damage != nil }.map(\.description)
+    outcome.unchained = chain.unchained
+  }
+
+  private func fetch(_ pieces: ArraySlice<ArchiveIndex.Piece>) async throws -> [Result<[RecordBatch], ObjectFault>] {
+    try await pieces.map(width: Self.width) { [folder = index.folder, store] piece in
+      do { return .success(try await piece.read(from: folder, in: store)) } catch let fault as ObjectFault {
+        return .failure(fault)
+      }
+    }
   }
 
   /// Makes a restored log the start of another cluster, whose only member will be the node that opens it.
@@ -73,23 +158,16 @@ package struct Restore {
     try log.beginCluster(id)
   }
 
-  private func entries(of piece: ArchiveIndex.Piece) async throws -> [RecordBatch] {
-    var bytes = try await ArchiveObject.body(of: index.key(piece.name), bytes: piece.bytes, in: store)
-    var entries: [RecordBatch] = []
-    while bytes.readableBytes > 0 { entries.append(try RecordBatch(decoding: &bytes)) }
-    guard piece.entries.lowerBound.advanced(by: entries.count) == piece.entries.upperBound else {
-      throw ArchiveError("\(index.key(piece.name)) has \(entries.count) entries, which is not what its name says")
-    }
-    return entries
-  }
-
-  private func append(_ entries: ArraySlice<RecordBatch>, to log: Log, _ keeper: FileKeeper) throws {
+  private func append(
+    _ entries: ArraySlice<RecordBatch>, to log: Log, _ keeper: FileKeeper, from base: ArchiveIndex.Base
+  ) throws {
     var rest = entries
     while !rest.isEmpty {
+      try Task.checkCancellation()
       let last = rest.firstIndex { $0.kind == .mergeChange } ?? rest.endIndex - 1
       try log.append(Array(rest[...last]))
       rest = rest[(last + 1)...]
-      if log.acceptedEnd.nextIndex >= backup.base.entries.upperBound { try settle(log, keeper) }
+      if log.acceptedEnd.nextIndex >= base.entries.upperBound { try settle(log, keeper) }
     }
   }
 

@@ -3,6 +3,7 @@ import ArgumentParser
 import Basics
 import CommitLog
 import FoundationEssentials
+import Synchronization
 
 /// Commands on an archive, without a server.
 struct BackupCommand: ParsableCommand {
@@ -21,7 +22,8 @@ struct BackupListCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "list", abstract: "Lists the periods in which every second can be restored.",
     discussion: """
-      A cluster has several periods if its archive was out of reach for longer than it kept its segments.
+      A cluster has several periods if its archive was out of reach for longer than it kept its segments, or if \
+      objects are lost. When its log was put back from a copy, the next period is in a folder of its own: ID.2, ID.3 and so on.
 
       Example:
         logctl backup list s3://backups/orders
@@ -45,7 +47,8 @@ struct BackupVerifyCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "verify", abstract: "Restores a backup into a temporary directory, checks it, and removes it.",
     discussion: """
-      Only a restore shows that a backup works. It needs as much room in $TMPDIR as a server does.
+      Only a restore shows that a backup works. It needs as much disk space in $TMPDIR as a server does. It fails if the \
+      pieces are not of one history, and if it meets a damaged object, even one that a restore can do without.
 
       Examples:
         logctl backup verify s3://backups/orders
@@ -56,10 +59,26 @@ struct BackupVerifyCommand: AsyncParsableCommand {
 
   func run() async throws {
     let directory = "\(Environment.process.value("TMPDIR") ?? "/var/tmp")/proglog-verify-\(UUID())"
-    defer { try? FileManager.default.removeItem(atPath: directory) }
     try await self.backup.withRestore { restore in
-      try SmallFile.makeDirectory(directory)
-      try Console.say("the backup is sound: \(try await restore.run(showingProgressInto: Log(directory: directory)))")
+      let result = Mutex<(contents: String, outcome: Restore.Outcome)?>(nil)
+      try await Interruption.stopping {
+        defer { try? FileManager.default.removeItem(atPath: directory) }
+        try SmallFile.makeDirectory(directory)
+        let restored = try await restore.run(showingProgressInto: Log(directory: directory))
+        result.withLock { $0 = restored }
+      }
+      guard let (contents, outcome) = result.withLock({ $0 }) else {
+        throw ArchiveError("interrupted: the backup was not verified")
+      }
+      guard outcome.faults.isEmpty else {
+        throw ArchiveError("the backup restores \(contents), but \(outcome.faults.joined(separator: "; "))")
+      }
+      if outcome.unchained > 0 {
+        Console.complain(
+          "\(outcome.unchained) of the pieces are not chained to the one before, as when an older version wrote them: "
+            + "only their offsets and terms were checked")
+      }
+      try Console.say("the backup is sound: \(contents)")
     }
   }
 }
@@ -73,7 +92,10 @@ struct ArchiveOptions: ParsableArguments {
   @Argument(help: ArgumentHelp("The archive: s3://BUCKET/FOLDER.", valueName: "url"))
   var url: String
 
-  @Option(help: ArgumentHelp("Only the cluster with this ID, if several share the archive.", valueName: "id"))
+  @Option(
+    help: ArgumentHelp(
+      "Only the cluster with this ID, if several share the archive; ID.1, ID.2 and so on for one of its histories.",
+      valueName: "id"))
   var cluster: String?
 
   /// There is at least one.
@@ -81,7 +103,10 @@ struct ArchiveOptions: ParsableArguments {
     let environment: S3Location.Environment = { Environment.process.value($0) }
     try await Failure.ending {
       try await S3Store.with(S3Location(self.url, environment), environment: environment) { store in
-        let clusters = ArchiveIndex.all(in: try await store.list(self.cluster.map { $0 + "/" } ?? ""))
+        let wanted = self.cluster.map { ArchiveFolder(name: $0) }
+        let clusters = ArchiveIndex.all(in: try await store.list(wanted?.name ?? "")).filter {
+          self.cluster == nil || [$0.folder.cluster, $0.folder.label].contains(self.cluster)
+        }
         guard !clusters.isEmpty else {
           throw ArchiveError(
             "\(self.url) has no backup\(self.cluster.map { " of cluster \($0)" } ?? ""): give the URL that the servers have"
@@ -105,14 +130,16 @@ struct BackupOptions: ParsableArguments {
 
   func withRestore(_ body: (Restore) async throws -> Void) async throws {
     try await self.archive.withClusters { clusters, store in
-      guard clusters.count == 1 else {
-        throw ArchiveError(
-          "\(self.archive.url) has several clusters: choose one of \(clusters.map(\.cluster).joined(separator: ", "))")
+      let ids = Set(clusters.map(\.folder.cluster)).sorted()
+      guard ids.count == 1 else {
+        throw ArchiveError("\(self.archive.url) has several clusters: choose one of \(ids.joined(separator: ", "))")
       }
-      try await body(
-        Restore(
-          clusters[0], in: store,
-          to: self.to.map { Timestamp(microseconds: Int64($0.date.timeIntervalSince1970 * 1e6)) }))
+      let time = self.to.map { Timestamp(microseconds: Int64($0.date.timeIntervalSince1970 * 1e6)) }
+      let index = try ArchiveIndex.choose(from: clusters, at: time)
+      if clusters.count > 1 {
+        Console.complain("the cluster has \(clusters.count) histories; reading \(index.folder.label)")
+      }
+      try await body(Restore(index, in: store, to: time, note: { Console.complain($0) }))
     }
   }
 }
@@ -120,16 +147,16 @@ struct BackupOptions: ParsableArguments {
 extension Restore {
   private static let progressInterval = Duration.seconds(5)
 
-  /// - Returns: what the log has, for people.
-  func run(showingProgressInto log: Log) async throws -> String {
+  /// - Returns: what the log has, for people, and what the restore met.
+  func run(showingProgressInto log: Log) async throws -> (contents: String, outcome: Outcome) {
     var shown = ContinuousClock.now
-    try await self.run(into: log) { done, all in
+    let outcome = try await self.run(into: log) { done, all in
       guard .now - shown > Self.progressInterval else { return }
       shown = .now
       Console.complain(
         "restored \(ProduceProgress.size(Int(clamping: done))) of \(ProduceProgress.size(Int(clamping: all)))")
     }
     let topics = log.derivedState.topics.topicsByName.count
-    return "log and \(topics) other \(topics == 1 ? "topic" : "topics") as of \(self.until.rfc3339)"
+    return ("log and \(topics) other \(topics == 1 ? "topic" : "topics") as of \(self.until.rfc3339)", outcome)
   }
 }

@@ -13,7 +13,8 @@ struct RestoreCommand: AsyncParsableCommand {
       ID: it never speaks to the old one's nodes, and archives into a folder of its own. Topics, consumer groups and \
       producers are as they were at that time, so offsets after it are given out again.
 
-      A restore that was interrupted begins anew when you repeat the command. \(ArchiveOptions.access)
+      A restore waits up to an hour for a store that is out of reach. One that was interrupted begins anew when you \
+      repeat the command. \(ArchiveOptions.access)
 
       Examples:
         logctl restore s3://backups/orders --data-dir /var/lib/proglog
@@ -48,7 +49,7 @@ struct RestoreCommand: AsyncParsableCommand {
       try DiskFileSystem().syncDirectory(self.dataDir)
       for name in names where name != Restore.markerName { try SmallFile.remove("\(self.dataDir)/\(name)") }
       let (log, id) = (try Log(directory: self.dataDir), UUID().uuidString.lowercased().filter { $0 != "-" })
-      let contents = try await restore.run(showingProgressInto: log)
+      let contents = try await restore.run(showingProgressInto: log).contents
       try Restore.beginCluster(id, in: log)
       try log.close()
       try SmallFile.remove(marker)

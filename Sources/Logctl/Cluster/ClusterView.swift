@@ -91,6 +91,7 @@ struct ClusterView {
       problems.append("the newest change of the members, entry \(best.configurationIndex), is not committed yet")
     }
     if let target = best.transferTarget { problems.append("leadership is being handed to \(target)") }
+    if let problem = best.archiveProblem { problems.append("the backup has a problem: \(problem)") }
     return problems
   }
 

@@ -57,7 +57,7 @@ struct ClusterFiles {
         if let seconds = report.restorableUntil {
           notes.append("the archive reaches \(Timestamp(milliseconds: seconds &* 1000).rfc3339)")
         }
-        if let problem = report.archiveProblem { notes.append("the archive is falling behind: \(problem)") }
+        if let problem = report.archiveProblem { notes.append("the backup has a problem: \(problem)") }
       } catch {
         isAnySilent = true
         notes.append("\(name) does not answer: \(Failure.text(error))")

@@ -142,8 +142,11 @@ struct NodeService: Service {
       FileReloader(security: security, files: files, requests: reloads, readers: readers, logger: logger))
     services.append(LeadershipService(replica: replica))
     services.append(nodeFiles)
+    if let location = nodeFiles.archiveLocation {
+      services.insert(Archiving(files: nodeFiles, location: location), at: 1)
+    }
     // Stopped from the last to the first: merges end, leadership is handed over, then there are no new calls, then the others are told in gossip,
-    // then there are no more records, then the log is closed.
+    // then the archive gets the last records, then there are no more, then the log is closed.
     try await ServiceGroup(configuration: .init(services: services, logger: logger.quietened())).run()
   }
 

@@ -2,7 +2,10 @@ import Archive
 import Basics
 import CommitLog
 import CoreMetrics
+import Logging
+import NIOPosix
 import Raft
+import ServiceLifecycle
 import Synchronization
 
 struct ArchiveStatus: Hashable, Sendable {
@@ -13,55 +16,133 @@ struct ArchiveStatus: Hashable, Sendable {
   var problem: String?
 }
 
-/// The shell of ``Archiver``, for as long as this node leads.
-final class Archiving: Sendable {
-  /// Also the time that a restore has to finish after its base has expired.
-  private static let collectionInterval = Duration.seconds(3600)
+/// The shell of ``Archiver`` and ``ArchiveHealth``, for as long as this node leads.
+///
+/// It stops after the APIs and before the replica, so that its last upload has all that was acknowledged.
+final class Archiving: Service {
+  /// Intervals between two checks of the archive: a minute by default, which keeps an idle cluster's requests few.
+  private static let intervalsPerCheck = 6
+  /// Within the five seconds that a stop may take beyond `--shutdown-timeout`.
+  private static let lastUploadTimeout = Duration.seconds(4)
+  private static let statusInterval = Duration.seconds(1)
+  /// One for entries and one for bases.
+  private static let threadCount = 2
 
-  private enum Part: Comparable { case listing, entries, bases }
-
-  private struct State {
+  /// One time as the leader.
+  private struct Tenure {
+    let start = ContinuousClock.now
+    var health: ArchiveHealth
     var archiver: Archiver?
-    var problems: [Part: String] = [:]
+    var logged: ArchiveHealth.Problem.Kind?
+
+    var age: Duration { .now - start }
   }
 
+  private enum Phase { case running, closing, closed }
+
   private let files: NodeFiles
-  private let state = Mutex(State())
+  private let location: S3Location
+  private let threads = NIOThreadPool(numberOfThreads: threadCount)
+  private let tenure = Mutex<Tenure?>(nil)
+  private let phase = Mutex(Phase.running)
   private let until = Gauge(label: "proglog_archive_restorable_timestamp_seconds")
   private let bytes = Gauge(label: "proglog_archive_bytes")
+  private let objects = Gauge(label: "proglog_archive_objects")
+  private let hasProblem = Gauge(label: "proglog_archive_has_problem")
   private let failures = Counter(label: "proglog_archive_failures_total")
+  private let findings = Counter(label: "proglog_archive_findings_total")
 
-  init(files: NodeFiles) { self.files = files }
+  init(files: NodeFiles, location: S3Location) { (self.files, self.location) = (files, location) }
 
-  func run(to location: S3Location) async {
+  func run() async throws {
+    threads.start()
     until.record(0)
-    await files.repeating("reach the archive") {
-      guard let view = try await files.replica.fileView(), view.leads, let cluster = view.status.clusterID else {
-        return
-      }
-      defer { state.withLock { $0 = State() } }
-      try await S3Store.with(location, environment: S3Location.processEnvironment) { store in
-        let archiver = try await reporting(.listing) {
-          try await Archiver(
-            files.log, cluster: cluster, store: store, retention: files.settings.archiveRetention,
-            threads: files.threads)
-        }
-        state.withLock { $0.archiver = archiver }
-        try await withThrowingTaskGroup { tasks in
-          tasks.addTask { await self.uploadEntries(archiver) }
-          tasks.addTask { await self.uploadBases(archiver) }
-          while try await files.replica.fileView()?.status.raft.role == view.status.raft.role {
-            try await Task.sleep(for: NodeFiles.pollInterval)
-          }
-          tasks.cancelAll()
-        }
-      }
+    hasProblem.record(0)
+    await withTaskGroup { tasks in
+      tasks.addTask { await self.files.repeating("reach the archive") { try await self.lead() } }
+      try? await gracefulShutdown()
+      await awaitLastUpload()
+      tasks.cancelAll()
+    }
+    try await threads.shutdownGracefully()
+  }
+
+  private func awaitLastUpload() async {
+    phase.withLock { $0 = .closing }
+    let deadline = ContinuousClock.now + Self.lastUploadTimeout
+    while !Task.isCancelled, phase.withLock({ $0 }) != .closed {
+      let leads = (try? await files.replica.fileView())?.leads == true
+      guard leads || tenure.withLock({ $0 != nil }) else { return }
+      guard .now < deadline else { return logMissedLastUpload("no answer within \(Self.lastUploadTimeout)") }
+      try? await Task.sleep(for: NodeFiles.pollInterval)
     }
   }
 
-  private func view(for archiver: Archiver) async throws -> Replica.FileView? {
-    try await files.replica.confirmedFileView().flatMap { $0.status.clusterID == archiver.index.cluster ? $0 : nil }
+  private func logMissedLastUpload(_ why: String) {
+    files.logger.warning(
+      "stopping without the last upload: the backup lacks the newest records until a node leads again",
+      metadata: ["why": "\(why)"])
   }
+
+  private func lead() async throws {
+    guard phase.withLock({ $0 }) != .closed, let view = try await files.replica.fileView(), view.leads,
+      let cluster = view.status.clusterID
+    else { return }
+    tenure.withLock { $0 = Tenure(health: ArchiveHealth(interval: files.settings.archiveInterval)) }
+    defer {
+      tenure.withLock { $0 = nil }
+      hasProblem.record(0)
+    }
+    try await S3Store.with(location, environment: S3Location.processEnvironment) { store in
+      try await withThrowingTaskGroup { tasks in
+        tasks.addTask { await self.files.repeating("reach the archive") { try await self.archive(cluster, to: store) } }
+        tasks.addTask {
+          while (try? await Task.sleep(for: Self.statusInterval)) != nil { self.publish() }
+        }
+        while phase.withLock({ $0 }) == .running,
+          try await files.replica.fileView()?.status.raft.role == view.status.raft.role
+        {
+          try await Task.sleep(for: NodeFiles.pollInterval)
+        }
+        tasks.cancelAll()
+      }
+      // Also after handing leadership over: the next leader may be stopping too.
+      guard files.isStopping.load(ordering: .relaxed) else { return }
+      do { try await uploadLast(of: cluster, to: store) } catch {
+        if !Task.isCancelled { logMissedLastUpload("\(error)") }
+      }
+      phase.withLock { if $0 == .closing { $0 = .closed } }
+    }
+  }
+
+  private func archive(_ cluster: String, to store: S3Store) async throws {
+    let archiver = try await reporting(.listing) { try await makeArchiver(cluster, store) }
+    tenure.withLock { $0?.archiver = archiver }
+    await withTaskGroup { tasks in
+      tasks.addTask { await self.uploadEntries(archiver) }
+      tasks.addTask { await self.uploadBases(archiver) }
+    }
+  }
+
+  private func makeArchiver(_ cluster: String, _ store: S3Store) async throws -> Archiver {
+    try await Archiver(
+      files.log, cluster: cluster, store: store, retention: files.settings.archiveRetention, threads: threads,
+      committedEnd: {
+        guard let view = try await view(of: cluster) else { throw ArchiveError("this node has left the cluster") }
+        return view.committed.end.nextIndex
+      },
+      report: { [self] finding in
+        findings.increment()
+        files.logger.warning("the backup has a problem", metadata: ["why": "\(finding)"])
+        tenure.withLock { if let age = $0?.age { $0?.health.found(finding, at: age) } }
+      })
+  }
+
+  private func view(of cluster: String) async throws -> Replica.FileView? {
+    try await files.replica.confirmedFileView().flatMap { $0.status.clusterID == cluster ? $0 : nil }
+  }
+
+  // MARK: Uploads
 
   private func uploadEntries(_ archiver: Archiver) async {
     var (due, segments) = (ContinuousClock.now, 0)
@@ -69,47 +150,99 @@ final class Archiving: Sendable {
       // A sealed segment cannot go until it is uploaded.
       guard due <= .now || segments != files.log.segmentCount else { return }
       let (start, count) = (ContinuousClock.now, files.log.segmentCount)
-      guard let time = try await files.replica.fileView()?.now, let end = try await view(for: archiver)?.committed.end
+      guard let time = try await files.replica.fileView()?.now,
+        let end = try await view(of: archiver.cluster)?.committed.end
       else { return }
       while try await !reporting(.entries, { try await archiver.uploadEntries(before: end.nextIndex, asOf: time) }) {}
+      tenure.withLock { if let began = $0?.start { $0?.health.caughtUp(with: start - began) } }
       (due, segments) = (start + files.settings.archiveInterval, count)
     }
   }
 
   private func uploadBases(_ archiver: Archiver) async {
-    let interval = min(Self.collectionInterval, files.settings.archiveRetention / 4)
-    var collection = ContinuousClock.now + interval
+    let checkInterval = files.settings.archiveInterval * Self.intervalsPerCheck
+    var (check, collection) = (ContinuousClock.now + checkInterval, ContinuousClock.now + archiver.collectionInterval)
     await files.repeating("archive merged files") {
-      guard let view = try await view(for: archiver) else { return }
-      try await reporting(.bases) {
-        try await archiver.uploadBase(view.committed, now: view.now)
-        guard collection <= .now else { return }
-        collection = .now + interval
-        try await archiver.collect(now: view.now)
+      guard let view = try await view(of: archiver.cluster) else { return }
+      let end = view.committed.end.nextIndex
+      // Before the base, which replaces what the check finds missing.
+      if check <= .now {
+        check = .now + checkInterval
+        try await reporting(.checks) { try await archiver.check(before: end, now: view.now) }
+      }
+      try await reporting(.bases) { try await archiver.uploadBase(view.committed, now: view.now) }
+      if collection <= .now {
+        collection = .now + checkInterval  // If it fails.
+        try await reporting(.collection) { try await archiver.collect(before: end, now: view.now) }
+        collection = .now + archiver.collectionInterval
       }
       try await Task.sleep(for: files.settings.archiveInterval)
     }
   }
 
-  private func reporting<Result>(_ part: Part, _ work: () async throws -> Result) async throws -> Result {
-    var problem: String?
-    defer {
-      let now = state.withLock { state in
-        state.problems[part] = problem
-        return state
+  /// Needs no quorum, which may be gone: committed entries are safe to upload on any node.
+  private func uploadLast(of cluster: String, to store: S3Store) async throws {
+    var archiver = tenure.withLock { $0?.archiver }
+    if archiver == nil { archiver = try await makeArchiver(cluster, store) }
+    guard let archiver, let view = try await files.replica.fileView() else { return }
+    let end = view.committed.end.nextIndex
+    var time = view.now
+    if !view.leads || view.status.configuration?.voters.count != 1 {
+      // Another leader may have acknowledged more since the last of these entries.
+      guard archiver.wantedFrom < end else { return }
+      let last = try await threads.runIfActive { [files] in
+        try files.log.read(from: LogIndex(end.rawValue - 1), maximumBytes: 1)
       }
-      let status = ArchiveStatus(
-        until: now.archiver?.index.restorableUntil, wantedFrom: now.archiver?.wantedFrom ?? LogIndex(0),
-        problem: now.problems.min { $0.key < $1.key }?.value)
-      files.replica.updateFiles { $0.archive = status }
-      if let time = status.until { until.record(time.microseconds / 1_000_000) }
-      if let index = now.archiver?.index { bytes.record(index.bytes) }
+      time = min(time, last[0].appendTime)
     }
-    do { return try await work() } catch {
+    while try await !archiver.uploadEntries(before: end, asOf: time) {}
+    guard !archiver.progress.isWhole else { return }
+    try await archiver.uploadBase(view.committed, now: time)
+    _ = try await archiver.uploadEntries(before: end, asOf: time)
+  }
+
+  // MARK: Status
+
+  private func reporting<Result>(_ work: ArchiveHealth.Work, _ body: () async throws -> Result) async throws -> Result {
+    var failure: String?
+    defer {
+      tenure.withLock { $0?.health.finished(work, failure: failure) }
+      publish()
+    }
+    do { return try await body() } catch {
       try Task.checkCancellation()
       failures.increment()
-      problem = "\(error)"
+      failure = "\(error)"
       throw error
+    }
+  }
+
+  /// All under the lock, so that an older status never follows a newer one.
+  private func publish() {
+    tenure.withLock { slot in
+      guard var tenure = slot else { return }
+      defer { slot = tenure }
+      let (progress, age) = (tenure.archiver?.progress, tenure.age)
+      if progress?.isWhole == true { tenure.health.foundWhole(at: age) }
+      let problem = tenure.health.problem(at: age)
+      let status = ArchiveStatus(
+        until: progress?.until, wantedFrom: tenure.archiver?.wantedFrom ?? LogIndex(0), problem: problem?.text)
+      files.replica.updateFiles { $0.archive = status }
+      hasProblem.record(problem == nil ? 0 : 1)
+      if let progress {
+        until.record((progress.until?.microseconds ?? 0) / 1_000_000)
+        bytes.record(progress.bytes)
+        objects.record(progress.objects)
+      }
+      // Failures and findings are logged where they happen.
+      let kind = problem?.kind == .found ? nil : problem?.kind
+      guard kind != tenure.logged else { return }
+      tenure.logged = kind
+      if kind == nil {
+        files.logger.notice("the backup is current again")
+      } else if let problem, kind != .failing {
+        files.logger.warning("the backup is not current", metadata: ["why": "\(problem.text)"])
+      }
     }
   }
 }

@@ -8,7 +8,7 @@ import ProgLogClient
 import ServiceLifecycle
 import Synchronization
 
-/// All that a node does with files beside its event loop: merging, fetching, planning and archiving, each in a task of its own.
+/// All that a node does with files beside its event loop: merging, fetching and planning, each in a task of its own.
 final class NodeFiles: Service {
   /// Between two checks of the committed state.
   static let pollInterval = Duration.milliseconds(100)
@@ -20,7 +20,7 @@ final class NodeFiles: Service {
   let replica: Replica
   let keeper: FileKeeper
   var settings: FileSettings { configuration.files }
-  private let archiveLocation: S3Location?
+  let archiveLocation: S3Location?
   let configuration: NodeConfiguration
   let logger: Logger
   let threads = NIOThreadPool(numberOfThreads: threadCount)
@@ -58,9 +58,6 @@ final class NodeFiles: Service {
       tasks.addTask {
         var leading = MergeLeading(files: self)
         await self.repeating("plan retention and merges") { try await leading.advanceMerges() }
-      }
-      if let location = archiveLocation {
-        tasks.addTask { await Archiving(files: self).run(to: location) }
       }
       try? await gracefulShutdown()
       isStopping.store(true, ordering: .relaxed)

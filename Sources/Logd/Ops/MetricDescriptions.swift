@@ -32,6 +32,10 @@ enum MetricDescriptions {
       "proglog_archive_restorable_timestamp_seconds",
       "The newest moment that can be restored, as of the last time this node led."),
     .init("proglog_archive_bytes", "Bytes in the cluster's archive, as of the last time this node led."),
+    .init("proglog_archive_objects", "Objects in the cluster's archive, as of the last time this node led."),
+    .init(
+      "proglog_archive_has_problem", "1 on a leader whose backup is not current, or had a finding within the hour."),
+    .init("proglog_archive_findings_total", "Lost or damaged objects, gaps and other histories found in the archive."),
     .init("proglog_archive_failures_total", "Uploads and listings that failed after their retries."),
     .init("proglog_raft_term", "The term of this node."),
     .init("proglog_raft_is_leader", "1 on the leader."),

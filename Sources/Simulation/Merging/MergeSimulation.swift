@@ -1,6 +1,7 @@
 import Archive
 import CommitLog
 import NIOCore
+import Synchronization
 import TestSupport
 
 /// Three replicas with real logs on simulated disks, which merge, compact, fetch, archive and restore as a seed says.
@@ -10,6 +11,10 @@ import TestSupport
 package final class MergeSimulation {
   /// What happened how often.
   package typealias Counts = [String: Int]
+
+  private final class Findings: Sendable {
+    let all = Mutex<[ArchiveFinding]>([])
+  }
 
   static let segmentBytes = 2048
   static let archiveRetention = Duration.seconds(60)
@@ -31,6 +36,7 @@ package final class MergeSimulation {
   var results: [LogIndex: [MergedFile]] = [:]
   let store: SimulatedStore
   var archiver: Archiver?
+  private let findings = Findings()
   /// Moments that the archive has said it can restore.
   var promised: [Timestamp] = []
 
@@ -79,6 +85,7 @@ package final class MergeSimulation {
     try check(replicas[leader])
     try await restore()
     try settle()
+    try await repairArchive()
   }
 
   // MARK: Clients
@@ -170,10 +177,7 @@ package final class MergeSimulation {
   private func archive() async throws {
     let replica = replicas[leader]
     do {
-      if archiver == nil {
-        archiver = try await Archiver(
-          replica.log, cluster: "c", store: store, retention: Self.archiveRetention, threads: nil)
-      }
+      if archiver == nil { archiver = try await makeArchiver(of: replica.log, cluster: "c") }
       guard let archiver else { return }
       if replica.isCurrent, !replica.mayLack {
         try await archiver.uploadBase(CommittedState(model.state, end: replica.log.flushedEnd), now: now)
@@ -183,8 +187,49 @@ package final class MergeSimulation {
         promised += [period.upperBound, max(period.lowerBound, period.upperBound.advanced(by: .seconds(-3)))]
       }
       note("uploads", "\(archiver.index.periods)")
-      try await archiver.collect(now: now)
+      try await archiver.collect(before: replica.log.flushedEnd.nextIndex, now: now)
+      if replica.isCurrent, !replica.mayLack {
+        try await archiver.check(before: replica.log.flushedEnd.nextIndex, now: now)
+      }
     } catch is SimulatedStore.Unavailable { note("faults of the store") }
+    for finding in findings.all.withLock({ exchange(&$0, with: []) }) {
+      switch finding {
+      case .gap, .hole: note("gaps in the archive")
+      // A late listing together with a failed request looks like a loss.
+      case .lost(let keys) where Set(keys).isSubset(of: store.keys): break
+      default: throw BrokenPromise("\(finding)")
+      }
+    }
+  }
+
+  private func makeArchiver(of log: Log, cluster: String) async throws -> Archiver {
+    var limits = Archiver.Limits()
+    // One request at a time, so that the seed decides which of them fail.
+    (limits.pieceBytes, limits.width, limits.openFiles) = (8 * Self.segmentBytes, 1, 2)
+    return try await Archiver(
+      log, cluster: cluster, store: store, retention: Self.archiveRetention, threads: nil, limits: limits,
+      committedEnd: { log.flushedEnd.nextIndex },
+      report: { [findings] finding in findings.all.withLock { $0.append(finding) } })
+  }
+
+  /// Whichever objects are lost, one check and the uploads after it make the newest moment restorable again.
+  private func repairArchive() async throws {
+    store.isReliable = true
+    let source = replicas[leader].log
+    let (archiver, end) = (try await makeArchiver(of: source, cluster: "c"), source.flushedEnd)
+    for losesObjects in [false, true] {
+      for key in store.keys where losesObjects && below(4) == 0 {
+        note("lost objects", key)
+        try store.delete(key)
+      }
+      now = now.advanced(by: .seconds(1))
+      try await archiver.check(before: end.nextIndex, now: now)
+      try await archiver.uploadBase(CommittedState(model.state, end: end), now: now)
+      for _ in 0..<2 { while try await !archiver.uploadEntries(before: end.nextIndex, asOf: now) {} }
+    }
+    let log = try MergingReplica(name: "repaired", seed: random.next()).log
+    try await Restore(ArchiveIndex(cluster: "c", listing: store.list("c/")), in: store, to: nil).run(into: log)
+    guard log.derivedState == model.state else { throw BrokenPromise("a repaired archive restores another state") }
   }
 
   /// A restore has the entries up to its time and no others, and so has a restore of the restored log's own archive.
@@ -197,16 +242,16 @@ package final class MergeSimulation {
     for cluster in ["c", "restored"] {
       note("restores", "of \(cluster) to \(time.milliseconds % 10_000_000)")
       let log = try MergingReplica(name: cluster, seed: random.next()).log
-      try await Restore(
+      let outcome = try await Restore(
         ArchiveIndex(cluster: cluster, listing: store.list(cluster)), in: store, to: cluster == "c" ? time : nil
       ).run(into: log)
+      if let fault = outcome.faults.first { throw BrokenPromise(fault) }
       guard log.derivedState == then.state else {
         throw BrokenPromise("a restore ends at \(log.flushedEnd), with another state")
       }
       for partition in then.partitions { try then.compare(partition, in: log, now: now, readBytes: 1 << 20) }
       guard cluster == "c", below(4) == 0 else { return }
-      let second = try await Archiver(
-        log, cluster: "restored", store: store, retention: Self.archiveRetention, threads: nil)
+      let second = try await makeArchiver(of: log, cluster: "restored")
       try await second.uploadBase(CommittedState(then.state, end: log.flushedEnd), now: now)
       while try await !second.uploadEntries(before: log.flushedEnd.nextIndex, asOf: now) {}
     }

@@ -23,6 +23,8 @@ final class SimulatedStore: ObjectStore {
     set { state.withLock { ($0.isReliable, $0.unlisted) = (newValue, []) } }
   }
 
+  var keys: [String] { state.withLock { $0.objects.keys.sorted() } }
+
   func put(_ key: String, bytes: UInt64, read: (Range<UInt64>) async throws -> ByteBuffer) async throws {
     let content = try await read(0..<bytes)
     try call { state in

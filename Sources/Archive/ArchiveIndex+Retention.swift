@@ -1,0 +1,84 @@
+import CommitLog
+
+/// Which objects can be deleted, and which are worth joining.
+extension ArchiveIndex {
+  /// The keys of what no restore to `horizon` or later needs.
+  ///
+  /// Bases go first, and what they name only once a later listing lacks them, so a restore that has begun gets that long to finish.
+  ///
+  /// - Parameter oldestFiles: those of the first base. A file made before it that it lacks was replaced, and no later base can name it.
+  func garbage(before horizon: Timestamp, oldestFiles: [MergedFile]) -> [String] {
+    guard let oldest = bases.first, let start = bases.map(\.entries.lowerBound).min(), restorableUntil != nil
+    else { return [] }
+    let firstKept = bases.lastIndex { $0.time <= horizon && reach(of: $0) != nil } ?? 0
+    // A base before the first one may just not be listed yet, unless it would be too old anyway.
+    let hasExpired = oldest.time <= horizon
+    let superseded = superseded
+    var names = bases[..<firstKept].map(\.name)
+    names += pieces.filter { superseded.contains($0) || (hasExpired && $0.entries.upperBound < start) }.map(\.name)
+    guard hasExpired else { return names.map(key) }
+    let needed = Set(oldestFiles.map(\.name))
+    names += files.keys.sorted().filter { name in
+      !needed.contains(name) && MergedFile.point(inName: name).map { $0 <= oldest.generation } == true
+    }.map { "files/\($0)" }
+    return names.map(key)
+  }
+
+  /// Pieces that lie within another one whose time is no earlier. No two supersede each other, so two nodes can delete at once.
+  var superseded: Set<Piece> {
+    let sorted = pieces.sorted {
+      ($0.entries.lowerBound, $1.entries.upperBound, $1.until) < (
+        $1.entries.lowerBound, $0.entries.upperBound, $0.until
+      )
+    }
+    var found = Set<Piece>()
+    var widest: Piece?
+    for piece in sorted {
+      if let widest, widest.entries.upperBound >= piece.entries.upperBound, widest.until >= piece.until {
+        found.insert(piece)
+      } else if piece.entries.upperBound >= widest?.entries.upperBound ?? LogIndex(0) {
+        widest = piece
+      }
+    }
+    return found
+  }
+
+  /// Groups of small pieces that should become one each.
+  ///
+  /// A group stays within one span of time that is over. So an entry is written again once, and outlives its retention by one
+  /// span at most.
+  ///
+  /// - Parameter maximumBytes: of a group.
+  func joins(span: Duration, maximumBytes: UInt64, now: Timestamp) -> [[Piece]] {
+    // Larger ones cost more to store than to request.
+    let smallBytes = maximumBytes / 8
+    let (superseded, microseconds) = (superseded, max(1, Int64(span / .microseconds(1))))
+    func slot(_ time: Timestamp) -> Int64 { time.microseconds / microseconds }
+    var groups: [[Piece]] = []
+    var (bytes, end): (UInt64, LogIndex) = (0, LogIndex(0))
+    for piece in pieces where !piece.entries.isEmpty && piece.bytes < smallBytes && !superseded.contains(piece) {
+      guard slot(piece.until) < slot(now) else { continue }
+      if let first = groups.last?.first, slot(first.until) == slot(piece.until), piece.entries.lowerBound <= end,
+        bytes + piece.bytes <= maximumBytes
+      {
+        groups[groups.count - 1].append(piece)
+        (bytes, end) = (bytes + piece.bytes, max(end, piece.entries.upperBound))
+      } else {
+        groups.append([piece])
+        (bytes, end) = (piece.bytes, piece.entries.upperBound)
+      }
+    }
+    return groups.filter { $0.count > 1 }
+  }
+}
+
+extension ArchiveIndex.Piece {
+  /// The piece that supersedes a group from ``ArchiveIndex/joins(span:maximumBytes:now:)``.
+  init(joining group: [Self]) {
+    self = group[0]
+    for piece in group {
+      entries = entries.lowerBound..<max(entries.upperBound, piece.entries.upperBound)
+      until = max(until, piece.until)
+    }
+  }
+}

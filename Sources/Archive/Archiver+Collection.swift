@@ -1,0 +1,54 @@
+package import CommitLog
+import Synchronization
+
+/// Deleting what has expired, and joining small pieces.
+extension Archiver {
+  /// Pieces that one collection reads to join them. More than two days' worth, and few enough not to hold up a base for long.
+  private static let maximumJoinedPieces = 20_000
+
+  /// The time between two collections, which a restore has to finish after its base has expired. Pieces are joined within as long.
+  package var collectionInterval: Duration { min(.seconds(3600), retention / 4) }
+
+  /// Deletes what retention no longer needs, and joins small pieces; the next collection deletes those. Not while a base is being
+  /// uploaded.
+  ///
+  /// - Parameter end: behind committed entries.
+  package func collect(before end: LogIndex, now: Timestamp) async throws {
+    let (folder, horizon) = (folder, now.advanced(by: .zero - retention))
+    let listing = try await reconcile(before: end)
+    let unusable = state.withLock { $0.unusable }
+    var listed = ArchiveIndex(cluster: folder.name, listing: listing.filter { !unusable.contains($0.key) })
+    guard let oldest = listed.bases.first, let files = try await readOrDiscard(oldest, from: folder)?.files else {
+      return
+    }
+    let expired = listing.keys.filter { key in
+      guard unusable.contains(key) || key.hasPrefix(folder.key("damaged/")) else { return false }
+      return key.split(separator: "-").last.flatMap { Int64($0) }.map { $0 <= horizon.microseconds } == true
+    }
+    let garbage = listed.garbage(before: horizon, oldestFiles: files) + expired.sorted()
+    update(folder) { $0.index.remove(Set(garbage)) }
+    listed.remove(Set(garbage))
+    _ = try await garbage.map(width: limits.width) { [store] in try await store.delete($0) }
+    var room = Self.maximumJoinedPieces
+    for group in listed.joins(span: collectionInterval, maximumBytes: UInt64(limits.pieceBytes), now: now) {
+      guard room > 0, self.folder == folder else { return }
+      room -= group.count
+      try await join(group, in: folder)
+    }
+  }
+
+  /// From the archive's own objects, since the log may have removed the entries.
+  private func join(_ group: [ArchiveIndex.Piece], in folder: ArchiveFolder) async throws {
+    var joined: [RecordBatch] = []
+    for entries in try await group.map(width: limits.width, { try await self.readOrDiscard($0, from: folder) }) {
+      guard let entries else { return }
+      for entry in entries {
+        let place = Int(entry.index.rawValue - group[0].entries.lowerBound.rawValue)
+        if place == joined.count { joined.append(entry) }
+        // Joining would hide that the chain is broken.
+        guard joined[place] == entry else { return try await beginPeriod(after: folder, differingAt: entry.index) }
+      }
+    }
+    try await put(ArchiveIndex.Piece(joining: group), joined, to: folder)
+  }
+}
