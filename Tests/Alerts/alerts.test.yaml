@@ -87,7 +87,13 @@ tests:
       - {series: 'proglog_raft_is_leader{pod="a-1"}', values: 0x60}
       - {series: 'proglog_archive_restorable_timestamp_seconds{pod="b-0"}', values: 60x60}
       - {series: 'proglog_raft_is_leader{pod="b-0"}', values: 1x60}
+      - {series: 'proglog_archive_has_problem{pod="a-0"}', values: 0x60}
+      - {series: 'proglog_archive_restorable_timestamp_seconds{pod="c-0"}', values: 0+60x60}
+      - {series: 'proglog_archive_has_problem{pod="c-0"}', values: 0x30 1x29}
+      - {series: 'proglog_raft_is_leader{pod="c-0"}', values: 1x60}
     promql_expr_test:
       - eval_time: 40m
         expr: count by (alertname, pod) (ALERTS{alertstate="firing", pod!=""})
-        exp_samples: [{labels: '{alertname="ProgLogArchiveBehind", pod="b-0"}', value: 1}]
+        exp_samples:
+          - {labels: '{alertname="ProgLogArchiveBehind", pod="b-0"}', value: 1}
+          - {labels: '{alertname="ProgLogArchiveBehind", pod="c-0"}', value: 1}

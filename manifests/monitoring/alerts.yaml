@@ -35,13 +35,13 @@ groups:
           runbook_url: "docs/operations.md#proglogquorumatrisk"
       - alert: ProgLogArchiveBehind
         expr: |
-          time() - proglog_archive_restorable_timestamp_seconds > 1200 and proglog_raft_is_leader == 1
+          (time() - proglog_archive_restorable_timestamp_seconds > 1200 or proglog_archive_has_problem == 1) and proglog_raft_is_leader == 1
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "The archive that {{ $labels.namespace }}/{{ $labels.pod }} writes is more than 20 minutes behind."
-          description: "A restore would lack all records since. status.archive says why."
+          summary: "The archive that {{ $labels.namespace }}/{{ $labels.pod }} writes is behind, or has lost objects."
+          description: "A restore may lack records. status.archive says why."
           runbook_url: "docs/operations.md#proglogarchivebehind"
       - alert: ProgLogCertificateExpires
         expr: |

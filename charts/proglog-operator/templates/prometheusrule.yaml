@@ -47,13 +47,13 @@ spec:
             runbook_url: {{ print $runbooks "#proglogquorumatrisk" | quote }}
         - alert: ProgLogArchiveBehind
           expr: |
-            time() - proglog_archive_restorable_timestamp_seconds > 1200 and proglog_raft_is_leader == 1
+            (time() - proglog_archive_restorable_timestamp_seconds > 1200 or proglog_archive_has_problem == 1) and proglog_raft_is_leader == 1
           for: 5m
           labels:
             severity: warning
           annotations:
-            summary: {{ `The archive that {{ $labels.namespace }}/{{ $labels.pod }} writes is more than 20 minutes behind.` | quote }}
-            description: {{ `A restore would lack all records since. status.archive says why.` | quote }}
+            summary: {{ `The archive that {{ $labels.namespace }}/{{ $labels.pod }} writes is behind, or has lost objects.` | quote }}
+            description: {{ `A restore may lack records. status.archive says why.` | quote }}
             runbook_url: {{ print $runbooks "#proglogarchivebehind" | quote }}
         - alert: ProgLogCertificateExpires
           expr: |
