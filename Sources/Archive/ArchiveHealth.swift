@@ -17,13 +17,13 @@ package struct ArchiveHealth: Sendable {
   /// Beside one interval of waiting and one of uploading: for polling and a few retries.
   private static let slack = Duration.seconds(5)
 
-  private let patience: Duration
+  private let maximumLag: Duration
   private var failures: [Work: String] = [:]
   private var currentAt = Duration.zero
   private var wholeAt = Duration.zero
   private var finding: (text: String, time: Duration)?
 
-  package init(interval: Duration) { patience = interval * 2 + Self.slack }
+  package init(interval: Duration) { maximumLag = interval * 2 + Self.slack }
 
   /// - Parameter failure: nil: the work has succeeded.
   package mutating func finished(_ work: Work, failure: String?) { failures[work] = failure }
@@ -42,13 +42,13 @@ package struct ArchiveHealth: Sendable {
       Problem(kind: kind, text: text + (recent.map { "; within the last hour: \($0)" } ?? ""))
     }
     if let failure = failures.min(by: { $0.key < $1.key }) { return problem(.failing, failure.value) }
-    if time - currentAt > patience {
+    if time - currentAt > maximumLag {
       return problem(
         .behind,
-        "uploads are more than \(patience.components.seconds) seconds behind: the store is slow or does not answer, or a "
+        "uploads are more than \(maximumLag.components.seconds) seconds behind: the store is slow or does not answer, or a "
           + "large log is being uploaded. Check the store and the network")
     }
-    if time - wholeAt > patience {
+    if time - wholeAt > maximumLag {
       return problem(.incomplete, "the newest records cannot be restored until a base and its files are uploaded")
     }
     return recent.map { Problem(kind: .found, text: "within the last hour: \($0)") }

@@ -29,10 +29,10 @@ extension Archiver {
     update(folder) { $0.index.remove(Set(garbage)) }
     listed.remove(Set(garbage))
     _ = try await garbage.map(width: limits.width) { [store] in try await store.delete($0) }
-    var room = Self.maximumJoinedPieces
+    var budget = Self.maximumJoinedPieces
     for group in listed.joins(span: collectionInterval, maximumBytes: UInt64(limits.pieceBytes), now: now) {
-      guard room > 0, self.folder == folder else { return }
-      room -= group.count
+      guard budget > 0, self.folder == folder else { return }
+      budget -= group.count
       try await join(group, in: folder)
     }
   }

@@ -7,7 +7,7 @@ import Raft
 /// Merges since the base are carried out again and must come to the checksums that the cluster committed. So the archive needs no
 /// file that lived between two bases, and a restore no more room than the cluster had.
 package struct Restore: Sendable {
-  package struct Patience: Sendable {
+  package struct Timeouts: Sendable {
     /// How long the store may be out of reach at a time. Beginning again can cost hours.
     package var outage = Duration.seconds(3600)
     /// Between two attempts.
@@ -33,7 +33,7 @@ package struct Restore: Sendable {
   private static let termLeap = 1_000_000
 
   private let index: ArchiveIndex
-  private let store: PatientStore
+  private let store: WaitingStore
   private let time: Timestamp?
   private let backup: ArchiveIndex.Backup
 
@@ -41,10 +41,10 @@ package struct Restore: Sendable {
   ///   - time: what was appended later is left out; nil: nothing is.
   ///   - note: told why the restore waits or takes another way.
   package init(
-    _ index: ArchiveIndex, in store: any ObjectStore, to time: Timestamp?, patience: Patience = Patience(),
+    _ index: ArchiveIndex, in store: any ObjectStore, to time: Timestamp?, timeouts: Timeouts = Timeouts(),
     note: @escaping @Sendable (String) -> Void = { _ in }
   ) throws(ArchiveError) {
-    (self.index, self.store, self.time) = (index, PatientStore(store: store, patience: patience, note: note), time)
+    (self.index, self.store, self.time) = (index, WaitingStore(store: store, timeouts: timeouts, note: note), time)
     backup = try index.backup(at: time)
   }
 

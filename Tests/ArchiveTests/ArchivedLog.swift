@@ -102,10 +102,10 @@ extension MemoryStore {
       try ArchiveIndex.choose(from: ArchiveIndex.all(in: listing), at: time), try TemporaryDirectory()
     )
     defer { withExtendedLifetime(directory) {} }
-    var patience = Restore.Patience()
-    patience.pause = .zero
+    var timeouts = Restore.Timeouts()
+    timeouts.pause = .zero
     let log = try Log(directory: directory.path)
-    let outcome = try await Restore(index, in: self, to: time, patience: patience).run(into: log)
+    let outcome = try await Restore(index, in: self, to: time, timeouts: timeouts).run(into: log)
     return (try log.values(), outcome)
   }
 }

@@ -29,10 +29,10 @@ import Testing
     store.beforeEachRequest { method, _ in if method == "GET" { throw MemoryStore.Refused() } }
     await #expect(throws: MemoryStore.Refused.self) { try await store.restore() }
     store.beforeEachRequest { _, _ in throw MemoryStore.Refused() }
-    var patience = Restore.Patience()
-    patience.outage = .zero
+    var timeouts = Restore.Timeouts()
+    timeouts.outage = .zero
     await #expect(throws: Outage.self) {
-      try await Restore(index, in: store, to: nil, patience: patience).run(into: Log(directory: directory.path))
+      try await Restore(index, in: store, to: nil, timeouts: timeouts).run(into: Log(directory: directory.path))
     }
   }
 

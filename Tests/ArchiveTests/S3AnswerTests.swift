@@ -132,7 +132,7 @@ import Testing
   /// Else a slow upload would seem to be sent at once, and to hang from then on.
   @Test func `Only the bytes that the socket has taken count as progress`() async throws {
     let s3 = try await StandIn(reads: false) { _, _ in nil }
-    let (transport, watchdog) = (HTTPTransport { _ in nil }, Watchdog(Patience(silence: .seconds(1))))
+    let (transport, watchdog) = (HTTPTransport { _ in nil }, Watchdog(RetryPolicy(silence: .seconds(1))))
     let call = HTTPCall(
       method: "PUT", endpoint: try Endpoint(s3.url, from: ""), target: "/", headers: [:],
       body: ByteBuffer(repeating: 0, count: 64 << 20), maximumBytes: 0)
@@ -156,12 +156,12 @@ import Testing
   }
 
   @Test func `A service that is slow to fail gets fewer attempts`() {
-    let patience = Patience()
-    #expect(patience.pause(afterAttempt: 7, waited: .seconds(1)) == .milliseconds(6400))
-    #expect(patience.pause(afterAttempt: 8, waited: .zero) == nil)
-    #expect(patience.pause(afterAttempt: 1, waited: .seconds(10)) != nil)
-    #expect(patience.pause(afterAttempt: 2, waited: .seconds(20)) == nil)
-    #expect(patience.limit(afterMoving: 8 << 20) == .seconds(60 + 512))
+    let policy = RetryPolicy()
+    #expect(policy.pause(afterAttempt: 7, waited: .seconds(1)) == .milliseconds(6400))
+    #expect(policy.pause(afterAttempt: 8, waited: .zero) == nil)
+    #expect(policy.pause(afterAttempt: 1, waited: .seconds(10)) != nil)
+    #expect(policy.pause(afterAttempt: 2, waited: .seconds(20)) == nil)
+    #expect(policy.limit(afterMoving: 8 << 20) == .seconds(60 + 512))
   }
 
   @Test func `HTTPS_PROXY is asked for the store, and its password is in no error`() async throws {

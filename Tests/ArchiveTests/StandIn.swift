@@ -84,7 +84,7 @@ final class StandIn: Sendable {
     let environment: S3Location.Environment = { all[$0] }
     try await S3Store.with(
       S3Location("s3://b/f", environment), environment: environment,
-      patience: Patience(silence: silence, firstPause: .microseconds(1)), now: now, body)
+      policy: RetryPolicy(silence: silence, firstPause: .microseconds(1)), now: now, body)
     withExtendedLifetime(self) {}
   }
 

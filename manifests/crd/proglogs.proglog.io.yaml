@@ -1039,8 +1039,8 @@ spec:
                       pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?$'
                     credentialsSecret:
                       description: >-
-                        A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and ca.crt if the service needs it. Absent means the web identity of the pods'
-                        service account.
+                        A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and ca.crt if the service needs it. Absent means the pods' own identity: a
+                        web identity, EKS Pod Identity or the node's role.
                       type: string
                       maxLength: 253
                       pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'
@@ -1076,8 +1076,8 @@ spec:
                       pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?$'
                     credentialsSecret:
                       description: >-
-                        A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and ca.crt if the service needs it. Absent means the web identity of the pods'
-                        service account.
+                        A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and ca.crt if the service needs it. Absent means the pods' own identity: a
+                        web identity, EKS Pod Identity or the node's role.
                       type: string
                       maxLength: 253
                       pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'

@@ -18,16 +18,16 @@ extension CredentialIssuer {
   /// Keys and their token take a few KiB.
   private static let answerBytes = 64 << 10
   /// A program may have to ask a cloud, but nobody sits there to type.
-  private static let processPatience = Patience(silence: .seconds(60))
+  private static let processPolicy = RetryPolicy(silence: .seconds(60))
   /// The agent is on this machine, but may have to ask AWS first.
-  private static let containerPatience = Patience(silence: .seconds(10), attempts: 3)
+  private static let containerPolicy = RetryPolicy(silence: .seconds(10), attempts: 3)
   /// Outside of EC2 nothing answers, and somebody waits to be told that there are no credentials.
-  private static let instancePatience = Patience(silence: .seconds(2), attempts: 3)
+  private static let instancePolicy = RetryPolicy(silence: .seconds(2), attempts: 3)
   /// Of a session with the metadata service, which serves two requests.
   private static let instanceSessionSeconds = 60
 
-  /// - Parameter patience: with STS.
-  func fetch(by transport: HTTPTransport, patience: Patience) async throws -> IssuedCredentials {
+  /// - Parameter policy: for STS.
+  func fetch(by transport: HTTPTransport, policy: RetryPolicy) async throws -> IssuedCredentials {
     switch self {
     case .webIdentity(let endpoint, let role, let tokenFile, let session):
       let token = try Self.token(in: tokenFile, of: "the web identity")
@@ -38,7 +38,7 @@ extension CredentialIssuer {
       let call = HTTPCall(
         method: "POST", endpoint: endpoint, target: "/", headers: ["content-type": "application/x-www-form-urlencoded"],
         body: ByteBuffer(string: form.formEncoded), maximumBytes: Self.answerBytes)
-      let answer = try await patience.retrying("assuming \(role) at \(endpoint.origin)") { watchdog in
+      let answer = try await policy.retrying("assuming \(role) at \(endpoint.origin)") { watchdog in
         try await transport.send(call, watchdog).successful(hiding: token)
       }
       return try IssuedCredentials(xml: XMLText(answer.body), from: "\(endpoint.origin), for \(role),")
@@ -48,7 +48,7 @@ extension CredentialIssuer {
       let name = "credential_process \(program)"
       let output: [UInt8]
       do {
-        output = try await Watchdog(Self.processPatience).watch {
+        output = try await Watchdog(Self.processPolicy).watch {
           try await Subprocess.output(of: program, arguments, environment: ProcessInfo.processInfo.environment) {
             try await NIOThreadPool.singleton.runIfActive($0)
           }
@@ -67,7 +67,7 @@ extension CredentialIssuer {
       headers["authorization"] = token
       let call = HTTPCall(
         method: "GET", endpoint: endpoint, target: target, headers: headers, maximumBytes: Self.answerBytes)
-      let answer = try await Self.containerPatience.retrying(name) { watchdog in
+      let answer = try await Self.containerPolicy.retrying(name) { watchdog in
         try await transport.send(call, watchdog).successful(hiding: token)
       }
       return try IssuedCredentials(json: answer.body, from: name)
@@ -89,7 +89,7 @@ extension CredentialIssuer {
       let call = HTTPCall(
         method: method, endpoint: endpoint, target: path, headers: headers, maximumBytes: answerBytes,
         mayUseProxy: false)
-      return try await instancePatience.retrying("\(method) \(endpoint.origin)\(path)") { watchdog in
+      return try await instancePolicy.retrying("\(method) \(endpoint.origin)\(path)") { watchdog in
         try await transport.send(call, watchdog).successful().body
       }
     }

@@ -90,7 +90,7 @@ final class HTTPTransport: Sendable {
   /// - Throws: ``AttemptFailure`` if no whole answer has come.
   func send(_ call: HTTPCall, _ watchdog: Watchdog) async throws -> HTTPAnswer {
     let proxy = try call.proxy(environment)
-    let client = client(for: Way(proxy: proxy, connectTimeout: min(Self.connectTimeout, watchdog.patience.silence)))
+    let client = client(for: Way(proxy: proxy, connectTimeout: min(Self.connectTimeout, watchdog.policy.silence)))
     do { return try await watchdog.watch { try await Self.exchange(call, client, watchdog) } } catch {
       try Task.checkCancellation()
       let way = proxy.map { " (through the proxy \($0.host):\($0.port))" } ?? ""

@@ -13,36 +13,36 @@ package final class S3Store: ObjectStore {
   /// Joining the parts of an upload "could take several minutes", says Amazon.
   private static let completionTime = Duration.seconds(600)
   /// For the abort of a failed upload, which delays the report of that failure.
-  private static let abortPatience = Duration.seconds(5)
+  private static let abortTimeout = Duration.seconds(5)
   /// After these errors, temporary credentials are fetched again.
   private static let refusals: Set = ["ExpiredToken", "InvalidToken", "TokenRefreshRequired", "InvalidAccessKeyId"]
 
   private let location: S3Location
   private let environment: S3Location.Environment
-  private let patience: Patience
+  private let policy: RetryPolicy
   private let transport: HTTPTransport
   private let cache: CredentialCache
 
   private init(
-    _ location: S3Location, _ environment: @escaping S3Location.Environment, _ patience: Patience,
+    _ location: S3Location, _ environment: @escaping S3Location.Environment, _ policy: RetryPolicy,
     _ now: @escaping @Sendable () -> Timestamp
   ) {
-    (self.location, self.environment, self.patience) = (location, environment, patience)
+    (self.location, self.environment, self.policy) = (location, environment, policy)
     (transport, cache) = (HTTPTransport(environment), CredentialCache(now: now))
   }
 
   package static func with<Result>(
     _ location: S3Location, environment: @escaping S3Location.Environment, _ body: (S3Store) async throws -> Result
   ) async throws -> Result {
-    try await with(location, environment: environment, patience: Patience(), now: { .now }, body)
+    try await with(location, environment: environment, policy: RetryPolicy(), now: { .now }, body)
   }
 
   /// - Parameter now: the clock by which credentials expire.
   static func with<Result>(
-    _ location: S3Location, environment: @escaping S3Location.Environment, patience: Patience,
+    _ location: S3Location, environment: @escaping S3Location.Environment, policy: RetryPolicy,
     now: @escaping @Sendable () -> Timestamp, _ body: (S3Store) async throws -> Result
   ) async throws -> Result {
-    let store = S3Store(location, environment, patience, now)
+    let store = S3Store(location, environment, policy, now)
     let result: Swift.Result<Result, any Error>
     do { result = .success(try await body(store)) } catch { result = .failure(error) }
     try await store.transport.shutDown()
@@ -77,19 +77,19 @@ package final class S3Store: ObjectStore {
         parts += "<Part><PartNumber>\(number)</PartNumber><ETag>\(tag)</ETag></Part>"
       }
       let list = ByteBuffer(string: "<CompleteMultipartUpload>\(parts)</CompleteMultipartUpload>")
-      var longer = patience
+      var longer = policy
       longer.workingTime = Self.completionTime
       let completed = try await send(
         S3Request(method: "POST", path: path(key), query: ["uploadId": upload], body: list), "the end of an upload",
-        patience: longer
+        policy: longer
       ) { XMLText($0.body)["ETag"] == nil ? nil : $0 }
       answers.append(completed)
     } catch {
       // Parts cost money until their upload ends.
-      var shorter = patience
-      (shorter.silence, shorter.attempts) = (min(patience.silence, Self.abortPatience), 2)
+      var shorter = policy
+      (shorter.silence, shorter.attempts) = (min(policy.silence, Self.abortTimeout), 2)
       let abort = S3Request(method: "DELETE", path: path(key), query: ["uploadId": upload])
-      _ = try? await send(abort, "an abort", patience: shorter) { $0 }
+      _ = try? await send(abort, "an abort", policy: shorter) { $0 }
       throw error
     }
     try requireEncryption(of: key, in: answers)
@@ -153,13 +153,13 @@ package final class S3Store: ObjectStore {
   ///   - accepted: the code of an error that is no failure.
   ///   - read: gives nil for an answer that is not S3's. That is tried again, for it may have been cut off.
   private func send<Result>(
-    _ request: S3Request, _ purpose: String, patience: Patience? = nil, maximumBytes: Int = answerBytes,
+    _ request: S3Request, _ purpose: String, policy: RetryPolicy? = nil, maximumBytes: Int = answerBytes,
     accepting accepted: String? = nil, read: (HTTPAnswer) -> Result?
   ) async throws -> Result {
     // The key of an upload differs each time, and the same problem should read the same.
     let what = "\(request.method) \(location.endpoint.origin)\(request.method == "GET" ? request.path : path(""))"
     let target = request.encodedPath + (request.query.isEmpty ? "" : "?" + request.query.formEncoded)
-    return try await (patience ?? self.patience).retrying(what) { watchdog in
+    return try await (policy ?? self.policy).retrying(what) { watchdog in
       let credentials = try await credentials()
       let headers = request.signedHeaders(host: location.endpoint.host, region: location.region, credentials, at: .now)
       let call = HTTPCall(
@@ -185,7 +185,7 @@ package final class S3Store: ObjectStore {
     switch try CredentialSource(AWSSettings(environment), for: location) {
     case .keys(let credentials): credentials
     case .issuer(let issuer):
-      try await cache.credentials(of: issuer) { try await issuer.fetch(by: self.transport, patience: self.patience) }
+      try await cache.credentials(of: issuer) { try await issuer.fetch(by: self.transport, policy: self.policy) }
     }
   }
 }

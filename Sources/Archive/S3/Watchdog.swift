@@ -11,10 +11,10 @@ final class Watchdog: Sendable {
     var longestSilence = Duration.zero
   }
 
-  let patience: Patience
+  let policy: RetryPolicy
   private let progress = Mutex(Progress())
 
-  init(_ patience: Patience) { self.patience = patience }
+  init(_ policy: RetryPolicy) { self.policy = policy }
 
   var movedBytes: Int { progress.withLock { $0.bytes } }
   var longestSilence: Duration { progress.withLock { $0.longestSilence } }
@@ -27,7 +27,7 @@ final class Watchdog: Sendable {
   }
 
   /// - Parameter work: must heed cancellation.
-  /// - Throws: ``AttemptFailure`` when patience has run out.
+  /// - Throws: ``AttemptFailure`` when the policy allows no more time.
   func watch<Result: Sendable>(_ work: @escaping @Sendable () async throws -> Result) async throws -> Result {
     let start = ContinuousClock.now
     progress.withLock { $0 = Progress(last: start) }
@@ -44,9 +44,9 @@ final class Watchdog: Sendable {
   private func expiry(since start: ContinuousClock.Instant) async throws -> AttemptFailure {
     while true {
       let (seen, now) = (progress.withLock { $0 }, ContinuousClock.now)
-      let (silent, slow) = (seen.last + patience.silence, start + patience.limit(afterMoving: seen.bytes))
+      let (silent, slow) = (seen.last + policy.silence, start + policy.limit(afterMoving: seen.bytes))
       if silent <= now {
-        return AttemptFailure(description: "no answer for \(patience.silence.components.seconds) s", mayPass: false)
+        return AttemptFailure(description: "no answer for \(policy.silence.components.seconds) s", mayPass: false)
       }
       if slow <= now {
         return AttemptFailure(

@@ -87,7 +87,7 @@ struct BackupVerifyCommand: AsyncParsableCommand {
 struct ArchiveOptions: ParsableArguments {
   static let access =
     "The service and the credentials are found as by AWS's own tools: AWS_ENDPOINT_URL, AWS_REGION, AWS_ACCESS_KEY_ID and "
-    + "AWS_SECRET_ACCESS_KEY, a web identity, or ~/.aws/credentials."
+    + "AWS_SECRET_ACCESS_KEY, a web identity, a profile in ~/.aws, or the role of a container or an instance."
 
   @Argument(help: ArgumentHelp("The archive: s3://BUCKET/FOLDER.", valueName: "url"))
   var url: String

@@ -1,12 +1,12 @@
 import NIOCore
 
 /// Waits for a store that is out of reach, so that an outage does not cost a restore what it has done.
-struct PatientStore: ObjectStore {
+struct WaitingStore: ObjectStore {
   /// While listings work, an object that cannot be had this often is not coming: it is forbidden, or in cold storage.
   private static let attemptsPerObject = 5
 
   let store: any ObjectStore
-  let patience: Restore.Patience
+  let timeouts: Restore.Timeouts
   let note: @Sendable (String) -> Void
 
   func get(_ key: String, _ range: Range<UInt64>) async throws -> ByteBuffer {
@@ -28,14 +28,14 @@ struct PatientStore: ObjectStore {
     while true {
       do { return try await store.list(prefix) } catch {
         try Task.checkCancellation()
-        guard .now - start < patience.outage else {
+        guard .now - start < timeouts.outage else {
           throw Outage(description: "the store has been out of reach for too long: \(error)")
         }
         if !isNoted {
-          note("waiting for the store for up to \(patience.outage.components.seconds / 60) minutes: \(error)")
+          note("waiting for the store for up to \(timeouts.outage.components.seconds / 60) minutes: \(error)")
         }
         isNoted = true
-        try await Task.sleep(for: patience.pause)
+        try await Task.sleep(for: timeouts.pause)
       }
     }
   }

@@ -6,7 +6,7 @@ struct AttemptFailure: Error, CustomStringConvertible {
 }
 
 /// How long a call waits for a service, and how often it is tried.
-struct Patience: Sendable {
+struct RetryPolicy: Sendable {
   /// In bytes a second. A transfer that is slower on the average counts as hanging.
   private static let slowestRate = 16 << 10
 
