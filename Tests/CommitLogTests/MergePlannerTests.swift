@@ -73,6 +73,11 @@ import Testing
     }
   }
 
+  @Test func `A topic without a limit in bytes loses nothing to the cluster's`() throws {
+    let unlimited = TopicSettings(retentionBytes: TopicSettings.unlimited)
+    #expect(try plan([(unlimited, 900)]) { $0.retention.maximumBytes = 1 } == "")
+  }
+
   @Test func `A merge waits for room, and for those who want the entries`() throws {
     let topics = [(Self.forever, UInt64(100)), (Self.brief, 800)]
     #expect(try plan(topics) { $0.roomBytes = 250 }.hasSuffix("merge 1..<21"))

@@ -138,7 +138,7 @@ package struct MergePlanner {
     var starts: [PartitionNumber: Offset] = [:]
     var firstNeeded = survey.segments.count
     for (number, history) in histories {
-      let expiries = [history.expiry(by: limits.retention, now: now), history.followsCluster ? crowdedOut : nil]
+      let expiries = [history.expiry(by: limits.retention, now: now), history.settings.followsCluster ? crowdedOut : nil]
       let start = history.start(expiry: expiries.compactMap(\.self).max())
       if start > history.start || number == .log { starts[number] = start }
       for case (let run, .segment(let place)) in history.runs where run.offsets.upperBound > start {
@@ -155,7 +155,7 @@ package struct MergePlanner {
   /// Runs that ended before this time must go for the rest to fit the cluster's limit in bytes.
   private var crowdedOut: Timestamp? {
     guard var room = limits.retention.maximumBytes else { return nil }
-    let runs = histories.values.filter(\.followsCluster).flatMap { $0.runs.map(\.run) }
+    let runs = histories.values.filter(\.settings.followsCluster).flatMap { $0.runs.map(\.run) }
     for run in runs.sorted(by: { $0.times.upperBound > $1.times.upperBound }) {
       guard run.bytes <= room else { return run.times.upperBound.advanced(by: .microseconds(1)) }
       room -= run.bytes

@@ -32,11 +32,6 @@ struct PartitionHistory {
 
   // MARK: Retention
 
-  /// Whether the cluster's limit in bytes applies to it.
-  var followsCluster: Bool {
-    settings.cleanup != .compact && settings.retentionMilliseconds == nil && settings.retentionBytes == nil
-  }
-
   /// Records appended before this are too old; nil: none is.
   func expiry(by cluster: RetentionPolicy, now: Timestamp) -> Timestamp? {
     guard settings.cleanup != .compact else { return nil }

@@ -16,6 +16,9 @@ package struct TopicSettings: Hashable, Sendable {
   /// How long a tombstone stays after the values before it are gone: the time that a reader has to get from one to the other.
   package var tombstoneMilliseconds: UInt64?
 
+  /// A time or size that is never reached. Unlike nil it overrides the cluster's setting, and as a plain number it means the same to
+  /// every release.
+  package static let unlimited = UInt64(Int64.max)
   /// A week, after which Kafka ends a segment.
   package static let defaultMaximumLagMilliseconds: UInt64 = 7 * 86_400_000
   /// A day, as in Kafka.
@@ -41,7 +44,10 @@ package struct TopicSettings: Hashable, Sendable {
   package var needsKeys: Bool { cleanup != .delete }
 
   /// What each partition can grow to, in bytes; nil: the topic sets no bound.
-  package var keptBytes: UInt64? { cleanup == .compact ? nil : retentionBytes }
+  package var keptBytes: UInt64? { cleanup == .compact || retentionBytes == Self.unlimited ? nil : retentionBytes }
+
+  /// Whether the cluster's limit in bytes applies to the topic.
+  package var followsCluster: Bool { cleanup != .compact && retentionMilliseconds == nil && retentionBytes == nil }
 
   package init(retentionMilliseconds: UInt64? = nil, retentionBytes: UInt64? = nil, owner: String? = nil) {
     self.retentionMilliseconds = retentionMilliseconds

@@ -86,6 +86,8 @@ package struct DescribeConfigsRequest: KafkaRequest, Hashable {
 
   package struct Config: Fields, Hashable {
     package static let ofTopic: Int8 = 1
+    /// A setting that the broker was started with.
+    package static let ofBroker: Int8 = 4
     package static let byDefault: Int8 = 5
     /// Types of values.
     package static let text: Int8 = 2
@@ -105,7 +107,8 @@ package struct DescribeConfigsRequest: KafkaRequest, Hashable {
       try entry.code(with: &coder)
       try coder.code(&isReadOnly)
       if coder.version == 0 {
-        var isDefault = source == Self.byDefault
+        // In this version, all that the topic has not set itself is a default.
+        var isDefault = source != Self.ofTopic
         try coder.code(&isDefault)
         source = isDefault ? Self.byDefault : Self.ofTopic
       } else {

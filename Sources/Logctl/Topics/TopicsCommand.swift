@@ -141,7 +141,9 @@ extension TopicDescription {
 extension TopicRetention {
   /// For people.
   fileprivate var text: String {
-    let parts = [self.age.map(DurationText.text), self.bytes.map { "\(ByteCount.text($0)) per partition" }]
+    // Kafka's clients set the largest number to ask for no limit.
+    let size = self.bytes.map { $0 == Int64.max ? "any size" : "\(ByteCount.text($0)) per partition" }
+    let parts = [self.age.map(DurationText.text), size]
     let text = parts.compactMap { $0 }.joined(separator: ", ")
     return text.isEmpty ? "as the cluster" : text
   }

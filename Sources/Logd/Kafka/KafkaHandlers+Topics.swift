@@ -215,7 +215,8 @@ extension KafkaHandlers {
               ($0.entry.name, $0.entry.value) = (config.name, config.value)
               $0.isReadOnly = wanted.resource.type != ConfigResource.topic
               if Int64(config.value) != nil { $0.type = DescribeConfigsRequest.Config.number }
-              if config.isOwn { $0.source = DescribeConfigsRequest.Config.ofTopic }
+              if config.source == .topic { $0.source = DescribeConfigsRequest.Config.ofTopic }
+              if config.source == .cluster { $0.source = DescribeConfigsRequest.Config.ofBroker }
             }
           }
         } catch { result.refuse(error) }
@@ -227,7 +228,7 @@ extension KafkaHandlers {
 
   private func configs(
     of resource: ConfigResource, _ call: KafkaCall
-  ) throws(KafkaFailure) -> [(name: String, value: String, isOwn: Bool)] {
+  ) throws(KafkaFailure) -> [TopicConfigs.Entry] {
     let largest = "\(directory.log.batchLimits.maximumBatchBytes - RecordBatch.topicOverheadBytes)"
     if resource.type == ConfigResource.broker {
       return [
@@ -235,7 +236,7 @@ extension KafkaHandlers {
         ("default.replication.factor", "\(cluster(for: call).replicas.count)"), ("delete.topic.enable", "true"),
         ("message.max.bytes", largest), ("num.partitions", "\(autoCreator?.partitions ?? 1)"),
         ("transaction.max.timeout.ms", "\(TransactionPlanner.timeouts.upperBound)"),
-      ].map { ($0, $1, false) }
+      ].map { TopicConfigs.Entry(name: $0, value: $1) } + TopicConfigs.all(of: retention)
     }
     guard resource.type == ConfigResource.topic else {
       throw KafkaFailure(.invalidRequest, "only topics and brokers have settings")
@@ -245,7 +246,7 @@ extension KafkaHandlers {
       throw KafkaFailure(.unknownTopicOrPartition, "there is no such topic")
     }
     let settings = if case .topic(let topic) = found { topic.settings } else { TopicSettings() }
-    return TopicConfigs.all(of: settings) + [("max.message.bytes", largest, false)]
+    return TopicConfigs.all(of: settings, in: retention) + [.init(name: "max.message.bytes", value: largest)]
   }
 
   // MARK: What they share

@@ -32,6 +32,8 @@ final class KafkaHandlers: Sendable {
   /// nil: a topic that a client names first is an error.
   let autoCreator: TopicAutoCreator?
   let maximumRequestBytes: Int
+  /// Of topics that have none of their own.
+  let retention: RetentionPolicy
   /// nil: nobody can log in with a password.
   let users: EditedFile<PasswordUsers>?
   /// What clients of the external port are told.
@@ -63,6 +65,7 @@ final class KafkaHandlers: Sendable {
     }
     // A producer sends a batch of each partition in one request; librdkafka and Java keep such requests to 1 MB unless told otherwise.
     maximumRequestBytes = max(16 << 20, 2 * replica.batchLimits.maximumBatchBytes)
+    retention = configuration.retention
     users = settings.usersFile.map(PasswordUsers.file)
     externalAddresses = settings.addressesFile.map { ClientAddresses(path: $0, ownHost: "").file }
     self.tracer = tracer

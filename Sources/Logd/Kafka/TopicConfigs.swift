@@ -25,15 +25,23 @@ enum TopicConfigs {
     "segment.jitter.ms", "segment.ms", "unclean.leader.election.enable",
   ]
 
-  private static let forever = UInt64(Int64.max)
+  private static let noLimit = "-1"
+
+  /// A setting as clients are told of it.
+  struct Entry: Hashable {
+    enum Source { case topic, cluster, byDefault }
+
+    var name: String
+    var value: String
+    var source = Source.byDefault
+  }
 
   struct Refusal: Error, CustomStringConvertible { var description: String }
 
   /// - Parameter value: nil: as if nobody had set it.
   static func set(_ name: String, to value: String?, in settings: inout TopicSettings) throws(Refusal) {
     switch name {
-    // Whoever says so counts on it, whatever the cluster keeps of other topics.
-    case age where value == "-1": settings.retentionMilliseconds = forever
+    case minimumLag where value == noLimit: settings.minimumLagMilliseconds = nil
     case age: settings.retentionMilliseconds = try number(name, value)
     case bytes: settings.retentionBytes = try number(name, value)
     case minimumLag: settings.minimumLagMilliseconds = try number(name, value)
@@ -59,32 +67,48 @@ enum TopicConfigs {
 
   static func list(_ value: String) -> Set<Substring> { Set(value.split { $0 == "," || $0 == " " }) }
 
-  /// -1 stands for no limit of the topic's own.
+  /// -1 is stored: a client that asks for no limit counts on it, whatever the cluster's setting or the default is.
   private static func number(_ name: String, _ value: String?) throws(Refusal) -> UInt64? {
-    guard let value, value != "-1" else { return nil }
+    guard let value else { return nil }
+    if value == noLimit { return TopicSettings.unlimited }
     guard let number = UInt64(value), number <= Int64.max else {
       throw Refusal(description: "\(name) is \"\(value)\": write a number, or -1 for no limit")
     }
     return number
   }
 
-  /// Everything that clients are told of a topic: name, value, and whether it is the topic's own.
-  static func all(of settings: TopicSettings) -> [(name: String, value: String, isOwn: Bool)] {
-    let numbers: [(String, UInt64?, String)] = [
-      (age, settings.retentionMilliseconds, "-1"), (bytes, settings.retentionBytes, "-1"),
-      (minimumLag, settings.minimumLagMilliseconds, "0"),
-      (maximumLag, settings.maximumLagMilliseconds, "\(TopicSettings.defaultMaximumLagMilliseconds)"),
-      (tombstone, settings.tombstoneMilliseconds, "\(TopicSettings.defaultTombstoneMilliseconds)"),
+  /// Everything that clients are told of a topic. Where it has no retention of its own, that is the cluster's if it applies.
+  static func all(of settings: TopicSettings, in cluster: RetentionPolicy) -> [Entry] {
+    func retention(_ name: String, own: UInt64?, inherited: UInt64?) -> Entry {
+      guard let own else { return entry(name, inherited: inherited) }
+      return Entry(name: name, value: own == TopicSettings.unlimited ? noLimit : "\(own)", source: .topic)
+    }
+    func time(_ name: String, own: UInt64?, otherwise: UInt64) -> Entry {
+      Entry(name: name, value: "\(own ?? otherwise)", source: own == nil ? .byDefault : .topic)
+    }
+    let entries = [
+      retention(
+        age, own: settings.retentionMilliseconds, inherited: settings.cleanup == .compact ? nil : cluster.milliseconds),
+      retention(bytes, own: settings.retentionBytes, inherited: settings.followsCluster ? cluster.maximumBytes : nil),
+      time(minimumLag, own: settings.minimumLagMilliseconds, otherwise: 0),
+      time(maximumLag, own: settings.maximumLagMilliseconds, otherwise: TopicSettings.defaultMaximumLagMilliseconds),
+      time(tombstone, own: settings.tombstoneMilliseconds, otherwise: TopicSettings.defaultTombstoneMilliseconds),
+      Entry(
+        name: cleanup, value: settings.cleanup.description, source: settings.cleanup == .delete ? .byDefault : .topic),
     ]
-    let limits = numbers.map { name, value, otherwise in
-      (
-        name: name, value: name == age && value == forever ? otherwise : value.map(String.init) ?? otherwise,
-        isOwn: value != nil
-      )
-    }
-    let policy = (name: cleanup, value: settings.cleanup.description, isOwn: settings.cleanup != .delete)
-    return (limits + [policy] + fixed.map { (name: $0.key, value: $0.value, isOwn: false) }).sorted {
-      $0.name < $1.name
-    }
+    return (entries + fixed.map { Entry(name: $0.key, value: $0.value) }).sorted { $0.name < $1.name }
   }
+
+  /// The cluster's retention, by the names that it has on Kafka's brokers.
+  static func all(of cluster: RetentionPolicy) -> [Entry] {
+    [entry("log.\(bytes)", inherited: cluster.maximumBytes), entry("log.\(age)", inherited: cluster.milliseconds)]
+  }
+
+  private static func entry(_ name: String, inherited: UInt64?) -> Entry {
+    inherited.map { Entry(name: name, value: "\($0)", source: .cluster) } ?? Entry(name: name, value: noLimit)
+  }
+}
+
+extension RetentionPolicy {
+  fileprivate var milliseconds: UInt64? { maximumAge.map { UInt64(($0 / .milliseconds(1)).rounded()) } }
 }
