@@ -47,7 +47,8 @@ def used_bytes():
             return file.stat().st_blocks * 512
         return 0
 
-    return max(sum(map(of, os.scandir(disk))) for disk in DISKS)
+    # The reserve is a part of the free space.
+    return max(sum(of(file) for file in os.scandir(disk) if file.name != "merge-reserve.new") for disk in DISKS)
 
 
 def live_bytes():

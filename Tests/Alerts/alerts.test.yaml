@@ -59,6 +59,24 @@ tests:
           - {labels: '{alertname="ProgLogDiskNearlyFull",name="log"}', value: 1}
           - {labels: '{alertname="ProgLogQuorumAtRisk",name="log"}', value: 1}
 
+  - name: a volume of 1 GiB warns with a third free, before producers are refused with a quarter
+    interval: 1m
+    input_series:
+      - {series: 'proglog_disk_free_bytes{pod="a-0"}', values: 350000000x20 260000000x20}
+      - {series: 'proglog_disk_required_bytes{pod="a-0"}', values: 268435456x40}
+      - {series: 'proglog_producers_refused{pod="a-0",reason="disk_space_low"}', values: 0x20 1x20}
+      - {series: 'proglog_disk_free_bytes{pod="b-0"}', values: 500000000x40}
+      - {series: 'proglog_disk_required_bytes{pod="b-0"}', values: 268435456x40}
+    promql_expr_test:
+      - eval_time: 15m
+        expr: count by (alertname, pod) (ALERTS{alertstate="firing", pod!=""})
+        exp_samples: [{labels: '{alertname="ProgLogDiskSpaceLow", pod="a-0"}', value: 1}]
+      - eval_time: 25m
+        expr: count by (alertname, pod) (ALERTS{alertstate="firing", pod!=""})
+        exp_samples:
+          - {labels: '{alertname="ProgLogDiskSpaceLow", pod="a-0"}', value: 1}
+          - {labels: '{alertname="ProgLogProducersRefused", pod="a-0"}', value: 1}
+
   - name: the operator runs, plans nothing, and what it last tried failed
     interval: 1m
     input_series:

@@ -85,6 +85,17 @@ import Testing
     #expect(try plan([(Self.brief, 900)]) { $0.roomBytes = 0 } == "starts t1:40, needed 41")
   }
 
+  @Test func `The less disk space is free, the less a merge has to gain`() throws {
+    func merges(wasting bytes: UInt64) throws -> [Bool] {
+      try [DiskSpace.Pressure.ample, .low, .short].map { pressure in
+        try plan([(Self.forever, 900 - bytes), (Self.brief, bytes)]) { $0.pressure = pressure }.contains("merge")
+      }
+    }
+    #expect(try merges(wasting: 200) == [false, true, true])
+    #expect(try merges(wasting: 1) == [false, false, true])
+    #expect(try plan([(Self.forever, 900)]) { $0.pressure = .short } == "")
+  }
+
   @Test func `Compaction keeps to its lags`() throws {
     #expect(try plan([(Self.compacted { $0.retentionBytes = 1 }, 900)]) == "merge 1..<31, compact t1 before 40")
     #expect(

@@ -195,6 +195,14 @@ struct ClusterViewTests {
     #expect(view.leader == "b" && view.term == 4 && view.rows.map(\.lag) == [4, 0])
   }
 
+  @Test("a leader says why it refuses producers")
+  func refusingLeader() throws {
+    let leader = report("a", [member("a", isLeader: true)], state: .leader, leader: "a") {
+      $0.problem = "producers are refused"
+    }
+    #expect(ClusterView([try answer(leader)]).problems == ["a leads, but producers are refused"])
+  }
+
   @Test("what is wrong with a member is said in words")
   func memberProblems() throws {
     let members = [

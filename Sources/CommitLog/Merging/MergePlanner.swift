@@ -5,6 +5,8 @@ package struct MergePlanner {
     package var segmentBytes: UInt64
     /// What a merge may write, by the fullest member.
     package var roomBytes = UInt64.max
+    /// Of the same member's disk.
+    package var pressure = DiskSpace.Pressure.ample
     /// A follower or the archive still wants the entries from here on.
     package var wantedFrom = LogIndex(.max)
     /// A table of these takes 48 MiB.
@@ -18,6 +20,8 @@ package struct MergePlanner {
   /// Bytes are written again once a quarter of them can go. With the room of one merge, that keeps a disk within one and a half
   /// times what is alive.
   private static let wasteShare: UInt64 = 4
+  /// When disk space is low, once a sixteenth can go. When producers are refused, whatever can go is worth it.
+  private static let wasteShareWhenLow: UInt64 = 16
   /// One merge writes an eighth of what is alive, and at most this many segments' worth.
   private static let (jobShare, largestJobSegments): (UInt64, UInt64) = (8, 64)
   /// The segments of one merge, and the size of the largest file. Sorting takes 24 bytes of memory for each of their batches.
@@ -64,7 +68,7 @@ package struct MergePlanner {
       }
     }
     // First, for any entry before it would make the segment young again.
-    var entries: [RecordBatch] = isTailDue ? [.mergeChange(.endSegment, timestamp: now)] : []
+    var entries: [RecordBatch] = isTailDue || isTailWasteful ? [.mergeChange(.endSegment, timestamp: now)] : []
     // A merge is planned by the starts that come before it.
     var next = self
     if topics.verdict(on: starts) == .next {
@@ -177,8 +181,30 @@ package struct MergePlanner {
 
   // MARK: Merging
 
+  /// A cluster with `log` alone frees whole segments, and needs no merge for it.
+  private var pressure: DiskSpace.Pressure { topics.isUnused ? .ample : limits.pressure }
+
+  /// Refused producers do not fill the last segment, so what was deleted in it would stay.
+  private var isTailWasteful: Bool {
+    guard pressure == .short, let tail = survey.segments.last else { return false }
+    return tail.runs.reduce(0) { $0 + $1.bytes } > tallies[.tail]?.live ?? 0
+  }
+
+  private static func isWorthMerging(_ waste: UInt64, of all: UInt64, under pressure: DiskSpace.Pressure) -> Bool {
+    switch pressure {
+    case .ample: waste > 0 && waste * wasteShare >= all
+    case .low: waste > 0 && waste * wasteShareWhenLow >= all
+    case .short: waste > 0
+    }
+  }
+
+  /// Merges that free much come first.
   private var job: MergeJob? {
     guard manifest.pending == nil else { return nil }
+    return job(under: .ample) ?? (pressure == .ample ? nil : job(under: pressure))
+  }
+
+  private func job(under pressure: DiskSpace.Pressure) -> MergeJob? {
     let budget = min(max(liveBytes / Self.jobShare, limits.segmentBytes), Self.largestJobSegments * limits.segmentBytes)
     var job = MergeJob(
       entries: topics.neededFrom..<topics.neededFrom, appendTimes: now...now, now: now,
@@ -192,12 +218,12 @@ package struct MergePlanner {
       for number in taken.lazy.flatMap(\.partitions) { job.compactions[number] = compactions[number] }
       return true
     }
-    for places in dueFiles(smallBelow: job.fileBytes / UInt64(Self.smallFiles))
+    for places in dueFiles(smallBelow: job.fileBytes / UInt64(Self.smallFiles), under: pressure)
     where take(places.map { .file($0) }, within: budget) {
       job.files += places.map { survey.files[$0].file }
     }
     var read: UInt64 = 0
-    for place in dueSegments {
+    for place in dueSegments(under: pressure) {
       guard read < Self.segmentsAtOnce * limits.segmentBytes, take([.segment(place)], within: .max) else { break }
       let segment = survey.segments[place]
       let earliest = job.entries.isEmpty ? segment.times.lowerBound : job.appendTimes.lowerBound
@@ -209,7 +235,7 @@ package struct MergePlanner {
   }
 
   /// Places of files, in groups that are merged together or not at all. The oldest come first, so that each gets its turn.
-  private func dueFiles(smallBelow smallBytes: UInt64) -> [[Int]] {
+  private func dueFiles(smallBelow smallBytes: UInt64, under pressure: DiskSpace.Pressure) -> [[Int]] {
     var due: [[Int]] = []
     var small: [[Int]: [Int]] = [:]
     for (place, file) in survey.files.enumerated() {
@@ -217,7 +243,7 @@ package struct MergePlanner {
       guard tally.partitions.isEmpty || !file.isDamaged else { continue }
       let all = file.runs.reduce(0) { $0 + $1.bytes }
       let waste = all - min(all, tally.live) + tally.dirty
-      if tally.partitions.isEmpty || tally.isOverdue || (waste > 0 && waste * Self.wasteShare >= all) {
+      if tally.partitions.isEmpty || tally.isOverdue || Self.isWorthMerging(waste, of: all, under: pressure) {
         due.append([place])
       } else if file.file.bytes < smallBytes {
         // Sizes within a factor of eight: a byte is then written again only a few times.
@@ -229,7 +255,7 @@ package struct MergePlanner {
   }
 
   /// Segments leave from the front only. So they are judged together, and stay as they are unless enough is to be gained.
-  private var dueSegments: [Int] {
+  private func dueSegments(under pressure: DiskSpace.Pressure) -> [Int] {
     var (all, waste, scattered): (UInt64, UInt64, UInt64) = (0, 0, 0)
     var (lastUseful, isOverdue) = (-1, false)
     for place in availableSegments {
@@ -246,7 +272,8 @@ package struct MergePlanner {
     }
     // Several at once give each partition a longer run.
     if scattered > (Self.segmentsAtOnce - 1) * limits.segmentBytes { waste += scattered }
-    return isOverdue || waste * Self.wasteShare >= all ? availableSegments.filter { $0 <= lastUseful } : []
+    guard isOverdue || Self.isWorthMerging(waste, of: all, under: pressure) else { return [] }
+    return availableSegments.filter { $0 <= lastUseful }
   }
 
   /// The partitions of a single topic are mostly read together.

@@ -14,7 +14,7 @@ struct MemberProblems {
   private var own: NodeReport? { self.answers.compactMap(\.known).first { $0.identity == self.member.identity } }
 
   var list: [String] {
-    [self.absence, self.silence, self.lag, self.moved, self.room].compactMap { $0 }
+    [self.absence, self.silence, self.lag, self.moved, self.room, self.leading].compactMap { $0 }
   }
 
   /// It does not answer here, or another node does in its place.
@@ -62,6 +62,12 @@ struct MemberProblems {
     guard let own, own.address != self.member.address else { return nil }
     return
       "\(self.name) says that it is reached at \(own.address), and the members look for it at \(self.member.address)"
+  }
+
+  /// No other member reports on the leader.
+  private var leading: String? {
+    guard let own, own.state == .leader, own.hasRoom, let problem = own.problem else { return nil }
+    return "\(self.name) leads, but \(problem)"
   }
 
   private var room: String? {

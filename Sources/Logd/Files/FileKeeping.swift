@@ -26,6 +26,8 @@ struct FileKeeping {
   private let written = Counter(label: "proglog_merge_written_bytes_total")
   private let failed = Counter(label: "proglog_merge_failures_total")
   private let fetched = Counter(label: "proglog_merged_fetched_bytes_total")
+  private let freeBytes = Gauge(label: "proglog_disk_free_bytes")
+  private let requiredBytes = Gauge(label: "proglog_disk_required_bytes")
 
   init(files: NodeFiles) { self.files = files }
 
@@ -36,7 +38,8 @@ struct FileKeeping {
       case .removeEntries(let end):
         failingSince = nil
         report(lacking: 0)
-        return files.replica.removeEntries(before: end)
+        files.replica.removeEntries(before: end)
+        return try await keepReserve(view.committed.state)
       case .fetch(let lacking):
         report(lacking: lacking.count)
         // Another one after each failure, so that one that is lost does not hold up the rest.
@@ -48,6 +51,7 @@ struct FileKeeping {
   private func keep(_ state: DerivedState) async throws -> FileKeeper.Chore {
     let before = files.keeper.report.point
     let chore = try await files.threads.runIfActive { [files] in
+      if state.manifest.pending != nil { try files.makeSpace(for: 0) }
       var pace = MergePace(files)
       return try files.keeper.keep(state) { try pace.read($0) }
     }
@@ -66,6 +70,22 @@ struct FileKeeping {
     return chore
   }
 
+  /// Takes the reserve once there is something to merge, and again when a shortage is over.
+  private func keepReserve(_ state: DerivedState) async throws {
+    let disk = files.disk
+    let space = DiskSpace(freeBytes: disk.free, totalBytes: disk.all, segmentBytes: files.segmentBytes)
+    freeBytes.record(space.freeBytes)
+    requiredBytes.record(space.requiredBytes)
+    guard space.pressure != .short, state.manifest.pending == nil, !state.topics.isUnused,
+      files.log.segmentCount > 1 || !state.manifest.files.isEmpty
+    else { return }
+    let wanted = space.reserveBytes(
+      largestFileBytes: state.manifest.files.lazy.map(\.bytes).max() ?? 0,
+      preallocationBytes: UInt64(files.log.configuration.preallocationBytes))
+    guard files.reserve.withBytes({ $0 != wanted }) else { return }
+    try await files.threads.runIfActive { [files] in try files.reserve.resize(to: wanted) }
+  }
+
   private func report(lacking: Int) {
     lackingCount.record(lacking)
     let lack = lacking == 0 ? nil : "it lacks \(lacking) of the merged files, and asks other members for them"
@@ -78,6 +98,7 @@ struct FileKeeping {
       try await files.threads.runIfActive { [files] in try files.keeper.removeObsolete(by: view.committed.state) }
       files.replica.removeEntries(before: view.committed.state.topics.neededFrom)
     }
+    try await files.threads.runIfActive { [files] in try files.makeSpace(for: file.bytes) }
     // The leader has enough to do, unless nobody else is known to be there.
     let others = (view.status.configuration?.members ?? []).filter { $0.peer.id != view.status.peer.id }
     func rank(_ member: Member) -> Int {
@@ -116,13 +137,15 @@ struct FileKeeping {
 private struct MergePace {
   /// Short enough for the pauses to fall between the syncs of the log.
   private static let stepBytes = 128 << 10
-  /// More than one step writes.
-  private static let leastFreeBytes: UInt64 = 2 << 20
+  /// On a nearly full disk a merge may take all but this share, which is half of what the plan leaves free.
+  private static let leastFreeShare: UInt64 = 16
   private static let counter = Counter(label: "proglog_merge_read_bytes_total")
 
   private let files: NodeFiles
   private var stepStart = ContinuousClock.now
   private var (total, inStep) = (0, 0)
+  /// The merge stops below this; nil before the first step.
+  private var leastFreeBytes: UInt64?
 
   init(_ files: NodeFiles) { self.files = files }
 
@@ -132,7 +155,11 @@ private struct MergePace {
     total += inStep
     Self.counter.increment(by: inStep)
     files.activity.withLock { [total] in $0 = "merging: \(total >> 20) MiB read" }
-    guard files.disk.free >= Self.leastFreeBytes else { throw LogError.noSpace(file: files.log.path) }
+    try files.makeSpace(for: 0)
+    let free = files.disk.free
+    let least = leastFreeBytes ?? min(DiskSpace.leastFreeBytes, free / Self.leastFreeShare)
+    leastFreeBytes = least
+    guard free >= least else { throw LogError.noSpace(file: files.log.path) }
     let due = stepStart + .seconds(inStep) / files.settings.rate
     repeat {
       guard !files.isStopping.load(ordering: .relaxed) else { throw CancellationError() }

@@ -14,8 +14,6 @@ struct MergeLeading {
   private static let busyInterval = Duration.seconds(1)
   /// How long a finished merge waits for slower members.
   private static let patience = Duration.seconds(10)
-  /// Room for merges: this many segments, or a quarter of a small disk.
-  private static let (reservedSegments, reservedShare): (UInt64, UInt64) = (5, 4)
 
   private let files: NodeFiles
   private var survey = LogSurvey()
@@ -38,7 +36,7 @@ struct MergeLeading {
     let sight = [
       raft.role.term.rawValue, raft.configuration?.index.rawValue ?? 0,
       first.committed.state.manifest.revision.rawValue,
-      UInt64(files.log.segmentCount), files.keeper.report.point.rawValue,
+      UInt64(files.log.segmentCount), files.keeper.report.point.rawValue, raft.hasRoom ? 1 : 0,
     ]
     guard sight != seen || due <= .now, let view = try await files.replica.confirmedFileView(), view.leads,
       let members = view.status.configuration
@@ -51,10 +49,10 @@ struct MergeLeading {
     // What a quorum has at least: one full disk or one wrong clock decides nothing.
     let fullest = voters.sorted { $0.freeBytes > $1.freeBytes }[members.quorum - 1]
     let now = Timestamp(microseconds: voters.map(\.time).sorted(by: >)[members.quorum - 1])
-    let isShort =
-      fullest.freeBytes < min(Self.reservedSegments * files.segmentBytes, fullest.diskBytes / Self.reservedShare)
+    let space = DiskSpace(freeBytes: fullest.freeBytes, totalBytes: fullest.diskBytes, segmentBytes: files.segmentBytes)
+    let isShort = space.pressure == .short
     let state = view.committed.state
-    files.replica.updateFiles { $0.isRoomReserved = isShort && !state.topics.isUnused }
+    files.replica.updateFiles { $0.shortage = isShort && !state.topics.isUnused ? space : nil }
     let copies = members.members.filter { reports[$0.peer]?.isCopy(of: state.manifest) == true }
     // What a full disk made this node remove early is in no file: the next plan moves the start past it.
     let awaitsFiles = !files.log.isContiguous && files.log.start.nextIndex <= state.topics.neededFrom
@@ -68,7 +66,7 @@ struct MergeLeading {
     if let point = state.manifest.pending {
       return try await judge(point, members.voters.compactMap { reports[$0] }, quorum: members.quorum, view)
     }
-    let isHeldBack = try await plan(view, freeBytes: fullest.freeBytes, now: now)
+    let isHeldBack = try await plan(view, space, now: now)
     let isBusy = isHeldBack || isShort || copies.count < members.members.count
     due =
       .now
@@ -112,17 +110,16 @@ struct MergeLeading {
   }
 
   /// - Returns: whether segments wait for a follower or the archive.
-  private mutating func plan(_ view: Replica.FileView, freeBytes: UInt64, now: Timestamp) async throws -> Bool {
+  private mutating func plan(_ view: Replica.FileView, _ space: DiskSpace, now: Timestamp) async throws -> Bool {
     var limits = MergePlanner.Limits(retention: files.configuration.retention, segmentBytes: files.segmentBytes)
-    // Producers go on writing meanwhile.
-    limits.roomBytes = cautiousUntil > .now ? 0 : freeBytes - min(freeBytes / 8, files.segmentBytes)
+    (limits.roomBytes, limits.pressure) = (cautiousUntil > .now ? 0 : space.mergeBytes, space.pressure)
     let followers = view.status.raft.followers.filter { $0.isActive && !$0.refusesEntries }.map {
       $0.match.advanced(by: 1)
     }
     // A new leader has yet to learn how far the archive is.
     let archive = files.settings.archiveURL == nil ? nil : (view.status.archive ?? ArchiveStatus()).wantedFrom
     limits.wantedFrom = (followers + [archive ?? limits.wantedFrom]).min() ?? limits.wantedFrom
-    if freeBytes < Self.reservedSegments * files.segmentBytes { limits.wantedFrom = LogIndex(.max) }
+    if !space.canHoldSegments { limits.wantedFrom = LogIndex(.max) }
     let (entries, live): ([RecordBatch], UInt64)
     (survey, entries, live) = try await files.threads.runIfActive { [files, survey, limits] in
       var survey = survey

@@ -19,6 +19,7 @@ final class NodeFiles: Service {
 
   let replica: Replica
   let keeper: FileKeeper
+  let reserve: MergeReserve
   var settings: FileSettings { configuration.files }
   let archiveLocation: S3Location?
   let configuration: NodeConfiguration
@@ -31,14 +32,26 @@ final class NodeFiles: Service {
   init(_ replica: Replica, _ configuration: NodeConfiguration, logger: Logger) throws {
     archiveLocation = try configuration.files.locateArchive()
     (self.replica, self.configuration, self.logger) = (replica, configuration, logger)
-    keeper = FileKeeper(replica.log)
+    (keeper, reserve) = (FileKeeper(replica.log), MergeReserve(in: replica.log))
   }
 
   var log: Log { replica.log }
   var segmentBytes: UInt64 { UInt64(log.configuration.maximumStoreBytes) }
 
-  /// Of the log's file system, in bytes.
+  /// Of the log's file system, in bytes. The reserve counts as free, for merges can have it.
   var disk: (free: UInt64, all: UInt64) {
+    reserve.withBytes { reserved in
+      let (free, all) = fileSystem
+      return (free + reserved, all)
+    }
+  }
+
+  /// Gives the reserve up unless the disk has space for that many bytes beside it. Blocks on the disk.
+  func makeSpace(for bytes: UInt64) throws(LogError) {
+    if fileSystem.free < bytes + segmentBytes + DiskSpace.leastFreeBytes { try reserve.resize(to: 0) }
+  }
+
+  private var fileSystem: (free: UInt64, all: UInt64) {
     var space = statvfs()
     guard statvfs(log.path, &space) == 0 else { return (0, 0) }
     return (UInt64(space.f_bavail) * UInt64(space.f_frsize), UInt64(space.f_blocks) * UInt64(space.f_frsize))
@@ -63,6 +76,8 @@ final class NodeFiles: Service {
       isStopping.store(true, ordering: .relaxed)
       tasks.cancelAll()
     }
+    // The next start removes it if this fails.
+    try? await threads.runIfActive { try self.reserve.resize(to: 0) }
     try await threads.shutdownGracefully()
   }
 

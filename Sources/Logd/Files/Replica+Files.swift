@@ -6,8 +6,8 @@ import Raft
 struct FileState {
   /// On a leader: what the members said last, itself among them.
   var reports: [Peer: FileReport] = [:]
-  /// On a leader: what is left of a quorum's disks is kept for merges, which free them.
-  var isRoomReserved = false
+  /// On a leader: what is left of a quorum's disks, while that is kept for merges, which free them.
+  var shortage: DiskSpace?
   /// What this node is fetching, as a clause; nil: nothing.
   var lack: String?
   var archive: ArchiveStatus?

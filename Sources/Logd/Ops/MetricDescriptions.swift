@@ -21,6 +21,9 @@ enum MetricDescriptions {
     .init("proglog_log_refusals_total", "Times the disk refused writes."),
     .init(
       "proglog_log_live_bytes", "Bytes of the batches that retention still keeps, as of the last time this node led."),
+    .init("proglog_disk_free_bytes", "Free bytes of the log's file system, with those reserved for merges."),
+    .init("proglog_disk_required_bytes", "Producers are refused when a quorum has fewer free bytes than this."),
+    .init("proglog_producers_refused", "1 on a leader while it refuses producers, by reason."),
     .init("proglog_merged_files", "Merged files in the manifest."),
     .init("proglog_merged_bytes", "Bytes of all merged files."),
     .init("proglog_merged_lacking_files", "Merged files that are missing or damaged on this node."),
@@ -51,7 +54,7 @@ enum MetricDescriptions {
     .init("proglog_raft_commit_index", "The last entry that this node knows to be committed."),
     .init("proglog_raft_applied_index", "The last entry that can be read here."),
     .init("proglog_raft_uncommitted_bytes", "Bytes proposed but not yet committed, on the leader."),
-    .init("proglog_raft_has_room", "0 while the disk accepts no writes."),
+    .init("proglog_raft_has_room", "0 while this node accepts no records for lack of disk space."),
     .init("proglog_raft_voters", "Members with a vote."),
     .init("proglog_raft_learners", "Members without a vote."),
     .init("proglog_raft_follower_lag_entries", "Entries a member lacks, as far as the leader knows."),

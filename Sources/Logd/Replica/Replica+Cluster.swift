@@ -9,7 +9,8 @@ extension Replica: ClusterControl {
     var status = NodeStatus(
       peer: peer, address: state.peers.address, clusterID: clusterID, raft: state.core.status, extent: extent,
       leaderless: state.cluster.leaderlessSince.map { Duration(NIODeadline.now() - $0) })
-    status.problem = loss(status.raft) ?? problem ?? state.files.lack
+    status.problem = loss(status.raft) ?? problem ?? producerRefusal?.description ?? state.files.lack
+    if state.files.shortage != nil { status.raft.hasRoom = false }
     status.archive = state.isLeader ? state.files.archive : nil
     // Operators of every release wait for a member that is not replicating.
     for (place, follower) in status.raft.followers.enumerated() where !isCopy(follower.peer) {
@@ -123,6 +124,7 @@ extension Replica: ClusterControl {
     sendWaitersAway()
     runDeliveries()
     reportRefusingMembers()
+    reportProducerRefusal()
     recordProgress()
     correctAddress()
     continueNewCluster()
@@ -131,8 +133,10 @@ extension Replica: ClusterControl {
   }
 
   private func recordProgress() {
+    var status = state.core.status
+    if state.files.shortage != nil { status.hasRoom = false }
     state.reports.progress.record(
-      state.core.status, applied: state.readable.end.lastIndex.rawValue, missing: state.readers.missing ?? 0)
+      status, applied: state.readable.end.lastIndex.rawValue, missing: state.readers.missing ?? 0)
   }
 
   /// Of a leader: each member once, for as long as it lasts.
@@ -171,7 +175,7 @@ extension Replica: ClusterControl {
   func roleChanged(to summary: RoleSummary) {
     let wasLeader = state.isLeader
     state.cluster.role = summary
-    (state.files.reports, state.files.isRoomReserved) = ([:], false)
+    (state.files.reports, state.files.shortage) = ([:], nil)
     state.cluster.leaderlessSince = summary.leader == nil ? state.cluster.leaderlessSince ?? .now() : nil
     if wasLeader {
       // Whether what waits will be committed is for another leader to say.

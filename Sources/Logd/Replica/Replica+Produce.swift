@@ -48,13 +48,14 @@ extension Replica {
   /// What is not proposed yet counts with what is: the core bounds the rest.
   func overload(adding bytes: Int) -> ProduceError? {
     let state = state
-    if state.files.isRoomReserved { return .refused(.noSpace(file: log.path)) }
+    if state.files.shortage != nil { return .refused(.noSpace(file: log.path)) }
     let notProposed =
       state.proposals.open.byteCount + state.topics.open.byteCount + state.proposals.turn.bytes
       + state.proposals.admittingBytes
     let queued = state.proposals.pending.bytes + notProposed
-    guard queued + bytes <= configuration.maximumUncommittedBytes else { return .overloaded(queuedBytes: queued) }
-    return nil
+    guard queued + bytes > configuration.maximumUncommittedBytes else { return nil }
+    state.reports.refusals.overload.refused()
+    return .overloaded(queuedBytes: queued)
   }
 
   package func admit(_ encoded: ByteBuffer, completion: @escaping (Result<ProducerBatch, ProduceError>) -> Void) {
@@ -193,6 +194,7 @@ extension Replica {
       case .overloaded(let bytes): .overloaded(queuedBytes: bytes)
       case .noRoom: .refused(state.disk.refusal ?? .noSpace(file: log.path))
       }
+    if case .overloaded = error { state.reports.refusals.overload.refused() }
     metrics.rejected.increment(by: turn.summaries.reduce(0) { $0 + Int64($1.records) })
     deliver {
       for completion in turn.summaries.flatMap(\.completions) { completion(.failure(error)) }

@@ -207,6 +207,7 @@ extension ReplicaState {
     var progress = ProgressMetrics()
     /// Members that answer this leader and take no entries.
     var refusing: Set<NodeID> = []
+    var refusals = RefusalState()
   }
 
   struct Shutdown {

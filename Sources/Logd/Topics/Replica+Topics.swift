@@ -129,7 +129,9 @@ extension Replica: TopicLog {
     case .fenced(let epoch): refuse(.producerFenced(epoch: UInt16(epoch)))
     case .tooOld(let next): refuse(.sequenceTooOld(sequence: UInt64(producer.sequence), next: UInt64(next)))
     case .gap(let expected): refuse(.sequenceGap(sequence: UInt64(producer.sequence), expected: UInt64(expected)))
-    case .full(let wait): refuse(.tooManyProducers(retryAfter: wait))
+    case .full(let wait):
+      state.reports.refusals.fullTable.refused()
+      refuse(.tooManyProducers(retryAfter: wait))
     }
   }
 
@@ -161,7 +163,12 @@ extension Replica: TopicLog {
   // MARK: Changing topics
 
   package func change(_ change: TopicChange, completion: @escaping (Result<Void, TopicChangeError>) -> Void) {
-    if let refusal = refusalToProduce { return completion(.failure(.notWritten(refusal))) }
+    switch (refusalToProduce, change) {
+    // These are the way out of a full disk, and the log keeps a reserve for them.
+    case (.refused(.noSpace)?, .delete), (.refused(.noSpace)?, .alter), (.refused(.noSpace)?, .moveStarts), (nil, _):
+      break
+    case (let refusal?, _): return completion(.failure(.notWritten(refusal)))
+    }
     // What came before it comes before it.
     proposeTurn()
     guard let ledger = state.ledger.state else { return completion(.failure(.notWritten(.notReady))) }

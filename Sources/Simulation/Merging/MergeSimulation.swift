@@ -42,6 +42,8 @@ package final class MergeSimulation {
 
   private init(seed: UInt64, transcript: Transcript?) {
     (random, store, self.transcript) = (SeededGenerator(seed: seed), SimulatedStore(seed: ~seed), transcript)
+    // Merging must keep its promises, and come to an end, however little a merge has to gain.
+    limits.pressure = [.ample, .low, .ample, .ample, .short][Int(seed % 5)]
   }
 
   package static func run(seed: UInt64, transcript: Transcript? = nil) async throws(SimulationFailure) -> Counts {

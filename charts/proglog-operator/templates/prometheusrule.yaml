@@ -109,6 +109,26 @@ spec:
             summary: {{ `The volume {{ $labels.persistentvolumeclaim }} of ProgLog {{ $labels.namespace }}/{{ $labels.name }} has {{ $value | humanizePercentage }} left.` | quote }}
             description: {{ `When it is full, the server takes no more records.` | quote }}
             runbook_url: {{ print $runbooks "#proglogdisknearlyfull" | quote }}
+        - alert: ProgLogDiskSpaceLow
+          expr: |
+            proglog_disk_free_bytes < 1.5 * proglog_disk_required_bytes
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: {{ `{{ $labels.namespace }}/{{ $labels.pod }} has {{ $value | humanize1024 }}B of disk space free: producers will soon be refused.` | quote }}
+            description: {{ `Delete a topic, lower a retention or enlarge the volumes.` | quote }}
+            runbook_url: {{ print $runbooks "#proglogdiskspacelow" | quote }}
+        - alert: ProgLogProducersRefused
+          expr: |
+            proglog_producers_refused == 1
+          for: 1m
+          labels:
+            severity: critical
+          annotations:
+            summary: {{ `The leader {{ $labels.namespace }}/{{ $labels.pod }} refuses producers: {{ $labels.reason }}.` | quote }}
+            description: {{ `logctl cluster status says why, and what to do.` | quote }}
+            runbook_url: {{ print $runbooks "#proglogproducersrefused" | quote }}
         - alert: ProgLogPlanBlocked
           expr: |
             proglog_operator_plan_blocked_seconds > 1800

@@ -1,0 +1,58 @@
+/// The free space of a member's disk, and what follows from it for producers and merges.
+package struct DiskSpace: Hashable, Sendable {
+  package enum Pressure: Hashable, Sendable {
+    case ample
+    /// Less than one and a half times ``requiredBytes`` is free.
+    case low
+    /// Less than ``requiredBytes`` is free, so producers are refused.
+    case short
+  }
+
+  /// One merge writes up to four segments' worth, and producers fill another before the leader looks again.
+  private static let requiredSegments: UInt64 = 5
+  /// However small the segments are, a merge needs ``overheadBytes``.
+  private static let leastRequiredBytes: UInt64 = 8 << 20
+  /// A small disk keeps no more than a quarter free.
+  private static let requiredShare: UInt64 = 4
+  /// A merge stops below this: it is more than it writes between two checks.
+  package static let leastFreeBytes: UInt64 = 2 << 20
+  /// ``leastFreeBytes``, the log's own reserve, and an index.
+  private static let overheadBytes = leastFreeBytes + (2 << 20)
+
+  /// With the ``MergeReserve``.
+  package var freeBytes: UInt64
+  private let totalBytes: UInt64
+  private let segmentBytes: UInt64
+
+  package init(freeBytes: UInt64, totalBytes: UInt64, segmentBytes: UInt64) {
+    (self.freeBytes, self.totalBytes, self.segmentBytes) = (freeBytes, totalBytes, segmentBytes)
+  }
+
+  /// What stays free for merges, since only they can free more.
+  package var requiredBytes: UInt64 {
+    min(max(Self.requiredSegments * segmentBytes, Self.leastRequiredBytes), totalBytes / Self.requiredShare)
+  }
+
+  package var pressure: Pressure {
+    freeBytes < requiredBytes ? .short : freeBytes < requiredBytes + requiredBytes / 2 ? .low : .ample
+  }
+
+  /// Whether segments may stay for a slow follower or the archive.
+  package var canHoldSegments: Bool { freeBytes >= Self.requiredSegments * segmentBytes && pressure != .short }
+
+  /// What one merge may write. Producers go on writing meanwhile.
+  package var mergeBytes: UInt64 { freeBytes - min(freeBytes / 8, segmentBytes) }
+
+  /// The size of a ``MergeReserve`` with which one segment can be merged, or a file of which a quarter can go; 0 if the disk is too
+  /// small for one.
+  ///
+  /// - Parameter preallocationBytes: what the log takes at once when there is space again.
+  package func reserveBytes(largestFileBytes: UInt64, preallocationBytes: UInt64) -> UInt64 {
+    let output = max(segmentBytes, largestFileBytes - largestFileBytes / 4)
+    // A quarter more, for the directory of the file and for what `mergeBytes` holds back.
+    let wanted = output + output / 4 + min(preallocationBytes, segmentBytes) + Self.overheadBytes
+    // The leader must refuse producers well before the file system does.
+    let largest = requiredBytes / 3 * 2
+    return largest < segmentBytes + Self.leastFreeBytes ? 0 : min(wanted, largest)
+  }
+}

@@ -1,0 +1,65 @@
+import CommitLog
+
+/// A lasting state in which a leader refuses producers.
+enum ProducerRefusal: Hashable, Sendable, CustomStringConvertible {
+  /// The leader's own disk takes no records.
+  case diskFull
+  /// What is left on a quorum's disks is kept for merges.
+  case diskSpaceLow(DiskSpace)
+  case overloaded
+  case tooManyProducers
+
+  static let labels = ["disk_full", "disk_space_low", "overloaded", "too_many_producers"]
+
+  /// In the metric and the log.
+  var label: String {
+    switch self {
+    case .diskFull: "disk_full"
+    case .diskSpaceLow: "disk_space_low"
+    case .overloaded: "overloaded"
+    case .tooManyProducers: "too_many_producers"
+    }
+  }
+
+  var description: String {
+    let remedy = "delete a topic, lower a retention or enlarge the volumes"
+    return switch self {
+    case .diskFull: "producers are refused because the leader's disk takes no records; \(remedy)"
+    case .diskSpaceLow(let space):
+      "producers are refused because a quorum has only \(space.freeBytes >> 20) MiB of disk space free, and "
+        + "\(space.requiredBytes >> 20) MiB must stay free for merges; \(remedy)"
+    case .overloaded:
+      "producers are refused because they send more than a quorum commits; check the members' disks and network, or "
+        + "send less"
+    case .tooManyProducers:
+      "new idempotent producers are refused because the cluster remembers as many as it can; reuse producers instead "
+        + "of creating one for each record"
+    }
+  }
+}
+
+/// Tells a lasting state from single refusals, which clients get over by retrying. A value; time is counted in ticks of a second.
+struct RefusalStreak {
+  /// Refusals must go on for this many ticks.
+  private let lasting: Int
+  /// This many ticks without one end the streak.
+  private let quiet: Int
+  private var now = 0
+  private var streak: ClosedRange<Int>?
+
+  /// Bursts are normal, and clients retry within seconds.
+  static let overload = RefusalStreak(lasting: 30, quiet: 10)
+  /// The first refusal shows that the table is full, and clients are told to wait long.
+  static let fullTable = RefusalStreak(lasting: 1, quiet: 120)
+
+  private init(lasting: Int, quiet: Int) { (self.lasting, self.quiet) = (lasting, quiet) }
+
+  var isLasting: Bool { streak?.count ?? 0 >= lasting }
+
+  mutating func refused() { streak = (streak?.lowerBound ?? now)...now }
+
+  mutating func tick() {
+    now += 1
+    if let last = streak?.upperBound, now - last > quiet { streak = nil }
+  }
+}

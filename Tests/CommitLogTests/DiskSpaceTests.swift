@@ -1,0 +1,38 @@
+import Testing
+
+@testable import CommitLog
+
+@Suite struct DiskSpaceTests {
+  private func space(free: UInt64, of total: UInt64) -> DiskSpace {
+    DiskSpace(freeBytes: free << 20, totalBytes: total << 20, segmentBytes: 64 << 20)
+  }
+
+  @Test func `Five segments stay free, or a quarter of a small disk`() {
+    #expect([480, 479, 320, 319].map { space(free: $0, of: 1400).pressure } == [.ample, .low, .low, .short])
+    #expect([384, 383, 256, 255].map { space(free: $0, of: 1024).pressure } == [.ample, .low, .low, .short])
+  }
+
+  @Test func `The reserve alone lets a merge write a segment, or three quarters of a file`() {
+    func reserve(of total: UInt64, largestFile: UInt64 = 0) -> UInt64 {
+      space(free: total, of: total).reserveBytes(largestFileBytes: largestFile << 20, preallocationBytes: 8 << 20) >> 20
+    }
+    #expect([reserve(of: 1024), reserve(of: 10_000, largestFile: 256), reserve(of: 300)] == [92, 213, 0])
+    // The log takes its own reserve and its preallocation first.
+    #expect(space(free: reserve(of: 1024) - 9, of: 1024).mergeBytes >= 64 << 20)
+    #expect(space(free: reserve(of: 10_000, largestFile: 200) - 9, of: 10_000).mergeBytes >= 150 << 20)
+  }
+
+  @Test func `A reserve that a crash has left is removed when the log is opened`() throws {
+    let directory = try TemporaryDirectory()
+    func isThere() -> Bool { DiskFileSystem().hasFile("\(directory.path)/merge-reserve.new") }
+    let log = try Log(directory: directory.path)
+    let reserve = MergeReserve(in: log)
+    for bytes in [8192, 0, 4096] as [UInt64] {
+      try reserve.resize(to: bytes)
+      #expect(reserve.withBytes { $0 } == bytes && isThere() == (bytes > 0))
+    }
+    try log.close()
+    try Log(directory: directory.path).close()
+    #expect(!isThere())
+  }
+}
