@@ -1,4 +1,5 @@
 import ArgumentParser
+import FoundationEssentials
 @_spi(Topics) import ProgLogClient
 
 /// Creates one.
@@ -41,6 +42,7 @@ struct TopicsCreateCommand: AsyncParsableCommand {
           cleanup: self.cleanup.over(TopicCleanup()), at: seed)
       }
       try Console.say(topic.sentence)
+      SettingsChange.unusedSettings(of: topic).forEach(Console.complain)
     }
   }
 }
@@ -52,6 +54,9 @@ struct TopicsAlterCommand: AsyncParsableCommand {
     discussion: """
       Records stay in their partition. After partitions were added, new records of a key may go to another partition \
       than its earlier ones, so the order of that key's records is lost at that point.
+
+      If the new settings delete records that the present ones keep, it says how many. On a terminal it then asks you \
+      to type the topic's name, unless you give --yes; in a script it goes on.
 
       Examples:
         logctl topics alter orders --partitions 12
@@ -65,6 +70,9 @@ struct TopicsAlterCommand: AsyncParsableCommand {
   @Option(help: ArgumentHelp("How many partitions it is to have; more than now.", valueName: "count"))
   var partitions: UInt32?
 
+  @Flag(help: "Do not ask, even if records will be deleted.")
+  var yes = false
+
   @OptionGroup var retention: RetentionOptions
   @OptionGroup(title: "Compaction Options") var cleanup: CleanupOptions
   @OptionGroup var connection: ConnectionOptions
@@ -77,9 +85,14 @@ struct TopicsAlterCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    try await self.connection.withLeader { leader in
+    try await self.connection.withServers { servers in
+      let leader = self.connection.leader(among: servers)
+      if let topic = try await leader({ try await $0.topics([self.name], at: $1) }).first {
+        try await Self.confirm(
+          await self.losses(of: topic, servers), of: topic.name, by: self.yes ? nil : Confirmation())
+      }
       let topic = try await leader { client, seed in
-        // The request replaces all settings.
+        // The request replaces all settings, and they may have changed while the question was open.
         let present = try await client.topics([self.name], at: seed).first
         return try await client.alterTopic(
           self.name, partitions: self.partitions.map { Int($0) },
@@ -87,8 +100,35 @@ struct TopicsAlterCommand: AsyncParsableCommand {
           cleanup: present.flatMap { self.cleanup.over($0.cleanup) }, at: seed)
       }
       try Console.say(topic.sentence)
+      SettingsChange.unusedSettings(of: topic).forEach(Console.complain)
       if let owner = topic.owner { Console.complain("\(owner) manages this topic and may undo the change") }
     }
+  }
+
+  /// Says what will go, and asks if a person is there.
+  ///
+  /// - Parameter confirmation: nil: it does not ask.
+  static func confirm(_ losses: [String], of name: String, by confirmation: Confirmation?) async throws {
+    losses.forEach(Console.complain)
+    guard !losses.isEmpty, let confirmation, confirmation.isTerminal else { return }
+    try await confirmation.ask(before: "change topic \(name)", word: name)
+  }
+
+  private func losses(of topic: TopicDescription, _ servers: ServerAccess) async -> [String] {
+    let change = SettingsChange(
+      of: topic, to: self.retention.over(topic.retention), self.cleanup.cleanup ?? topic.cleanup.policy)
+    guard let age = change.shorterAge, topic.recordCount > 0 else { return change.losses(youngFrom: nil) }
+    let time = Date(timeIntervalSince1970: max(0, Date.now.timeIntervalSince1970 - age / .seconds(1)))
+    // The right to change a topic does not include the right to read it; the sentence then has no number.
+    let offsets = try? await ProgLogClient.withClient(self.connection.configuration(servers)) { client in
+      var offsets: [UInt64] = []
+      for (number, partition) in topic.partitions.enumerated() {
+        offsets.append(
+          partition.offsets.isEmpty ? 0 : try await client.offset(at: time, topic: topic.name, partition: number))
+      }
+      return offsets
+    }
+    return change.losses(youngFrom: offsets)
   }
 }
 
@@ -143,9 +183,10 @@ extension TopicDescription {
 extension ConnectionOptions {
   /// Runs `body` with the calls that only the leader answers.
   func withLeader(_ body: (LeaderCall) async throws -> Void) async throws {
-    try await self.withServers { servers in
-      try await body(
-        LeaderCall(seeds: servers.seeds, timeout: .seconds(self.timeout), security: servers.security))
-    }
+    try await self.withServers { servers in try await body(self.leader(among: servers)) }
+  }
+
+  fileprivate func leader(among servers: ServerAccess) -> LeaderCall {
+    LeaderCall(seeds: servers.seeds, timeout: .seconds(self.timeout), security: servers.security)
   }
 }
