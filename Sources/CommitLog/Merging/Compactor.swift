@@ -21,24 +21,46 @@ struct Compactor {
     }
   }
 
+  private let start: Offset
   /// Behind the last batch whose keys are known.
   private(set) var end: Offset
-  private let tombstoneEnd: Offset
+  private var tombstoneEnd = Offset(0)
   private var newest: [Digest: Offset] = [:]
-  /// nil until a transaction is met.
-  private var aborts: Aborts?
+  private var aborts = Aborts()
+
+  var keyCount: Int { newest.count }
 
   init(_ compaction: MergeJob.Compaction, from start: Offset, maximumKeys: Int, read: Read) throws {
-    end = start
+    (self.start, end) = (start, start)
+    try readKeys(for: compaction, maximumKeys: maximumKeys, read)
+  }
+
+  /// Goes on from what an earlier merge has read. Keys from before `start` do no harm, for no record of this merge has a
+  /// successor there.
+  ///
+  /// - Returns: whether it now decides as a new one would. It does not once the table is full, which a new one would be elsewhere.
+  mutating func resume(
+    _ compaction: MergeJob.Compaction, from start: Offset, maximumKeys: Int, read: Read
+  ) throws -> Bool {
+    guard self.start <= start, start <= end, end <= compaction.end else { return false }
+    try readKeys(for: compaction, maximumKeys: maximumKeys, read)
+    return keyCount < maximumKeys
+  }
+
+  private mutating func readKeys(for compaction: MergeJob.Compaction, maximumKeys: Int, _ read: Read) throws {
     tombstoneEnd = PlantedMergeFault.tombstonesGoAtOnce.isPlanted ? compaction.end : compaction.tombstoneEnd
+    let start = end
     var batches: ArraySlice<TopicBatch> = []
+    var knowsAborts = false
     while end < compaction.end, newest.count < max(1, maximumKeys) {
       if batches.isEmpty { batches = try read(end)[...] }
       guard let batch = batches.popFirst() else { throw LogError.notFetchedYet }
       end = min(batch.nextOffset, compaction.end)
       guard batch.baseOffset < end, !batch.isControl else { continue }
-      if batch.isTransactional, aborts == nil {
-        aborts = try Self.aborts(in: max(start, batch.baseOffset)..<compaction.end, read)
+      if batch.isTransactional, !knowsAborts {
+        let found = try Self.aborts(in: max(start, batch.baseOffset)..<compaction.end, read)
+        aborts.ranges.merge(found.ranges, uniquingKeysWith: +)
+        knowsAborts = true
       }
       guard !isAborted(batch) else { continue }
       try batch.recordPayload().forEachRecord { frame, bytes in
@@ -68,7 +90,7 @@ struct Compactor {
 
   func isAborted(_ batch: TopicBatch) -> Bool {
     guard batch.isTransactional, let producer = batch.producer?.id else { return false }
-    return aborts?.contains(batch.baseOffset, of: producer) ?? false
+    return aborts.contains(batch.baseOffset, of: producer)
   }
 
   /// A reader that has seen aborted records needs their marker as long as one that has seen a value needs its tombstone.

@@ -21,6 +21,7 @@ package final class FileKeeper: Sendable {
 
   private let log: Log
   private let state = Mutex(State())
+  private let keys = Mutex(KeyCache())
 
   package init(_ log: Log) { self.log = log }
 
@@ -61,6 +62,9 @@ package final class FileKeeper: Sendable {
     state.withLock { $0.tidied = committed.manifest.revision }
   }
 
+  /// Frees the memory that compaction holds from one merge to the next.
+  package func forgetKeys() { keys.withLock { $0 = KeyCache() } }
+
   private func follow(_ committed: DerivedState) throws(LogError) {
     let catalog = log.merged.catalog
     if catalog.files != committed.manifest.files || catalog.end != committed.topics.neededFrom
@@ -76,7 +80,15 @@ package final class FileKeeper: Sendable {
   private func merge(_ point: MergePoint, _ manifest: Manifest, _ pace: @escaping (Int) throws -> Void) {
     var merger = Merger(point, files: manifest.filesAtPoint, in: log, pace: pace)
     let outcome: FileReport.Outcome
-    do { outcome = .made(try merger.run()) } catch { outcome = .failed("\(error)") }
+    // Moved out: held twice, a table would be copied when it grows. A failure drops it.
+    var cache = keys.withLock { keys in
+      defer { keys = KeyCache() }
+      return keys
+    }
+    do {
+      outcome = .made(try merger.run(keys: &cache))
+      keys.withLock { [cache] in $0 = cache }
+    } catch { outcome = .failed("\(error)") }
     state.withLock { ($0.report.point, $0.report.outcome, $0.tidied) = (point.index, outcome, nil) }
   }
 }

@@ -32,7 +32,9 @@ struct Merger {
     catalog = log.merged.catalog(of: files, end: point.job.entries.lowerBound)
   }
 
-  mutating func run() throws -> [MergedFile] {
+  mutating func run(keys: inout KeyCache) throws -> [MergedFile] {
+    keys.begin(point, files: catalog.files)
+    let maximumKeys = Int(point.job.maximumKeys)
     let inputs = Dictionary(grouping: try fileInputs() + rawInputs(), by: \.run.partition)
     let order = point.partitions.sorted {
       ($0.value.retentionClass.rawValue, $0.key) < ($1.value.retentionClass.rawValue, $1.key)
@@ -44,13 +46,17 @@ struct Merger {
       }.sorted { $0.run.offsets.lowerBound < $1.run.offsets.lowerBound }
       guard let dirtyStart = live.map(\.run.cleanedThrough).min() else { continue }
       let compactor = try point.job.compactions[number].map { compaction in
-        try Compactor(compaction, from: dirtyStart, maximumKeys: Int(point.job.maximumKeys)) { offset in
+        try keys.compactor(of: number, compaction, from: dirtyStart, maximumKeys: maximumKeys) { offset in
           let batches = try log.read(number, from: offset, maximumBytes: StoreCursor.scanWindow, in: catalog)
           try pace(batches.reduce(0) { $0 + $1.byteCount })
           return batches
         }
       }
       for input in live { try copy(input, compactor, in: partition.retentionClass, to: &writer) }
+      // In place of a missing file, segments may have given records that are gone by now.
+      if let compactor, catalog.missing.isEmpty, live.allSatisfy({ $0.run.offsets.upperBound < compactor.end }) {
+        keys.keep(compactor, of: number, maximumKeys: maximumKeys)
+      }
     }
     return try writer.finish()
   }

@@ -14,12 +14,15 @@ struct FileKeeping {
   private static let patience = Duration.seconds(60)
   /// Of one part of a file.
   private static let fetchTimeout = Duration.seconds(30)
+  /// The merges of a backlog follow each other at once, and those of a busy topic within minutes.
+  private static let keyLifetime = Duration.seconds(600)
 
   struct Unfetched: Error, CustomStringConvertible { var description: String }
 
   private let files: NodeFiles
   private var failingSince: ContinuousClock.Instant?
   private var failures = 0
+  private var lastMerge = ContinuousClock.now
   private let count = Gauge(label: "proglog_merged_files")
   private let bytes = Gauge(label: "proglog_merged_bytes")
   private let lackingCount = Gauge(label: "proglog_merged_lacking_files")
@@ -48,7 +51,7 @@ struct FileKeeping {
     }
   }
 
-  private func keep(_ state: DerivedState) async throws -> FileKeeper.Chore {
+  private mutating func keep(_ state: DerivedState) async throws -> FileKeeper.Chore {
     let before = files.keeper.report.point
     let chore = try await files.threads.runIfActive { [files] in
       if state.manifest.pending != nil { try files.makeSpace(for: 0) }
@@ -59,7 +62,11 @@ struct FileKeeping {
     count.record(state.manifest.files.count)
     bytes.record(state.manifest.bytes)
     let report = files.keeper.report
-    guard report.point != before else { return chore }
+    guard report.point != before else {
+      if .now - lastMerge > Self.keyLifetime { files.keeper.forgetKeys() }
+      return chore
+    }
+    lastMerge = .now
     switch report.outcome {
     case .made(let made): written.increment(by: made.reduce(0) { $0 + $1.bytes })
     case .failed(let why):
