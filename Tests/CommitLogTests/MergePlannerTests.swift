@@ -16,11 +16,12 @@ import Testing
     return settings
   }
 
+  private static let limits = MergePlanner.Limits(retention: RetentionPolicy(), segmentBytes: 1000)
+
+  private func time(_ days: Double) -> Timestamp { Timestamp(milliseconds: Int64(days * Double(Self.day))) }
+
   /// - Parameter topics: each with the bytes that it has in a segment.
-  private func plan(
-    _ topics: [(TopicSettings, UInt64)], _ change: (inout MergePlanner.Limits) -> Void = { _ in }
-  ) throws -> String {
-    func time(_ days: Double) -> Timestamp { Timestamp(milliseconds: Int64(days * Double(Self.day))) }
+  private func survey(_ topics: [(TopicSettings, UInt64)]) throws -> LogSurvey {
     var survey = LogSurvey()
     for (number, (settings, _)) in zip(UInt64(1)..., topics) {
       survey.state.apply(
@@ -33,17 +34,21 @@ import Testing
     survey.state.apply(.moveStarts(log: Offset(0), index: LogIndex(1), partitions: [:]))
     survey.segments = (0..<5 as Range<UInt64>).map { day in
       let (times, offsets) = (time(Double(day))...time(Double(day) + 0.4), Offset(10 * day)..<Offset(10 * day + 10))
-      let runs = zip(UInt32(1)..., topics).map {
-        Run(
-          partition: PartitionNumber($0), offsets: offsets, times: times, bytes: $1.1,
-          cleanedThrough: offsets.lowerBound)
+      let shares = zip(UInt32(1)..., topics).map {
+        LogSurvey.Share(partition: PartitionNumber($0), bytes: UInt32($1.1), offsets: offsets)
       }
       return LogSurvey.Segment(
-        entries: LogIndex(1 + 10 * day)..<LogIndex(11 + 10 * day), bytes: 1000, times: times, runs: runs)
+        entries: LogIndex(1 + 10 * day)..<LogIndex(11 + 10 * day), bytes: 1000, times: times, shares: shares)
     }
-    var limits = MergePlanner.Limits(retention: RetentionPolicy(), segmentBytes: 1000)
+    return survey
+  }
+
+  private func plan(
+    _ topics: [(TopicSettings, UInt64)], _ change: (inout MergePlanner.Limits) -> Void = { _ in }
+  ) throws -> String {
+    var limits = Self.limits
     change(&limits)
-    return MergePlanner(survey, limits, now: time(4.5)).entries.map { entry in
+    return MergePlanner(try survey(topics), limits, now: time(4.5)).entries.map { entry in
       if case .moveStarts(_, let index, let starts)? = entry.topicChange {
         return
           "starts \(starts.sorted { $0.key < $1.key }.map { "t\($0):\($1)" }.joined(separator: " ")), needed \(index)"
@@ -105,6 +110,18 @@ import Testing
     #expect(
       try plan([(Self.compacted { $0.maximumLagMilliseconds = 1 }, 1), (Self.forever, 900)])
         == "endSegment; merge 1..<41, compact t1 before 40")
+  }
+
+  @Test func `Planning pauses until records reach an age, but not while a merge waits for space`() throws {
+    let aging = try survey([(TopicSettings(retentionMilliseconds: 5 * Self.day), 900)])
+    let pause = try #require(MergePlanner(aging, Self.limits, now: time(5.39)).pause)
+    var limits = Self.limits
+    limits.roomBytes = 0
+    #expect([5.38, 5.395, 5.401].map { pause.holds(under: limits, now: time($0)) } == [false, true, false])
+    let waiting = MergePlanner(try survey([(Self.compacted(), 900)]), limits, now: time(4.5))
+    #expect(waiting.entries.isEmpty && waiting.pause == nil)
+    limits.pressure = .short
+    #expect(!pause.holds(under: limits, now: time(5.395)))
   }
 
   @Test func `Many topics are sorted though nothing goes`() throws {

@@ -4,7 +4,23 @@ package struct LogSurvey: Sendable {
     var entries: Range<LogIndex>
     var bytes: UInt64
     var times: ClosedRange<Timestamp>
-    var runs: [Run]
+    /// In the order of their partitions.
+    var shares: [Share]
+
+    var recordBytes: UInt64 { shares.reduce(0) { $0 + UInt64($1.bytes) } }
+
+    func run(of share: Share) -> Run {
+      Run(
+        partition: share.partition, offsets: share.offsets, times: times, bytes: UInt64(share.bytes),
+        cleanedThrough: share.offsets.lowerBound)
+    }
+  }
+
+  /// What a segment has of one partition. A third the size of a ``Run``, for there is one for each partition in each segment.
+  struct Share: Sendable {
+    var partition: PartitionNumber
+    var bytes: UInt32
+    var offsets: Range<Offset>
   }
 
   struct File: Sendable {
@@ -40,7 +56,7 @@ package struct LogSurvey: Sendable {
     if !isWhole { isWhole = try log.checkpoint(of: all[0]).topics.isUnused }
     guard summaries.map(\.start).starts(with: all.map(\.base)), isWhole
     else { throw .elsewhere(why: "its segments do not begin with entry \(needed)") }
-    let known = Dictionary(segments.dropLast().map { ($0.entries, $0.runs) }) { $1 }
+    let known = Dictionary(segments.dropLast().map { ($0.entries, $0.shares) }) { $1 }
     var found: [Segment] = []
     for (place, segment) in all.enumerated() where segment.base.nextIndex <= end.nextIndex {
       let next = all.dropFirst(place + 1).first.flatMap { $0.base.nextIndex <= end.nextIndex ? $0 : nil }
@@ -51,13 +67,12 @@ package struct LogSurvey: Sendable {
       let before = segment.header.maximumAppendTime
       let first = max(try segment.firstAppendTime() ?? last, before <= last ? before : Timestamp(microseconds: .min))
       var summary = Segment(
-        entries: entries, bytes: summaries[place].bytes, times: min(first, last)...last, runs: known[entries] ?? [])
+        entries: entries, bytes: summaries[place].bytes, times: min(first, last)...last, shares: known[entries] ?? [])
       if known[entries] == nil {
-        summary.addRuns(
+        summary.addShares(
           from: try log.checkpoint(of: segment), to: try next.map(log.checkpoint) ?? committed,
           log: segment.base.nextOffset..<(next?.base ?? end).nextOffset)
       }
-      for run in summary.runs.indices { summary.runs[run].times = summary.times }
       found.append(summary)
     }
     let lacking = Set(log.merged.lacking)
@@ -69,7 +84,7 @@ package struct LogSurvey: Sendable {
 }
 
 extension LogSurvey.Segment {
-  fileprivate mutating func addRuns(from before: DerivedState, to after: DerivedState, log: Range<Offset>) {
+  fileprivate mutating func addShares(from before: DerivedState, to after: DerivedState, log: Range<Offset>) {
     // Before topics, all of a segment is of `log`. A server's committed state may lag in this count, which the tail's size bounds.
     add(
       .log, log,
@@ -81,13 +96,13 @@ extension LogSurvey.Segment {
         partition.number, (earlier?.nextOffset ?? Offset(0))..<partition.nextOffset,
         partition.bytes &- (earlier?.bytes ?? 0))
     }
+    // Without the spare capacity that appending has left.
+    shares = shares.map(\.self)
   }
 
   private mutating func add(_ partition: PartitionNumber, _ offsets: Range<Offset>, _ bytes: UInt64) {
     guard !offsets.isEmpty else { return }
-    runs.append(
-      Run(
-        partition: partition, offsets: offsets, times: times, bytes: max(1, bytes), cleanedThrough: offsets.lowerBound))
+    shares.append(LogSurvey.Share(partition: partition, bytes: max(1, UInt32(clamping: bytes)), offsets: offsets))
   }
 }
 

@@ -1,6 +1,6 @@
 /// What a leader proposes next so that space comes back: new starts, a merge, or the end of a segment. A value without I/O.
 package struct MergePlanner {
-  package struct Limits: Sendable {
+  package struct Limits: Equatable, Sendable {
     package var retention: RetentionPolicy
     package var segmentBytes: UInt64
     /// What a merge may write, by the fullest member.
@@ -17,6 +17,21 @@ package struct MergePlanner {
     }
   }
 
+  /// A time in which planning again would find nothing to do, unless the log changes.
+  package struct Pause: Sendable {
+    fileprivate var limits: Limits
+    fileprivate var period: Range<Timestamp>
+
+    package func holds(under limits: Limits, now: Timestamp) -> Bool {
+      var limits = limits
+      // No merge waits for space, so it does not matter how much there is.
+      limits.roomBytes = self.limits.roomBytes
+      return limits == self.limits && period.contains(now)
+    }
+  }
+
+  /// The times of segments from a clock that was ahead change without an entry.
+  private static let longestPause = Duration.seconds(3600)
   /// Bytes are written again once a quarter of them can go. With the room of one merge, that keeps a disk within one and a half
   /// times what is alive.
   private static let wasteShare: UInt64 = 4
@@ -44,9 +59,16 @@ package struct MergePlanner {
   }
 
   private let survey: LogSurvey
-  private let limits: Limits
+  private var limits: Limits
   private let now: Timestamp
-  private var histories: [PartitionNumber: PartitionHistory] = [:]
+  /// Of the records between the starts and ends of all partitions.
+  package private(set) var liveBytes: UInt64 = 0
+  /// Of `log`, and of the partitions whose start moves.
+  private var newStarts: [PartitionNumber: Offset] = [:]
+  /// The first sealed segment that has records behind those starts.
+  private var firstNeeded = Int.max
+  private var isTailDue = false
+  private var marks: [PartitionNumber: CleanMark] = [:]
   private var compactions: [PartitionNumber: MergeJob.Compaction] = [:]
   private var tallies: [PartitionHistory.Source: Tally] = [:]
 
@@ -55,18 +77,16 @@ package struct MergePlanner {
 
   package init(_ survey: LogSurvey, _ limits: Limits, now: Timestamp) {
     (self.survey, self.limits, self.now) = (survey, limits, now)
-    collectHistories()
-    for (number, history) in histories { tally(history, of: number) }
+    let crowdedOut = crowdedOut
+    for (number, history) in PartitionHistories(survey) {
+      tally(history, of: number)
+      retain(history, of: number, crowdedOut: crowdedOut)
+    }
   }
 
   /// The entries to propose, in order.
   package var entries: [RecordBatch] {
     let starts = starts
-    let marks = histories.reduce(into: [PartitionNumber: CleanMark]()) { marks, entry in
-      if compactions[entry.key] != nil {
-        marks[entry.key] = entry.value.nextMark(after: manifest.marks[entry.key], now: now)
-      }
-    }
     // First, for any entry before it would make the segment young again.
     var entries: [RecordBatch] = isTailDue || isTailWasteful ? [.mergeChange(.endSegment, timestamp: now)] : []
     // A merge is planned by the starts that come before it.
@@ -83,37 +103,27 @@ package struct MergePlanner {
     return entries + changes.compactMap { change in change.map { .mergeChange($0, timestamp: now) } }
   }
 
-  /// Of the records between the starts and ends of all partitions.
-  package var liveBytes: UInt64 { histories.values.reduce(0) { $0 + $1.bytes } }
+  /// nil: there is something to do, or would be with more space. Planning takes time for each partition in each segment, which an
+  /// idle cluster should not spend.
+  package var pause: Pause? {
+    var unhindered = self
+    unhindered.limits.roomBytes = .max
+    guard unhindered.entries.isEmpty else { return nil }
+    let end = PartitionHistories(survey).reduce(now.advanced(by: Self.longestPause)) { end, next in
+      min(end, next.history.nextDeadline(by: limits.retention, mark: manifest.marks[next.number], now: now) ?? end)
+    }
+    return Pause(limits: limits, period: now..<end)
+  }
 
   // MARK: What there is
 
-  private mutating func collectHistories() {
-    let logStart = max(survey.state.retainedFrom, survey.firstLogOffset)
-    histories[.log] = PartitionHistory(TopicSettings(), start: logStart)
-    for partition in topics.partitions where partition.startOffset < partition.nextOffset {
-      histories[partition.number] = topics.topic(of: partition.number).map {
-        PartitionHistory($0.settings, start: partition.startOffset)
-      }
-    }
-    let merged = survey.files.enumerated().flatMap { place, file in file.runs.map { (run: $0, place: place) } }
-    for (run, place) in merged.sorted(by: { $0.run.offsets.lowerBound < $1.run.offsets.lowerBound }) {
-      if histories[run.partition] == nil, PlantedMergeFault.deletedTopicStays.isPlanted {
-        histories[run.partition] = PartitionHistory(TopicSettings(), start: Offset(0))
-      }
-      histories[run.partition]?.append(run, in: .file(place), isSound: !survey.files[place].isDamaged)
-    }
-    for (place, segment) in survey.segments.enumerated() {
-      let source: PartitionHistory.Source = place == survey.segments.count - 1 ? .tail : .segment(place)
-      for run in segment.runs { histories[run.partition]?.append(run, in: source, isSound: true) }
-    }
-  }
-
   private mutating func tally(_ history: PartitionHistory, of number: PartitionNumber) {
+    liveBytes += history.bytes
     if history.settings.needsKeys, history.isWhole, let partition = topics.partition(number) {
       compactions[number] = MergeJob.Compaction(
         end: history.cleanableEnd(stableEnd: survey.state.transactions.stableEnd(of: partition), now: now),
         tombstoneEnd: history.tombstoneEnd(by: manifest.marks[number], now: now))
+      marks[number] = history.nextMark(after: manifest.marks[number], now: now)
     }
     for (run, source) in history.runs {
       tallies[source, default: Tally()].live += run.bytes
@@ -137,18 +147,19 @@ package struct MergePlanner {
 
   // MARK: Retention
 
-  private var starts: TopicChange {
-    let crowdedOut = crowdedOut
-    var starts: [PartitionNumber: Offset] = [:]
-    var firstNeeded = survey.segments.count
-    for (number, history) in histories {
-      let expiries = [history.expiry(by: limits.retention, now: now), history.settings.followsCluster ? crowdedOut : nil]
-      let start = history.start(expiry: expiries.compactMap(\.self).max())
-      if start > history.start || number == .log { starts[number] = start }
-      for case (let run, .segment(let place)) in history.runs where run.offsets.upperBound > start {
-        firstNeeded = min(firstNeeded, place)
-      }
+  private mutating func retain(_ history: PartitionHistory, of number: PartitionNumber, crowdedOut: Timestamp?) {
+    let expiries = [history.expiry(by: limits.retention, now: now), history.settings.followsCluster ? crowdedOut : nil]
+    let start = history.start(expiry: expiries.compactMap(\.self).max())
+    if start > history.start || number == .log { newStarts[number] = start }
+    for case (let run, .segment(let place)) in history.runs where run.offsets.upperBound > start {
+      firstNeeded = min(firstNeeded, place)
+      break
     }
+    isTailDue = isTailDue || history.isTailDue(by: limits.retention, now: now)
+  }
+
+  private var starts: TopicChange {
+    var starts = newStarts
     // A merge that is under way needs its entries.
     let lastNeedless = manifest.pending == nil ? availableSegments.last { $0 < firstNeeded } : nil
     let index = lastNeedless.map { survey.segments[$0].entries.upperBound } ?? survey.segments.first?.entries.lowerBound
@@ -159,24 +170,15 @@ package struct MergePlanner {
   /// Runs that ended before this time must go for the rest to fit the cluster's limit in bytes.
   private var crowdedOut: Timestamp? {
     guard var room = limits.retention.maximumBytes else { return nil }
-    let runs = histories.values.filter(\.settings.followsCluster).flatMap { $0.runs.map(\.run) }
-    for run in runs.sorted(by: { $0.times.upperBound > $1.times.upperBound }) {
-      guard run.bytes <= room else { return run.times.upperBound.advanced(by: .microseconds(1)) }
-      room -= run.bytes
+    var bytesByEnd: [Timestamp: UInt64] = [:]
+    for (_, history) in PartitionHistories(survey) where history.settings.followsCluster {
+      for (run, _) in history.runs { bytesByEnd[run.times.upperBound, default: 0] += run.bytes }
+    }
+    for (end, bytes) in bytesByEnd.sorted(by: { $0.key > $1.key }) {
+      guard bytes <= room else { return end.advanced(by: .microseconds(1)) }
+      room -= bytes
     }
     return nil
-  }
-
-  /// Nothing else ends a segment that few write to.
-  private var isTailDue: Bool {
-    histories.values.contains { history in
-      guard let (run, source) = history.runs.last, source == .tail else { return false }
-      let deadlines = [
-        history.expiry(by: limits.retention, now: now),
-        history.settings.needsKeys ? history.compactionDeadline(now: now) : nil,
-      ]
-      return deadlines.contains { deadline in deadline.map { run.times.lowerBound < $0 } ?? false }
-    }
   }
 
   // MARK: Merging
@@ -187,7 +189,7 @@ package struct MergePlanner {
   /// Refused producers do not fill the last segment, so what was deleted in it would stay.
   private var isTailWasteful: Bool {
     guard pressure == .short, let tail = survey.segments.last else { return false }
-    return tail.runs.reduce(0) { $0 + $1.bytes } > tallies[.tail]?.live ?? 0
+    return tail.recordBytes > tallies[.tail]?.live ?? 0
   }
 
   private static func isWorthMerging(_ waste: UInt64, of all: UInt64, under pressure: DiskSpace.Pressure) -> Bool {
@@ -260,7 +262,7 @@ package struct MergePlanner {
     var (lastUseful, isOverdue) = (-1, false)
     for place in availableSegments {
       let (segment, tally) = (survey.segments[place], tallies[.segment(place)] ?? Tally())
-      let records = segment.runs.reduce(0) { $0 + $1.bytes }
+      let records = segment.recordBytes
       // The headers of entries alone are no reason; entries without records are, where they take most of it.
       let stored = records * Self.wasteShare < segment.bytes ? segment.bytes : records
       let (gain, isScattered) = (stored - min(stored, tally.live) + tally.dirty, isScattered(tally.partitions))

@@ -49,11 +49,43 @@ struct PartitionHistory {
     return start
   }
 
+  /// Whether its records in the last segment have waited too long. Nothing else ends a segment that few write to.
+  func isTailDue(by cluster: RetentionPolicy, now: Timestamp) -> Bool {
+    guard let (run, source) = runs.last, source == .tail else { return false }
+    let deadlines = [expiry(by: cluster, now: now), settings.needsKeys ? compactionDeadline(now: now) : nil]
+    return deadlines.contains { deadline in deadline.map { run.times.lowerBound < $0 } ?? false }
+  }
+
+  /// The earliest time at which a run or the mark reaches one of the ages that this type goes by; nil: none ever will.
+  func nextDeadline(by cluster: RetentionPolicy, mark: CleanMark?, now: Timestamp) -> Timestamp? {
+    func deadline(of time: Timestamp, passing horizon: Timestamp) -> Timestamp? {
+      guard time >= horizon else { return nil }
+      return now.advanced(by: .microseconds(time.microseconds) - .microseconds(horizon.microseconds))
+    }
+    var horizons = [expiry(by: cluster, now: now)]
+    var deadlines: [Timestamp?] = []
+    if settings.needsKeys {
+      horizons += [compactionDeadline(now: now), cleanableUntil(now: now)]
+      deadlines.append(mark.flatMap { deadline(of: $0.time, passing: tombstoneDeadline(now: now)) })
+    }
+    for case let horizon? in horizons {
+      let next = runs.lazy.map(\.run.times).filter { $0.upperBound >= horizon }
+        .map { $0.lowerBound >= horizon ? $0.lowerBound : $0.upperBound }.min()
+      deadlines.append(next.flatMap { deadline(of: $0, passing: horizon) })
+    }
+    return deadlines.compactMap(\.self).min()
+  }
+
   // MARK: Compaction
+
+  /// Records appended after this are too young for compaction; nil: none is.
+  private func cleanableUntil(now: Timestamp) -> Timestamp? {
+    settings.minimumLagMilliseconds.flatMap { $0 > 0 ? now.earlier(milliseconds: $0) : nil }
+  }
 
   /// Behind the runs that compaction may look at: old enough, and before every open transaction.
   func cleanableEnd(stableEnd: Offset, now: Timestamp) -> Offset {
-    let youngest = settings.minimumLagMilliseconds.flatMap { $0 > 0 ? now.earlier(milliseconds: $0) : nil }
+    let youngest = cleanableUntil(now: now)
     return runs.prefix { run, source in
       source != .tail && run.offsets.upperBound <= stableEnd && run.times.upperBound <= youngest ?? run.times.upperBound
     }.last?.run.offsets.upperBound ?? start
@@ -72,9 +104,13 @@ struct PartitionHistory {
     now.earlier(milliseconds: settings.maximumLagMilliseconds ?? TopicSettings.defaultMaximumLagMilliseconds)
   }
 
+  /// Tombstones that were marked by then have stayed long enough.
+  private func tombstoneDeadline(now: Timestamp) -> Timestamp {
+    now.earlier(milliseconds: settings.tombstoneMilliseconds ?? TopicSettings.defaultTombstoneMilliseconds)
+  }
+
   func tombstoneEnd(by mark: CleanMark?, now: Timestamp) -> Offset {
-    let age = settings.tombstoneMilliseconds ?? TopicSettings.defaultTombstoneMilliseconds
-    guard let mark, mark.time <= now.earlier(milliseconds: age) else { return Offset(0) }
+    guard let mark, mark.time <= tombstoneDeadline(now: now) else { return Offset(0) }
     return mark.offset
   }
 

@@ -19,6 +19,8 @@ struct MergeLeading {
   private var survey = LogSurvey()
   /// What the last round saw; a change of it is a reason for another.
   private var seen: [UInt64] = []
+  /// Of the last plan, if it found nothing to do: the log that it saw, and for how long that stays so.
+  private var idle: (end: LogEnd, lacking: [MergedFile], pause: MergePlanner.Pause)?
   private var due = ContinuousClock.now
   /// Since when this node has had the result of the pending merge.
   private var done: (point: LogIndex, since: ContinuousClock.Instant)?
@@ -30,7 +32,7 @@ struct MergeLeading {
 
   mutating func advanceMerges() async throws {
     guard let first = try await files.replica.fileView(), first.leads, first.hasTopics else {
-      return survey = LogSurvey()
+      return (survey, idle) = (LogSurvey(), nil)
     }
     let raft = first.status.raft
     let sight = [
@@ -41,6 +43,7 @@ struct MergeLeading {
     guard sight != seen || due <= .now, let view = try await files.replica.confirmedFileView(), view.leads,
       let members = view.status.configuration
     else { return }
+    if sight != seen { idle = nil }
     (seen, due) = (sight, .now + Self.busyInterval)
     let answers = await ask(view)
     let (reports, voters) = (answers.mapValues(FileReport.init), members.voters.compactMap { answers[$0] })
@@ -120,13 +123,19 @@ struct MergeLeading {
     let archive = files.settings.archiveURL == nil ? nil : (view.status.archive ?? ArchiveStatus()).wantedFrom
     limits.wantedFrom = (followers + [archive ?? limits.wantedFrom]).min() ?? limits.wantedFrom
     if !space.canHoldSegments { limits.wantedFrom = LogIndex(.max) }
-    let (entries, live): ([RecordBatch], UInt64)
-    (survey, entries, live) = try await files.threads.runIfActive { [files, survey, limits] in
+    let lacking = files.log.merged.lacking
+    if let idle, idle.end == view.committed.end, idle.lacking == lacking, idle.pause.holds(under: limits, now: now) {
+      return survey.isSealed(limits.wantedFrom)
+    }
+    let (entries, live, pause): ([RecordBatch], UInt64, MergePlanner.Pause?)
+    (survey, entries, live, pause) = try await files.threads.runIfActive { [files, survey, limits] in
       var survey = survey
       try survey.update(files.log, view.committed.state, end: view.committed.end, now: now)
       let planner = MergePlanner(survey, limits, now: now)
-      return (survey, planner.entries, planner.liveBytes)
+      let entries = planner.entries
+      return (survey, entries, planner.liveBytes, entries.isEmpty ? planner.pause : nil)
     }
+    idle = pause.map { (view.committed.end, lacking, $0) }
     liveBytes.record(live)
     try await files.replica.commit(entries, plannedBy: view)
     return survey.isSealed(limits.wantedFrom)

@@ -1,0 +1,51 @@
+/// The history of each partition that has records, and of `log`, in the order of their numbers.
+///
+/// One is made at a time: all of them together would take several times the memory of the survey.
+struct PartitionHistories: Sequence, IteratorProtocol {
+  private let survey: LogSurvey
+  /// Those that are yet to come, without their runs.
+  private var rest: ArraySlice<(key: PartitionNumber, value: PartitionHistory)>
+  /// Where the survey's files have the runs of each partition.
+  private var merged: [PartitionNumber: [(file: Int, row: Int)]] = [:]
+  /// For each segment, its first share that was not passed yet.
+  private var cursors: [Int]
+
+  init(_ survey: LogSurvey) {
+    let topics = survey.state.topics
+    let logStart = Swift.max(survey.state.retainedFrom, survey.firstLogOffset)
+    var all: [PartitionNumber: PartitionHistory] = [.log: PartitionHistory(TopicSettings(), start: logStart)]
+    for partition in topics.partitions where partition.startOffset < partition.nextOffset {
+      all[partition.number] = topics.topic(of: partition.number).map {
+        PartitionHistory($0.settings, start: partition.startOffset)
+      }
+    }
+    for (place, file) in survey.files.enumerated() {
+      for (row, run) in file.runs.enumerated() {
+        if PlantedMergeFault.deletedTopicStays.isPlanted, all[run.partition] == nil {
+          all[run.partition] = PartitionHistory(TopicSettings(), start: Offset(0))
+        }
+        merged[run.partition, default: []].append((place, row))
+      }
+    }
+    (self.survey, rest, cursors) = (survey, all.sorted { $0.key < $1.key }[...], survey.segments.map { _ in 0 })
+  }
+
+  mutating func next() -> (number: PartitionNumber, history: PartitionHistory)? {
+    guard let (number, empty) = rest.popFirst() else { return nil }
+    var history = empty
+    let runs = (merged[number] ?? []).map { (run: survey.files[$0.file].runs[$0.row], place: $0.file) }
+    for (run, place) in runs.sorted(by: { $0.run.offsets.lowerBound < $1.run.offsets.lowerBound }) {
+      history.append(run, in: .file(place), isSound: !survey.files[place].isDamaged)
+    }
+    for (place, segment) in survey.segments.enumerated() {
+      while cursors[place] < segment.shares.count, segment.shares[cursors[place]].partition <= number {
+        let share = segment.shares[cursors[place]]
+        cursors[place] += 1
+        guard share.partition == number else { continue }
+        let source: PartitionHistory.Source = place == survey.segments.count - 1 ? .tail : .segment(place)
+        history.append(segment.run(of: share), in: source, isSound: true)
+      }
+    }
+    return (number, history)
+  }
+}
