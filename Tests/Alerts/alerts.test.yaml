@@ -115,3 +115,12 @@ tests:
         exp_samples:
           - {labels: '{alertname="ProgLogArchiveBehind", pod="b-0"}', value: 1}
           - {labels: '{alertname="ProgLogArchiveBehind", pod="c-0"}', value: 1}
+  - name: a disk that has lost entries
+    interval: 1m
+    input_series:
+      - {series: 'proglog_raft_entry_losses_total{pod="a-0"}', values: 0x10}
+      - {series: 'proglog_raft_entry_losses_total{pod="a-1"}', values: 1x10}
+    promql_expr_test:
+      - eval_time: 5m
+        expr: count by (alertname, pod) (ALERTS{alertstate="firing", pod!=""})
+        exp_samples: [{labels: '{alertname="ProgLogDiskLostEntries", pod="a-1"}', value: 1}]

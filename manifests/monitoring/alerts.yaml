@@ -117,6 +117,16 @@ groups:
           summary: "The leader {{ $labels.namespace }}/{{ $labels.pod }} refuses producers: {{ $labels.reason }}."
           description: "logctl cluster status says why, and what to do."
           runbook_url: "docs/operations.md#proglogproducersrefused"
+      - alert: ProgLogDiskLostEntries
+        expr: |
+          proglog_raft_entry_losses_total > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The disk of {{ $labels.namespace }}/{{ $labels.pod }} has lost entries that were acknowledged."
+          description: "The server gets them back from the others, but its volume cannot be trusted."
+          runbook_url: "docs/operations.md#proglogdisklostentries"
       - alert: ProgLogPlanBlocked
         expr: |
           proglog_operator_plan_blocked_seconds > 1800

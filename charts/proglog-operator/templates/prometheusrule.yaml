@@ -129,6 +129,16 @@ spec:
             summary: {{ `The leader {{ $labels.namespace }}/{{ $labels.pod }} refuses producers: {{ $labels.reason }}.` | quote }}
             description: {{ `logctl cluster status says why, and what to do.` | quote }}
             runbook_url: {{ print $runbooks "#proglogproducersrefused" | quote }}
+        - alert: ProgLogDiskLostEntries
+          expr: |
+            proglog_raft_entry_losses_total > 0
+          for: 1m
+          labels:
+            severity: warning
+          annotations:
+            summary: {{ `The disk of {{ $labels.namespace }}/{{ $labels.pod }} has lost entries that were acknowledged.` | quote }}
+            description: {{ `The server gets them back from the others, but its volume cannot be trusted.` | quote }}
+            runbook_url: {{ print $runbooks "#proglogdisklostentries" | quote }}
         - alert: ProgLogPlanBlocked
           expr: |
             proglog_operator_plan_blocked_seconds > 1800
