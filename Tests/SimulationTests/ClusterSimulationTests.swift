@@ -77,8 +77,13 @@ struct ClusterSimulationTests {
   func plantedTopicBug(_ bug: PlantedTopicBug) throws { find(bug.rawValue, [], bug) }
 
   private func find(_ name: String, _ bugs: Set<PlantedBug>, _ topicBug: PlantedTopicBug?) {
-    find(
-      name, bugs, topicBug, in: (0..<100 as Range<UInt64>).lazy.map { ClusterPlan(seed: $0, events: Self.events * 2) })
+    let plans = (0..<100 as Range<UInt64>).lazy.map { seed in
+      var plan = ClusterPlan(seed: seed, events: Self.events * 2)
+      // These stop all nodes for seconds, which is most of a short run.
+      plan.faults.removeAll { $0.kind == .shortenedLog || $0.kind == .rolledBackLog }
+      return plan
+    }
+    find(name, bugs, topicBug, in: plans)
   }
 
   private func find(
