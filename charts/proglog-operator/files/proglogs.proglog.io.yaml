@@ -565,7 +565,7 @@ spec:
                             maxLength: 512
                             pattern: '^[^\x00-\x1F\x7F]+$'
                           object:
-                            description: What the rule applies to. * is the log, the only object so far.
+                            description: What the rule applies to. * is the topic log; otherwise a topic, a group or a transactional ID.
                             type: string
                             minLength: 1
                             maxLength: 512
