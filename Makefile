@@ -12,7 +12,7 @@ RUNS ?= 10000000
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 	@echo
-	@echo "  CLUSTER=auto|kind|kube|current chooses the Kubernetes of 'run', 'stop' and 'test' (hack/cluster.sh)"
+	@echo "  CLUSTER=auto|kind|kube|current chooses the Kubernetes of 'run' and 'stop' (hack/cluster.sh)"
 
 deps: ## Install what building and testing need (apt packages, .venv); run and test do it too
 	@hack/deps
