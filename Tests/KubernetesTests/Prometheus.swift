@@ -58,8 +58,10 @@ struct Prometheus {
         "--config.file=\(directory.file("prometheus.yml"))", "--storage.tsdb.path=\(directory.file("data"))",
         "--web.listen-address=127.0.0.1:0",
       ])
-    let port = try await eventually("Prometheus listens") { () -> Substring? in
+    let port = try await eventually("Prometheus is ready") { () -> Substring? in
       guard process.isRunning else { throw NeverHappened(description: "Prometheus ended: \(process.errors)") }
+      // It listens before its database is open, and answers 503 until then.
+      guard process.errors.contains("Server is ready to receive web requests") else { return nil }
       return process.errors.firstMatch(of: /msg="Listening on" address=127\.0\.0\.1:(\d+)/)?.1
     }
     self.process = process
