@@ -85,9 +85,6 @@ start_cluster() {
   eval "$cluster_access"
 }
 
-# load_images ARCHIVE...: into the node of hack/kube, so that nothing is pulled.
-load_images() { hack/kube/load-image "$@"; }
-
 stop_cluster() {
   case $cluster in
     kind) kind delete cluster --name "$KIND_NAME" --kubeconfig "$kind_kubeconfig" ;;
