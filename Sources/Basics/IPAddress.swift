@@ -22,6 +22,11 @@ struct IPAddress: Hashable {
     bytes.count == 4 ? bytes[0] == 127 : bytes.last == 1 && bytes.dropLast().allSatisfy { $0 == 0 }
   }
 
+  /// Whether the host is this machine, as far as that can be told without resolving a name.
+  static func isLoopback(host: String) -> Bool {
+    host.lowercased() == "localhost" || IPAddress(host)?.isLoopback == true
+  }
+
   func isWithin(_ network: IPAddress, prefix: Int) -> Bool {
     guard bytes.count == network.bytes.count else { return false }
     return (0..<prefix).allSatisfy { bit in
@@ -31,6 +36,5 @@ struct IPAddress: Hashable {
 }
 
 extension HTTPURL {
-  /// Whether the host is this machine, as far as that can be told without resolving a name.
-  package var isLoopback: Bool { host.lowercased() == "localhost" || IPAddress(host)?.isLoopback == true }
+  package var isLoopback: Bool { IPAddress.isLoopback(host: host) }
 }
