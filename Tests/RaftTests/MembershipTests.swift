@@ -76,6 +76,17 @@ struct MembershipTests {
     #expect(cluster["c"].status.configuration?.configuration.description == "a b c (d) (e)")
   }
 
+  @Test("a learner that is stuck before the newest configuration is not promoted, however little it lacks")
+  func stuckLearner() {
+    var cluster = TestCluster(voters: ["a", "b", "c"], learners: ["d"])
+    cluster.elect("a")
+    cluster.nodes["d"]?.isDiskSlow = true
+    cluster.change(.setAddress(NodeID("b"), "elsewhere"), at: "a")
+    cluster.deliver()
+    cluster.change(.promote(NodeID("d")), at: "a")
+    #expect(cluster.answers(of: "a").last == "request 2 refused: notCaughtUp(d, missing: 1)")
+  }
+
   @Test("what would take away the quorum, or makes no sense, is refused")
   func refused() {
     var cluster = TestCluster(voters: ["a", "b", "c"], learners: ["d"])

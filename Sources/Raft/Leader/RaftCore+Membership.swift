@@ -60,11 +60,13 @@ extension RaftCore {
     return member
   }
 
-  /// A voter that lags makes every commit wait for its catching up (thesis §4.2.1).
+  /// A voter that lags makes every commit wait for its catching up (thesis §4.2.1). One that lacks the newest configuration may
+  /// be stuck before it, however short the log is.
   private func checkCaughtUp(_ member: Member) throws(ChangeRefusal) {
     let follower = leadership?.followers.first { $0.peer == member.peer }
     let missing = log.lastIndex.rawValue - (follower?.match.rawValue ?? 0)
-    guard let follower, follower.mode == .replicate, isActive(member.peer), missing <= settings.maximumPromotionLag
+    guard let follower, follower.mode == .replicate, isActive(member.peer), missing <= settings.maximumPromotionLag,
+      follower.match >= configurations.newest?.index ?? LogIndex(0)
     else {
       throw .notCaughtUp(member.peer.id, missing: missing)
     }
