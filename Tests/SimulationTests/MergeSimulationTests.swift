@@ -6,10 +6,13 @@ import Testing
 @Suite struct MergeSimulationTests {
   @Test func `Merges, fetches and restores keep every promise`() async throws {
     var counts = MergeSimulation.Counts()
-    for seed in 0..<20 as Range<UInt64> { counts.merge(try await MergeSimulation.run(seed: seed), uniquingKeysWith: +) }
+    // The last two meet the rarer kinds of repair.
+    for seed in Array(0..<20 as Range<UInt64>) + [42, 50] {
+      counts.merge(try await MergeSimulation.run(seed: seed), uniquingKeysWith: +)
+    }
     for event in [
       "merges", "fetches", "snapshots", "restores", "replaced volumes", "damaged files", "losses of power",
-      "faults of the store",
+      "faults of the store", "repaired segments", "discarded tails", "repairs with a later start",
     ] {
       #expect(counts[event, default: 0] > 0, "\(event)")
     }

@@ -16,7 +16,7 @@ package struct LogInspector: Sendable {
   /// Nobody can tell any more for whom this node voted.
   let voteDamage: LogFinding?
   /// Read before the segments, which a running server makes longer meanwhile.
-  private let lastFlushed: LastEntry?
+  private let lastFlushed: EntryID?
 
   /// - Throws: when the directory or its metadata cannot be read: then nothing else can be judged.
   package init(directory path: String, fileSystem: any FileSystem = DiskFileSystem()) throws(LogError) {
@@ -94,7 +94,7 @@ package struct LogInspector: Sendable {
 
   /// Entries that were synced and are gone leave no invalid bytes behind.
   private func checkEnd(of last: inout SegmentReport) {
-    guard !last.isDamaged, let lastFlushed, let end = last.end, LastEntry(of: end) < lastFlushed else { return }
+    guard !last.isDamaged, let lastFlushed, let end = last.end, end.lastEntry < lastFlushed else { return }
     last.add(
       .damage, directory.path(of: EndMark.name), FilePosition(0),
       "the log had been synced up to index \(lastFlushed.index) of term \(lastFlushed.term), but ends before index "

@@ -15,8 +15,10 @@ package struct LogRepair {
   /// - Throws: `locked` while a process has the log open.
   package init(directory path: String, fileSystem: any FileSystem = DiskFileSystem()) throws(LogError) {
     // First without the lock, which would make a file in a directory that is no log.
-    _ = try LogInspector(directory: path, fileSystem: fileSystem)
+    let found = try LogInspector(directory: path, fileSystem: fileSystem)
     lock = try DirectoryLock(Directory(existing: path, in: fileSystem))
+    // Half done, it looks like damage.
+    _ = try RepairedStore.finishInstalling(in: found.directory)
     inspector = try LogInspector(directory: path, fileSystem: fileSystem)
   }
 

@@ -1,21 +1,5 @@
 import NIOCore
 
-/// The last entry of a log: what makes it more or less up to date than another (Raft paper §5.4.1).
-package struct LastEntry: Hashable, Comparable, Sendable {
-  package var index: LogIndex
-  package var term: Term
-
-  package init(of end: LogEnd) {
-    self.init(index: LogIndex(end.nextIndex.rawValue - 1), term: end.lastTerm)
-  }
-
-  init(index: LogIndex, term: Term) {
-    (self.index, self.term) = (index, term)
-  }
-
-  package static func < (left: Self, right: Self) -> Bool { (left.term, left.index) < (right.term, right.index) }
-}
-
 /// The file `end`: how far the log was flushed, kept outside the segments. A last segment that has lost its end looks like one
 /// whose last write was torn, and only this tells them apart.
 ///
@@ -29,7 +13,7 @@ struct EndMark {
 
   private let file: any File
   private let seed: UInt32
-  private var marked: LastEntry
+  private var marked: EntryID
   /// The log was found shorter than the mark, and has not caught up: the mark stays, whatever is cut meanwhile.
   private var isAhead: Bool
 
@@ -37,9 +21,9 @@ struct EndMark {
   ///
   /// - Returns: nil if it cannot be written, as on a full disk, which must not keep a log from being opened.
   static func open(
-    in directory: Directory, _ incarnation: LogIncarnation, at end: LogEnd, lostThrough: LastEntry?
+    in directory: Directory, _ incarnation: LogIncarnation, at end: LogEnd, lostThrough: EntryID?
   ) throws(LogError) -> EndMark? {
-    let marked = lostThrough ?? LastEntry(of: end)
+    let marked = lostThrough ?? end.lastEntry
     let seed = incarnation.checksumSeed
     do throws(LogError) {
       let isThere = directory.has(name)
@@ -58,18 +42,18 @@ struct EndMark {
     }
   }
 
-  static func read(in directory: Directory, _ incarnation: LogIncarnation) throws(LogError) -> LastEntry? {
+  static func read(in directory: Directory, _ incarnation: LogIncarnation) throws(LogError) -> EntryID? {
     guard directory.has(name) else { return nil }
     var buffer = try directory.open(name, .reading).read(at: 0, count: bytes)
     guard Checksummed.check(buffer, magic: magic, minimumBytes: bytes, seed: incarnation.checksumSeed) == nil,
       let (_, index, term) = buffer.readMultipleIntegers(endianness: .little, as: (UInt64, UInt64, UInt64).self)
     else { return nil }
-    return LastEntry(index: LogIndex(index), term: Term(term))
+    return EntryID(index: LogIndex(index), term: Term(term))
   }
 
   /// The log is synced up to there. A write that fails leaves an older mark, which is true as well.
   mutating func advance(to end: LogEnd) {
-    let last = LastEntry(of: end)
+    let last = end.lastEntry
     guard last >= marked else { return }
     (marked, isAhead) = (last, false)
     try? file.write([Self.encode(marked, seed)], at: 0)
@@ -77,19 +61,19 @@ struct EndMark {
 
   /// The log is about to be cut or replaced, and will end there. Durable on return.
   mutating func lower(to end: LogEnd) throws(LogError) {
-    guard !isAhead, LastEntry(of: end) < marked else { return }
-    try save(LastEntry(of: end))
-    marked = LastEntry(of: end)
+    guard !isAhead, end.lastEntry < marked else { return }
+    try save(end.lastEntry)
+    marked = end.lastEntry
   }
 
   func sync() throws(LogError) { try file.sync() }
 
-  private func save(_ last: LastEntry) throws(LogError) {
+  private func save(_ last: EntryID) throws(LogError) {
     try file.write([Self.encode(last, seed)], at: 0)
     try file.sync()
   }
 
-  private static func encode(_ last: LastEntry, _ seed: UInt32) -> ByteBuffer {
+  private static func encode(_ last: EntryID, _ seed: UInt32) -> ByteBuffer {
     var buffer = ByteBuffer()
     buffer.writeMultipleIntegers(magic, UInt32(0), last.index.rawValue, last.term.rawValue, endianness: .little)
     buffer.setInteger(Checksummed.checksum(of: buffer, seed: seed), at: Checksummed.position, endianness: .little)

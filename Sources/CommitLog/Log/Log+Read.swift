@@ -41,6 +41,7 @@ extension Log {
       // Something was cut from the back meanwhile: what was read may have been overwritten.
       if try self.view().truncations != view.truncations { continue }
       // nil: a segment was removed meanwhile. The log has another start now.
+      if case .failure(let error) = outcome { noteDamage(error) }
       if let batches = try outcome.get() { return batches }
     }
   }
@@ -91,9 +92,9 @@ extension Log {
   ) throws(LogError) -> StoreCursor {
     guard let key else { return files.store.scan(to: segment.readableEnd) }
     let (cursor, indexIsWrong) = try files.cursor(before: key, to: segment.readableEnd)
-    if indexIsWrong {
+    if indexIsWrong, knownDamage(of: segment) == nil {
       // The read itself needs no index; when there is no room for a new one, the next read tries again.
-      do throws(LogError) { try segment.rebuildIndex() } catch {}
+      do throws(LogError) { try segment.rebuildIndex() } catch { noteDamage(error) }
     }
     return cursor
   }

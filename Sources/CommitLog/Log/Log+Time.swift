@@ -52,13 +52,18 @@ extension Log {
         segment.base.nextIndex < index
         ? try files.cursor(before: .index(index), to: segment.readableEnd).cursor
         : files.store.scan(to: segment.readableEnd)
-      while case .batch(let entry, let position) = try cursor.next() {
+      while true {
+        let step = try cursor.next()
+        if case .invalid(let what) = step { throw files.store.damaged(at: cursor.position, what) }
+        guard case .batch(let entry, let position) = step else { break }
         guard entry.index >= index else { continue }
         let start = try files.store.nextOffset(of: partition) ?? Offset(0)
         let batches = files.partitions.batches(of: partition, from: start, limit: .max)
         if let first = batches.first(where: { $0.position >= position && $0.position < segment.readableEnd }) {
           return .found(first.offset)
         }
+        // An index that was made from a damaged store ends at the damage.
+        if let damage = knownDamage(of: segment) { throw damage }
         break
       }
     }

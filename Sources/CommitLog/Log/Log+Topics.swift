@@ -50,6 +50,10 @@ extension Log {
     guard let files = try segment.open() else { return nil }
     let found = try files.read(partition, from: offset, maximumBytes: maximumBytes, to: segment.readableEnd)
     if !found.isEmpty { return found }
+    if PlantedMergeFault.damageReadsAsEnd.isPlanted { return [] }
+    // The search went by single rows of checkpoints, which have no checksum of their own.
+    for neighbour in view.segments[place...].prefix(2) { try neighbour.open()?.store.verifyCheckpoint() }
+    if let damage = knownDamage(of: segment) { throw damage }
     if place == 0, let start = try files.store.nextOffset(of: partition), offset < start {
       if PlantedMergeFault.absenceIsAFact.isPlanted { return [TopicBatch(emptyBefore: start)] }
       throw .notFetchedYet
@@ -57,7 +61,10 @@ extension Log {
     // The next segment knows whether the record must have been here, once all of this one is flushed.
     guard place + 1 < view.segments.count, view.segments[place + 1].base.nextIndex <= view.flushed.nextIndex,
       let next = try view.segments[place + 1].open()
-    else { return [] }
+    else {
+      try files.verifyBatch(of: partition, at: offset, to: segment.readableEnd)
+      return []
+    }
     guard let end = try next.store.nextOffset(of: partition), offset < end else { return [] }
     try segment.rebuildPartitions()
     guard let rebuilt = try segment.open() else { return nil }
@@ -92,6 +99,18 @@ extension Log {
 extension OpenSegment {
   /// Batches looked up at once: as many small ones as fill a large answer.
   private static let batchesAtOnce = 4096
+
+  /// For a segment whose index of partitions is in memory, and therefore right: throws unless the store has the batch that it names.
+  fileprivate func verifyBatch(
+    of partition: PartitionNumber, at offset: Offset, to limit: FilePosition
+  ) throws(LogError) {
+    guard let place = partitions.batches(of: partition, from: offset, limit: 1).first, place.position < limit else {
+      return
+    }
+    var reader = PlacedBatchReader(store, to: limit)
+    guard try reader.read(partition, [place], maximumBytes: .max)?.baseOffset != place.offset else { return }
+    throw store.damaged(at: place.position, "the batch at offset \(place.offset) of partition \(partition) is invalid")
+  }
 
   /// None when the store has no such batch where the index says, which is then wrong, or has nothing of it.
   fileprivate func read(

@@ -19,6 +19,8 @@ package final class Log: Sendable {
   private let published: Mutex<View>
   private let tail: Mutex<TailCache>
   let cache: SegmentCache
+  /// By the first index of the segment.
+  let notedDamage = Mutex<[LogIndex: LogError]>([:])
 
   /// What readers see. Taken as a whole, used outside the lock.
   struct View {
@@ -37,12 +39,15 @@ package final class Log: Sendable {
   }
 
   /// Opens the log in a directory, or begins one there.
+  ///
+  /// - Parameter isReplicated: whether a cluster with that configuration has other copies of the log. Then damage that they can
+  ///   repair does not keep the log from being opened.
   package init(
     directory path: String, configuration: Configuration = Configuration(),
-    fileSystem: any FileSystem = DiskFileSystem()
+    fileSystem: any FileSystem = DiskFileSystem(), isReplicated: (DerivedState.Configuration?) -> Bool = { _ in false }
   ) throws(LogError) {
     try configuration.validate()
-    let opened = try LogState.open(path, configuration, in: fileSystem)
+    let opened = try LogState.open(path, configuration, in: fileSystem, isReplicated)
     self.configuration = configuration
     directory = opened.state.directory
     recovery = opened.report
@@ -58,6 +63,7 @@ package final class Log: Sendable {
     writer = Mutex(opened.state)
     voteFile = Mutex(opened.vote)
     merged = MergedFiles(in: directory)
+    for error in opened.report.damagedSegments { noteDamage(error) }
     // A merge that turns out not to be committed has made files that are as good as those before.
     serveMergedFiles(of: derivedState)
   }
@@ -106,6 +112,11 @@ package final class Log: Sendable {
     return view
   }
 
+  /// The view between two changes, when the files are what it says. Waits for a sync that is under way.
+  func settledView() throws(LogError) -> View {
+    try writer.withLock { (_) throws(LogError) in try view() }
+  }
+
   /// Writes stamped batches, all of them or none, after the last one. They are neither durable nor readable yet.
   @discardableResult
   package func append(_ batches: [RecordBatch]) throws(LogError) -> Accepted {
@@ -119,11 +130,14 @@ package final class Log: Sendable {
   /// Makes everything accepted durable, and readable.
   @discardableResult
   package func flush() throws(LogError) -> Flushed {
-    try change { (state) throws(LogError) in
-      let flushed = try state.flush()
-      tail.withLock { $0.flush(before: flushed.end.nextIndex) }
-      return flushed
-    }
+    try change { (state) throws(LogError) in try flush(&state) }
+  }
+
+  @discardableResult
+  private func flush(_ state: inout LogState) throws(LogError) -> Flushed {
+    let flushed = try state.flush()
+    tail.withLock { $0.flush(before: flushed.end.nextIndex) }
+    return flushed
   }
 
   /// Notes on the disk that everything flushed is, so that damage of it is never taken for a torn write. For when nothing is
@@ -136,7 +150,7 @@ package final class Log: Sendable {
   /// throws and the log has not failed, nothing was removed.
   package func truncate(from index: LogIndex) throws(LogError) {
     try change { (state) throws(LogError) in
-      guard let cut = try state.cut(from: index) else { return }
+      guard let cut = try notingDamage({ [state] () throws(LogError) in try state.cut(from: index) }) else { return }
       try state.announce(cut)
       published.withLock { view in
         view.segments.removeLast(view.segments.count - cut.segments)
@@ -168,9 +182,11 @@ package final class Log: Sendable {
   package func startState() throws(LogError) -> (start: LogEnd, state: DerivedState) {
     while true {
       let segment = try view().segments[0]
-      // Removed meanwhile: the log starts later now.
-      guard let files = try segment.open() else { continue }
-      return (segment.base, try files.store.checkpoint())
+      // nil: it was removed meanwhile, and the log starts later now.
+      guard let state = try notingDamage({ () throws(LogError) in try segment.open()?.store.checkpoint() }) else {
+        continue
+      }
+      return (segment.base, state)
     }
   }
 
@@ -232,6 +248,34 @@ package final class Log: Sendable {
       tail.withLock { $0.remove(before: state.segments[0].base.nextIndex) }
       // Going on after an error would remove later segments and leave a gap.
       try state.failing { (state) throws(LogError) in try state.remove(oldest) }
+    }
+  }
+
+  /// Flushes, and begins another segment if the one at `base` takes the appends.
+  func seal(segmentAt base: LogIndex) throws(LogError) {
+    try change { (state) throws(LogError) in
+      try flush(&state)
+      guard state.lastSegment.base.nextIndex == base else { return }
+      try state.drawingOnReserve { (state) throws(LogError) in try state.sealLastSegment() }
+      state.showFlushed()
+    }
+  }
+
+  /// Puts a repaired store in the place of a damaged one. Durable on return.
+  ///
+  /// - Parameter truncations: of the view by which it was made.
+  func replace(_ old: Segment, by store: RepairedStore, truncations: Int) throws(LogError) {
+    try change { (state) throws(LogError) in
+      try flush(&state)
+      guard try view().truncations == truncations, let position = state.segments.firstIndex(where: { $0 === old })
+      else { throw .elsewhere(why: "the segment has changed during its repair") }
+      try state.replaceSegment(at: position, by: store)
+      published.withLock {
+        $0.segments = state.segments
+        $0.truncations += 1
+      }
+      tail.withLock { $0.remove(before: state.segments[0].base.nextIndex) }
+      notedDamage.withLock { $0[old.base.nextIndex] = nil }
     }
   }
 

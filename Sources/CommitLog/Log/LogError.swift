@@ -1,7 +1,7 @@
 import Glibc
 
 /// What can go wrong with a log. Each description says what, where, and what to do where something can be done.
-package enum LogError: Error, Equatable, Sendable {
+package enum LogError: Error, Hashable, Sendable {
   case invalidConfiguration(String)
   /// A system call failed.
   case io(operation: String, file: String, errno: Int32)
@@ -25,6 +25,22 @@ package enum LogError: Error, Equatable, Sendable {
   /// This replica cannot read records that the cluster has.
   case elsewhere(why: String)
 
+  /// The file whose bytes are wrong or cannot be read; nil for any other error.
+  package var damagedFile: String? {
+    switch self {
+    case .damaged(let file, _, _): file
+    // EBADMSG and EUCLEAN are how ext4 and XFS report that their own checksums fail.
+    case .io(_, let file, let number) where [EIO, ENOENT, EBADMSG, EUCLEAN].contains(number): file
+    default: nil
+    }
+  }
+
+  /// The description without the advice for a log that cannot be opened.
+  package var finding: String {
+    guard case .damaged(let file, let position, let what) = self else { return description }
+    return "\(file) is damaged at byte \(position): \(what)"
+  }
+
   package static let notFetchedYet = elsewhere(why: "it does not have all merged files yet")
 }
 
@@ -36,8 +52,7 @@ extension LogError: CustomStringConvertible {
     case .noSpace(let file): "no space left to write \(file): free some space or enlarge the volume"
     case .syncFailed(let file, let number):
       "sync of \(file) failed: \(Self.text(number)); recent writes may be lost, so the process must exit and check the log"
-    case .damaged(let file, let position, let what):
-      "\(file) is damaged at byte \(position): \(what); nothing was changed, restore this replica from another"
+    case .damaged: "\(finding); nothing was changed, restore this replica from another"
     case .outOfRange(let requested, let start, let end):
       "offset \(requested) is outside of the log, which holds \(start) up to but not including \(end)"
     case .indexOutOfRange(let requested, let start, let end):

@@ -265,7 +265,7 @@ extension LogState {
     return try indexed(store, in: directory, configuration)
   }
 
-  private static func indexed(
+  static func indexed(
     _ store: Store, in directory: Directory, _ configuration: Log.Configuration
   ) throws(LogError) -> OpenSegment {
     // The next segment may be what a full disk needs to be rid of this one.
@@ -289,9 +289,7 @@ extension LogState {
       allocated = end
       active.index.truncate(from: end)
       active.partitions.truncate(from: end)
-      var replay = try Replay(of: active.store, to: end)
-      while case .batch = try replay.next() {}
-      derived = replay.derived
+      derived = try Replay.state(of: active.store, at: end)
     } catch {
       failure = error
     }

@@ -10,9 +10,11 @@ extension LogState {
     var committed: LogIndex?
   }
 
-  /// Opens a log or begins one. Nothing but unfinished work is ever removed; everything else that does not fit is an error.
+  /// Opens a log or begins one. Nothing is ever removed but unfinished work, and a ``DamagedTail`` that other members have.
+  /// Everything else that does not fit is an error.
   static func open(
-    _ path: String, _ configuration: Log.Configuration, in fileSystem: any FileSystem
+    _ path: String, _ configuration: Log.Configuration, in fileSystem: any FileSystem,
+    _ isReplicated: (DerivedState.Configuration?) -> Bool
   ) throws(LogError) -> Opened {
     let directory = try Directory(path, in: fileSystem)
     let lock = try DirectoryLock(directory)
@@ -31,6 +33,7 @@ extension LogState {
     }
     let vote = try VoteFile(in: directory, incarnation: metadata.incarnation)
     if try vote.heal() { report.healedVote = directory.path(of: VoteFile.name) }
+    report.finishedRepair = try RepairedStore.finishInstalling(in: directory)
     if let intent = try ResetIntent.readNote(in: directory, incarnation: metadata.incarnation) {
       _ = try intent.perform(in: directory, configuration)
       report.finishedReset = intent.start
@@ -40,11 +43,20 @@ extension LogState {
       report.finishedCut = RecoveryReport.Cut(
         file: directory.path(of: Store.name(intent.base)), position: intent.position)
     }
-    var state = try openSegments(in: directory, configuration, metadata.incarnation, &report)
+    var state: LogState
+    do throws(LogError) {
+      state = try openSegments(in: directory, configuration, metadata.incarnation, isReplicated, &report)
+    } catch {
+      guard let tail = try DamagedTail(error, in: directory, metadata.incarnation),
+        try tail.resolve(isReplicated, &report)
+      else { throw error }
+      state = try openSegments(in: directory, configuration, metadata.incarnation, isReplicated, &report)
+    }
     state.lock = lock
-    if let marked = try EndMark.read(in: directory, metadata.incarnation), marked > LastEntry(of: state.flushed) {
+    if let marked = try EndMark.read(in: directory, metadata.incarnation), marked > state.flushed.lastEntry {
       report.lostThrough = marked
     }
+    if report.lostThrough == nil, directory.has(DamagedTail.copyName) { try directory.remove(DamagedTail.copyName) }
     state.endMark = try EndMark.open(
       in: directory, metadata.incarnation, at: state.flushed, lostThrough: report.lostThrough)
     let committed = state.openReserve()
@@ -94,7 +106,7 @@ extension LogState {
 
   private static func openSegments(
     in directory: Directory, _ configuration: Log.Configuration, _ incarnation: LogIncarnation,
-    _ report: inout RecoveryReport
+    _ isReplicated: (DerivedState.Configuration?) -> Bool, _ report: inout RecoveryReport
   ) throws(LogError) -> LogState {
     let bases = try storeBases(directory)
     try removeOrphanedIndexes(in: directory, bases, &report)
@@ -110,16 +122,19 @@ extension LogState {
     for base in bases.dropLast().reversed() {
       // Its header alone: what it holds is checked when it is read.
       let store = try Store.open(in: directory, base: base, incarnation: incarnation)
-      let size = try store.file.size()
-      try check(store, size: size, leadsTo: next)
-      sealed.append(Segment(sealed: store.header, in: directory, bytes: FilePosition(size), rebuilds: cache.rebuilds))
+      let bytes = try sealedLength(of: store, before: next)
+      do throws(LogError) { try store.verifyLength(bytes) } catch {
+        guard isReplicated(try active.checkpoint().configuration) else { throw error }
+        report.damagedSegments.append(error)
+      }
+      sealed.append(Segment(sealed: store.header, in: directory, bytes: bytes, rebuilds: cache.rebuilds))
       next = store
     }
     return try recover(active, after: sealed.reversed(), in: directory, configuration, cache, &report)
   }
 
   /// A segment with a successor was synced whole before that one was made, which remembers its name and length.
-  private static func check(_ store: Store, size: UInt64, leadsTo next: Store) throws(LogError) {
+  private static func sealedLength(of store: Store, before next: Store) throws(LogError) -> FilePosition {
     let base = store.header.base
     guard let sealed = next.header.previous, sealed.base == base.nextIndex,
       base.nextOffset <= next.header.base.nextOffset
@@ -131,11 +146,7 @@ extension LogState {
         index \(base.nextIndex): a segment is missing
         """)
     }
-    guard size == UInt64(sealed.bytes) else {
-      throw store.damaged(
-        at: FilePosition(min(size, UInt64(sealed.bytes))),
-        "it has \(size) bytes, but had \(sealed.bytes) when it was sealed")
-    }
+    return FilePosition(UInt64(sealed.bytes))
   }
 
   private static func removeOrphanedIndexes(

@@ -28,6 +28,7 @@ package final class FileKeeper: Sendable {
   package var report: FileReport {
     var report = state.withLock { $0.report }
     if !isComplete { report.completeAt = nil }
+    report.hasDamagedSegments = !log.damage.isEmpty
     return report
   }
 
@@ -88,7 +89,10 @@ package final class FileKeeper: Sendable {
     do {
       outcome = .made(try merger.run(keys: &cache))
       keys.withLock { [cache] in $0 = cache }
-    } catch { outcome = .failed("\(error)") }
+    } catch {
+      log.noteDamage(error)
+      outcome = .failed("\(error)")
+    }
     state.withLock { ($0.report.point, $0.report.outcome, $0.tidied) = (point.index, outcome, nil) }
   }
 }
@@ -106,11 +110,13 @@ package struct FileReport: Hashable, Sendable {
   /// The last merge that it has carried out, and what came of it.
   package var point = LogIndex(0)
   package var outcome = Outcome.made([])
+  package var hasDamagedSegments = false
 
   package init() {}
 
-  /// Whether it has every file of the manifest, though it may not have heard yet that its last merge is finished.
+  /// Whether its segments are sound and it has every file of the manifest, though it may not have heard yet that its last merge is finished.
   package func isCopy(of manifest: Manifest) -> Bool {
+    guard !hasDamagedSegments else { return false }
     guard let completeAt else { return manifest.files.isEmpty }
     return manifest.files.isEmpty || completeAt >= manifest.generation
       || (point == manifest.generation && outcome == .made(manifest.files.filter { $0.point == point }))

@@ -32,7 +32,9 @@ extension Log {
         let result = try body(catalog)
         if merged.catalog === catalog { return result }
       } catch {
-        if merged.catalog === catalog { throw error }
+        guard merged.catalog === catalog else { continue }
+        noteDamage(error)
+        throw error
       }
     }
   }

@@ -108,9 +108,11 @@ extension LogSurvey.Segment {
 
 extension Log {
   fileprivate func checkpoint(of segment: Segment) throws(LogError) -> DerivedState {
-    guard let files = try segment.open() else { throw .elsewhere(why: "a segment was removed meanwhile") }
-    if segment !== (try view().segments.last) { cache.used(segment) }
-    return try files.store.checkpoint()
+    try notingDamage { () throws(LogError) in
+      guard let files = try segment.open() else { throw .elsewhere(why: "a segment was removed meanwhile") }
+      if segment !== (try view().segments.last) { cache.used(segment) }
+      return try files.store.checkpoint()
+    }
   }
 
   /// The latest place at or before `index` for which the log knows the state; its start if there is none.

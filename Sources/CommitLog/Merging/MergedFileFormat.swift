@@ -103,7 +103,7 @@ struct MergedFileReader {
   /// The number of runs, the shard, and the magic number.
   static let trailerBytes = 12
 
-  private let file: any File
+  let file: any File
 
   init(_ file: any File) { self.file = file }
 

@@ -22,9 +22,12 @@ package final class UnfinishedFile: Sendable {
     if (position + UInt64(bytes.readableBytes)) / Self.syncBytes > position / Self.syncBytes { try file.sync() }
   }
 
-  func finish(as merged: MergedFile) throws(LogError) {
+  func finish(as merged: MergedFile) throws(LogError) { try finish(named: merged.name) }
+
+  /// Durable on return.
+  func finish(named final: String) throws(LogError) {
     if !PlantedMergeFault.unsyncedReplacement.isPlanted { try file.sync() }
-    try directory.fileSystem.rename(directory.path(of: name), to: directory.path(of: merged.name))
+    try directory.fileSystem.rename(directory.path(of: name), to: directory.path(of: final))
     try directory.sync()
   }
 }

@@ -24,6 +24,8 @@ package enum PlantedMergeFault: String, CaseIterable, Sendable {
   case onlyLeaderCollects
   /// NATS #7556.
   case shortSnapshot
+  /// A batch that cannot be read is taken for the end of its partition.
+  case damageReadsAsEnd
 
   #if DEBUG
   @TaskLocal package static var planted: PlantedMergeFault?

@@ -83,10 +83,12 @@ final class Segment: Sendable {
     return batch.appendTime
   }
 
-  /// Makes the index of a sealed segment anew, after a reader found that it and the store disagree.
+  /// Makes the index of a sealed segment anew, after a reader found that it and the store disagree. Throws if the store is the
+  /// damaged one: the old index still leads to the batches behind the damage, and a new one would not.
   func rebuildIndex() throws(LogError) {
     try files.withLock { (files) throws(LogError) in
       guard case .open(let segment) = files else { return }
+      try segment.store.verifyEntries(to: readableEnd)
       files = .open(
         OpenSegment(
           store: segment.store, index: try makeIndex(of: segment.store), partitions: segment.partitions))
@@ -97,6 +99,7 @@ final class Segment: Sendable {
   func rebuildPartitions() throws(LogError) {
     try files.withLock { (files) throws(LogError) in
       guard case .open(let segment) = files else { return }
+      try segment.store.verifyEntries(to: readableEnd)
       rebuilds.add()
       let partitions = try PartitionIndex.make(of: segment.store, in: directory)
       files = .open(OpenSegment(store: segment.store, index: segment.index, partitions: partitions))

@@ -38,11 +38,8 @@ final class Store: Sendable {
     in directory: Directory, base: LogEnd, incarnation: LogIncarnation, previous: StoreHeader.SealedSegment?,
     state: DerivedState, format: StoreFormat
   ) throws(LogError) -> Store {
-    let (checkpoint, partitionRows) = state.encodedWithRows()
-    let header = StoreHeader(
-      base: base, incarnation: incarnation, maximumAppendTime: state.maximumAppendTime, previous: previous,
-      checkpointBytes: UInt32(checkpoint.readableBytes), checkpointChecksum: CRC32C.checksum(of: checkpoint),
-      format: format, partitionRows: UInt32(partitionRows))
+    let (header, checkpoint) = StoreHeader.make(
+      base: base, incarnation: incarnation, previous: previous, state: state, format: format)
     let file = try directory.create(
       name(base.nextIndex), content: [header.encoded(), checkpoint], allocating: header.firstPosition.rawValue)
     return Store(file: file, header: header)
@@ -76,6 +73,10 @@ final class Store: Sendable {
   static func removeFiles(base: LogIndex, in directory: Directory) throws(LogError) {
     try directory.remove(name(base))
     try directory.sync()
+    try removeIndexes(base: base, in: directory)
+  }
+
+  static func removeIndexes(base: LogIndex, in directory: Directory) throws(LogError) {
     try directory.remove(name(base, suffix: Index.suffix))
     try directory.remove(name(base, suffix: PartitionIndex.suffix))
   }
@@ -95,6 +96,32 @@ final class Store: Sendable {
   }
 
   private static let checkpointPosition = FilePosition(UInt64(StoreHeader.bytes))
+
+  /// Reads the checkpoint again, even if it was sound before.
+  func verifyCheckpoint() throws(LogError) { _ = try checkpointBytes() }
+
+  func verifyLength(_ sealed: FilePosition) throws(LogError) {
+    let size = FilePosition(try file.size())
+    guard size != sealed else { return }
+    throw damaged(at: min(size, sealed), "it has \(size) bytes, but had \(sealed) when it was sealed")
+  }
+
+  /// Reads all batches before `limit`.
+  /// - Returns: the end of the log there.
+  @discardableResult
+  func verifyEntries(to limit: FilePosition) throws(LogError) -> LogEnd {
+    var cursor = scan(to: limit)
+    while true {
+      switch try cursor.next() {
+      case .batch: continue
+      case .end: return cursor.expected ?? header.base
+      case .invalid(let what): throw damaged(at: cursor.position, what)
+      }
+    }
+  }
+
+  /// The same store, read no faster than `pace` allows.
+  func paced(by pace: @escaping ReadPace) -> Store { Store(file: PacedFile(file, pace), header: header) }
 
   private func checkpointBytes() throws(LogError) -> ByteBuffer {
     let bytes = try file.read(at: Self.checkpointPosition.rawValue, count: Int(header.checkpointBytes))

@@ -113,6 +113,18 @@ struct Replay {
     position = store.firstPosition
   }
 
+  /// The state behind all batches before `limit`, which must be sound.
+  static func state(of store: Store, at limit: FilePosition) throws(LogError) -> DerivedState {
+    var replay = try Replay(of: store, to: limit)
+    while true {
+      switch try replay.next() {
+      case .batch: continue
+      case .end: return replay.derived
+      case .invalid(let what): throw store.damaged(at: replay.scanned, what)
+      }
+    }
+  }
+
   mutating func next() throws(LogError) -> StoreCursor.Step {
     let step = try cursor.next()
     if case .batch(let batch, let start) = step {

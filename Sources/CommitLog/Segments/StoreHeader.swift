@@ -9,7 +9,7 @@ struct StoreHeader: Hashable, Sendable {
   let maximumAppendTime: Timestamp
   /// The segment before this one, as it was sealed. Opening a log compares names and lengths with these, and reads no
   /// sealed segment.
-  let previous: SealedSegment?
+  var previous: SealedSegment?
   /// The encoded ``DerivedState`` that follows this header.
   let checkpointBytes: UInt32
   let checkpointChecksum: UInt32
@@ -25,6 +25,18 @@ struct StoreHeader: Hashable, Sendable {
   static let bytes = 80
   /// "PLS"; the fourth byte is the format.
   private static let magic: UInt32 = 0x00_53_4C_50
+
+  /// The header of a store that begins with `state`, and the checkpoint that follows it.
+  static func make(
+    base: LogEnd, incarnation: LogIncarnation, previous: SealedSegment?, state: DerivedState, format: StoreFormat
+  ) -> (header: StoreHeader, checkpoint: ByteBuffer) {
+    let (checkpoint, partitionRows) = state.encodedWithRows()
+    let header = StoreHeader(
+      base: base, incarnation: incarnation, maximumAppendTime: state.maximumAppendTime, previous: previous,
+      checkpointBytes: UInt32(checkpoint.readableBytes), checkpointChecksum: CRC32C.checksum(of: checkpoint),
+      format: format, partitionRows: UInt32(partitionRows))
+    return (header, checkpoint)
+  }
 
   /// Where the batches begin.
   var firstPosition: FilePosition { FilePosition(UInt64(Self.bytes) + UInt64(checkpointBytes)) }

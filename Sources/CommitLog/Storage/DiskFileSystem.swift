@@ -76,6 +76,8 @@ package final class DiskFile: File {
     posix_fadvise(descriptor, off_t(position), off_t(count), POSIX_FADV_WILLNEED)
   }
 
+  package func evict() { posix_fadvise(descriptor, 0, 0, POSIX_FADV_DONTNEED) }
+
   package func size() throws(LogError) -> UInt64 {
     var status = stat()
     guard fstat(descriptor, &status) == 0 else { throw .failed("stat", path, errno: errno) }

@@ -48,6 +48,8 @@ package protocol File: AnyObject, Sendable {
   func read(at position: UInt64, count: Int) throws(LogError) -> ByteBuffer
   /// A hint: starts loading these bytes, and does not wait for them.
   func prefetch(at position: UInt64, count: Int)
+  /// A hint: drops the file's clean pages from memory, so that the next read asks the disk.
+  func evict()
   /// Writes the buffers one after the other.
   func write(_ buffers: [ByteBuffer], at position: UInt64) throws(LogError)
   /// Reserves blocks from `start` up to `end`, which read as zeros; the file is `end` long afterwards at least.
@@ -68,4 +70,5 @@ package protocol MemoryMap: AnyObject, Sendable {
 
 extension File {
   package func prefetch(at position: UInt64, count: Int) {}
+  package func evict() {}
 }

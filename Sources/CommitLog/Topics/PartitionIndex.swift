@@ -138,6 +138,8 @@ final class PartitionIndex: Sendable {
     var places = PartitionPlaces()
     while case .batch(let entry, let position) = try cursor.next() { places.add(entry, at: position) }
     let index = PartitionIndex(places)
+    // Of a damaged store it has only the front, and must not outlive the damage.
+    guard case .end = try cursor.next() else { return index }
     try index.seal(in: directory, header: store.header)
     return index
   }

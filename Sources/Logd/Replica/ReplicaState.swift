@@ -246,6 +246,6 @@ extension RaftCore.Restored {
     self.init(
       hardState: hardState, start: log.start, end: log.flushedEnd, terms: derived.terms,
       configurations: ConfigurationHistory(configurations), committed: log.committedWhenFull,
-      lastFlushed: log.recovery.lostThrough.map { EntryID(index: $0.index, term: $0.term) })
+      lastFlushed: log.recovery.lostThrough)
   }
 }

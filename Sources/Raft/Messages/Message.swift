@@ -29,27 +29,6 @@ package enum Message: Hashable, Sendable {
   }
 }
 
-/// The place of an entry: index and term name it among all logs of a cluster (paper §5.3, Log Matching).
-package struct EntryID: Hashable, Sendable, CustomStringConvertible {
-  package var index: LogIndex
-  package var term: Term
-
-  package init(index: LogIndex, term: Term) {
-    self.index = index
-    self.term = term
-  }
-
-  /// Before the first entry of all logs.
-  static let none = EntryID(index: LogIndex(0), term: Term(0))
-
-  package var description: String { "\(index)@\(term)" }
-
-  /// Whether a log that ends here may be voted for by one that ends at `other` (paper §5.4.1).
-  func isUpToDate(with other: EntryID) -> Bool {
-    (term, index) >= (other.term, other.index)
-  }
-}
-
 /// RequestVote (paper §5.2), and its trial run (thesis §9.6).
 package struct VoteRequest: Hashable, Sendable {
   package var term: Term

@@ -51,7 +51,7 @@ extension ClusterSimulation {
 
   /// After each write.
   func noteMending(of node: SimulatedNode) {
-    guard let loss = node.loss, node.storage.end.reaches(loss.before.end.lastEntry) else { return }
+    guard let loss = node.loss, node.storage.end.lastEntry >= loss.before.end.lastEntry else { return }
     node.loss?.isMended = true
   }
 

@@ -60,6 +60,11 @@ package final class SimulatedDisk: FileSystem {
     }
   }
 
+  func stopRecordingMoments() -> [Moment] {
+    state.withLock { $0.recordsMoments = false }
+    return takeMoments()
+  }
+
   // MARK: What is found later
 
   /// The disk as it is now, page cache and all: what the next process finds when this one was killed.

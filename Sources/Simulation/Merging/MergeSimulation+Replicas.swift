@@ -13,6 +13,8 @@ final class MergingReplica {
   let keeper: FileKeeper
   /// Something has happened to it that excuses sending readers elsewhere.
   var mayLack = false
+  /// What was done to a segment since the last scrub that found nothing.
+  var segmentDamage: SegmentDamage?
 
   /// Each life has segments of another size, so that their borders differ as those of servers do.
   init(name: String, seed: UInt64, image: DiskImage = DiskImage()) throws {
@@ -21,7 +23,7 @@ final class MergingReplica {
       maximumStoreBytes: MergeSimulation.segmentBytes - Int(seed % 200), maximumIndexBytes: 256,
       preallocationBytes: 2048, zeroedAheadBytes: 0,
       reserveBytes: 0, tailCacheBytes: seed % 3 == 0 ? 8192 : 0)
-    log = try Log(directory: Self.directory, configuration: configuration, fileSystem: disk)
+    log = try Log(directory: Self.directory, configuration: configuration, fileSystem: disk) { _ in true }
     keeper = FileKeeper(log)
   }
 
@@ -84,7 +86,8 @@ extension MergeSimulation {
 
   /// Now and then the power is lost at each storage operation of it, on a copy of the disk.
   func keep(_ replica: MergingReplica) throws {
-    guard below(40) == 0 else { return try doChores(of: replica) }
+    if replica.segmentDamage != nil { try repairSegments(of: replica) }
+    guard below(40) == 0, replica.segmentDamage == nil else { return try doChores(of: replica) }
     let twin = try MergingReplica(name: replica.name, seed: random.next(), image: replica.disk.image)
     twin.mayLack = replica.mayLack
     twin.disk.recordMoments()
@@ -164,9 +167,7 @@ extension MergeSimulation {
       away = away == nil && place != leader ? place : nil
       note("partitions", "away: \(away as Any)")
       try commit([])
-    case 2 where place != away:
-      (leader, term, survey, archiver) = (place, term.advanced(by: 1), LogSurvey(), nil)
-      note("elections", replica.name)
+    case 2 where place != away && replica.segmentDamage == nil: elect(place)
     case 3 where place != leader && areOthersSound(replica):
       note("replaced volumes", replica.name)
       replicas[place] = try MergingReplica(name: replica.name, seed: random.next())
@@ -192,22 +193,27 @@ extension MergeSimulation {
     }
   }
 
-  private func restart(_ place: Int) throws {
+  func elect(_ place: Int) {
+    (leader, term, survey, archiver) = (place, term.advanced(by: 1), LogSurvey(), nil)
+    note("elections", replicas[place].name)
+  }
+
+  func restart(_ place: Int) throws {
     let before = replicas[place]
     note("losses of power", before.name)
-    replicas[place] = try MergingReplica(
-      name: before.name, seed: random.next(), image: before.disk.image.afterCrash(seed: random.next()))
-    replicas[place].mayLack = before.mayLack || !before.isCurrent
+    replicas[place] = try reopen(before, from: before.disk.image)
+    if before.segmentDamage != nil { try commit([]) }
     if place == leader { (survey, archiver) = (LogSurvey(), nil) }
   }
 
   /// No design survives the loss of all copies, so one replica at a time is harmed.
-  private func areOthersSound(_ replica: MergingReplica) -> Bool {
+  func areOthersSound(_ replica: MergingReplica) -> Bool {
     present.count { $0 !== replica && isSound($0) } == replicas.count - 1
   }
 
   /// As `logctl log verify` finds out.
   private func isSound(_ replica: MergingReplica) -> Bool {
+    guard replica.segmentDamage == nil else { return false }
     // After a snapshot it sends some readers elsewhere until its keeper has run, even if there are no files.
     guard replica.isCurrent, replica.log.isContiguous, replica.keeper.report.isCopy(of: model.state.manifest) else {
       return false
@@ -233,7 +239,10 @@ extension MergeSimulation {
       now = now.advanced(by: .seconds(8 * 86_400))
       for round in 1... {
         guard round < 500 else { throw BrokenPromise("merging does not come to an end") }
-        for replica in replicas { try doChores(of: replica) }
+        for replica in replicas {
+          if replica.segmentDamage != nil { try repairSegments(of: replica) }
+          try doChores(of: replica)
+        }
         if replicas.count(where: isSound) == replicas.count, try !lead(isHindered: false) { break }
       }
     }

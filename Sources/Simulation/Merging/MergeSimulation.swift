@@ -4,7 +4,7 @@ import NIOCore
 import Synchronization
 import TestSupport
 
-/// Three replicas with real logs on simulated disks, which merge, compact, fetch, archive and restore as a seed says.
+/// Three replicas with real logs on simulated disks, which merge, compact, fetch, repair, archive and restore as a seed says.
 ///
 /// Consensus is taken as given, for ``ClusterSimulation`` tests it: an entry is committed when it is proposed, and one replica at a
 /// time is away. The planner, the keeper, the archiver and the restore are those of the server.
@@ -39,9 +39,12 @@ package final class MergeSimulation {
   private let findings = Findings()
   /// Moments that the archive has said it can restore.
   var promised: [Timestamp] = []
+  /// In a quarter of the runs: a replica with a damaged segment keeps all other faults from happening.
+  private let damagesSegments: Bool
 
   private init(seed: UInt64, transcript: Transcript?) {
     (random, store, self.transcript) = (SeededGenerator(seed: seed), SimulatedStore(seed: ~seed), transcript)
+    damagesSegments = seed % 4 == 2
     // Merging must keep its promises, and come to an end, however little a merge has to gain.
     limits.pressure = [.ample, .low, .ample, .ample, .short][Int(seed % 5)]
   }
@@ -81,7 +84,7 @@ package final class MergeSimulation {
       case 11..<16: for replica in present where below(4) > 0 { try keep(replica) }
       case 16: try check(present[below(present.count)])
       case 17: try await archive()
-      default: try harm()
+      default: try damagesSegments && below(3) > 0 ? damageSegment() : harm()
       }
     }
     try check(replicas[leader])

@@ -111,7 +111,7 @@ struct MemoryStorage: ReplicaStorage {
       batches.removeAll()
     case .save(let state, _): hardState = state
     }
-    if let lostThrough, end.reaches(lostThrough) { self.lostThrough = nil }
+    if let lostThrough, end.lastEntry >= lostThrough { self.lostThrough = nil }
   }
 
   mutating func lose(from index: LogIndex, keepsMark: Bool) {
@@ -150,13 +150,6 @@ struct MemoryStorage: ReplicaStorage {
     }
     batches.removeFirst(count)
   }
-}
-
-extension LogEnd {
-  var lastEntry: EntryID { EntryID(index: LogIndex(nextIndex.rawValue - 1), term: lastTerm) }
-
-  /// Whether a log that ends here is at least as up to date as one whose last entry is `other`.
-  func reaches(_ other: EntryID) -> Bool { (lastEntry.term, lastEntry.index) >= (other.term, other.index) }
 }
 
 extension RecordBatch {
