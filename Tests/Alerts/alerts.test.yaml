@@ -115,6 +115,22 @@ tests:
         exp_samples:
           - {labels: '{alertname="ProgLogArchiveBehind", pod="b-0"}', value: 1}
           - {labels: '{alertname="ProgLogArchiveBehind", pod="c-0"}', value: 1}
+  - name: damage that is repaired, damage that stays, and a new member that fetches files
+    interval: 1m
+    input_series:
+      - {series: 'proglog_segment_damage_total{pod="repaired"}', values: 0x5 1x15}
+      - {series: 'proglog_damaged_segments{pod="repaired"}', values: 0x5 1 0x14}
+      - {series: 'proglog_damaged_segments{pod="stays"}', values: 1x20}
+      - {series: 'proglog_merged_lacking_files{pod="new"}', values: 9x20}
+      - {series: 'proglog_merged_fetched_bytes_total{pod="new"}', values: 0+1000x20}
+      - {series: 'proglog_merged_lacking_files{pod="lost"}', values: 1x20}
+    promql_expr_test:
+      - eval_time: 20m
+        expr: count by (alertname, pod) (ALERTS{alertstate="firing", pod!=""})
+        exp_samples:
+          - {labels: '{alertname="ProgLogDiskCorruptsData", pod="repaired"}', value: 1}
+          - {labels: '{alertname="ProgLogDataDamaged", pod="stays"}', value: 1}
+          - {labels: '{alertname="ProgLogDataDamaged", pod="lost"}', value: 1}
   - name: a disk that has lost entries
     interval: 1m
     input_series:

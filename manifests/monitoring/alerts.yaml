@@ -127,6 +127,27 @@ groups:
           summary: "The disk of {{ $labels.namespace }}/{{ $labels.pod }} has lost entries that were acknowledged."
           description: "The server gets them back from the others, but its volume cannot be trusted."
           runbook_url: "docs/operations.md#proglogdisklostentries"
+      - alert: ProgLogDataDamaged
+        expr: |
+          proglog_damaged_segments > 0
+            or (proglog_merged_lacking_files > 0 unless rate(proglog_merged_fetched_bytes_total[5m]) > 0)
+        for: 10m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.namespace }}/{{ $labels.pod }} has damaged or missing data that no member has supplied."
+          description: "The server's log says why the repair fails."
+          runbook_url: "docs/operations.md#proglogdatadamaged"
+      - alert: ProgLogDiskCorruptsData
+        expr: |
+          increase(proglog_segment_damage_total[1d]) > 0 or increase(proglog_scrub_damaged_files_total[1d]) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.namespace }}/{{ $labels.pod }} has found damage in its files."
+          description: "The server repairs it from the others, but its volume cannot be trusted."
+          runbook_url: "docs/operations.md#proglogdiskcorruptsdata"
       - alert: ProgLogPlanBlocked
         expr: |
           proglog_operator_plan_blocked_seconds > 1800

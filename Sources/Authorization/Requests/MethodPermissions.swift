@@ -44,7 +44,7 @@ package struct MethodPermissions: Sendable {
       + methods(of: "proglog.admin.v1.Groups", ["ListGroups": .topic, "CommitOffsets": .topic, "DeleteGroup": .topic])
       + methods(
         of: "proglog.admin.v1.Files",
-        ["GetFiles": .files, "ReadFile": .files, "VerifyFile": .admin, "VerifyEntries": .admin])
+        ["GetFiles": .files, "ReadFile": .files, "ReadLog": .files, "VerifyFile": .admin, "VerifyEntries": .admin])
       + methods(of: "grpc.health.v1.Health", ["Check": .health, "Watch": .health])
       + methods(of: "grpc.reflection.v1.ServerReflection", ["ServerReflectionInfo": .reflection])
       + methods(of: "grpc.reflection.v1alpha.ServerReflection", ["ServerReflectionInfo": .reflection]))

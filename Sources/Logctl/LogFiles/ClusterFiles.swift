@@ -54,6 +54,7 @@ struct ClusterFiles {
           ProduceProgress.size(Int(clamping: files.freeBytes)), files.activity.isEmpty ? "-" : files.activity,
         ])
         if !files.failure.isEmpty { notes.append("\(name) could not carry out its last merge: \(files.failure)") }
+        if files.damagedSegments > 0 { notes.append("\(name): \(report.problem ?? "it has a damaged segment")") }
         if let seconds = report.restorableUntil {
           notes.append("the archive reaches \(Timestamp(milliseconds: seconds &* 1000).rfc3339)")
         }

@@ -208,7 +208,8 @@ struct NodeService: Service {
         directory: configuration.dataDirectory,
         configuration: Log.Configuration(
           maximumStoreBytes: configuration.maximumStoreBytes, maximumIndexBytes: configuration.maximumIndexBytes,
-          preallocationBytes: configuration.preallocationBytes, tailCacheBytes: configuration.tailCacheBytes))
+          preallocationBytes: configuration.preallocationBytes, tailCacheBytes: configuration.tailCacheBytes),
+        isReplicated: { $0.flatMap { Raft.Configuration(decoding: $0.payload) }?.voters.count ?? 1 > 1 })
       for line in log.recovery.lines { logger.notice("recovery: \(line)") }
       let version = log.derivedState.clusterVersion
       guard version <= .newest else {

@@ -58,7 +58,8 @@ extension RPCStatus {
         [AdminMetadata.id: id.name, AdminMetadata.missing: "\(missing)"])
     case .lacksFiles(let id):
       .admin(
-        .unavailable, .notCaughtUp, "\(id) does not have all merged files yet; 'logctl log status' shows how far it is",
+        .unavailable, .notCaughtUp,
+        "\(id) does not have all merged files yet, or has a damaged segment; 'logctl log status' shows which",
         [AdminMetadata.id: id.name])
     case .noQuorum(let active, let needed):
       .admin(

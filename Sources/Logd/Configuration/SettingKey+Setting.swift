@@ -148,6 +148,12 @@ extension SettingKey {
     case .mergeRate:
       Setting(
         .size((64 << 10)...(1 << 40)), \.files.rate, "Bytes per second that the node reads to merge or fetch files.")
+    case .scrubInterval:
+      Setting(
+        .duration(atLeast: .seconds(1)), \.files.scrubInterval,
+        "How often the node reads all its segments and merged files to find damage.")
+    case .scrubRate:
+      Setting(.size((64 << 10)...(1 << 40)), \.files.scrubRate, "Bytes per second that the node reads to find damage.")
     case .archiveURL:
       Setting(
         .archive, \.files.archiveURL,

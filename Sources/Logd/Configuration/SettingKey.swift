@@ -49,6 +49,8 @@ package enum SettingKey: String, CaseIterable, Sendable {
   case kafkaUsersFile = "kafka-users-file"
   case limitsFile = "limits-file"
   case mergeRate = "merge-rate"
+  case scrubInterval = "scrub-interval"
+  case scrubRate = "scrub-rate"
   case archiveURL = "archive-url"
   case archiveInterval = "archive-interval"
   case archiveRetention = "archive-retention"

@@ -1,6 +1,5 @@
 import CommitLog
 import CoreMetrics
-import Glibc
 import Logging
 import NIOCore
 import NIOPosix
@@ -106,18 +105,13 @@ struct FileKeeping {
       files.replica.removeEntries(before: view.committed.state.topics.neededFrom)
     }
     try await files.threads.runIfActive { [files] in try files.makeSpace(for: file.bytes) }
-    // The leader has enough to do, unless nobody else is known to be there.
-    let others = (view.status.configuration?.members ?? []).filter { $0.peer.id != view.status.peer.id }
-    func rank(_ member: Member) -> Int {
-      member == view.status.leader ? 1 : view.status.reached[member.peer] == nil ? 2 : 0
-    }
     var reasons: [String] = []
-    for member in others.sorted(by: { rank($0) < rank($1) }) {
+    for (peer, address) in view.status.sources {
       do {
-        try await copy(file, from: view.status.reached[member.peer] ?? member.address)
+        try await copy(file, from: address)
         failingSince = nil
-        return files.logger.info("fetched a merged file", metadata: ["file": "\(file.name)", "from": "\(member.peer)"])
-      } catch { reasons.append("\(member.peer): \(error)") }
+        return files.logger.info("fetched a merged file", metadata: ["file": "\(file.name)", "from": "\(peer)"])
+      } catch { reasons.append("\(peer): \(error)") }
     }
     (failingSince, failures) = (failingSince ?? .now, failures + 1)
     throw Unfetched(
@@ -167,12 +161,7 @@ private struct MergePace {
     let least = leastFreeBytes ?? min(DiskSpace.leastFreeBytes, free / Self.leastFreeShare)
     leastFreeBytes = least
     guard free >= least else { throw LogError.noSpace(file: files.log.path) }
-    let due = stepStart + .seconds(inStep) / files.settings.rate
-    repeat {
-      guard !files.isStopping.load(ordering: .relaxed) else { throw CancellationError() }
-      let microseconds = UInt32(max(0, min(due - .now, NodeFiles.pollInterval) / .microseconds(1)))
-      usleep(microseconds)  // Keeps the merge rate; a merge runs on a pool thread and cannot await.
-    } while .now < due
+    guard files.pause(until: stepStart + .seconds(inStep) / files.settings.rate) else { throw CancellationError() }
     (stepStart, inStep) = (.now, 0)
   }
 }

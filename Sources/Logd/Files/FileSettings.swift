@@ -1,9 +1,13 @@
 import Archive
 
-/// How a node merges and archives.
+/// How a node merges, scrubs and archives.
 struct FileSettings: Hashable, Sendable {
   /// Bytes a second that merges read and fetches copy. A merge reads a segment twice, the second time from the page cache.
   var rate = 128 << 20
+  /// From the beginning of one scrub to that of the next, at least.
+  var scrubInterval = Duration.seconds(86_400)
+  /// Bytes a second that a scrub reads: 675 GiB a day, and a few percent of a network disk.
+  var scrubRate = 8 << 20
   /// nil: there is no archive.
   var archiveURL: String?
   var archiveInterval = Duration.seconds(10)

@@ -146,6 +146,7 @@ extension FileReport {
   fileprivate init(_ answer: Proglog_Admin_V1_GetFilesResponse) {
     self.init()
     (completeAt, point) = (answer.hasCompleteAt ? LogIndex(answer.completeAt) : nil, LogIndex(answer.point))
+    hasDamagedSegments = answer.damagedSegments > 0
     var made = ByteBuffer(bytes: answer.made)
     outcome = (try? made.readFiles()).map { .made($0) } ?? .failed(answer.failure)
   }

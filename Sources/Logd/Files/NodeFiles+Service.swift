@@ -20,7 +20,7 @@ extension NodeFiles {
     return [
       .unary("\(service)/GetFiles", decoding: getFiles), .unary("\(service)/ReadFile", decoding: readFile),
       .unary("\(service)/VerifyFile", decoding: verifyFile),
-      .unary("\(service)/VerifyEntries", decoding: verifyEntries),
+      .unary("\(service)/VerifyEntries", decoding: verifyEntries), .unary("\(service)/ReadLog", decoding: readLog),
     ]
   }
 
@@ -40,6 +40,7 @@ extension NodeFiles {
       }
       (response.files, response.fileBytes) = (UInt32(files.count), files.reduce(0) { $0 + $1.bytes })
       (response.lackingFiles, response.segments) = (UInt32(log.merged.lacking.count), UInt32(log.segmentCount))
+      response.damagedSegments = UInt32(log.damage.count)
       response.activity = activity.withLock { $0 }
     }
   }
@@ -54,15 +55,24 @@ extension NodeFiles {
   }
 
   @Sendable private func readFile(_ request: Proglog_Admin_V1_ReadFileRequest, _ call: RPCCall) throws(RPCStatus) {
-    guard (call.peer.identity as? Caller)?.identity.profile != .client else {
-      throw RPCStatus(
-        .permissionDenied, "only members read merged files, because a file has the records of many topics")
-    }
+    try checkIsMember(call)
     let file = try file(named: request.name)
     answer(call) { [log] in
       let part = try log.merged.read(file, at: request.position, count: Self.partBytes)
       return Proglog_Admin_V1_ReadFileResponse.with { $0.content = Data(part.readableBytesView) }
     }
+  }
+
+  @Sendable private func readLog(_ request: Proglog_Admin_V1_ReadLogRequest, _ call: RPCCall) throws(RPCStatus) {
+    try checkIsMember(call)
+    let committed = replica.state.readable.end.nextIndex
+    answer(call) { [log] in try log.part(LogPart.Request(request), before: committed).message }
+  }
+
+  private func checkIsMember(_ call: RPCCall) throws(RPCStatus) {
+    guard (call.peer.identity as? Caller)?.identity.profile == .client else { return }
+    throw RPCStatus(
+      .permissionDenied, "only members read the log's files, because a file has the records of many topics")
   }
 
   @Sendable private func verifyFile(_ request: Proglog_Admin_V1_VerifyFileRequest, _ call: RPCCall) throws(RPCStatus) {
@@ -91,6 +101,7 @@ extension NodeFiles {
         response.endIndex += 1
         bytes += entry.byteCount
       }
+      try log.verifyCheckpoints(of: LogIndex(request.firstIndex)..<LogIndex(response.endIndex))
       return response
     }
   }
@@ -118,7 +129,7 @@ extension NodeFiles {
           case .damaged: .dataLoss
           default: .unavailable
           }
-        call.finish(RPCStatus(code, "\(error)"))
+        call.finish(RPCStatus(code, (error as? LogError)?.finding ?? "\(error)"))
       }
     }
   }

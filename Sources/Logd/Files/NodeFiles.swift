@@ -8,14 +8,14 @@ import ProgLogClient
 import ServiceLifecycle
 import Synchronization
 
-/// All that a node does with files beside its event loop: merging, fetching and planning, each in a task of its own.
+/// All that a node does with files beside its event loop: merging, fetching, planning, scrubbing and repairing, each in a task of its own.
 final class NodeFiles: Service {
   /// Between two checks of the committed state.
   static let pollInterval = Duration.milliseconds(100)
   /// After a failure, and once the log has not changed for as long: an idle node should take next to no processor time.
   private static let idleInterval = Duration.seconds(1)
   /// One for each of the tasks, and for those who ask: none waits behind a long merge, and no reader behind any.
-  private static let threadCount = 4
+  private static let threadCount = 6
 
   let replica: Replica
   let keeper: FileKeeper
@@ -57,6 +57,18 @@ final class NodeFiles: Service {
     return (UInt64(space.f_bavail) * UInt64(space.f_frsize), UInt64(space.f_blocks) * UInt64(space.f_frsize))
   }
 
+  /// Blocks a thread of ``threads``, whose work cannot await.
+  ///
+  /// - Returns: false as soon as the node is stopping.
+  func pause(until deadline: ContinuousClock.Instant) -> Bool {
+    repeat {
+      guard !isStopping.load(ordering: .relaxed) else { return false }
+      let microseconds = UInt32(max(0, min(deadline - .now, Self.pollInterval) / .microseconds(1)))
+      usleep(microseconds)  // Keeps a rate.
+    } while .now < deadline
+    return true
+  }
+
   func client(timeout: Duration) -> AdminClient {
     AdminClient(timeout: timeout, security: configuration.clientSecurity)
   }
@@ -71,6 +83,14 @@ final class NodeFiles: Service {
       tasks.addTask {
         var leading = MergeLeading(files: self)
         await self.repeating("plan retention and merges") { try await leading.advanceMerges() }
+      }
+      tasks.addTask {
+        var repairing = SegmentRepairing(files: self)
+        await self.repeating("repair a segment") { try await repairing.repairSegments() }
+      }
+      tasks.addTask {
+        var scrubbing = Scrubbing(files: self)
+        await self.repeating("scrub the files") { try await scrubbing.scrubAfterInterval() }
       }
       try? await gracefulShutdown()
       isStopping.store(true, ordering: .relaxed)

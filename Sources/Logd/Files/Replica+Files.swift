@@ -10,6 +10,8 @@ struct FileState {
   var shortage: DiskSpace?
   /// What this node is fetching, as a clause; nil: nothing.
   var lack: String?
+  /// The first damaged segment of this node, as a sentence; nil: none.
+  var damage: String?
   var archive: ArchiveStatus?
   /// How far this node's clock is ahead of the time that retention goes by.
   var clockError = Duration.zero
@@ -74,6 +76,19 @@ extension Replica {
     }
   }
 
+  /// Tells the core where the log starts after a repair, in order with all other changes of the log. From any thread.
+  func noteStart() {
+    submit { (writer) throws(LogWriterError) in try writer.submitRemoval(before: Offset(0), committed: LogIndex(0)) }
+  }
+
+  /// What a reader is told of a failed read: damage here is no loss of data while other members have the records.
+  func readError(_ error: any Error) -> any Error {
+    guard let error = error as? LogError, error.damagedFile != nil, state.cluster.members?.members.count ?? 1 > 1 else {
+      return error
+    }
+    return LogError.elsewhere(why: error.finding)
+  }
+
   /// As far as this leader knows.
   func isCopy(_ member: Peer) -> Bool {
     (state.files.reports[member] ?? FileReport()).isCopy(of: state.topics.readable.manifest)
@@ -91,5 +106,14 @@ extension Replica {
         ? nil : others.first.map { .lacksFiles($0.id) }
     case .addLearner, .setAddress: return nil
     }
+  }
+}
+
+extension NodeStatus {
+  /// The other members, in the order in which to ask them for data. The leader has enough to do, unless nobody else is known to be there.
+  var sources: [(peer: Peer, address: String)] {
+    func rank(_ member: Member) -> Int { member == leader ? 1 : reached[member.peer] == nil ? 2 : 0 }
+    return (configuration?.members ?? []).filter { $0.peer.id != peer.id }.sorted { rank($0) < rank($1) }
+      .map { ($0.peer, reached[$0.peer] ?? $0.address) }
   }
 }

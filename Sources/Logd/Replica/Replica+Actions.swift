@@ -38,7 +38,10 @@ extension Replica {
       logger.error(
         "the disk has lost entries that this node had acknowledged",
         metadata: ["last_index": "\(last)", "had_index": "\(lost)", "what_to_do": "\(Self.lossRemedy)"])
-    case .lossEnded: logger.notice("the node has caught up with the entries that its disk had lost")
+    case .lossEnded:
+      logger.notice("the node has caught up with the entries that its disk had lost")
+      // The next start removes it if this fails.
+      _ = readers.runIfActive(eventLoop: eventLoop) { [log] in try log.removeDamagedTail() }
     }
   }
 

@@ -9,7 +9,8 @@ extension Replica: ClusterControl {
     var status = NodeStatus(
       peer: peer, address: state.peers.address, clusterID: clusterID, raft: state.core.status, extent: extent,
       leaderless: state.cluster.leaderlessSince.map { Duration(NIODeadline.now() - $0) })
-    status.problem = loss(status.raft) ?? problem ?? producerRefusal?.description ?? state.files.lack
+    status.problem =
+      loss(status.raft) ?? problem ?? producerRefusal?.description ?? state.files.damage ?? state.files.lack
     if state.files.shortage != nil { status.raft.hasRoom = false }
     status.archive = state.isLeader ? state.files.archive : nil
     // Operators of every release wait for a member that is not replicating.
@@ -214,7 +215,7 @@ extension Replica: ClusterControl {
     guard state.cluster.members?[peer] != nil else { return clusterID == nil ? .inNoCluster : .notMember }
     guard state.cluster.role.leader != nil else { return .noLeader }
     // A leader that lacks files hands over if it can; if nobody has them, clients must still get to the rest.
-    if let lack = state.files.lack, !state.isLeader { return .lacksFiles(lack) }
+    if let lack = state.files.damage ?? state.files.lack, !state.isLeader { return .lacksFiles(lack) }
     return state.readers.missing.map { .behind(missing: $0, why: refusalCause) } ?? .ready
   }
 

@@ -34,7 +34,7 @@ extension Replica: RecordLog {
       // What is flushed but not yet committed is nobody's to see.
       try log.read(from: offset, maximumBytes: maximumBytes).prefix { $0.nextOffset <= extent.end }.map(\.self)
     }.flatMapErrorThrowing { error in
-      guard case LogError.outOfRange = error else { throw error }
+      guard case LogError.outOfRange = error else { throw self.readError(error) }
       let extent = self.extent
       throw extent.contains(offset)
         ? LogError.notFetchedYet : .outOfRange(requested: offset, start: extent.start, end: extent.end)
@@ -59,7 +59,7 @@ extension Replica: RecordLog {
     let extent = extent
     return readers.runIfActive(eventLoop: eventLoop) { [log] in
       min(max(try log.offset(at: time), extent.start), extent.end)
-    }
+    }.flatMapErrorThrowing { throw self.readError($0) }
   }
 
   package func whenReadable(

@@ -290,7 +290,7 @@ extension Replica: TopicLog {
     }.flatMapErrorThrowing { error in
       // Retention has removed it meanwhile.
       guard self.extent(of: partition, .readUncommitted)?.contains(offset) == true else { return [] }
-      throw error
+      throw self.readError(error)
     }
   }
 
@@ -303,7 +303,7 @@ extension Replica: TopicLog {
     return readers.runIfActive(eventLoop: eventLoop) { [log] in
       let found = try log.offset(of: partition, at: time) ?? known.nextOffset
       return min(max(found, known.startOffset), known.nextOffset)
-    }
+    }.flatMapErrorThrowing { throw self.readError($0) }
   }
 
   package func whenReadable(

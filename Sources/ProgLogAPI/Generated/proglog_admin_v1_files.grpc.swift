@@ -1,4 +1,4 @@
-/// A node's merged files. Members use this among themselves, and administrators to look at them. Each node answers for itself.
+/// A node's merged files and segments. Members use this among themselves, and administrators to look at them. Each node answers for itself.
 
 // DO NOT EDIT.
 // swift-format-ignore-file
@@ -74,12 +74,26 @@ package enum Proglog_Admin_V1_Files: Sendable {
                 type: .unary
             )
         }
+        /// Namespace for "ReadLog" metadata.
+        package enum ReadLog: Sendable {
+            /// Request type for "ReadLog".
+            package typealias Input = Proglog_Admin_V1_ReadLogRequest
+            /// Response type for "ReadLog".
+            package typealias Output = Proglog_Admin_V1_ReadLogResponse
+            /// Descriptor for "ReadLog".
+            package static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "proglog.admin.v1.Files"),
+                method: "ReadLog",
+                type: .unary
+            )
+        }
         /// Descriptors for all methods in the "proglog.admin.v1.Files" service.
         package static let descriptors: [GRPCCore.MethodDescriptor] = [
             GetFiles.descriptor,
             ReadFile.descriptor,
             VerifyFile.descriptor,
-            VerifyEntries.descriptor
+            VerifyEntries.descriptor,
+            ReadLog.descriptor
         ]
     }
 }
@@ -185,6 +199,29 @@ extension Proglog_Admin_V1_Files {
             deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_VerifyEntriesResponse>,
             options: GRPCCore.CallOptions,
             onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_VerifyEntriesResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "ReadLog" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > What a member needs to repair a damaged segment. Only for members, and only what is committed.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_ReadLogRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_ReadLogRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_ReadLogResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func readLog<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_ReadLogRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_ReadLogRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_ReadLogResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_ReadLogResponse>) async throws -> Result
         ) async throws -> Result where Result: Sendable
     }
 
@@ -335,6 +372,40 @@ extension Proglog_Admin_V1_Files {
                 onResponse: handleResponse
             )
         }
+
+        /// Call the "ReadLog" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > What a member needs to repair a damaged segment. Only for members, and only what is committed.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_ReadLogRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_ReadLogRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_ReadLogResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        package func readLog<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_ReadLogRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_ReadLogRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_ReadLogResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_ReadLogResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Proglog_Admin_V1_Files.Method.ReadLog.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
     }
 }
 
@@ -448,6 +519,35 @@ extension Proglog_Admin_V1_Files.ClientProtocol {
             request: request,
             serializer: GRPCProtobuf.ProtobufSerializer<Proglog_Admin_V1_VerifyEntriesRequest>(),
             deserializer: GRPCProtobuf.ProtobufDeserializer<Proglog_Admin_V1_VerifyEntriesResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "ReadLog" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > What a member needs to repair a damaged segment. Only for members, and only what is committed.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Proglog_Admin_V1_ReadLogRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func readLog<Result>(
+        request: GRPCCore.ClientRequest<Proglog_Admin_V1_ReadLogRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_ReadLogResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.readLog(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Proglog_Admin_V1_ReadLogRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Proglog_Admin_V1_ReadLogResponse>(),
             options: options,
             onResponse: handleResponse
         )
@@ -579,6 +679,39 @@ extension Proglog_Admin_V1_Files.ClientProtocol {
             metadata: metadata
         )
         return try await self.verifyEntries(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "ReadLog" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > What a member needs to repair a damaged segment. Only for members, and only what is committed.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func readLog<Result>(
+        _ message: Proglog_Admin_V1_ReadLogRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_ReadLogResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Proglog_Admin_V1_ReadLogRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.readLog(
             request: request,
             options: options,
             onResponse: handleResponse

@@ -8,7 +8,7 @@
 // For information on using the generated types, please see the documentation:
 //   https://github.com/apple/swift-protobuf/
 
-/// A node's merged files. Members use this among themselves, and administrators to look at them. Each node answers for itself.
+/// A node's merged files and segments. Members use this among themselves, and administrators to look at them. Each node answers for itself.
 
 #if canImport(FoundationEssentials)
 package import FoundationEssentials
@@ -99,6 +99,9 @@ package nonisolated struct Proglog_Admin_V1_GetFilesResponse: Sendable {
   /// What it is doing, for people; empty if nothing.
   package var activity: String = String()
 
+  /// Segments that it has found damaged and not yet repaired.
+  package var damagedSegments: UInt32 = 0
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Outcome: Equatable, Sendable {
@@ -136,6 +139,79 @@ package nonisolated struct Proglog_Admin_V1_ReadFileResponse: Sendable {
   package var content: Data = Data()
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+package nonisolated struct Proglog_Admin_V1_ReadLogRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var index: UInt64 = 0
+
+  /// Whether to return the state before that entry instead of entries.
+  package var wantsState: Bool = false
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+package nonisolated struct Proglog_Admin_V1_ReadLogResponse: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var part: Proglog_Admin_V1_ReadLogResponse.OneOf_Part? = nil
+
+  /// Entries from the index on, as they are stored: about 1 MiB, and at least one.
+  package var entries: Data {
+    get {
+      if case .entries(let v)? = part {return v}
+      return Data()
+    }
+    set {part = .entries(newValue)}
+  }
+
+  /// If the node's log starts after the index, this is the state at its start, whatever was asked for.
+  package var state: Proglog_Admin_V1_ReadLogResponse.State {
+    get {
+      if case .state(let v)? = part {return v}
+      return Proglog_Admin_V1_ReadLogResponse.State()
+    }
+    set {part = .state(newValue)}
+  }
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package nonisolated enum OneOf_Part: Equatable, Sendable {
+    /// Entries from the index on, as they are stored: about 1 MiB, and at least one.
+    case entries(Data)
+    /// If the node's log starts after the index, this is the state at its start, whatever was asked for.
+    case state(Proglog_Admin_V1_ReadLogResponse.State)
+
+  }
+
+  package nonisolated struct State: Sendable {
+    // SwiftProtobuf.Message conformance is added in an extension below. See the
+    // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+    // methods supported on all messages.
+
+    /// Where the log goes on after this state.
+    package var nextIndex: UInt64 = 0
+
+    package var nextOffset: UInt64 = 0
+
+    package var lastTerm: UInt64 = 0
+
+    /// Encoded as in a snapshot.
+    package var content: Data = Data()
+
+    package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+    package init() {}
+  }
 
   package init() {}
 }
@@ -232,7 +308,7 @@ nonisolated extension Proglog_Admin_V1_GetFilesRequest: SwiftProtobuf.Message, S
 
 nonisolated extension Proglog_Admin_V1_GetFilesResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GetFilesResponse"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}incarnation\0\u{1}time\0\u{3}free_bytes\0\u{3}disk_bytes\0\u{3}complete_at\0\u{1}point\0\u{1}made\0\u{1}failure\0\u{1}files\0\u{3}file_bytes\0\u{3}lacking_files\0\u{1}names\0\u{1}segments\0\u{1}activity\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}incarnation\0\u{1}time\0\u{3}free_bytes\0\u{3}disk_bytes\0\u{3}complete_at\0\u{1}point\0\u{1}made\0\u{1}failure\0\u{1}files\0\u{3}file_bytes\0\u{3}lacking_files\0\u{1}names\0\u{1}segments\0\u{1}activity\0\u{4}\u{6}damaged_segments\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -268,6 +344,7 @@ nonisolated extension Proglog_Admin_V1_GetFilesResponse: SwiftProtobuf.Message, 
       case 12: try { try decoder.decodeRepeatedStringField(value: &self.names) }()
       case 13: try { try decoder.decodeSingularUInt32Field(value: &self.segments) }()
       case 14: try { try decoder.decodeSingularStringField(value: &self.activity) }()
+      case 20: try { try decoder.decodeSingularUInt32Field(value: &self.damagedSegments) }()
       default: break
       }
     }
@@ -325,6 +402,9 @@ nonisolated extension Proglog_Admin_V1_GetFilesResponse: SwiftProtobuf.Message, 
     if !self.activity.isEmpty {
       try visitor.visitSingularStringField(value: self.activity, fieldNumber: 14)
     }
+    if self.damagedSegments != 0 {
+      try visitor.visitSingularUInt32Field(value: self.damagedSegments, fieldNumber: 20)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -342,6 +422,7 @@ nonisolated extension Proglog_Admin_V1_GetFilesResponse: SwiftProtobuf.Message, 
     if lhs.names != rhs.names {return false}
     if lhs.segments != rhs.segments {return false}
     if lhs.activity != rhs.activity {return false}
+    if lhs.damagedSegments != rhs.damagedSegments {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -406,6 +487,148 @@ nonisolated extension Proglog_Admin_V1_ReadFileResponse: SwiftProtobuf.Message, 
   }
 
   package static func ==(lhs: Proglog_Admin_V1_ReadFileResponse, rhs: Proglog_Admin_V1_ReadFileResponse) -> Bool {
+    if lhs.content != rhs.content {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Proglog_Admin_V1_ReadLogRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".ReadLogRequest"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}index\0\u{3}wants_state\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.index) }()
+      case 2: try { try decoder.decodeSingularBoolField(value: &self.wantsState) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.index != 0 {
+      try visitor.visitSingularUInt64Field(value: self.index, fieldNumber: 1)
+    }
+    if self.wantsState != false {
+      try visitor.visitSingularBoolField(value: self.wantsState, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: Proglog_Admin_V1_ReadLogRequest, rhs: Proglog_Admin_V1_ReadLogRequest) -> Bool {
+    if lhs.index != rhs.index {return false}
+    if lhs.wantsState != rhs.wantsState {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Proglog_Admin_V1_ReadLogResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".ReadLogResponse"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}entries\0\u{1}state\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try {
+        var v: Data?
+        try decoder.decodeSingularBytesField(value: &v)
+        if let v = v {
+          if self.part != nil {try decoder.handleConflictingOneOf()}
+          self.part = .entries(v)
+        }
+      }()
+      case 2: try {
+        var v: Proglog_Admin_V1_ReadLogResponse.State?
+        var hadOneofValue = false
+        if let current = self.part {
+          hadOneofValue = true
+          if case .state(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.part = .state(v)
+        }
+      }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    switch self.part {
+    case .entries?: try {
+      guard case .entries(let v)? = self.part else { preconditionFailure() }
+      try visitor.visitSingularBytesField(value: v, fieldNumber: 1)
+    }()
+    case .state?: try {
+      guard case .state(let v)? = self.part else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
+    }()
+    case nil: break
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: Proglog_Admin_V1_ReadLogResponse, rhs: Proglog_Admin_V1_ReadLogResponse) -> Bool {
+    if lhs.part != rhs.part {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Proglog_Admin_V1_ReadLogResponse.State: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = Proglog_Admin_V1_ReadLogResponse.protoMessageName + ".State"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}next_index\0\u{3}next_offset\0\u{3}last_term\0\u{1}content\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.nextIndex) }()
+      case 2: try { try decoder.decodeSingularUInt64Field(value: &self.nextOffset) }()
+      case 3: try { try decoder.decodeSingularUInt64Field(value: &self.lastTerm) }()
+      case 4: try { try decoder.decodeSingularBytesField(value: &self.content) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.nextIndex != 0 {
+      try visitor.visitSingularUInt64Field(value: self.nextIndex, fieldNumber: 1)
+    }
+    if self.nextOffset != 0 {
+      try visitor.visitSingularUInt64Field(value: self.nextOffset, fieldNumber: 2)
+    }
+    if self.lastTerm != 0 {
+      try visitor.visitSingularUInt64Field(value: self.lastTerm, fieldNumber: 3)
+    }
+    if !self.content.isEmpty {
+      try visitor.visitSingularBytesField(value: self.content, fieldNumber: 4)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: Proglog_Admin_V1_ReadLogResponse.State, rhs: Proglog_Admin_V1_ReadLogResponse.State) -> Bool {
+    if lhs.nextIndex != rhs.nextIndex {return false}
+    if lhs.nextOffset != rhs.nextOffset {return false}
+    if lhs.lastTerm != rhs.lastTerm {return false}
     if lhs.content != rhs.content {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true

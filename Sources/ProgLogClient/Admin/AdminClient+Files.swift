@@ -3,7 +3,7 @@ import GRPCNIOTransportHTTP2Posix
 package import ProgLogAPI
 import SwiftProtobuf
 
-/// The merged files of one node.
+/// The merged files and segments of one node.
 extension AdminClient {
   private typealias FileStub = Proglog_Admin_V1_Files.Client<HTTP2ClientTransport.Posix>
 
@@ -25,6 +25,18 @@ extension AdminClient {
         try await write(part, request.position)
         request.position += UInt64(part.count)
       }
+    }
+  }
+
+  /// - Parameter maximumBytes: of the answer.
+  package func readLog(
+    _ request: Proglog_Admin_V1_ReadLogRequest, maximumBytes: Int, at address: NodeAddress
+  ) async throws -> Proglog_Admin_V1_ReadLogResponse {
+    try await self.callFiles(address) { files, defaults in
+      var options = defaults
+      // grpc-swift's transport bounds answers by the limit for requests.
+      (options.maxRequestMessageBytes, options.maxResponseMessageBytes) = (maximumBytes, maximumBytes)
+      return try await files.readLog(request, options: options)
     }
   }
 

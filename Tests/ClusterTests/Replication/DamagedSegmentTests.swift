@@ -1,0 +1,126 @@
+import Foundation
+import ProgLogClient
+import TestSupport
+import Testing
+
+extension ReplicationTests {
+  /// One flipped bit in a segment of one node.
+  @Suite struct DamagedSegmentTests {
+    /// Without a tail cache, so that readers meet what is on the disk.
+    private static let arguments = [
+      "--max-store-bytes", "128KiB", "--max-record-bytes", "32KiB", "--tail-cache-bytes", "0",
+    ]
+    private static let records = (0..<300).map { "record \($0) \(String(repeating: "x", count: 1000))\n" }.joined()
+
+    @discardableResult
+    private func logctl(_ command: String, at address: String, input: String = "") async throws -> String {
+      let result = try await run(
+        Products.path("logctl"), "\(command) --addr \(address) --timeout 60".split(separator: " ").map(String.init),
+        input: Data(input.utf8))
+      guard result.status == 0 else { throw NeverHappened(description: "logctl \(command): \(result.errors)") }
+      return result.output
+    }
+
+    private func fill(_ cluster: LogdCluster, topic: String = "--topic orders") async throws {
+      if !topic.isEmpty { try await logctl("topics create orders", at: cluster.addresses) }
+      try await logctl("produce --quiet --max-batch-bytes 10000 \(topic)", at: cluster.addresses, input: Self.records)
+      let end = try await cluster.status(of: cluster.leader()).commitIndex
+      for node in cluster.nodes {
+        try await eventually("\(node.name) has all records") {
+          try await cluster.status(of: node).flushedIndex >= end ? () : nil
+        }
+      }
+    }
+
+    /// Flips a bit of that record, or of the checkpoint of its segment.
+    private func damage(_ record: Int, inCheckpoint: Bool = false, of node: ClusterNode) throws {
+      for name in try FileManager.default.contentsOfDirectory(atPath: node.dataDirectory) where name.hasSuffix(".store")
+      {
+        let url = URL(filePath: node.dataDirectory).appending(path: name)
+        let bytes = try Data(contentsOf: url)
+        guard let found = bytes.firstRange(of: Data("record \(record) ".utf8)) else { continue }
+        let (position, file) = (inCheckpoint ? 90 : found.lowerBound, try FileHandle(forWritingTo: url))
+        try file.seek(toOffset: UInt64(position))
+        try file.write(contentsOf: Data([bytes[position] ^ 1]))
+        return try file.close()
+      }
+      throw NeverHappened(description: "\(node.name) does not have record \(record)")
+    }
+
+    private func awaitRepair(of node: ClusterNode, in cluster: LogdCluster) async throws {
+      try await eventually("\(node.name) has repaired its segment") {
+        node.count("repaired a damaged segment") == 1 ? () : nil
+      }
+      #expect(node.count("a segment is damaged") == 1)
+      #expect(try await node.metric("proglog_segment_damage_total") == 1)
+      #expect(try await logctl("log verify", at: cluster.addresses).contains("have the same files and entries"))
+    }
+
+    @Test(
+      .enabled(if: FileManager.default.fileExists(atPath: "/usr/bin/kcat"), "run 'make deps'"), arguments: [10, 299])
+    func `A Kafka consumer reads past damage on the leader, which hands over`(record: Int) async throws {
+      try await LogdCluster.with(3, arguments: Self.arguments) { cluster in
+        try await fill(cluster)
+        let leader = try await cluster.leader()
+        try damage(record, of: leader)
+        let read = try await run("/usr/bin/kcat", ["-b", leader.host, "-C", "-t", "orders", "-c", "300", "-q"])
+        #expect(read.output == Self.records, "\(read.errors)")
+        try await awaitRepair(of: leader, in: cluster)
+        #expect(leader.count("handing leadership to a member without damage") == 1)
+      }
+    }
+
+    @Test func `A new member gets past damage on the leader before it votes`() async throws {
+      try await LogdCluster.with(2, arguments: Self.arguments + ["--initial-cluster-version", "1"]) { cluster in
+        try await fill(cluster, topic: "")
+        let (leader, new) = (try await cluster.leader(), cluster.makeNode())
+        try damage(150, of: leader)
+        try await cluster.restart(new)
+        try await cluster.awaitJoined(new)
+        #expect(try await new.metric("proglog_log_end_offset") == 300)
+        try await awaitRepair(of: leader, in: cluster)
+      }
+    }
+
+    @Test func `The scrub finds a damaged checkpoint, and a follower repairs its last segment at the start`()
+      async throws
+    {
+      try await LogdCluster.with(3, arguments: Self.arguments + ["--scrub-interval", "1s"]) { cluster in
+        try await fill(cluster)
+        let others = cluster.others(than: try await cluster.leader())
+        try damage(10, inCheckpoint: true, of: others[0])
+        try await awaitRepair(of: others[0], in: cluster)
+        #expect(try await others[0].metric("proglog_scrub_damaged_files_total") >= 1)
+
+        #expect(try await others[1].stop() == 0)
+        try damage(299, of: others[1])
+        try await cluster.restart(others[1])
+        try await eventually("\(others[1].name) has caught up") {
+          others[1].count("the node has caught up with the entries that its disk had lost") == 1 ? () : nil
+        }
+        #expect(try await logctl("log verify", at: cluster.addresses).contains("have the same files and entries"))
+      }
+    }
+
+    @Test func `Damage that no member can repair shows in status, readiness and a metric`() async throws {
+      try await LogdCluster.with(2, arguments: Self.arguments + ["--scrub-interval", "1s"]) { cluster in
+        try await fill(cluster)
+        for node in cluster.nodes { node.send(SIGSTOP) }
+        for node in cluster.nodes { try damage(10, of: node) }
+        for node in cluster.nodes { node.send(SIGCONT) }
+        for node in cluster.nodes {
+          try await eventually("\(node.name) reports its damage") {
+            try await cluster.status(of: node).problem?.contains("no member has supplied it") == true ? () : nil
+          }
+          #expect(try await node.metric("proglog_damaged_segments") == 1)
+        }
+        let follower = cluster.others(than: try await cluster.leader())[0]
+        #expect(try await follower.get("\(follower.opsAddress)/readyz").contains("is damaged at byte"))
+        let read = try await run(
+          Products.path("logctl"), ["consume", "--topic", "orders", "--addr", cluster.addresses, "--timeout", "1"])
+        #expect(read.status != 0 && read.errors.contains("is damaged at byte"), "\(read.errors)")
+        try await logctl("produce --topic orders more", at: cluster.addresses)
+      }
+    }
+  }
+}
