@@ -52,6 +52,7 @@ package enum KafkaErrorCode: Int16, Error, Sendable {
   case groupNotFound = 69
   /// Join again with the ID that comes with it.
   case memberIDRequired = 79
+  case groupMaxSizeReached = 81
   /// Another one has this member's instance ID now.
   case fencedInstanceID = 82
   case groupSubscribedToTopic = 86

@@ -38,7 +38,8 @@ package struct JoinGroupRequest: KafkaRequest, Hashable {
     package var protocolType: String?
     package var protocolName: String?
     package var leader = ""
-    private var skipsAssignment = false
+    /// The leader is to keep the assignments that the group has (KIP-814).
+    package var skipsAssignment = false
     package var member = ""
     /// For the leader alone, who assigns partitions to them.
     package var members: [Member] = []
