@@ -10,7 +10,7 @@ import Testing
 
 /// A replica with a real log.
 @Suite struct ReplicaTests {
-  private func withReplica(
+  func withReplica(
     _ configuration: Replica.Configuration = .init(maximumRecordBytes: 1_000),
     log logConfiguration: Log.Configuration = .init(), _ body: (Replica) async throws -> Void
   ) async throws {
