@@ -33,7 +33,7 @@ package struct GroupTable: Hashable, Sendable {
 
   package private(set) var groups: [String: Group] = [:]
   /// Of the groups, encoded.
-  private(set) var byteCount = 0
+  package private(set) var byteCount = 0
 
   package init() {}
 
@@ -45,11 +45,24 @@ package struct GroupTable: Hashable, Sendable {
     return added == 0 || byteCount + reserved + added <= Self.maximumBytes
   }
 
-  private func growth(by change: GroupChange, of name: String) -> Int {
+  /// By how many bytes a change makes the table larger; 0 for a deletion.
+  package func growth(by change: GroupChange, of name: String) -> Int {
     guard change != .delete else { return 0 }
     var group = groups[name] ?? Group()
     group.apply(change)
     return Self.encodedBytes(of: group, named: name) - storedBytes(of: name)
+  }
+
+  /// The bytes of each group, with what open transactions add to it if they commit.
+  package func bytesByGroup(after transactions: TransactionTable) -> [String: Int] {
+    var bytes: [String: Int] = [:]
+    for (name, group) in groups { bytes[name] = Self.encodedBytes(of: group, named: name) }
+    for session in transactions.sessions.values where session.phase == .open {
+      for (name, change) in session.groupChanges.changes {
+        bytes[name, default: 0] += max(0, growth(by: change, of: name))
+      }
+    }
+    return bytes
   }
 
   /// By the name that is stored: an equal one may be spelled with other Unicode scalars.

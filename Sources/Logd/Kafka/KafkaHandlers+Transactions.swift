@@ -64,7 +64,7 @@ extension KafkaHandlers {
           coordinator.group(named: request.group)?.check(
             request.member, instance: request.instance, generation: request.generation) ?? .unknownMemberID
       }
-      let (places, outcomes) = places(in: request.topics, call, refusal: refusal)
+      let (places, outcomes) = places(in: request.topics, of: request.group, call, refusal: refusal)
       guard !places.isEmpty else { return call.answer(TxnOffsetCommitRequest.self, .with { $0.topics = outcomes }) }
       let producer = ProducerEpoch(id: request.producerID, epoch: request.epoch)
       transact(.move(producer, group: request.group, places), of: request.transactionalID, call, saysFencedFrom: .max) {

@@ -47,6 +47,15 @@ package struct UsageLimits: Sendable, Hashable {
     return patterns.compactMap { pattern in topics[pattern].map { (.topics(pattern), $0) } }
   }
 
+  /// The team that a name belongs to: the narrowest entry that covers it, or else the user. `*` is everybody, and so no team.
+  func team(of name: String, user: String?) -> Scope? {
+    // The name's own entry comes first, then the patterns from the shortest on.
+    let scopes = limits(on: name).map(\.scope).filter { $0 != .topics("*") }
+    return scopes.first == .topics(name) ? scopes.first : scopes.last ?? user.map { .user($0) }
+  }
+
+  var namesTeams: Bool { topics.keys.contains { $0 != "*" } }
+
   func limits(on topic: String, by user: String?) -> [(scope: Scope, limit: Limit)] {
     let ofUser = user.flatMap { name in users[name].map { (Scope.user(name), $0) } }
     return (ofUser.map { [$0] } ?? []) + limits(on: topic)

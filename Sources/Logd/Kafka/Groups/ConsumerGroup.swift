@@ -13,7 +13,7 @@ struct ConsumerGroup {
   enum Action: Equatable {
     case join(Call, JoinGroupRequest.Response)
     case sync(Call, SyncGroupRequest.Response)
-    /// Keep ``stored``; ``stored(_:)`` is told when that is done.
+    /// Write the group to the log, then call ``stored(revision:)`` or ``refuseStore(now:)``.
     case store
   }
 
@@ -27,10 +27,16 @@ struct ConsumerGroup {
     var rebalanceTimeout: TimeAmount
     var protocols: [GroupProtocol]
     var assignment = ByteBuffer()
+    /// The size of its assignment, also of one that was too large to keep.
+    var assignmentBytes = 0
     /// Without a word from it until then it is gone.
     var expiry = NIODeadline.distantFuture
     var joining: Call?
     var syncing: Call?
+    /// For the `joining` of a static member that restarted, once its new ID is in the log.
+    var heldAnswer: JoinGroupRequest.Response?
+
+    func metadata(for name: String) -> ByteBuffer? { protocols.first { $0.name == name }?.metadata }
   }
 
   enum Phase: Equatable {
@@ -56,8 +62,29 @@ struct ConsumerGroup {
   private(set) var leader = ""
   /// Given to clients who have yet to join with them.
   private var promised: [String: NIODeadline] = [:]
+  /// Counts the times that the group was to be stored.
+  private(set) var revision = 0
+  /// The group is rebalancing because it was too large to store.
+  private(set) var isTooLarge = false
+  var leftTopics = LeftTopics()
 
   init() {}
+
+  /// A stable group.
+  init(generation: Int32, protocolType: String, protocolName: String, leader: String, members: [Member]) {
+    (self.generation, self.leader, self.members) = (generation, leader, members)
+    (self.protocolType, self.protocolName) = (protocolType, protocolName)
+  }
+
+  private mutating func store() -> Action {
+    revision += 1
+    return .store
+  }
+
+  /// The member that a request comes from, or whose process it replaces.
+  func member(for request: JoinGroupRequest) -> Member? {
+    members.first { $0.id == request.member || $0.instance != nil && $0.instance == request.instance }
+  }
 
   private func place(of id: String) -> Int? { members.firstIndex { $0.id == id } }
 
@@ -82,15 +109,22 @@ struct ConsumerGroup {
   var subscribedTopics: Set<String>? {
     guard members.isEmpty || protocolType == "consumer" else { return nil }
     var topics: Set<String> = []
-    for offer in members.flatMap(\.protocols) {
-      var (reader, version, names) = (FieldReader(offer.metadata, version: 0, isFlexible: false), Int16(0), [Text]())
-      do {
-        try reader.code(&version)
-        try reader.code(&names)
-      } catch { return nil }
-      topics.formUnion(names.map(\.value))
+    for member in members {
+      guard let names = Self.topics(in: member.metadata(for: protocolName) ?? member.protocols.first?.metadata)
+      else { return nil }
+      topics.formUnion(names)
     }
     return topics
+  }
+
+  private static func topics(in metadata: ByteBuffer?) -> Set<String>? {
+    guard let metadata else { return nil }
+    var (reader, version, names) = (FieldReader(metadata, version: 0, isFlexible: false), Int16(0), [Text]())
+    do {
+      try reader.code(&version)
+      try reader.code(&names)
+    } catch { return nil }
+    return Set(names.map(\.value))
   }
 
   /// As Kafka's tools show it.
@@ -122,7 +156,7 @@ struct ConsumerGroup {
     var id = request.member
     let known = request.instance.flatMap { instance in members.firstIndex { $0.instance == instance } }
     if id.isEmpty {
-      if let known { return replace(known, by: newID, request, client, host, call, now) }
+      if let known { return replace(known, by: newID, request, version, client, host, call, now) }
       if version >= 4, request.instance == nil {
         promised[newID] = now + .milliseconds(Int64(request.sessionTimeoutMilliseconds))
         return refuse(.memberIDRequired, member: newID)
@@ -150,7 +184,7 @@ struct ConsumerGroup {
     }
   }
 
-  private static func member(_ id: String, _ request: JoinGroupRequest, _ client: String, _ host: String) -> Member {
+  static func member(_ id: String, _ request: JoinGroupRequest, _ client: String, _ host: String) -> Member {
     var member = Member(
       id: id, instance: request.instance, client: client, host: host, sessionTimeout: .zero, rebalanceTimeout: .zero,
       protocols: [])
@@ -160,24 +194,36 @@ struct ConsumerGroup {
 
   private mutating func update(_ place: Int, _ request: JoinGroupRequest) { members[place].take(request) }
 
-  /// A member that has a place of its own is back, as another process: the others need not notice.
+  /// A static member is back as another process. The group rebalances only if its protocol or the member's topics change: the rest of
+  /// the metadata, such as the partitions that a process owns, differs after every restart.
   private mutating func replace(
-    _ place: Int, by id: String, _ request: JoinGroupRequest, _ client: String, _ host: String, _ call: Call,
-    _ now: NIODeadline
+    _ place: Int, by id: String, _ request: JoinGroupRequest, _ version: Int16, _ client: String, _ host: String,
+    _ call: Call, _ now: NIODeadline
   ) -> [Action] {
-    let (old, wasLeader) = (members[place], members[place].id == leader)
-    var actions = fence(old)
+    let (old, oldLeader) = (members[place], leader)
+    let actions = fence(old)
     members[place].id = id
     (members[place].client, members[place].host) = (client, host)
     (members[place].joining, members[place].syncing) = (nil, nil)
     update(place, request)
-    if wasLeader { leader = id }
-    guard phase == .stable, !wasLeader, old.protocols == request.protocols else {
+    if old.id == leader { leader = id }
+    let hasSameTopics =
+      protocolType != "consumer"
+      || Self.topics(in: old.metadata(for: protocolName)) == Self.topics(in: members[place].metadata(for: protocolName))
+    guard phase == .stable, request.protocolType == protocolType, chosenProtocol == protocolName, hasSameTopics else {
+      protocolType = request.protocolType
       return actions + hold(call, of: place, now)
     }
-    members[place].expiry = now + members[place].sessionTimeout
-    actions += [.join(call, joined(members[place])), .store]
-    return actions
+    var response = joined(members[place])
+    if version >= 9 {
+      response.skipsAssignment = id == leader
+    } else {
+      // An older client that learned that it leads would compute assignments that nobody gets.
+      (response.leader, response.members) = (oldLeader, [])
+    }
+    // Not before the ID is in the log: the next coordinator would know only the old one, and fence this process.
+    (members[place].joining, members[place].heldAnswer) = (call, response)
+    return actions + [store()]
   }
 
   private func fence(_ member: Member) -> [Action] {
@@ -235,24 +281,30 @@ struct ConsumerGroup {
     else { return [] }
     // One with a place of its own may come back to it until its session ends.
     members.removeAll { $0.joining == nil && $0.instance == nil }
+    let chosen = chosenProtocol
+    if chosen != protocolName {
+      // A member that was loaded from the log has metadata for the old protocol only, which is no use to the leader.
+      members.removeAll { $0.joining == nil && $0.metadata(for: chosen)?.readableBytes == 0 }
+    }
     promised = [:]
+    isTooLarge = false
     generation = generation == .max ? 1 : generation + 1
     guard let first = members.first else {
       phase = .stable
-      return [.store]
+      return [store()]
     }
     // A leader that is away would assign nothing.
     if place(of: leader).flatMap({ members[$0].joining }) == nil {
       leader = (members.first { $0.joining != nil } ?? first).id
     }
-    protocolName = chosenProtocol
+    protocolName = chosen
     let longest = members.map(\.rebalanceTimeout).max() ?? .zero
     phase = .syncing(until: now + longest)
     var actions: [Action] = []
     for place in members.indices {
       guard let call = members[place].joining else { continue }
       members[place].expiry = now + members[place].sessionTimeout
-      members[place].joining = nil
+      (members[place].joining, members[place].heldAnswer) = (nil, nil)
       actions.append(.join(call, joined(members[place])))
     }
     return actions
@@ -282,7 +334,7 @@ struct ConsumerGroup {
     response.members = members.map { other in
       var known = JoinGroupRequest.Member()
       (known.id, known.instance) = (other.id, other.instance)
-      known.metadata = other.protocols.first { $0.name == protocolName }?.metadata ?? ByteBuffer()
+      known.metadata = other.metadata(for: protocolName) ?? ByteBuffer()
       return known
     }
     return response
@@ -309,17 +361,20 @@ struct ConsumerGroup {
       response.error = .rebalanceInProgress
       return [.sync(call, response)]
     case .stable: return [.sync(call, synced(members[place]))]
-    case .storing:
+    case .syncing, .storing:
+      // The client has given up on an earlier request that still waits.
+      response.error = .rebalanceInProgress
+      let actions: [Action] = members[place].syncing.map { [.sync($0, response)] } ?? []
       members[place].syncing = call
-      return []
-    case .syncing:
-      members[place].syncing = call
-      guard request.member == leader else { return [] }
+      guard phase != .storing, request.member == leader else { return actions }
       for place in members.indices {
-        members[place].assignment = request.assignments.first { $0.member == members[place].id }?.bytes ?? ByteBuffer()
+        let bytes = request.assignments.first { $0.member == members[place].id }?.bytes ?? ByteBuffer()
+        // A copy: a slice would keep the whole request alive.
+        members[place].assignment = ByteBuffer(bytes: bytes.readableBytesView)
+        members[place].assignmentBytes = bytes.readableBytes
       }
       phase = .storing
-      return [.store]
+      return actions + [store()]
     }
   }
 
@@ -330,15 +385,33 @@ struct ConsumerGroup {
     return response
   }
 
-  /// The assignments are in the log, so that another coordinator knows them, too.
-  mutating func stored(generation: Int32) -> [Action] {
-    guard phase == .storing, generation == self.generation else { return [] }
+  /// The group is in the log, so that another coordinator knows it, too.
+  mutating func stored(revision: Int, now: NIODeadline) -> [Action] {
+    guard revision == self.revision, phase == .storing || phase == .stable else { return [] }
     phase = .stable
-    return members.indices.compactMap { place in
-      guard let call = members[place].syncing else { return nil }
-      members[place].syncing = nil
-      return .sync(call, synced(members[place]))
+    var actions: [Action] = []
+    for place in members.indices {
+      let member = members[place]
+      if let call = member.syncing {
+        actions.append(.sync(call, synced(member)))
+      } else if let call = member.joining, let response = member.heldAnswer {
+        actions.append(.join(call, response))
+      } else {
+        continue
+      }
+      (members[place].joining, members[place].syncing, members[place].heldAnswer) = (nil, nil, nil)
+      // It could send no heartbeat while it waited.
+      members[place].expiry = now + member.sessionTimeout
     }
+    return actions
+  }
+
+  /// The group is too large for the log. All members join again, so that those that do not fit can be refused there: librdkafka shows
+  /// its program the errors of JoinGroup, but none of SyncGroup.
+  mutating func refuseStore(now: NIODeadline) -> [Action] {
+    for place in members.indices { members[place].assignment = ByteBuffer() }
+    isTooLarge = true
+    return beginJoining(now) + finishJoining(now)
   }
 
   mutating func heartbeat(_ request: HeartbeatRequest, now: NIODeadline) -> KafkaErrorCode {
@@ -416,96 +489,6 @@ extension ConsumerGroup.Member {
     // Copies: slices would keep alive all that was read with them.
     protocols = request.protocols.map { offer in
       .with { ($0.name, $0.metadata) = (offer.name, ByteBuffer(bytes: offer.metadata.readableBytesView)) }
-    }
-  }
-}
-
-// MARK: - What another coordinator needs
-
-extension ConsumerGroup {
-  /// Bytes for ``GroupTable``.
-  var stored: ByteBuffer {
-    var stored = StoredGeneration()
-    stored.generation = generation
-    (stored.protocolType, stored.protocolName, stored.leader) = (protocolType, protocolName, leader)
-    stored.members = members.map { member in
-      var stored = StoredGeneration.Member()
-      (stored.id, stored.instance, stored.client, stored.host) = (
-        member.id, member.instance, member.client, member.host
-      )
-      stored.sessionTimeoutMilliseconds = member.sessionTimeout.nanoseconds / 1_000_000
-      stored.rebalanceTimeoutMilliseconds = member.rebalanceTimeout.nanoseconds / 1_000_000
-      stored.protocols = member.protocols
-      stored.assignment = member.assignment
-      return stored
-    }
-    var writer = FieldWriter(version: StoredGeneration.version, isFlexible: true)
-    do throws(MalformedFields) { try writer.code(&stored) } catch {
-      preconditionFailure("writing a generation cannot fail: \(error)")
-    }
-    var bytes = ByteBuffer(integer: StoredGeneration.version)
-    bytes.writeImmutableBuffer(writer.finish().joined())
-    return bytes
-  }
-
-  /// The group as the coordinator before left it. Its members have all of their time to find this one.
-  init(stored bytes: ByteBuffer, now: NIODeadline) throws(MalformedFields) {
-    self.init()
-    var bytes = bytes
-    guard let version = bytes.readInteger(as: Int16.self) else { return }
-    guard version == StoredGeneration.version else {
-      throw MalformedFields("a group was stored in version \(version), which this program does not know")
-    }
-    var (reader, stored) = (FieldReader(bytes, version: version, isFlexible: true), StoredGeneration())
-    try reader.code(&stored)
-    generation = stored.generation
-    (protocolType, protocolName, leader) = (stored.protocolType, stored.protocolName, stored.leader)
-    members = stored.members.map { stored in
-      let timeout = TimeAmount.milliseconds(stored.sessionTimeoutMilliseconds)
-      return Member(
-        id: stored.id, instance: stored.instance, client: stored.client, host: stored.host, sessionTimeout: timeout,
-        rebalanceTimeout: .milliseconds(stored.rebalanceTimeoutMilliseconds), protocols: stored.protocols,
-        assignment: stored.assignment, expiry: now + timeout)
-    }
-  }
-}
-
-private struct StoredGeneration: Fields {
-  static let version: Int16 = 1
-
-  var generation: Int32 = 0
-  var protocolType = ""
-  var protocolName = ""
-  var leader = ""
-  var members: [Member] = []
-
-  mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
-    try coder.code(&generation)
-    try coder.code(&protocolType)
-    try coder.code(&protocolName)
-    try coder.code(&leader)
-    try coder.code(&members)
-  }
-
-  struct Member: Fields {
-    var id = ""
-    var instance: String?
-    var client = ""
-    var host = ""
-    var sessionTimeoutMilliseconds: Int64 = 0
-    var rebalanceTimeoutMilliseconds: Int64 = 0
-    var protocols: [GroupProtocol] = []
-    var assignment = ByteBuffer()
-
-    mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
-      try coder.code(&id)
-      try coder.code(&instance)
-      try coder.code(&client)
-      try coder.code(&host)
-      try coder.code(&sessionTimeoutMilliseconds)
-      try coder.code(&rebalanceTimeoutMilliseconds)
-      try coder.code(&protocols)
-      try coder.code(&assignment)
     }
   }
 }

@@ -11,10 +11,10 @@ final class GroupCoordinator {
   private static let tickInterval = TimeAmount.milliseconds(100)
   /// Kafka's `offsets.retention.minutes`.
   private static let retention = Duration.seconds(7 * 24 * 3600)
-  /// Between looks for groups that nobody has used for so long.
+  /// Between looks for groups and offsets that nobody has used for so long.
   private static let expiryInterval = TimeAmount.minutes(10)
-  /// What the members of all groups may hold in memory: more than the log keeps of them.
-  private static let maximumBytes = 8 * GroupTable.maximumBytes
+  /// Between counts of the teams' bytes: how long it takes until a team can use space that was freed.
+  private static let countInterval = TimeAmount.seconds(1)
   /// Of the name that a client gives itself, in characters.
   private static let longestClient = 255
 
@@ -36,8 +36,9 @@ final class GroupCoordinator {
     }
   }
 
-  private let topics: any TopicLog
+  private let topics: any GroupLog
   private let control: any ClusterControl
+  private let quota: GroupQuota
   private let logger: Logger
   /// In which this node leads, and knows all that the leaders before it had committed.
   private var term: Term?
@@ -46,9 +47,11 @@ final class GroupCoordinator {
   private var lastCall: ConsumerGroup.Call = 0
   private var timer: Scheduled<Void>?
   private var nextExpiry = NIODeadline.now()
+  private var nextCount = NIODeadline.now()
 
-  init(topics: any TopicLog, control: any ClusterControl, logger: Logger) {
+  init(topics: any GroupLog, control: any ClusterControl, limiter: UsageLimiter? = nil, logger: Logger) {
     self.topics = topics
+    quota = GroupQuota(log: topics, limiter: limiter, logger: logger)
     self.control = control
     self.logger = logger
   }
@@ -86,17 +89,20 @@ final class GroupCoordinator {
 
   private func load() {
     for name in (topics.groups?.groups ?? [:]).keys {
-      if let group = storedGroup(named: name), !group.isEmpty { groups[name] = group }
+      guard let stored = storedGroup(named: name) else { continue }
+      quota[ownerOf: name] = stored.owner
+      if !stored.group.isEmpty { groups[name] = stored.group }
     }
+    quota.count(groups, now: .now())
     startTimer()
   }
 
   /// As the log has it; nil: it has none.
-  private func storedGroup(named name: String) -> ConsumerGroup? {
+  private func storedGroup(named name: String) -> StoredGroup? {
     guard let known = topics.groups?.groups[name] else { return nil }
-    do throws(MalformedFields) { return try ConsumerGroup(stored: known.generation, now: .now()) } catch {
+    do throws(MalformedFields) { return try StoredGroup(decoding: known.generation, now: .now()) } catch {
       logger.error("a consumer group has to rebalance from scratch", metadata: ["group": "\(name)", "why": "\(error)"])
-      return ConsumerGroup()
+      return StoredGroup()
     }
   }
 
@@ -105,6 +111,7 @@ final class GroupCoordinator {
     guard term != nil else { return }
     term = nil
     groups = [:]
+    quota.reset()
     timer?.cancel()
     timer = nil
     let asked = waiting.values
@@ -117,20 +124,30 @@ final class GroupCoordinator {
   // MARK: Requests
 
   func join(
-    _ request: JoinGroupRequest, version: Int16, client: String, host: String,
+    _ request: JoinGroupRequest, version: Int16, client: GroupClient,
     _ answer: @escaping (JoinGroupRequest.Response) -> Void
   ) {
-    let client = String(client.unicodeScalars.prefix(Self.longestClient))
-    let known = groups[request.group]?.members.first { $0.id == request.member }
-    let added = ConsumerGroup.bytes(of: request.protocols) - (known.map { ConsumerGroup.bytes(of: $0.protocols) } ?? 0)
-    guard added <= 0 || groups.reduce(added, { $0 + $1.key.utf8.count + $1.value.byteCount }) <= Self.maximumBytes
-    else {
-      return Waiting.join(answer).refuse(.coordinatorNotAvailable)
+    var client = client
+    client.id = String(client.id.unicodeScalars.prefix(Self.longestClient))
+    let (name, id) = (request.group, "\(client.id.isEmpty ? "member" : client.id)-\(TopicID.random())")
+    do throws(GroupRefusal) {
+      try quota.admit(request, as: id, to: groups[name] ?? ConsumerGroup(), by: client)
+    } catch {
+      // Memory is freed as members leave, so the client tries again by itself.
+      if case .share(.memory, _, _) = error { return Waiting.join(answer).refuse(.coordinatorNotAvailable) }
+      // The others are not to wait for it.
+      if !request.member.isEmpty, groups[name] != nil {
+        use(name) { $0.leave(request.member, instance: request.instance, now: .now()).1 }
+      }
+      return Waiting.join(answer).refuse(.groupMaxSizeReached)
     }
-    let call = wait(for: request.group, .join(answer))
-    let id = "\(client.isEmpty ? "member" : client)-\(TopicID.random())"
-    use(request.group) {
-      $0.join(request, version: version, client: client, host: host, newID: id, call, now: .now())
+    // The first member's user replaces one that only set offsets, such as an administrator.
+    if let user = client.user, quota[ownerOf: name] == nil || groups[name]?.members.isEmpty ?? true {
+      quota[ownerOf: name] = user
+    }
+    let call = wait(for: name, .join(answer))
+    use(name) {
+      $0.join(request, version: version, client: client.id, host: client.host, newID: id, call, now: .now())
     }
     startTimer()
   }
@@ -159,8 +176,24 @@ final class GroupCoordinator {
     (groups[request.group] ?? ConsumerGroup()).checkCommit(request)
   }
 
+  /// Call it before offsets are written, on their own or in a transaction.
+  ///
+  /// - Returns: why they may not be.
+  func admit(_ places: [PartitionNumber: GroupTable.Place], of name: String, by client: GroupClient) -> GroupRefusal? {
+    let growth: Int
+    do throws(GroupRefusal) { growth = try quota.admit(.places(places), of: name, by: client) } catch { return error }
+    if growth > 0, quota[ownerOf: name] == nil, let user = client.user {
+      quota[ownerOf: name] = user
+      storeNotes(of: name)
+    }
+    if groups[name]?.leftTopics.since.isEmpty == false, let names = topics.topics?.names(of: places.keys) {
+      groups[name]?.leftTopics.committed(to: names.map(\.topic.rawValue))
+    }
+    return nil
+  }
+
   /// nil: there is no such group.
-  func group(named name: String) -> ConsumerGroup? { groups[name] ?? storedGroup(named: name) }
+  func group(named name: String) -> ConsumerGroup? { groups[name] ?? storedGroup(named: name)?.group }
 
   /// All names, in order.
   var names: [String] { Set(groups.keys).union((topics.groups?.groups ?? [:]).keys).sorted() }
@@ -168,6 +201,7 @@ final class GroupCoordinator {
   /// - Parameter name: of a group without members.
   func delete(_ name: String, _ completion: @escaping (Result<Void, ProduceError>) -> Void) {
     groups[name] = nil
+    quota[ownerOf: name] = nil
     topics.change(.delete, of: name, completion: completion)
   }
 
@@ -181,8 +215,9 @@ final class GroupCoordinator {
 
   private func use(_ name: String, _ body: (inout ConsumerGroup) -> [ConsumerGroup.Action]) {
     // Taken out of the dictionary: changed in there, its members would be copied.
-    var group = groups.removeValue(forKey: name) ?? storedGroup(named: name) ?? ConsumerGroup()
+    var group = groups.removeValue(forKey: name) ?? storedGroup(named: name)?.group ?? ConsumerGroup()
     let actions = body(&group)
+    quota.membersChanged()
     // One that had members is kept: the log may not have yet that it has none.
     if !group.isEmpty || group.generation > 0 { groups[name] = group }
     for action in actions {
@@ -196,12 +231,25 @@ final class GroupCoordinator {
     }
   }
 
+  private func generation(of group: ConsumerGroup, _ name: String) -> GroupChange {
+    .generation(StoredGroup(group: group, owner: quota[ownerOf: name]).encoded)
+  }
+
+  /// Writes the owner and the left topics, for which no client waits. A group that is rebalancing writes them with its assignments.
+  private func storeNotes(of name: String) {
+    let group = group(named: name) ?? ConsumerGroup()
+    if group.phase == .stable { topics.change(generation(of: group, name), of: name) { _ in } }
+  }
+
   private func store(_ group: ConsumerGroup, _ name: String) {
-    let (generation, leading) = (group.generation, term)
-    topics.change(.generation(group.stored), of: name) { result in
+    let (change, revision, leading) = (generation(of: group, name), group.revision, term)
+    do throws(GroupRefusal) { try quota.admit(change, of: name, by: nil) } catch {
+      return group.members.isEmpty ? forget(name) : use(name) { $0.refuseStore(now: .now()) }
+    }
+    topics.change(change, of: name) { result in
       guard self.term == leading else { return }
       switch result {
-      case .success: if self.groups[name] != nil { self.use(name) { $0.stored(generation: generation) } }
+      case .success: if self.groups[name] != nil { self.use(name) { $0.stored(revision: revision, now: .now()) } }
       case .failure(let error):
         self.logger.notice("a consumer group could not be stored", metadata: ["group": "\(name)", "why": "\(error)"])
         // Its members join again, here or elsewhere.
@@ -232,16 +280,42 @@ final class GroupCoordinator {
     guard leadingTerm == term else { return reset() }
     let now = NIODeadline.now()
     for (name, group) in groups where group.deadline.map({ $0 <= now }) ?? false { use(name) { $0.tick(now) } }
-    if now >= nextExpiry { expireGroups(now) }
+    if now >= nextExpiry {
+      nextExpiry = now + Self.expiryInterval
+      expire(at: .now)
+    }
+    if now >= nextCount {
+      nextCount = now + Self.countInterval
+      // What was admitted in this turn has to be in the count.
+      topics.proposeTurn()
+      quota.count(groups, now: now)
+    }
     startTimer()
   }
 
-  private func expireGroups(_ now: NIODeadline) {
-    nextExpiry = now + Self.expiryInterval
-    let limit = Timestamp.now
-    for (name, group) in topics.groups?.groups ?? [:]
-    where groups[name]?.isEmpty ?? true && group.changedAt.advanced(by: Self.retention) < limit {
-      delete(name) { _ in }
+  /// Deletes the groups that nobody has used for the retention, and the offsets in topics that a group left as long ago.
+  func expire(at now: Timestamp) {
+    topics.proposeTurn()
+    for (name, stored) in topics.proposedGroups?.groups ?? [:] {
+      if groups[name]?.isEmpty == false {
+        expireOffsets(in: stored.places.keys, of: name, at: now)
+      } else if stored.changedAt.advanced(by: Self.retention) < now {
+        delete(name) { _ in }
+      }
     }
+  }
+
+  private func expireOffsets(in partitions: some Sequence<PartitionNumber>, of name: String, at now: Timestamp) {
+    guard var group = groups[name], group.phase == .stable, !group.members.isEmpty,
+      let subscribed = group.subscribedTopics, let known = topics.topics?.names(of: partitions)
+    else { return }
+    let (before, left) = (group.leftTopics, Set(known.map(\.topic.rawValue)).subtracting(subscribed))
+    let expired = group.leftTopics.expire(left, now: now, retention: Self.retention)
+    groups[name] = group
+    if group.leftTopics != before { storeNotes(of: name) }
+    let pending = expired.isEmpty ? [] : topics.proposedTransactions?.pendingPlaces(of: name) ?? []
+    let numbers = known.filter { expired.contains($0.topic.rawValue) }.flatMap(\.partitions).map(\.number)
+      .filter { !pending.contains($0) }
+    if !numbers.isEmpty { topics.change(.forget(numbers), of: name) { _ in } }
   }
 }

@@ -86,6 +86,11 @@ struct GroupService: Sendable {
       }
       places[number] = GroupTable.Place(offset: offset)
     }
+    let client = GroupClient(
+      user: (call.peer.identity as? Caller)?.identity.subject.text, host: call.peer.remoteAddress?.ipAddress ?? "")
+    if let refusal = coordinator.value.admit(places, of: request.group, by: client) {
+      throw RPCStatus(.resourceExhausted, refusal.description, details: [RPCStatus.errorInfo("GROUPS_FULL")])
+    }
     replica.change(.places(places), of: request.group) { result in
       guard !call.isEnded else { return }
       switch result {

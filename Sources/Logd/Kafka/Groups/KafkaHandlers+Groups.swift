@@ -49,10 +49,9 @@ extension KafkaHandlers {
         (response.error, response.member) = (error, request.member)
         return call.answer(JoinGroupRequest.self, response)
       }
-      coordinator.join(
-        request, version: call.header.version, client: call.header.client ?? "",
-        host: call.address?.ipAddress.map { "/\($0)" } ?? ""
-      ) { call.answer(JoinGroupRequest.self, $0) }
+      coordinator.join(request, version: call.header.version, client: GroupClient(call)) {
+        call.answer(JoinGroupRequest.self, $0)
+      }
     }
   }
 
@@ -101,7 +100,7 @@ extension KafkaHandlers {
   func commitOffsets(_ request: OffsetCommitRequest, _ call: KafkaCall) {
     withCoordinator(of: request.group, call) { [self] error in
       let (places, outcomes) = places(
-        in: request.topics, call, refusal: error == .none ? coordinator.checkCommit(request) : error)
+        in: request.topics, of: request.group, call, refusal: error == .none ? coordinator.checkCommit(request) : error)
       guard !places.isEmpty else { return call.answer(OffsetCommitRequest.self, .with { $0.topics = outcomes }) }
       directory.topics.change(.places(places), of: request.group) { result in
         call.answer(
@@ -112,7 +111,7 @@ extension KafkaHandlers {
 
   /// Those of a commit that can be kept, and what is wrong with the others.
   func places(
-    in topics: [TopicPartitions<some CommittedOffset>], _ call: KafkaCall, refusal: KafkaErrorCode
+    in topics: [TopicPartitions<some CommittedOffset>], of group: String, _ call: KafkaCall, refusal: KafkaErrorCode
   ) -> (places: [PartitionNumber: GroupTable.Place], outcomes: [TopicPartitions<PartitionOutcome>]) {
     var places: [PartitionNumber: GroupTable.Place] = [:]
     let outcomes = topics.map { topic in
@@ -128,6 +127,9 @@ extension KafkaHandlers {
           return PartitionOutcome(wanted.index, .none)
         } catch { return PartitionOutcome(wanted.index, error.code) }
       }
+    }
+    guard places.isEmpty || coordinator.admit(places, of: group, by: GroupClient(call)) == nil else {
+      return ([:], outcomes.failing(with: .invalidCommitOffsetSize))
     }
     return (places, outcomes)
   }
@@ -240,7 +242,7 @@ extension KafkaHandlers {
           var described = DescribeGroupsRequest.Member()
           (described.id, described.instance) = (member.id, member.instance)
           (described.client, described.host, described.assignment) = (member.client, member.host, member.assignment)
-          described.metadata = member.protocols.first { $0.name == group.protocolName }?.metadata ?? ByteBuffer()
+          described.metadata = member.metadata(for: group.protocolName) ?? ByteBuffer()
           return described
         }
         return result
@@ -272,6 +274,14 @@ extension KafkaHandlers {
         }
       }
     }
+  }
+}
+
+extension GroupClient {
+  fileprivate init(_ call: KafkaCall) {
+    self.init(
+      user: call.caller?.identity.subject.text, id: call.header.client ?? "",
+      host: call.address?.ipAddress.map { "/\($0)" } ?? "")
   }
 }
 

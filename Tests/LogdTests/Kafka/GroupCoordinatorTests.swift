@@ -1,0 +1,209 @@
+import CommitLog
+import KafkaProtocol
+import Logging
+import NIOCore
+import Synchronization
+import TestSupport
+import Testing
+
+@testable import Logd
+
+/// The coordinator on a real log, which has the topics `orders` and `audits` with 200 partitions each.
+@Suite(.timeLimit(.minutes(2))) struct GroupCoordinatorTests {
+  private final class Warnings: Sendable {
+    let lines = Mutex<[Logger.Metadata]>([])
+  }
+
+  private struct Handler: LogHandler {
+    let warnings: Warnings
+    var metadata: Logger.Metadata = [:]
+    var logLevel = Logger.Level.warning
+
+    subscript(metadataKey key: String) -> Logger.Metadata.Value? {
+      get { metadata[key] }
+      set { metadata[key] = newValue }
+    }
+
+    func log(event: LogEvent) { warnings.lines.withLock { $0.append(event.metadata ?? [:]) } }
+  }
+
+  /// Another one on the same replica stands for the next leader: it knows only what the log has.
+  private struct Leader: Sendable {
+    let replica: Replica
+    private let coordinator: NIOLoopBound<GroupCoordinator>
+    private let warnings: Warnings
+
+    init(_ replica: Replica) async throws {
+      let warnings = Warnings()
+      (self.replica, self.warnings) = (replica, warnings)
+      coordinator = try await replica.eventLoop.submit {
+        let logger = Logger(label: "test") { _ in Handler(warnings: warnings) }
+        return NIOLoopBound(
+          GroupCoordinator(topics: replica, control: replica, logger: logger), eventLoop: replica.eventLoop)
+      }.get()
+      let error: KafkaErrorCode = try await ask { $0.prepare($1) }
+      try #require(error == .none)
+    }
+
+    var refusedTeams: [String] { warnings.lines.withLock { $0.map { "\($0["team"] ?? "")" } } }
+
+    func ask<Answer: Sendable>(
+      _ body: @escaping @Sendable (GroupCoordinator, @escaping @Sendable (Answer) -> Void) -> Void
+    ) async throws -> Answer {
+      let promise = replica.eventLoop.makePromise(of: Answer.self)
+      replica.eventLoop.execute { body(coordinator.value) { promise.succeed($0) } }
+      return try await promise.futureResult.get()
+    }
+
+    /// With 4 KiB of metadata for each partition; nil: they are in the log.
+    func commit(
+      _ group: String, by user: String, topic: String = "orders", partitions: Int = 200,
+      in transaction: ProducerEpoch? = nil
+    ) async throws -> GroupRefusal? {
+      try await ask { coordinator, answer in
+        var places: [PartitionNumber: GroupTable.Place] = [:]
+        for number in (0..<partitions).compactMap({ replica.topics?.number(of: $0, in: topic) }) {
+          places[number] = .init(offset: 1, metadata: String(repeating: "m", count: 4096))
+        }
+        if let refusal = coordinator.admit(places, of: group, by: GroupClient(user: user)) { return answer(refusal) }
+        func finish<Value>(_ result: Result<Value, ProduceError>) {
+          if case .failure(let error) = result { Issue.record(error) }
+          replica.confirmEnd { _ in answer(nil) }
+        }
+        guard let transaction else { return replica.change(.places(places), of: group) { finish($0) } }
+        replica.transact(.move(transaction, group: group, places), of: "t") { finish($0) }
+      }
+    }
+
+    func transact(_ request: TransactionRequest) async throws -> ProducerEpoch {
+      let result: Result<ProducerEpoch, ProduceError> = try await ask { _, answer in
+        replica.transact(request, of: "t", completion: answer)
+      }
+      return try result.get()
+    }
+
+    /// All in one turn.
+    func join(
+      _ group: String, members: [String] = [""], by user: String = "ann",
+      _ offers: [ByteBuffer] = [.subscription(["orders"])]
+    ) async throws -> [JoinGroupRequest.Response] {
+      let promises = members.map { _ in replica.eventLoop.makePromise(of: JoinGroupRequest.Response.self) }
+      replica.eventLoop.execute {
+        for (member, promise) in zip(members, promises) {
+          var request = JoinGroupRequest()
+          (request.group, request.member, request.protocolType) = (group, member, "consumer")
+          request.sessionTimeoutMilliseconds = 600_000
+          request.protocols = offers.enumerated().map { GroupProtocol("p\($0)", metadata: $1) }
+          coordinator.value.join(request, version: 3, client: GroupClient(user: user)) { promise.succeed($0) }
+        }
+      }
+      return try await EventLoopFuture.whenAllSucceed(promises.map(\.futureResult), on: replica.eventLoop).get()
+    }
+
+    /// The leader's sync, which gives each member so many bytes.
+    func assign(_ group: String, _ joined: [JoinGroupRequest.Response], bytes: Int = 1) async throws -> KafkaErrorCode {
+      let leader = try #require(joined.first { !$0.members.isEmpty })
+      let request = SyncGroupRequest.with {
+        ($0.group, $0.member, $0.generation) = (group, leader.member, leader.generation)
+        $0.assignments = leader.members.map { .init($0.id, ByteBuffer(repeating: 1, count: bytes)) }
+      }
+      return try await ask { coordinator, answer in coordinator.sync(request) { answer($0.error) } }
+    }
+
+    /// - Returns: the topics in which the group has offsets then.
+    func expire(_ group: String, afterDays days: Int) async throws -> [String] {
+      let _: Bool = try await ask { coordinator, answer in
+        coordinator.expire(at: Timestamp.now.advanced(by: .seconds(days * 86_400)))
+        replica.commit([.transactionChange(.none, timestamp: .now)]) { _ in replica.confirmEnd { _ in answer(true) } }
+      }
+      return try await ask { _, answer in
+        let places = replica.groups?.groups[group]?.places ?? [:]
+        answer(replica.topics?.names(of: places.keys).map(\.topic.rawValue) ?? [])
+      }
+    }
+  }
+
+  private func withLeader(_ body: (Leader) async throws -> Void) async throws {
+    try await ReplicaTests().withReplica(.init(maximumRecordBytes: 1 << 20)) { replica in
+      let leader = try await Leader(replica)
+      for name in [try TopicName("orders"), try TopicName("audits")] {
+        let result: Result<Void, TopicChangeError> = try await leader.ask { _, answer in
+          replica.change(
+            .create(id: .random(), name: name, partitions: 200, settings: TopicSettings()), completion: answer)
+        }
+        try result.get()
+      }
+      try await body(leader)
+    }
+  }
+
+  @Test func `A user's large commits stop only that user, also at the next leader, until a group is deleted`()
+    async throws
+  {
+    try await withLeader { leader in
+      for group in 0..<5 { #expect(try await (leader.commit("g\(group)", by: "ann") == nil) == (group < 3)) }
+      #expect(leader.refusedTeams == ["user ann"])
+      let next = try await Leader(leader.replica)
+      #expect(try await next.commit("g3", by: "ann")?.label == "log_share")
+      #expect(
+        try await next.join("g3", [ByteBuffer(repeating: 0, count: 800_000)]).map(\.error) == [.groupMaxSizeReached])
+      #expect(try await next.commit("g0", by: "ann") == nil)
+      #expect(try await next.commit("bobs", by: "bob", partitions: 20) == nil)
+      let _: Bool = try await next.ask { coordinator, answer in coordinator.delete("g0") { _ in answer(true) } }
+      try await eventually("the space is free") { try await next.commit("g3", by: "ann") == nil ? () : nil }
+    }
+  }
+
+  @Test func `Offsets in an open transaction count until it aborts`() async throws {
+    try await withLeader { leader in
+      let producer = try await leader.transact(.start(current: nil, timeoutMilliseconds: 600_000, unusedID: 1))
+      _ = try await leader.transact(.add(producer, []))
+      #expect(try await leader.commit("g0", by: "ann", in: producer) == nil)
+      let next = try await Leader(leader.replica)
+      for group in 1..<4 { #expect(try await (next.commit("g\(group)", by: "ann") == nil) == (group < 3)) }
+      _ = try await next.transact(.end(producer, commits: false))
+      try await eventually("the space is free") { try await next.commit("g3", by: "ann") == nil ? () : nil }
+    }
+  }
+
+  @Test func `A user's members cannot take all of the coordinator's memory`() async throws {
+    try await withLeader { leader in
+      func offers(_ bytes: Int) -> [ByteBuffer] { [ByteBuffer(), ByteBuffer(repeating: 0, count: bytes)] }
+      let joined = try await leader.join("g", members: ["", "", ""], offers(10 << 20))
+      #expect(joined.map(\.error) == [.none, .none, .coordinatorNotAvailable])
+      #expect(leader.refusedTeams == ["user ann"])
+      #expect(try await leader.join("bobs", by: "bob", offers(4 << 20)).map(\.error) == [.none])
+    }
+  }
+
+  @Test func `A group forms with the members that fit into an entry, and the others are told`() async throws {
+    try await withLeader { leader in
+      let offers = [ByteBuffer(repeating: 0, count: 300_000)]
+      var joined = try await leader.join("g", members: ["", "", "", ""], offers)
+      #expect(joined.map(\.error) == [.none, .none, .none, .groupMaxSizeReached])
+      // Only the assignments make it too large for the third.
+      #expect(try await leader.assign("g", joined, bytes: 100_000) == .rebalanceInProgress)
+      joined = try await leader.join("g", members: joined.prefix(3).map(\.member), offers)
+      #expect(joined.map(\.error) == [.groupMaxSizeReached, .none, .none])
+      #expect(try await leader.assign("g", joined, bytes: 150_000) == .none)
+    }
+  }
+
+  @Test
+  func `Offsets in a topic that a group has left expire 7 days after its last commit there, whichever node leads`()
+    async throws
+  {
+    try await withLeader { leader in
+      for topic in ["orders", "audits"] {
+        #expect(try await leader.commit("g", by: "ann", topic: topic, partitions: 1) == nil)
+      }
+      #expect(try await leader.assign("g", leader.join("g")) == .none)
+      #expect(try await leader.expire("g", afterDays: 0) == ["audits", "orders"])
+      #expect(try await leader.commit("g", by: "ann", topic: "audits", partitions: 1) == nil)
+      #expect(try await leader.expire("g", afterDays: 8) == ["audits", "orders"])
+      let next = try await Leader(leader.replica)
+      #expect(try await next.expire("g", afterDays: 14) == ["audits", "orders"])
+      #expect(try await next.expire("g", afterDays: 16) == ["orders"])
+    }
+  }
+}
