@@ -58,7 +58,8 @@ final class KafkaHandlers: Sendable {
     self.access = access
     self.limiter = limiter
     groups = NIOLoopBound(
-      GroupCoordinator(topics: replica, control: replica, logger: logger), eventLoop: replica.eventLoop)
+      GroupCoordinator(topics: replica, control: replica, limiter: limiter, logger: logger),
+      eventLoop: replica.eventLoop)
     autoCreator = settings.partitionsOfNewTopics.map {
       TopicAutoCreator(
         partitions: $0, replica: replica, limiter: limiter, security: configuration.clientSecurity, logger: logger)
