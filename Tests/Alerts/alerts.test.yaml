@@ -131,6 +131,20 @@ tests:
           - {labels: '{alertname="ProgLogDiskCorruptsData", pod="repaired"}', value: 1}
           - {labels: '{alertname="ProgLogDataDamaged", pod="stays"}', value: 1}
           - {labels: '{alertname="ProgLogDataDamaged", pod="lost"}', value: 1}
+  - name: a team's groups come near their share, and are refused
+    interval: 1m
+    input_series:
+      - {series: 'proglog_groups_bytes{team="topics shop.*", store="log"}', values: 90x10}
+      - {series: 'proglog_groups_share_bytes{team="topics shop.*", store="log"}', values: 100x10}
+      - {series: 'proglog_groups_bytes{team="topics bank.*", store="log"}', values: 10x10}
+      - {series: 'proglog_groups_share_bytes{team="topics bank.*", store="log"}', values: 20x10}
+      - {series: 'proglog_groups_refused{team="user ann", reason="group_too_large"}', values: 1x10}
+    promql_expr_test:
+      - eval_time: 6m
+        expr: count by (alertname, team) (ALERTS{alertstate="firing", team!=""})
+        exp_samples:
+          - {labels: '{alertname="ProgLogGroupShareNearlyFull", team="topics shop.*"}', value: 1}
+          - {labels: '{alertname="ProgLogGroupsRefused", team="user ann"}', value: 1}
   - name: a disk that has lost entries
     interval: 1m
     input_series:

@@ -117,6 +117,26 @@ groups:
           summary: "The leader {{ $labels.namespace }}/{{ $labels.pod }} refuses producers: {{ $labels.reason }}."
           description: "logctl cluster status says why, and what to do."
           runbook_url: "docs/operations.md#proglogproducersrefused"
+      - alert: ProgLogGroupShareNearlyFull
+        expr: |
+          proglog_groups_bytes > 0.8 * proglog_groups_share_bytes
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The consumer groups of {{ $labels.team }} have over 80% of their share of the {{ $labels.store }} of {{ $labels.namespace }}/{{ $labels.pod }}."
+          description: "Delete unused groups before new ones are refused."
+          runbook_url: "docs/operations.md#progloggroupsharenearlyfull"
+      - alert: ProgLogGroupsRefused
+        expr: |
+          proglog_groups_refused == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The leader {{ $labels.namespace }}/{{ $labels.pod }} refuses consumer groups of {{ $labels.team }}: {{ $labels.reason }}."
+          description: "Its log names a group and a client."
+          runbook_url: "docs/operations.md#progloggroupsrefused"
       - alert: ProgLogDiskLostEntries
         expr: |
           proglog_raft_entry_losses_total > 0

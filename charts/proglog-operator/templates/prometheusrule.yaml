@@ -129,6 +129,26 @@ spec:
             summary: {{ `The leader {{ $labels.namespace }}/{{ $labels.pod }} refuses producers: {{ $labels.reason }}.` | quote }}
             description: {{ `logctl cluster status says why, and what to do.` | quote }}
             runbook_url: {{ print $runbooks "#proglogproducersrefused" | quote }}
+        - alert: ProgLogGroupShareNearlyFull
+          expr: |
+            proglog_groups_bytes > 0.8 * proglog_groups_share_bytes
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: {{ `The consumer groups of {{ $labels.team }} have over 80% of their share of the {{ $labels.store }} of {{ $labels.namespace }}/{{ $labels.pod }}.` | quote }}
+            description: {{ `Delete unused groups before new ones are refused.` | quote }}
+            runbook_url: {{ print $runbooks "#progloggroupsharenearlyfull" | quote }}
+        - alert: ProgLogGroupsRefused
+          expr: |
+            proglog_groups_refused == 1
+          for: 1m
+          labels:
+            severity: warning
+          annotations:
+            summary: {{ `The leader {{ $labels.namespace }}/{{ $labels.pod }} refuses consumer groups of {{ $labels.team }}: {{ $labels.reason }}.` | quote }}
+            description: {{ `Its log names a group and a client.` | quote }}
+            runbook_url: {{ print $runbooks "#progloggroupsrefused" | quote }}
         - alert: ProgLogDiskLostEntries
           expr: |
             proglog_raft_entry_losses_total > 0
