@@ -51,6 +51,15 @@ extension ReplicationTests {
       try await withOrders { _, addresses in try await expectSuccess(of: start(script, addresses)) }
     }
 
+    @Test func `Large groups form, static members restart unnoticed, and teams keep their shares`() async throws {
+      let directory = try TemporaryDirectory()
+      try "topics: {shop.*: {}, bank.*: {}}".write(toFile: directory.file("limits"), atomically: true, encoding: .utf8)
+      try await withOrders(nodes: 1, ["LOGD_LIMITS_FILE": directory.file("limits")]) { _, addresses in
+        try await expectSuccess(of: start("groups", addresses))
+      }
+      withExtendedLifetime(directory) {}
+    }
+
     @Test func `Certificates and passwords get what the rules and limits allow`() async throws {
       let (security, directory) = (try await ClusterSecurity(), try TemporaryDirectory())
       let files = [
