@@ -104,7 +104,8 @@ struct RPCService: Service {
 
   private func listen() async throws -> Listener {
     let service = LogService(
-      log: replica, limiter: limiter, addresses: addresses, servers: { replica.nodeStatus.servers }, tracer: tracer)
+      log: replica, access: TopicAccess(control: security?.access), limiter: limiter, addresses: addresses,
+      servers: { replica.nodeStatus.servers }, tracer: tracer)
     let admin = AdminService(
       control: replica, fingerprints: { [security] in security?.tls.fingerprints }, addresses: addresses, logger: logger
     )

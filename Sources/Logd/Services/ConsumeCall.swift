@@ -1,3 +1,4 @@
+import Authorization
 import CommitLog
 import NIOCore
 import RPCServer
@@ -10,6 +11,8 @@ import Tracing
 /// What the log has in memory is answered in the same turn of the event loop.
 final class ConsumeCall<Session: ConsumeSession> {
   private let call: RPCCall
+  private let topic: String
+  private let access: TopicAccess
   private let tracer: SpanTracer?
   /// nil: its client may read as much as it can take.
   private let meter: ConsumeMeter?
@@ -23,9 +26,12 @@ final class ConsumeCall<Session: ConsumeSession> {
   private var waitTimer: Scheduled<Void>?
 
   init(
-    _ kind: ConsumeCallKind, _ session: Session, call: RPCCall, meter: ConsumeMeter? = nil, tracer: SpanTracer?
+    _ kind: ConsumeCallKind, _ session: Session, call: RPCCall, topic: String, access: TopicAccess,
+    limiter: UsageLimiter?, tracer: SpanTracer?
   ) {
-    self.meter = meter
+    self.topic = topic
+    self.access = access
+    meter = limiter.map { ConsumeMeter($0, topic) }
     self.kind = kind
     self.session = session
     self.call = call
@@ -85,6 +91,9 @@ final class ConsumeCall<Session: ConsumeSession> {
   // MARK: Reading
 
   private func findBatches() {
+    if kind == .stream, let refusal = access.withdrawal(of: .consume, on: topic, from: call) {
+      return call.finish(refusal)
+    }
     guard let extent = session.extent else { return call.finish(.partitionIsGone) }
     let next = session.next
     if extent.contains(next) { return read() }

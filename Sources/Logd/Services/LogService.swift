@@ -12,6 +12,7 @@ struct LogService: Sendable {
   static let name = "log.v1.Log"
 
   let log: any RecordLog
+  var access = TopicAccess(control: nil)
   var limiter: UsageLimiter?
   let addresses: ClientAddresses
   /// The members as they say themselves; called on the log's event loop.
@@ -20,7 +21,7 @@ struct LogService: Sendable {
   var tracer: SpanTracer?
 
   var methods: [RPCMethod] {
-    let producing = LogProduceMethods(log: log, limiter: limiter, addresses: addresses)
+    let producing = LogProduceMethods(log: log, access: access, limiter: limiter, addresses: addresses)
     return [
       .unary("/\(Self.name)/Produce", producing.produce),
       .unary("/\(Self.name)/Consume") { consume(.unary, $0, $1) },
@@ -37,7 +38,7 @@ struct LogService: Sendable {
     do {
       let session = LogConsumeSession(log: log, request: try LogMessages.decodeConsumeRequest(request))
       ConsumeCall(
-        kind, session, call: call, meter: limiter.map { ConsumeMeter($0, TopicName.log.rawValue) }, tracer: tracer
+        kind, session, call: call, topic: TopicName.log.rawValue, access: access, limiter: limiter, tracer: tracer
       ).start()
     } catch {
       call.finish(.malformed(error))

@@ -1,3 +1,4 @@
+import Authorization
 import CommitLog
 import NIOCore
 import RPCServer
@@ -106,17 +107,23 @@ final class LogProduceMethods: ProduceMethods {
   static let maximumUnacknowledgedBytes = 4 << 20
 
   let log: any RecordLog
+  let access: TopicAccess
   let limiter: UsageLimiter?
   let addresses: ClientAddresses
 
-  init(log: any RecordLog, limiter: UsageLimiter?, addresses: ClientAddresses) {
+  init(log: any RecordLog, access: TopicAccess, limiter: UsageLimiter?, addresses: ClientAddresses) {
     self.log = log
+    self.access = access
     self.limiter = limiter
     self.addresses = addresses
   }
 
-  /// Whether its caller may append was asked before the request was read.
-  func topic(of contents: ProduceContents, for call: RPCCall) -> String { TopicName.log.rawValue }
+  /// Whether its caller may append was asked when the call began, which for a stream may be long ago.
+  func topic(of contents: ProduceContents, for call: RPCCall) throws(RPCStatus) -> String {
+    let topic = TopicName.log.rawValue
+    if let refusal = access.withdrawal(of: .produce, on: topic, from: call) { throw refusal }
+    return topic
+  }
 
   func decode(_ message: ByteBuffer) throws(MalformedMessage) -> (contents: ProduceContents, trace: TraceContext?) {
     let request = try LogMessages.decodeProduceRequest(message)

@@ -15,6 +15,13 @@ struct TopicAccess: Sendable {
     return RPCStatus(answer, path: call.method.path)
   }
 
+  /// The same for a stream that was permitted when it began, and whose caller may have lost the right since. Only a refusal is counted.
+  func withdrawal(of kind: RequestKind, on topic: String, from call: RPCCall) -> RPCStatus? {
+    guard let control else { return nil }
+    let identity = (call.peer.identity as? Caller)?.identity
+    return control.permits(kind, on: Object(topic: topic), to: identity) ? nil : refusal(of: kind, on: topic, to: call)
+  }
+
   /// Without a line in the server's log when not: for what is left out of a list.
   func permits(_ kinds: [RequestKind], on topic: String, to call: RPCCall) -> Bool {
     guard let control else { return true }

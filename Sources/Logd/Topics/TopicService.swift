@@ -38,8 +38,8 @@ struct TopicService: Sendable {
     }
     withReader(of: request.partition, in: request.topic, call) { reader in
       ConsumeCall(
-        kind, TopicConsumeSession(reader, request), call: call,
-        meter: limiter.map { ConsumeMeter($0, request.topic) }, tracer: tracer
+        kind, TopicConsumeSession(reader, request), call: call, topic: request.topic, access: access,
+        limiter: limiter, tracer: tracer
       ).start()
     }
   }
