@@ -114,7 +114,9 @@ package final class SpanExport: Service {
     while case let batch = tracer.buffer.takeBatch(), !batch.isEmpty {
       for (index, exporter) in exporters.enumerated() {
         let failure = await send(batch, to: exporter)
-        (failure == nil ? account.sent : account.lost).increment(by: batch.count)
+        let lost = failure?.lostSpans(of: batch.count) ?? 0
+        account.sent.increment(by: batch.count - lost)
+        account.lost.increment(by: lost)
         report(failure, of: exporter, wasFailing: account.isFailing[index])
         account.isFailing[index] = failure != nil
       }

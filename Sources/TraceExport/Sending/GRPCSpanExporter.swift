@@ -61,9 +61,7 @@ final class GRPCSpanExporter: SpanExporter {
         description: status.map { "\($0.code): \($0.message)" } ?? "\(error)",
         mayPass: status.map { Self.retryable.contains($0.code) } ?? true)
     }
-    if let rejection = SpanRejection(protobuf: answer) {
-      throw ExportFailure(description: "\(rejection)", mayPass: false)
-    }
+    if let rejection = SpanRejection(protobuf: answer) { throw ExportFailure(rejection) }
   }
 
   /// Passes bytes through unchanged.

@@ -1,5 +1,6 @@
 import AsyncHTTPClient
 import Compression
+import Glibc
 import NIOCore
 import NIOHTTP1
 import NIOSSL
@@ -58,14 +59,14 @@ final class HTTPSpanExporter: SpanExporter {
     guard (200..<300).contains(response.status.code) else {
       // The retryable codes of the OTLP specification.
       let passing: [HTTPResponseStatus] = [.tooManyRequests, .badGateway, .serviceUnavailable, .gatewayTimeout]
-      let seconds = response.headers.first(name: "Retry-After").flatMap(Int.init)
+      let wait = response.headers.first(name: "Retry-After").flatMap { Duration(retryAfter: $0, now: time(nil)) }
       throw ExportFailure(
         description: "the collector responded with \(response.status)", mayPass: passing.contains(response.status),
-        retryAfter: seconds.map { .seconds($0) })
+        retryAfter: wait)
     }
     let bytes = Array(responseBody.readableBytesView)
     let rejection = collector.encoding == .json ? SpanRejection(json: bytes) : SpanRejection(protobuf: bytes)
-    if let rejection { throw ExportFailure(description: "\(rejection)", mayPass: false) }
+    if let rejection { throw ExportFailure(rejection) }
   }
 
   private func request(_ spans: [FinishedSpan]) -> HTTPClientRequest {

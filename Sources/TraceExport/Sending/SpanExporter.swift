@@ -23,6 +23,16 @@ struct ExportFailure: Error, Hashable, CustomStringConvertible {
   var mayPass: Bool
   /// As requested by the collector.
   var retryAfter: Duration?
+  /// How many spans the collector rejected, if it accepted the rest.
+  var rejectedSpans: Int?
+
+  func lostSpans(of count: Int) -> Int { rejectedSpans.map { min(max($0, 0), count) } ?? count }
+}
+
+extension ExportFailure {
+  init(_ rejection: SpanRejection) {
+    self.init(description: "\(rejection)", mayPass: false, rejectedSpans: rejection.spans)
+  }
 }
 
 /// Decides about retries of one batch. A value without a clock.
@@ -38,7 +48,8 @@ struct ExportAttempts {
   /// - Returns: how long to wait before the next attempt; nil to give up.
   mutating func pause(after failure: ExportFailure, left: Duration, random: Double) -> Duration? {
     guard failure.mayPass else { return nil }
-    let wait = failure.retryAfter ?? pause * (0.5 + random / 2)
+    // A collector that says 0, or a date that has passed, is not asked in a tight loop.
+    let wait = max(failure.retryAfter ?? .zero, pause * (0.5 + random / 2))
     pause = min(pause * 2, Self.longest)
     return wait < left ? wait : nil
   }

@@ -35,8 +35,8 @@ extension Collector {
     case nil, "none"?: break
     case let name?: variables.warn("OTEL_EXPORTER_OTLP_COMPRESSION", "unknown compression '\(name)'; use gzip or none")
     }
-    let general = variables.pairs("OTEL_EXPORTER_OTLP_HEADERS")
-    let own = variables.pairs("OTEL_EXPORTER_OTLP_TRACES_HEADERS")
+    let general = variables.headers("OTEL_EXPORTER_OTLP_HEADERS")
+    let own = variables.headers("OTEL_EXPORTER_OTLP_TRACES_HEADERS")
     headers = (own.isEmpty ? general : own).map { Header(name: $0.key.lowercased(), value: $0.value) }
     timeout =
       variables.milliseconds("OTEL_EXPORTER_OTLP_TRACES_TIMEOUT", atLeast: 1)

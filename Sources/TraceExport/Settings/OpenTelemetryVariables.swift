@@ -53,19 +53,37 @@ struct OpenTelemetryVariables {
   }
 
   /// `key=value,key=value`, with `%2C` and the like in the values.
-  mutating func pairs(_ name: String) -> [(key: String, value: String)] {
+  ///
+  /// - Parameter problem: what is wrong with a pair, without the pair itself, which may contain a secret.
+  mutating func pairs(
+    _ name: String, problem: (_ key: String, _ value: String) -> String? = { _, _ in nil }
+  ) -> [(key: String, value: String)] {
     var pairs: [(key: String, value: String)] = []
-    for entry in list(name) {
+    for (number, entry) in zip(1..., list(name)) {
       let parts = entry.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
       let key = Self.trimmed(String(parts[0]))
-      if parts.count == 2, !key.isEmpty, let value = Self.decoded(Self.trimmed(String(parts[1]))) {
-        pairs.append((key, value))
+      guard parts.count == 2, !key.isEmpty, let value = Self.decoded(Self.trimmed(String(parts[1]))) else {
+        warn(name, "entry \(number) is not KEY=VALUE; ignored")
+        continue
+      }
+      if let problem = problem(key, value) {
+        warn(name, "entry \(number) \(problem); ignored")
       } else {
-        // Without the entry itself, which may contain a secret.
-        warn(name, "entry \(pairs.count + 1) is not KEY=VALUE; ignored")
+        pairs.append((key, value))
       }
     }
     return pairs
+  }
+
+  /// The pairs that HTTP allows as headers (RFC 9110 §5). The HTTP client would refuse any other with an error that quotes it.
+  mutating func headers(_ name: String) -> [(key: String, value: String)] {
+    pairs(name) { key, value in
+      if !key.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "!#$%&'*+-.^_`|~".contains($0)) }) {
+        return "has a key that is not a valid header name"
+      }
+      let hasControl = value.utf8.contains { $0 < 0x20 && $0 != UInt8(ascii: "\t") || $0 == 0x7F }
+      return hasControl ? "has a line end or another control character in its value" : nil
+    }
   }
 
   private static func trimmed(_ text: String) -> String {

@@ -60,6 +60,16 @@ struct OTLPWriterTests {
     #expect(SpanRejection(json: Array("<html>".utf8)) == nil)
   }
 
+  @Test(
+    "Retry-After is seconds or a date",
+    arguments: [
+      ("7", 7), ("-1", 0), ("Sun, 06 Nov 1994 08:49:37 GMT", 20), ("Sat, 05 Nov 1994 08:49:37 GMT", 0), ("soon", nil),
+      ("Sun, 06 Nov 99999999999 08:49:37 GMT", nil),
+    ] as [(String, Int?)])
+  func retryAfter(text: String, seconds: Int?) {
+    #expect(Duration(retryAfter: text, now: 784_111_757) == seconds.map { .seconds($0) })
+  }
+
   @Test("what may pass is tried again, later and later, in the time that is left")
   func attempts() {
     let busy = ExportFailure(description: "busy", mayPass: true)
@@ -71,6 +81,8 @@ struct OTLPWriterTests {
     #expect(attempts.pause(after: busy, left: .seconds(4), random: 1) == nil)
     let named = ExportFailure(description: "busy", mayPass: true, retryAfter: .seconds(7))
     #expect(attempts.pause(after: named, left: .seconds(8), random: 1) == .seconds(7))
+    let atOnce = ExportFailure(description: "busy", mayPass: true, retryAfter: .zero)
+    #expect(attempts.pause(after: atOnce, left: .seconds(8), random: 1) == .seconds(5))
     #expect(attempts.pause(after: .init(description: "no", mayPass: false), left: .seconds(9), random: 0) == nil)
   }
 }

@@ -1,4 +1,6 @@
+import CoreMetrics
 import FoundationEssentials
+import HTTPTypes
 import Hummingbird
 import Logging
 import NIOCore
@@ -38,9 +40,9 @@ struct SpanExportTests {
     await running.value
   }
 
-  /// Runs `body` with the port of a collector over HTTP, which answers its first request with that status.
+  /// Runs `body` with the port of a collector over HTTP, which answers its first request with that response.
   private func withHTTPCollector(
-    first: HTTPResponse.Status = .ok, _ body: (Int) async throws -> Void
+    first: Response = Response(status: .ok), _ body: (Int) async throws -> Void
   ) async throws -> [Received] {
     let received = Mutex<[Received]>([])
     let router = Router()
@@ -51,7 +53,7 @@ struct SpanExportTests {
         $0.append((request.uri.path, headers, Array(body.readableBytesView)))
         return $0.count == 1
       }
-      return Response(status: isFirst ? first : .ok)
+      return isFirst ? first : Response(status: .ok)
     }
     let port = AsyncStream.makeStream(of: Int.self)
     let application = Application(
@@ -92,11 +94,33 @@ struct SpanExportTests {
   @Test("a collector that is busy is asked again; one that refuses is not")
   func repeats() async throws {
     for (status, requests) in [(HTTPResponse.Status.serviceUnavailable, 2), (.badRequest, 1)] {
-      let received = try await withHTTPCollector(first: status) { port in
+      let received = try await withHTTPCollector(first: Response(status: status)) { port in
         try await export(try settings(["OTEL_EXPORTER_OTLP_ENDPOINT": "http://127.0.0.1:\(port)"]))
       }
       #expect(received.count == requests, "\(status)")
     }
+  }
+
+  @Test("a collector that names a date beyond the export's timeout is not asked again")
+  func retryAfterDate() async throws {
+    let busy = Response(status: .serviceUnavailable, headers: [.retryAfter: "Fri, 31 Dec 2999 23:59:59 GMT"])
+    let received = try await withHTTPCollector(first: busy) { port in
+      try await export(try settings(["OTEL_EXPORTER_OTLP_ENDPOINT": "http://127.0.0.1:\(port)"]))
+    }
+    #expect(received.count == 1)
+  }
+
+  @Test("only the spans that a collector rejects count as lost", arguments: [(1, 1), (9, 3)] as [(UInt8, Int)])
+  func partialSuccess(rejected: UInt8, lost: Int) async throws {
+    let registry = PrometheusRegistry()
+    let partial = Response(status: .ok, body: .init(byteBuffer: ByteBuffer(bytes: [0x0A, 2, 8, rejected])))
+    _ = try await withHTTPCollector(first: partial) { port in
+      try await withMetricsFactory(registry) {
+        try await export(try settings(["OTEL_EXPORTER_OTLP_ENDPOINT": "http://127.0.0.1:\(port)"]))
+      }
+    }
+    let text = registry.expose()
+    #expect(text.contains("spans_lost_total \(lost)\n") && text.contains("spans_sent_total \(3 - lost)\n"), "\(text)")
   }
 
   @Test("by gRPC")

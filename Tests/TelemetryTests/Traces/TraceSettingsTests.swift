@@ -83,6 +83,18 @@ struct TraceSettingsTests {
     #expect(collector?.isCompressed == true)
   }
 
+  @Test("a header that HTTP does not allow is left out, and the warning does not quote it")
+  func invalidHeaders() {
+    let name = "OTEL_EXPORTER_OTLP_HEADERS"
+    let settings = settings(
+      ["OTEL_TRACES_EXPORTER": "otlp", name: "a=secret%0A,b=sec\r\nret,Key: secret=,c=Bearer%20x"],
+      warnings: [
+        "\(name): entry 1 has a line end or another control character in its value; ignored",
+        "\(name): entry 2 has a line end", "\(name): entry 3 has a key that is not a valid header name; ignored",
+      ])
+    #expect(settings.collector?.headers == [.init(name: "c", value: "Bearer x")])
+  }
+
   @Test("what the spans are of, and which are kept")
   func resource() {
     let settings = settings([
