@@ -46,10 +46,13 @@ import Testing
         .start(current: current, timeoutMilliseconds: 60_000, unusedID: Int64(entries)), name, surviving: surviving)
     }
 
-    func write(_ value: String, to partition: PartitionNumber, by producer: ProducerEpoch, _ name: String = "a") throws
-    {
+    func write(
+      _ value: String, to partition: PartitionNumber, by producer: ProducerEpoch, _ name: String = "a",
+      sequence: Int32 = 0
+    ) throws {
       try ask(.add(producer, [partition]), name)
-      var builder = TopicBatch.Builder(producer: TopicProducer(id: producer.id, epoch: producer.epoch, sequence: 0))
+      var builder = TopicBatch.Builder(
+        producer: TopicProducer(id: producer.id, epoch: producer.epoch, sequence: sequence))
       builder.append(key: nil, value: ByteBuffer(string: value), timestamp: now)
       let next = try #require(state.topics.partition(partition)).nextOffset
       append(RecordBatch(topics: [(partition, builder.finish().transactional)], baseOffsets: [next]))
@@ -87,6 +90,28 @@ import Testing
     try world.ask(.end(producer, commits: commits))
     #expect(throws: TransactionRefusal.notOpen) { try world.ask(.end(producer, commits: !commits)) }
     #expect(world.state.topics.partition(Self.first)?.nextOffset == Offset(2))
+  }
+
+  @Test func `A batch is a retry only within the open transaction, and may reuse the sequence of an aborted one`()
+    throws
+  {
+    let producer = try world.start()
+    func verdict(_ sequence: Int32, count: UInt32 = 1) -> TopicProducers.Verdict {
+      world.state.topicProducers.verdict(
+        on: TopicProducer(id: producer.id, epoch: producer.epoch, sequence: sequence), to: Self.first, count: count,
+        at: world.now, within: world.state.transactions)
+    }
+    try world.write("committed", to: Self.first, by: producer)
+    try world.ask(.end(producer, commits: true))
+    for sequence: Int32 in 1...2 { try world.write("aborted", to: Self.first, by: producer, sequence: sequence) }
+    #expect([verdict(0), verdict(1)] == [.tooOld(next: 3), .duplicate(baseOffset: Offset(2))])
+    try world.ask(.end(producer, commits: false))
+    #expect([verdict(1), verdict(1, count: 7), verdict(2), verdict(3)].allSatisfy { $0 == .next })
+    #expect([verdict(0), verdict(4)] == [.tooOld(next: 3), .gap(expected: 3)])
+    try world.write("again", to: Self.first, by: producer, sequence: 1)
+    #expect([verdict(1), verdict(2), verdict(3)] == [.duplicate(baseOffset: Offset(5)), .next, .gap(expected: 2)])
+    try world.ask(.end(producer, commits: true))
+    #expect(verdict(1) == .tooOld(next: 2))
   }
 
   @Test func `A transaction may have offsets alone`() throws {

@@ -17,4 +17,7 @@ package struct TopicProducer: Hashable, Sendable {
   package func sequence(after count: UInt32) -> Int32 {
     Int32((Int64(sequence) + Int64(count)) & Int64(Int32.max))
   }
+
+  /// Sequences wrap around, so ahead means by less than half of their range.
+  package func isAhead(of other: Int32) -> Bool { 1...Int32.max / 2 ~= (sequence &- other) & .max }
 }

@@ -131,7 +131,7 @@ package struct TopicProducers: Hashable, Sendable {
 extension TopicProducers {
   /// What a batch is, by what its producer sent to that partition before. Decided by a leader that knows all of its log.
   package enum Verdict: Hashable, Sendable {
-    /// It goes on where the producer's last batch ended, begins an epoch, or is the first that is known.
+    /// It goes on where the producer's last batch ended, begins an epoch, is the first that is known, or replaces aborted batches.
     case next
     /// A retry of a batch that is in the log, its first record there.
     case duplicate(baseOffset: Offset)
@@ -145,23 +145,36 @@ extension TopicProducers {
     case full(retryAfter: Duration)
   }
 
-  /// - Parameter time: what the batch will be stamped with.
+  /// - Parameters:
+  ///   - time: what the batch will be stamped with.
+  ///   - transactions: nil unless the batch is part of a transaction.
   package func verdict(
-    on producer: TopicProducer, to partition: PartitionNumber, count: UInt32, at time: Timestamp
+    on producer: TopicProducer, to partition: PartitionNumber, count: UInt32, at time: Timestamp,
+    within transactions: TransactionTable? = nil
   ) -> Verdict {
     guard let state = states[Pair(producer: producer.id, partition: partition)] else {
       return wait(at: clock.advanced(to: time)).map { .full(retryAfter: $0) } ?? .next
     }
     guard producer.epoch >= state.epoch else { return .fenced(epoch: state.epoch) }
     guard producer.epoch == state.epoch else { return producer.sequence == 0 ? .next : .gap(expected: 0) }
-    if let known = state.batches.first(where: { $0.sequence == producer.sequence && $0.count == count }) {
+    // Within a transaction, only that transaction's batches can be retried: an earlier one's offset would acknowledge records that
+    // the commit does not include.
+    let retriable = transactions.map { $0.firstOffset(of: producer.id, in: partition) } ?? Offset(0)
+    if let known = state.batches.last(where: { $0.sequence == producer.sequence && $0.count == count }),
+      let retriable, known.baseOffset >= retriable
+    {
       return .duplicate(baseOffset: known.baseOffset)
     }
     let next = state.batches.last?.next ?? 0
     if producer.sequence == next { return .next }
-    // Sequences go round: what is less than half of the way ahead is ahead.
-    let distance = (producer.sequence &- next) & .max
-    return distance <= .max / 2 ? .gap(expected: next) : .tooOld(next: next)
+    // librdkafka takes back the sequences of unacknowledged batches when it aborts, though they may have been stored.
+    if retriable == nil, let aborts = transactions?.aborts(in: partition),
+      let reused = state.batches.lastIndex(where: { $0.sequence == producer.sequence }),
+      state.batches[reused...].allSatisfy({ aborts.contains($0.baseOffset, of: producer.id) })
+    {
+      return .next
+    }
+    return producer.isAhead(of: next) ? .gap(expected: next) : .tooOld(next: next)
   }
 }
 

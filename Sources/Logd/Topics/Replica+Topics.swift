@@ -118,8 +118,13 @@ extension Replica: TopicLog {
       // Only a leader that can still commit knows that this is final.
       return commit([.transactionChange(.none, timestamp: .now)]) { refuse($0 ?? .transaction(refusal)) }
     }
-    guard let producers = state.ledger.state?.topicProducers else { return refuse(.notReady) }
-    switch producers.verdict(on: producer, to: write.partition, count: count, at: .now) {
+    // No copy of a table may outlive this statement: the next entry would have to copy all of it.
+    guard
+      let verdict = state.ledger.state?.topicProducers.verdict(
+        on: producer, to: write.partition, count: count, at: .now,
+        within: write.transactionalID == nil ? nil : state.ledger.state?.transactions)
+    else { return refuse(.notReady) }
+    switch verdict {
     case .next: append([write], trace, completion)
     case .duplicate(let offset):
       metrics.duplicates.increment()
@@ -128,7 +133,8 @@ extension Replica: TopicLog {
       state.topics.retries.append(.init(place: place, completion: completion))
     case .fenced(let epoch): refuse(.producerFenced(epoch: UInt16(epoch)))
     case .tooOld(let next): refuse(.sequenceTooOld(sequence: UInt64(producer.sequence), next: UInt64(next)))
-    case .gap(let expected): refuse(.sequenceGap(sequence: UInt64(producer.sequence), expected: UInt64(expected)))
+    case .gap(let expected):
+      refuse(.sequenceGap(sequence: UInt64(producer.sequence), expected: UInt64(expected)))
     case .full(let wait):
       state.reports.refusals.fullTable.refused()
       refuse(.tooManyProducers(retryAfter: wait))
