@@ -50,11 +50,17 @@ extension KafkaFailure {
     self.init(code, error.description)
   }
 
+  /// For a batch. NOT_LEADER_OR_FOLLOWER tells producers that nothing was stored, so they send the batch again even with `retries=0`.
+  init(ofBatch error: ProduceError) {
+    self.init(error)
+    if case .leadershipLost = error { code = .requestTimedOut }
+  }
+
   init(_ error: TopicProduceError) {
     switch error {
     case .lookup(let error): self.init(error)
     case .valuesOnly: self.init(.invalidRecord, error.description)
-    case .log(let error): self.init(error)
+    case .log(let error): self.init(ofBatch: error)
     }
   }
 

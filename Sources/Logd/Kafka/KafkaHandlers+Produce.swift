@@ -167,7 +167,7 @@ extension KafkaHandlers {
     directory.topics.produce(
       [TopicWrite(partition: write.number, batch: batch, transactionalID: name)], trace: call.trace
     ) {
-      finish($0.map { $0[0].offset }.mapError { KafkaFailure($0) })
+      finish($0.map { $0[0].offset }.mapError { KafkaFailure(ofBatch: $0) })
     }
   }
 

@@ -34,6 +34,8 @@ struct TopicState {
 extension Replica: TopicLog {
   package var topics: TopicTable? { state.topics.readable.topics }
 
+  package var termAsLeader: Term? { state.isLeader ? state.cluster.role.term : nil }
+
   package var groups: GroupTable? { state.topics.readable.groups }
 
   package var transactions: TransactionTable? { state.topics.readable.transactions }
@@ -118,6 +120,7 @@ extension Replica: TopicLog {
       // Only a leader that can still commit knows that this is final.
       return commit([.transactionChange(.none, timestamp: .now)]) { refuse($0 ?? .transaction(refusal)) }
     }
+    func refuseAsLeader(_ error: ProduceError) { confirmLeadership { refuse($0 ?? error) } }
     // No copy of a table may outlive this statement: the next entry would have to copy all of it.
     guard
       let verdict = state.ledger.state?.topicProducers.verdict(
@@ -131,13 +134,25 @@ extension Replica: TopicLog {
       let place = TopicPlace(partition: write.partition, offset: offset, count: count, isDuplicate: true)
       if isReadable(place) { return completion(.success([place])) }
       state.topics.retries.append(.init(place: place, completion: completion))
-    case .fenced(let epoch): refuse(.producerFenced(epoch: UInt16(epoch)))
-    case .tooOld(let next): refuse(.sequenceTooOld(sequence: UInt64(producer.sequence), next: UInt64(next)))
+    case .fenced(let epoch): refuseAsLeader(.producerFenced(epoch: UInt16(epoch)))
+    case .tooOld(let next): refuseAsLeader(.sequenceTooOld(sequence: UInt64(producer.sequence), next: UInt64(next)))
     case .gap(let expected):
-      refuse(.sequenceGap(sequence: UInt64(producer.sequence), expected: UInt64(expected)))
+      refuseAsLeader(.sequenceGap(sequence: UInt64(producer.sequence), expected: UInt64(expected)))
     case .full(let wait):
       state.reports.refusals.fullTable.refused()
       refuse(.tooManyProducers(retryAfter: wait))
+    }
+  }
+
+  /// Call it before a producer is refused for its epoch or sequence. Producers respond to that by numbering their batches anew, so
+  /// the verdict of a leader that was deposed without knowing it would duplicate records.
+  ///
+  /// - Parameter completion: gets nil once a quorum has confirmed that this node still leads in the present term.
+  func confirmLeadership(_ completion: @escaping (ProduceError?) -> Void) {
+    let term = termAsLeader
+    confirmEnd { result in
+      if case .success = result, term != nil, self.termAsLeader == term { return completion(nil) }
+      completion(self.refusalToProduce ?? .notReady)
     }
   }
 

@@ -11,6 +11,8 @@ package protocol TopicLog: AnyObject, Sendable {
   /// The topics that are committed, with the offsets that can be read here. nil while this node does not know: it has just started, and
   /// heard of no leader yet.
   var topics: TopicTable? { get }
+  /// nil while this node does not lead.
+  var termAsLeader: Term? { get }
   /// The consumer groups that are committed; nil as for ``topics``.
   var groups: GroupTable? { get }
   var transactions: TransactionTable? { get }
