@@ -111,6 +111,7 @@ extension Replica {
       metrics.rejected.increment(by: Int64(batch.count))
       completion(.failure(error))
     }
+    func refuseAsLeader(_ error: ProduceError) { confirmLeadership { refuse($0 ?? error) } }
     guard let producers = state.ledger.producers else { return refuse(.notReady) }
     switch producers.verdict(on: producer, count: batch.count) {
     case .next:
@@ -120,9 +121,9 @@ extension Replica {
     case .duplicate(let offset):
       metrics.duplicates.increment()
       acknowledgeRetry(at: offset, completion)
-    case .fenced(let epoch): refuse(.producerFenced(epoch: epoch))
-    case .tooOld(let next): refuse(.sequenceTooOld(sequence: producer.sequence, next: next))
-    case .gap(let expected): refuse(.sequenceGap(sequence: producer.sequence, expected: expected))
+    case .fenced(let epoch): refuseAsLeader(.producerFenced(epoch: epoch))
+    case .tooOld(let next): refuseAsLeader(.sequenceTooOld(sequence: producer.sequence, next: next))
+    case .gap(let expected): refuseAsLeader(.sequenceGap(sequence: producer.sequence, expected: expected))
     }
   }
 
