@@ -34,6 +34,8 @@ struct TopicState {
 extension Replica: TopicLog {
   package var topics: TopicTable? { state.topics.readable.topics }
 
+  package var latestTopics: TopicTable? { (state.isLeader ? state.ledger.state?.topics : nil) ?? topics }
+
   package var termAsLeader: Term? { state.isLeader ? state.cluster.role.term : nil }
 
   package var groups: GroupTable? { state.topics.readable.groups }

@@ -11,6 +11,9 @@ package protocol TopicLog: AnyObject, Sendable {
   /// The topics that are committed, with the offsets that can be read here. nil while this node does not know: it has just started, and
   /// heard of no leader yet.
   var topics: TopicTable? { get }
+  /// On a leader, the topics with all changes that are in flight; elsewhere ``topics``. A change that is computed from a topic's
+  /// settings must start from these, or it undoes the change before it.
+  var latestTopics: TopicTable? { get }
   /// nil while this node does not lead.
   var termAsLeader: Term? { get }
   /// The consumer groups that are committed; nil as for ``topics``.
