@@ -190,7 +190,7 @@ extension KafkaHandlers {
           throw KafkaFailure(.invalidRequest, "broker settings cannot be changed by this API: see 'logd --help'")
         }
         let topic = try self.topic(wanted.resource.name, call)
-        var settings = topic.settings
+        var settings = (self.directory.topics.latestTopics?.topic(topic.id) ?? topic).settings
         try change(wanted.configs, &settings)
         return (.alter(id: topic.id, partitions: nil, settings: settings), "change settings of topic \(topic.name)")
       },
@@ -300,7 +300,7 @@ extension KafkaHandlers {
   }
 
   private func check(_ change: TopicChange) throws(KafkaFailure) {
-    guard let table = directory.topics.topics else { return }
+    guard let table = directory.topics.latestTopics else { return }
     if case .refused(let refusal) = table.verdict(on: change) { throw KafkaFailure(TopicChangeError.refused(refusal)) }
     do throws(UsageRefusal) { try limiter?.check(change, in: table) } catch {
       throw KafkaFailure(.policyViolation, error.description)

@@ -110,7 +110,7 @@ struct TopicAdminService: Sendable {
     try authorize(name, call)
     let topic = try topic(named: request.name, in: try table())
     // What the request leaves out stays as it is.
-    let present = Proglog_Admin_V1_Topic(topic, in: topics)
+    let present = Proglog_Admin_V1_Topic(topics.latestTopics?.topic(topic.id) ?? topic, in: topics)
     let settings = try TopicSettings(
       request.hasSettings ? request.settings : present.settings, request.hasCleanup ? request.cleanup : present.cleanup,
       owner: request.hasOwner ? request.owner : present.owner)
@@ -159,7 +159,7 @@ struct TopicAdminService: Sendable {
     _ change: TopicChange, _ deed: String, _ call: RPCCall,
     _ response: @escaping () throws(RPCStatus) -> some SwiftProtobuf.Message
   ) {
-    if let limiter, let table = topics.topics {
+    if let limiter, let table = topics.latestTopics {
       do throws(UsageRefusal) { try limiter.check(change, in: table) } catch {
         return finish(call, deed, Result<Proglog_Admin_V1_DeleteTopicResponse, RPCStatus>.failure(RPCStatus(error)))
       }
