@@ -61,6 +61,13 @@ struct FrameAssembler {
     return nil
   }
 
+  /// After a ``LengthError``: all that was read from that frame's length on.
+  mutating func takeRest() -> ByteBuffer {
+    defer { (partial, source) = (ByteBuffer(), ByteBuffer()) }
+    partial.writeImmutableBuffer(source)
+    return partial
+  }
+
   /// Nothing of the read is kept, or the next read could not use its buffer.
   private mutating func keepRest() throws(LengthError) {
     if let length = try frameLength(in: source) { fill(to: length) } else { fill(to: Self.lengthBytes) }
