@@ -93,10 +93,20 @@ extension TopicBatch {
       id: id, epoch: field(at: TopicBatchLayout.producerEpoch), sequence: field(at: TopicBatchLayout.sequence))
   }
 
-  /// Whether bytes that are not checked yet claim to be the first batch of an idempotent producer.
-  package static func beginsProducer(_ bytes: ByteBuffer) -> Bool {
-    bytes.getInteger(at: bytes.readerIndex + TopicBatchLayout.sequence, as: Int32.self) == 0
-      && bytes.getInteger(at: bytes.readerIndex + TopicBatchLayout.producerID) != TopicBatchLayout.noProducer
+  /// How many bytes precede the records.
+  package static var headerBytes: Int { TopicBatchLayout.payload }
+
+  /// The producer that bytes claim which are not checked yet, and may be only a header.
+  package static func claimedProducer(in bytes: ByteBuffer) -> TopicProducer? {
+    guard bytes.readableBytes >= headerBytes else { return nil }
+    let header = TopicBatch(wellFormed: bytes)
+    let id: Int64 = header.field(at: TopicBatchLayout.producerID)
+    let epoch: Int16 = header.field(at: TopicBatchLayout.producerEpoch)
+    let sequence: Int32 = header.field(at: TopicBatchLayout.sequence)
+    guard header.field(at: TopicBatchLayout.magic) == TopicBatchLayout.format, id >= 0, epoch >= 0, sequence >= 0 else {
+      return nil
+    }
+    return TopicProducer(id: id, epoch: epoch, sequence: sequence)
   }
 
   /// Whether bytes that are not checked yet claim to be a compressed batch.
@@ -118,7 +128,7 @@ extension TopicBatch {
 extension TopicBatch {
   /// Takes one batch from the front of `source`, sharing its bytes. On an error `source` is left as it was.
   ///
-  /// Checks everything but records that are compressed; see ``validateRecords()``.
+  /// Checks everything but records that are compressed; see ``validateRecords(limit:)``.
   ///
   /// - Parameter mayHaveHoles: whether it may be one that compaction has made.
   package init(decoding source: inout ByteBuffer, mayHaveHoles: Bool = false) throws(TopicBatchError) {
@@ -218,9 +228,15 @@ extension TopicBatch {
 
   /// Checks what decoding leaves out: that a compressed payload is as many records as the batch says. For batches that come
   /// from outside; those of a log have been through this.
-  package func validateRecords() throws(TopicBatchError) {
-    guard codec != .none else { return }
-    _ = try recordPayload()
+  ///
+  /// - Parameter limit: how many bytes may be decompressed.
+  /// - Returns: the records, and their size without compression.
+  @discardableResult
+  package func validateRecords(
+    limit: Int = RecordBatch.maximumDecompressedBytes
+  ) throws(TopicBatchError) -> (records: TopicRecords, byteCount: Int) {
+    let payload = try recordPayload(limit: limit)
+    return (TopicRecords(of: self, payload: payload), payload.readableBytes)
   }
 
   /// The bytes of the records, of which there are as many as the batch says.

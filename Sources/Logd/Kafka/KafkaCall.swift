@@ -17,6 +17,7 @@ final class KafkaSession {
   /// Whether it came to the port for clients outside the members' network.
   let isExternal: Bool
   var login = Login.none
+  var refusedBatches = RefusedBatches()
   private let identify: () -> Caller?
   private var certified: Caller?
 
@@ -55,6 +56,8 @@ final class KafkaCall {
   let began = NIODeadline.now()
   /// nil when the request is not being traced.
   var span: RecordedSpan?
+  /// Of a Produce request that was too large to keep: see ``OversizedProduce/Request/omitted``.
+  var omittedBatches: [Int: Int] = [:]
   /// The client is gone, or has its answer.
   private(set) var isEnded = false
   /// The client is gone.

@@ -28,7 +28,9 @@ final class KafkaConnection: ChannelDuplexHandler {
   private var context: ChannelHandlerContext?
   private var order = RequestOrder<Answer>()
   /// Taken from the socket, and not begun.
-  private var frames: Deque<ByteBuffer> = []
+  private var frames: Deque<(bytes: ByteBuffer, omitted: [Int: Int])> = []
+  /// The request that is arriving, if it is too large for the assembler.
+  private var oversized: OversizedProduce?
   private var calls: [UInt64: KafkaCall] = [:]
   private var pausedUntil: NIODeadline?
   private var holdsRead = false
@@ -64,6 +66,7 @@ final class KafkaConnection: ChannelDuplexHandler {
   private func end() {
     context = nil
     frames = []
+    oversized = nil
     assembler = FrameAssembler(maximumFrameBytes: 0)
     onHold(0, true)
     let open = calls.values
@@ -73,12 +76,15 @@ final class KafkaConnection: ChannelDuplexHandler {
 
   private func account(madeProgress: Bool) {
     if madeProgress { lastActive = .now() }
-    if context != nil { onHold(assembler.partialCapacity + queuedBytes + order.bytes, madeProgress) }
+    guard context != nil else { return }
+    onHold(assembler.partialCapacity + (oversized?.heldBytes ?? 0) + queuedBytes + order.bytes, madeProgress)
   }
 
   // MARK: Reading
 
   private var mayRead: Bool { frames.isEmpty && pausedUntil == nil && !isClosing }
+
+  private var hasPartialRequest: Bool { assembler.partialBytes > 0 || oversized != nil }
 
   func read(context: ChannelHandlerContext) {
     if mayRead { context.read() } else { holdsRead = true }
@@ -86,25 +92,44 @@ final class KafkaConnection: ChannelDuplexHandler {
 
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {
     guard !isClosing else { return }
-    if assembler.partialBytes == 0 { lastActive = .now() }
-    assembler.append(unwrapInboundIn(data))
+    if !hasPartialRequest { lastActive = .now() }
     if handlers.knows(session) { assembler.maximumFrameBytes = handlers.maximumRequestBytes }
-    var madeProgress = false
-    do {
-      while let frame = try assembler.next() {
-        frames.append(frame)
-        queuedBytes += frame.readableBytes
-        madeProgress = true
-      }
-    } catch {
-      // The first bytes of a TLS handshake, taken for a length.
-      if error.length >> 16 == 0x1603 {
-        return refuse("it uses TLS, but this node does not", "tls")
-      }
-      return refuse("a request of \(error.length) bytes: at most \(error.maximum) are accepted", "too_large")
+    let before = frames.count
+    do throws(KafkaHandlers.Refusal) { try assemble(unwrapInboundIn(data)) } catch {
+      return refuse(error.reason, error.label)
     }
+    let madeProgress = frames.count > before
     advance()
     account(madeProgress: madeProgress)
+  }
+
+  private func assemble(_ read: ByteBuffer) throws(KafkaHandlers.Refusal) {
+    var rest = read
+    while true {
+      if oversized != nil {
+        guard let request = try oversized?.take(&rest) else { return }
+        oversized = nil
+        enqueue(request.frame, omitted: request.omitted)
+      }
+      assembler.append(rest)
+      do throws(FrameAssembler.LengthError) {
+        while let frame = try assembler.next() { enqueue(frame) }
+        return
+      } catch {
+        // The first bytes of a TLS handshake, taken for a length.
+        if error.length >> 16 == 0x1603 { throw .init(reason: "it uses TLS, but this node does not", label: "tls") }
+        let request = OversizedProduce(length: Int(error.length), keeping: error.maximum)
+        guard handlers.knows(session), error.length <= OversizedProduce.maximumBytes else { throw request.refusal }
+        oversized = request
+        rest = assembler.takeRest()
+        rest.moveReaderIndex(forwardBy: MemoryLayout<Int32>.size)
+      }
+    }
+  }
+
+  private func enqueue(_ frame: ByteBuffer, omitted: [Int: Int] = [:]) {
+    frames.append((frame, omitted))
+    queuedBytes += frame.readableBytes
   }
 
   private func advance() {
@@ -114,7 +139,7 @@ final class KafkaConnection: ChannelDuplexHandler {
     defer { isAdvancing = false }
     while let context, !isClosing, pausedUntil == nil, order.isOpen, context.channel.isWritable,
       let frame = frames.popFirst()
-    { begin(frame, context) }
+    { begin(frame.bytes, omitted: frame.omitted, context) }
     if isInputClosed, frames.isEmpty { drain() }
     guard let context, mayRead, holdsRead else { return }
     holdsRead = false
@@ -135,7 +160,7 @@ final class KafkaConnection: ChannelDuplexHandler {
 
   // MARK: Requests
 
-  private func begin(_ frame: ByteBuffer, _ context: ChannelHandlerContext) {
+  private func begin(_ frame: ByteBuffer, omitted: [Int: Int], _ context: ChannelHandlerContext) {
     var body = frame
     body.moveReaderIndex(forwardBy: MemoryLayout<Int32>.size)
     queuedBytes -= frame.readableBytes
@@ -154,6 +179,7 @@ final class KafkaConnection: ChannelDuplexHandler {
         self?.advance()
       },
       onAnswer: { [weak self] answer in self?.send(answer, to: number) })
+    call.omittedBatches = omitted
     calls[number] = call
     do throws(KafkaHandlers.Refusal) { try handlers.handle(call, body) } catch { refuse(error.reason, error.label) }
   }
@@ -204,7 +230,7 @@ final class KafkaConnection: ChannelDuplexHandler {
   func closeIfOverdue(at now: NIODeadline) {
     if now - opened > Self.loginTimeout, !handlers.knows(session) {
       refuse("it did not log in within 30 seconds", "login")
-    } else if now - lastActive > Self.requestTimeout, assembler.partialBytes > 0, mayRead {
+    } else if now - lastActive > Self.requestTimeout, hasPartialRequest, mayRead {
       refuse("a request is still incomplete after a minute", "timeout")
     } else if now - lastActive > Self.idleTimeout, order.isEmpty || isInputClosed {
       context?.close(promise: nil)

@@ -5,10 +5,16 @@ import NIOCore
 import NIOPosix
 
 extension KafkaHandlers {
-  /// A batch of the request, on its way to its partition.
-  private struct Write {
+  /// Where a batch is in the request, and which producer it claims to be from.
+  private struct Origin {
     var topic: Int
     var partition: Int
+    var producer: TopicProducer?
+  }
+
+  /// A batch of the request, on its way to its partition.
+  private struct Write {
+    var origin: Origin
     var number: PartitionNumber
     var needsKeys: Bool
     var records: ByteBuffer
@@ -17,21 +23,20 @@ extension KafkaHandlers {
   /// The answer while batches are still on their way. It holds none of the request's bytes, so the next request can use their memory.
   private final class Progress {
     let wantsAnswer: Bool
-    /// Whether the request has the first batch that an idempotent producer sends to some partition.
-    let beginsProducer: Bool
+    let session: KafkaSession
     var response = ProduceRequest.Response()
     var missing = 0
     var pause = TimeAmount.zero
-    var hasFailed = false
+    /// Whether the connection is closed after the answer.
+    var closes = false
 
-    init(_ request: ProduceRequest) {
+    init(_ request: ProduceRequest, _ session: KafkaSession) {
       wantsAnswer = request.acks != 0
-      beginsProducer = request.topics.contains { topic in
-        topic.partitions.contains { $0.records.parts?.first.map(TopicBatch.beginsProducer) ?? false }
-      }
+      self.session = session
     }
 
-    func set(_ result: Result<(offset: Offset, start: Offset?), KafkaFailure>, topic: Int, partition: Int) {
+    func set(_ result: Result<(offset: Offset, start: Offset?), KafkaFailure>, for origin: Origin) {
+      let (topic, partition) = (origin.topic, origin.partition)
       switch result {
       case .success((let offset, let start)):
         response.topics[topic].partitions[partition].baseOffset = Int64(offset.rawValue)
@@ -41,7 +46,12 @@ extension KafkaHandlers {
         response.topics[topic].partitions[partition].recordErrors = failure.records.map { index in
           .with { $0.index = index }
         }
-        hasFailed = true
+        // A closed connection is all that tells a producer without answers to look for the leader.
+        if !wantsAnswer { closes = true }
+        guard let producer = origin.producer else { return }
+        let (name, index) = (response.topics[topic].name, response.topics[topic].partitions[partition].index)
+        // On a new connection, the producer sends its batches in order again.
+        if !session.refusedBatches.note(failure.code, for: producer, topic: name, partition: index) { closes = true }
       }
     }
   }
@@ -51,26 +61,27 @@ extension KafkaHandlers {
   }
 
   private func take(_ request: ProduceRequest, _ call: KafkaCall, doubt: KafkaFailure?) {
-    let progress = Progress(request)
-    var writes: [Write] = []
+    let progress = Progress(request, call.session)
+    var (writes, position): ([Write], Int) = ([], 0)
     for (topicPlace, topic) in request.topics.enumerated() {
-      progress.response.topics.append(
-        topic.map { partition in
-          var result = ProduceRequest.PartitionResult()
-          result.index = partition.index
-          return result
-        })
+      progress.response.topics.append(topic.map { partition in .with { $0.index = partition.index } })
       for (place, partition) in topic.partitions.enumerated() {
+        defer { position += 1 }
+        let records = partition.records.parts?.first ?? ByteBuffer()
+        let origin = Origin(topic: topicPlace, partition: place, producer: TopicBatch.claimedProducer(in: records))
         do throws(KafkaFailure) {
+          if let producer = origin.producer {
+            try call.session.refusedBatches.admit(producer, topic: topic.name, partition: partition.index)
+          }
           let number = try self.partition(partition.index, of: topic.name, for: .produce, call, doubt: doubt)
+          if let bytes = call.omittedBatches[position] { throw refusal(ofOmittedBatch: bytes) }
           progress.pause = max(
             progress.pause, try call.charge(limiter, .produce, bytes: partition.records.byteCount, on: topic.name))
           writes.append(
             Write(
-              topic: topicPlace, partition: place, number: number,
-              needsKeys: directory.topics.topics?.topic(of: number)?.settings.needsKeys ?? false,
-              records: partition.records.parts?.first ?? ByteBuffer()))
-        } catch { progress.set(.failure(error), topic: topicPlace, partition: place) }
+              origin: origin, number: number,
+              needsKeys: directory.topics.topics?.topic(of: number)?.settings.needsKeys ?? false, records: records))
+        } catch { progress.set(.failure(error), for: origin) }
       }
     }
     // All are handed over in one turn, in their order, so that what the client sends next comes behind them.
@@ -78,9 +89,16 @@ extension KafkaHandlers {
       progress.missing = writes.count
       for (write, batch) in zip(writes, batches) { self.append(batch, write, request, progress, call) }
       if writes.isEmpty { self.answer(progress, call) }
-      // Nothing may follow a producer's first batch before its fate is known.
-      if !progress.beginsProducer { call.handOver() }
+      // The log accepts any sequence from a producer that it does not know, so nothing may follow a first batch that can still fail.
+      if !progress.closes, !writes.contains(where: { $0.origin.producer?.sequence == 0 }) { call.handOver() }
     }
+  }
+
+  private func refusal(ofOmittedBatch bytes: Int) -> KafkaFailure {
+    let maximum = directory.log.batchLimits.maximumBatchBytes
+    guard bytes <= maximum else { return KafkaFailure(ProduceError.batchTooLarge(bytes: bytes, maximum: maximum)) }
+    return KafkaFailure(
+      .requestTimedOut, "the request has more than \(maximumRequestBytes) bytes; send this batch again")
   }
 
   private func check(
@@ -106,10 +124,13 @@ extension KafkaHandlers {
     _ writes: [Write], _ call: KafkaCall, _ next: @escaping ([Result<TopicBatch, KafkaFailure>]) -> Void
   ) {
     let isOld = call.header.version < ProduceRequest.firstVersionWithBatches
-    let work = { @Sendable [maximumRequestBytes] in
-      var room = maximumRequestBytes
+    let work = { @Sendable [maximumRequestBytes, limits = directory.log.batchLimits] in
+      var decoder = ProduceDecoder(
+        hasMessageSets: isOld, maximumRecordBytes: limits.maximumRecordBytes, maximumRequestBytes: maximumRequestBytes)
       return writes.map { write in
-        Result { () throws(KafkaFailure) in try Self.batch(in: write, isOld: isOld, room: &room) }
+        Result { () throws(KafkaFailure) in
+          try decoder.batch(in: write.records, isForLog: write.number == .log, needsKeys: write.needsKeys)
+        }
       }
     }
     guard isOld || writes.contains(where: { TopicBatch.isCompressed($0.records) }) else { return next(work()) }
@@ -118,42 +139,14 @@ extension KafkaHandlers {
     }
   }
 
-  /// - Parameter room: how many decompressed bytes the request may still keep.
-  private static func batch(in write: Write, isOld: Bool, room: inout Int) throws(KafkaFailure) -> TopicBatch {
-    var bytes = write.records
-    var batch: TopicBatch
-    var keyless: [Int32] = []
-    do throws(TopicBatchError) {
-      batch = try isOld ? MessageSet.batch(of: bytes, room: &room) : TopicBatch(decoding: &bytes)
-      // Topic `log` gets its records one by one, on the event loop.
-      if write.number == .log {
-        batch = try batch.decompressed(room: &room)
-      } else if write.needsKeys {
-        keyless = try batch.records.enumerated().compactMap { $1.record.key == nil ? Int32($0) : nil }
-      } else {
-        try batch.validateRecords()
-      }
-    } catch { throw KafkaFailure(error) }
-    guard isOld || bytes.readableBytes == 0 else {
-      throw KafkaFailure(.invalidRecord, "\(bytes.readableBytes) bytes follow the batch: send one for each partition")
-    }
-    guard keyless.isEmpty else {
-      throw KafkaFailure(.invalidRecord, ProduceError.keysMissing.description, records: keyless)
-    }
-    guard !batch.isControl, batch.count > 0 else {
-      throw KafkaFailure(.invalidRecord, "the batch is empty, or a marker, which only the server writes")
-    }
-    return batch
-  }
-
   private func append(
     _ decoded: Result<TopicBatch, KafkaFailure>, _ write: Write, _ request: ProduceRequest, _ progress: Progress,
     _ call: KafkaCall
   ) {
-    let (number, topic, partition) = (write.number, write.topic, write.partition)
+    let (number, origin) = (write.number, write.origin)
     func finish(_ result: Result<Offset, KafkaFailure>) {
       let start = reader(of: number, readsCommitted: false).extent?.start
-      progress.set(result.map { ($0, start) }, topic: topic, partition: partition)
+      progress.set(result.map { ($0, start) }, for: origin)
       progress.missing -= 1
       if progress.missing == 0 { answer(progress, call) }
     }
@@ -187,15 +180,9 @@ extension KafkaHandlers {
   }
 
   private func answer(_ progress: Progress, _ call: KafkaCall) {
-    // A closed connection is all that tells such a producer to look for the leader.
-    guard progress.wantsAnswer else { return call.finish(.init(pause: progress.pause, closes: progress.hasFailed)) }
+    guard progress.wantsAnswer else { return call.finish(.init(pause: progress.pause, closes: progress.closes)) }
     progress.response.throttleMilliseconds = Int32(clamping: progress.pause.nanoseconds / 1_000_000)
-    // The log accepts any sequence from a producer that it does not know. So batches that are on their way behind a first one which is to be sent
-    // again would overtake it; on a new connection they come in order.
-    let closes =
-      progress.hasFailed && progress.beginsProducer
-      && progress.response.topics.contains { $0.partitions.contains(where: \.error.isPassing) }
-    call.finish(
-      .init(parts: ProduceRequest.encode(progress.response, to: call.header), pause: progress.pause, closes: closes))
+    let parts = ProduceRequest.encode(progress.response, to: call.header)
+    call.finish(.init(parts: parts, pause: progress.pause, closes: progress.closes))
   }
 }

@@ -149,8 +149,7 @@ class Wire(unittest.TestCase):
         self.assertEqual(values(self.topic), list("01234"))
 
     def test_nothing_overtakes_a_first_batch_that_is_to_be_sent_again(self):
-        with self.assertRaises((AssertionError, ConnectionError)):
-            self.produce(batch("damaged", 7, 0)[:-1] + b"!", batch("second", 7, 1))
+        self.assertEqual(self.produce(batch("damaged", 7, 0)[:-1] + b"!", batch("second", 7, 1)), [(2, -1), (7, -1)])
         self.assertEqual(self.end(Connection(self.host)), 0)
 
     def test_a_producer_without_acks_learns_of_an_error(self):
