@@ -1,3 +1,4 @@
+import CommitLog
 import KafkaProtocol
 import NIOCore
 import Telemetry
@@ -17,6 +18,8 @@ final class KafkaSession {
   /// Whether it came to the port for clients outside the members' network.
   let isExternal: Bool
   var login = Login.none
+  /// The first term in which this node led while the connection was opened or used.
+  var firstTermAsLeader: Term?
   var refusedBatches = RefusedBatches()
   private let identify: () -> Caller?
   private var certified: Caller?

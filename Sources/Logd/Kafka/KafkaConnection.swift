@@ -50,6 +50,7 @@ final class KafkaConnection: ChannelDuplexHandler {
     self.session = session
     self.onHold = onHold
     assembler = FrameAssembler(maximumFrameBytes: Self.maximumLoginBytes, endianness: .big)
+    session.firstTermAsLeader = handlers.directory.topics.termAsLeader
   }
 
   func handlerAdded(context: ChannelHandlerContext) { self.context = context }
