@@ -86,6 +86,8 @@ extension KafkaHandlers {
     }
     // All are handed over in one turn, in their order, so that what the client sends next comes behind them.
     decode(writes, call) { batches in
+      // The producer may have moved to another connection while the batches were decompressed.
+      guard !self.dropIfLate(request, call) else { return }
       progress.missing = writes.count
       for (write, batch) in zip(writes, batches) { self.append(batch, write, request, progress, call) }
       if writes.isEmpty { self.answer(progress, call) }

@@ -41,6 +41,7 @@ final class KafkaHandlers: Sendable {
   /// For work that takes as long as the records need.
   let workers: NIOThreadPool
   let metrics = KafkaMetrics()
+  let newestConnections = Mutex(NewestConnections())
   private let tracer: SpanTracer?
   private let logger: Logger
   private let throttle = Mutex(LogThrottle())
@@ -97,7 +98,8 @@ final class KafkaHandlers: Sendable {
   private func dispatch(_ api: KafkaAPI, _ call: KafkaCall, _ body: ByteBuffer) throws(MalformedFields) {
     func serve<Request: KafkaRequest>(_ handler: (Request, KafkaCall) -> Void) throws(MalformedFields) {
       precondition(Request.api == api, "\(api.name) went to the handler of \(Request.api.name)")
-      handler(try Request(decoding: body, version: call.header.version), call)
+      let request = try Request(decoding: body, version: call.header.version)
+      if !dropIfLate(request, call) { handler(request, call) }
     }
     switch api {
     case .apiVersions: call.answer(ApiVersionsRequest.self, .all)
