@@ -222,6 +222,20 @@ extension TopicBatch {
       records: ByteBuffer())
   }
 
+  /// For a batch without records, a commit marker at its last offset; nil for any other. No producer has the marker's ID, so it
+  /// ends no transaction.
+  ///
+  /// librdkafka moves a consumer's position over a marker, but not over an empty batch. A program that reads until its position is
+  /// the end offset would wait for ever once compaction has removed a partition's last marker or tombstone.
+  package var markerForEmptyBatch: TopicBatch? {
+    guard count == 0 else { return nil }
+    let marker = TransactionMarker(producer: ProducerEpoch(id: 0, epoch: 0), commits: true)
+    var bytes = TopicBatch(marker, timestamp: Timestamp(milliseconds: 0)).buffer.slice()
+    bytes.setInteger(nextOffset.rawValue - 1, at: TopicBatchLayout.baseOffset)
+    bytes.setInteger(leaderEpoch, at: TopicBatchLayout.leaderEpoch)
+    return TopicBatch(wellFormed: bytes)
+  }
+
   fileprivate init(
     offsets: Range<Offset>, leaderEpoch: Int32, timestamps: (first: Int64, maximum: Int64), count: UInt32,
     records: ByteBuffer
