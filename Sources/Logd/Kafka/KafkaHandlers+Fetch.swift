@@ -262,7 +262,12 @@ private final class FetchCall {
       result.startOffset = Int64(extent.start.rawValue)
     }
     if request.readsCommitted { result.abortedTransactions = partition.batches.abortedTransactions }
-    result.records = RecordBytes(converted[place].map { [$0] } ?? partition.batches.compactMap(\.topicBatch?.buffer))
+    var batches = partition.batches.compactMap(\.topicBatch?.buffer)
+    // librdkafka needs the marker, and asks in version 11 or later. Simpler clients of older versions might show it as a record.
+    if call.header.version >= 11, let marker = partition.batches.last?.topicBatch?.markerForEmptyBatch {
+      batches[batches.count - 1] = marker.buffer
+    }
+    result.records = RecordBytes(converted[place].map { [$0] } ?? batches)
     return result
   }
 
