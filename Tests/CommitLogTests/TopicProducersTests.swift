@@ -152,6 +152,13 @@ struct TopicProducersTests {
     #expect(verdict(producers, 1, at: 1309) == .full(retryAfter: .seconds(1)))
   }
 
+  @Test("a pair is protected until it can be evicted")
+  func protection() {
+    let pair = TopicProducers.Pair(producer: 7, partition: Self.partition)
+    #expect([299, 300].map { Self.producers.protectedPairs(at: Self.time($0)) } == [[pair], []])
+    #expect(!Self.producers.isProtected(.init(producer: 8, partition: Self.partition), at: Self.time(0)))
+  }
+
   @Test("a new producer that was refused is not remembered, should it be in the log all the same")
   func refused() {
     var producers = Self.full

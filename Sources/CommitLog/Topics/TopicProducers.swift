@@ -9,9 +9,13 @@ package struct TopicProducers: Hashable, Sendable {
     package var baseOffset: Offset
   }
 
-  struct Pair: Hashable, Sendable {
+  package struct Pair: Hashable, Sendable {
     var producer: Int64
-    var partition: PartitionNumber
+    package var partition: PartitionNumber
+
+    package init(producer: Int64, partition: PartitionNumber) {
+      (self.producer, self.partition) = (producer, partition)
+    }
   }
 
   struct State: Hashable, Sendable {
@@ -93,6 +97,13 @@ package struct TopicProducers: Hashable, Sendable {
     }
     return found
   }
+
+  /// Whether the pair is remembered, and cannot be evicted at that time.
+  package func isProtected(_ pair: Pair, at time: Timestamp) -> Bool {
+    states[pair].map { clock.advanced(to: time).elapsed - $0.time < Clock.longestStep } ?? false
+  }
+
+  package func protectedPairs(at time: Timestamp) -> [Pair] { states.keys.filter { isProtected($0, at: time) } }
 
   /// Forgets the partitions that `table` no longer has. Call it after the deletion of a topic.
   package mutating func removeDeleted(from table: TopicTable) {
