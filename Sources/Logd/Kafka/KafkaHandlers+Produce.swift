@@ -159,8 +159,9 @@ extension KafkaHandlers {
     } catch { return finish(.failure(error)) }
     guard write.number != .log else { return appendToLog(batch, call, finish) }
     let name = batch.isTransactional ? request.transactionalID : nil
+    let user = origin.producer == nil ? nil : call.caller?.identity.subject.text
     directory.topics.produce(
-      [TopicWrite(partition: write.number, batch: batch, transactionalID: name)], trace: call.trace
+      [TopicWrite(partition: write.number, batch: batch, transactionalID: name, user: user)], trace: call.trace
     ) {
       finish($0.map { $0[0].offset }.mapError { KafkaFailure(ofBatch: $0) })
     }

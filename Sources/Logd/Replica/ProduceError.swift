@@ -32,8 +32,8 @@ package enum ProduceError: Error, Sendable {
   /// There is no room for more of consumer groups.
   case groupsFull
   case transaction(TransactionRefusal)
-  /// No other producer can be remembered for a while.
-  case tooManyProducers(retryAfter: Duration)
+  /// No other producer can be remembered for a while, of any team or of this one; the text says which.
+  case tooManyProducers(String)
 }
 
 extension ProduceError: CustomStringConvertible {
@@ -67,7 +67,7 @@ extension ProduceError: CustomStringConvertible {
       "consumer groups may have \(GroupTable.maximumBytes) bytes in all, and one change of them a batch's: delete some that are "
         + "not used, or give them fewer members, partitions or metadata"
     case .transaction(let refusal): refusal.description
-    case .tooManyProducers(let wait): "\(TopicProducers.Verdict.full(retryAfter: wait))"
+    case .tooManyProducers(let why): why
     }
   }
 }

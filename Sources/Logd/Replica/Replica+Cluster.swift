@@ -131,6 +131,7 @@ extension Replica: ClusterControl {
     continueNewCluster()
     noteClusterBegun()
     expireTransactions()
+    reviewProducerShares()
   }
 
   private func recordProgress() {

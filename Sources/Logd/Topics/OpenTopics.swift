@@ -32,6 +32,8 @@ struct OpenTopics<Completion> {
   private var batches: [OpenBatch] = []
   /// The batch of each partition that its calls share: of those that do not number their records.
   private var shared: [PartitionNumber: Int] = [:]
+  /// The idempotent producers that have a batch here.
+  private var pairs: Set<TopicProducers.Pair> = []
   private var calls: [Call] = []
   /// Of the entry, as far as it goes.
   private(set) var byteCount = 0
@@ -43,13 +45,14 @@ struct OpenTopics<Completion> {
     var next = Self()
     next.batches.reserveCapacity(batches.count)
     next.shared.reserveCapacity(shared.count)
+    next.pairs.reserveCapacity(pairs.count)
     next.calls.reserveCapacity(calls.count)
     return next
   }
 
   /// Whether the producer has a batch here for that partition: whether another one is a retry cannot be told before that is in the log.
   func holds(_ producer: TopicProducer, in partition: PartitionNumber) -> Bool {
-    batches.contains { $0.partition == partition && $0.producer?.id == producer.id }
+    pairs.contains(.init(producer: producer.id, partition: partition))
   }
 
   mutating func append(_ writes: [TopicWrite], _ completion: Completion) {
@@ -57,6 +60,7 @@ struct OpenTopics<Completion> {
   }
 
   private mutating func append(_ write: TopicWrite) -> Call.Part {
+    if let producer = write.producer { pairs.insert(.init(producer: producer.id, partition: write.partition)) }
     switch write.contents {
     case .batch(let batch):
       batches.append(

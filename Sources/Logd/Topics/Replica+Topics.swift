@@ -17,6 +17,7 @@ struct TopicState {
   var waiters: [PartitionNumber: [ReadWaiter: Waiter]] = [:]
   /// Retries of batches that are in the log and not committed yet, as far as is known.
   var retries: [Retry] = []
+  var producers = ProducerShareState()
 
   struct Waiter {
     var offset: Offset
@@ -130,7 +131,9 @@ extension Replica: TopicLog {
         within: write.transactionalID == nil ? nil : state.ledger.state?.transactions)
     else { return refuse(.notReady) }
     switch verdict {
-    case .next: append([write], trace, completion)
+    case .next:
+      if let refusal = reservePair(of: producer, for: write) { return refuse(refusal) }
+      append([write], trace, completion)
     case .duplicate(let offset):
       metrics.duplicates.increment()
       let place = TopicPlace(partition: write.partition, offset: offset, count: count, isDuplicate: true)
@@ -140,9 +143,9 @@ extension Replica: TopicLog {
     case .tooOld(let next): refuseAsLeader(.sequenceTooOld(sequence: UInt64(producer.sequence), next: UInt64(next)))
     case .gap(let expected):
       refuseAsLeader(.sequenceGap(sequence: UInt64(producer.sequence), expected: UInt64(expected)))
-    case .full(let wait):
+    case .full:
       state.reports.refusals.fullTable.refused()
-      refuse(.tooManyProducers(retryAfter: wait))
+      refuse(.tooManyProducers("\(verdict)"))
     }
   }
 

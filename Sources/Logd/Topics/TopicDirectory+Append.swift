@@ -35,31 +35,33 @@ extension TopicDirectory {
   /// Appends what a request asks for. Both closures run on the log's event loop.
   ///
   /// - Parameters:
+  ///   - user: the authenticated user, if the request has a producer.
   ///   - trace: the request's, if it is being traced.
   ///   - handedOver: runs once the log has the records or has refused them: what is appended from then on comes after them.
   func append(
-    _ request: TopicMessages.ProduceRequest, trace: TraceContext?, handedOver: @escaping () -> Void = {},
-    completion: @escaping Completion
+    _ request: TopicMessages.ProduceRequest, by user: String? = nil, trace: TraceContext?,
+    handedOver: @escaping () -> Void = {}, completion: @escaping Completion
   ) {
     findOrCreate(request.topic) { found in
       switch found {
       case .failure(let error): completion(.failure(.lookup(error)))
       case .success(.log): appendToLog(request, trace, completion)
-      case .success(.topic(let topic)): append(request, to: topic, trace, completion)
+      case .success(.topic(let topic)): append(request, to: topic, by: user, trace, completion)
       }
       handedOver()
     }
   }
 
   private func append(
-    _ request: TopicMessages.ProduceRequest, to topic: Topic, _ trace: TraceContext?, _ completion: @escaping Completion
+    _ request: TopicMessages.ProduceRequest, to topic: Topic, by user: String?, _ trace: TraceContext?,
+    _ completion: @escaping Completion
   ) {
     if topic.settings.needsKeys, request.records.contains(where: { $0.key == nil }) {
       return completion(.failure(.log(.keysMissing)))
     }
     let writes: [TopicWrite]
     do throws(TopicLookupError) {
-      writes = try TopicWrite.writes(of: request, to: topic)
+      writes = try TopicWrite.writes(of: request, to: topic, by: user)
     } catch {
       return completion(.failure(.lookup(error)))
     }
@@ -109,11 +111,12 @@ extension AppendedToTopic {
 extension TopicWrite {
   /// What goes to which partition: to the one that the request names, or by the keys.
   static func writes(
-    of request: TopicMessages.ProduceRequest, to topic: Topic
+    of request: TopicMessages.ProduceRequest, to topic: Topic, by user: String? = nil
   ) throws(TopicLookupError) -> [TopicWrite] {
     if let place = request.partition {
       return [
-        TopicWrite(partition: try topic.partition(at: place), records: request.records, producer: request.producer)
+        TopicWrite(
+          partition: try topic.partition(at: place), records: request.records, producer: request.producer, user: user)
       ]
     }
     let count = topic.partitions.count

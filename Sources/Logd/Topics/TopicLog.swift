@@ -97,16 +97,21 @@ package struct TopicWrite: Sendable {
   package var producer: TopicProducer?
   /// Of a batch that is part of a transaction.
   package var transactionalID: String?
+  /// The authenticated user, for a producer that numbers its records: see ``ProducerShares``.
+  package var user: String?
 
-  package init(partition: PartitionNumber, records: [TopicRecord], producer: TopicProducer? = nil) {
+  package init(partition: PartitionNumber, records: [TopicRecord], producer: TopicProducer? = nil, user: String? = nil)
+  {
     self.partition = partition
+    self.user = user
     contents = .records(records)
     self.producer = producer
   }
 
   /// - Parameter batch: whose records were checked, if they are compressed.
-  package init(partition: PartitionNumber, batch: TopicBatch, transactionalID: String? = nil) {
+  package init(partition: PartitionNumber, batch: TopicBatch, transactionalID: String? = nil, user: String? = nil) {
     self.partition = partition
+    self.user = user
     self.transactionalID = transactionalID
     contents = .batch(batch)
     producer = batch.producer
