@@ -86,6 +86,7 @@ struct NodeService: Service {
       path: configuration.clientAddressesFile,
       ownHost: (configuration.advertiseRPCAddress ?? configuration.bindAddress).host)
     let limiter = configuration.limitsFile.map { UsageLimiter(path: $0) }
+    try await loop.submit { replica.state.topics.producers.limiter = limiter }.get()
     let kafkaAddresses = KafkaAddresses()
     let kafka = try await makeKafkaListener(replica, security, limiter, addresses: kafkaAddresses)
     let files = reloaders(addresses, limiter, kafka.handlers, readers: readers)

@@ -32,8 +32,8 @@ enum ProducerRefusal: Hashable, Sendable, CustomStringConvertible {
       "producers are refused because they send more than a quorum commits; check the members' disks and network, or "
         + "send less"
     case .tooManyProducers:
-      "new idempotent producers are refused because the cluster remembers as many as it can; reuse producers instead "
-        + "of creating one for each record"
+      "new idempotent producers are refused because a team has used up its share of the producer table (the leader's "
+        + "log names it); reuse producers instead of creating one for each record"
     }
   }
 }

@@ -38,7 +38,8 @@ final class TopicProduceMethods: ProduceMethods {
     _ request: TopicMessages.ProduceRequest, for call: RPCCall, trace: TraceContext?,
     handedOver: @escaping () -> Void, completion: @escaping (Result<AppendedToTopic, ProduceRefusal>) -> Void
   ) {
-    directory.append(request, trace: trace, handedOver: handedOver) { result in
+    let user = request.producer == nil ? nil : (call.peer.identity as? Caller)?.identity.subject.text
+    directory.append(request, by: user, trace: trace, handedOver: handedOver) { result in
       completion(result.mapError { ProduceRefusal($0, self.addresses, for: call) })
     }
   }
