@@ -1,0 +1,293 @@
+"""Producers whose requests are late, refused, too large or in doubt. The argument names a class; each needs a cluster of its own."""
+
+import signal
+import unittest
+import urllib.request
+
+import confluent_kafka
+import grpc
+from kafka.record.default_records import DefaultRecordBatchBuilder
+
+from kafka_support import HOSTS, PATIENCE, eventually, logctl, settings, unique, values, write
+from kafka_wire import MESSAGES, Connection
+
+NOT_LEADER, TIMED_OUT, TOO_LARGE, OUT_OF_ORDER = 6, 7, 10, 45
+GZIP = 1
+
+
+def batch(*contents, producer=-1, sequence=-1, transactional=False, codec=0):
+    builder = DefaultRecordBatchBuilder(2, codec, transactional, producer, min(producer, 0), sequence, 1 << 30)
+    for offset, value in enumerate(contents):
+        builder.append(offset, None, None, value.encode(), [])
+    return bytes(builder.build())
+
+
+def send(connection, topic, *batches, **given):
+    """One request, with a batch for each partition from 0 on."""
+    kind = MESSAGES["ProduceRequest"].TopicProduceData.PartitionProduceData
+    partitions = [kind(index=index, records=records) for index, records in enumerate(batches)]
+    connection.send("Produce", 9, name=topic, acks=-1, partition_data=partitions, **given)
+
+
+def results(connection):
+    return [(result.error_code, result.base_offset) for result in connection.receive("Produce", 9).responses[0].partition_responses]
+
+
+def produce(connection, topic, *batches, **given):
+    send(connection, topic, *batches, **given)
+    return results(connection)
+
+
+def leader():
+    return Connection(HOSTS[0]).ask("FindCoordinator", 0, key="g").host
+
+
+def create(connection, partitions=1, name=None):
+    name = name or unique()
+    created = connection.ask("CreateTopics", 4, name=name, num_partitions=partitions, replication_factor=-1, assignments=[], configs=[])
+    assert created.topics[0].error_code == 0, created
+    return name
+
+
+def metrics(host):
+    lines = urllib.request.urlopen(f"http://{host}:8402/metrics").read().decode().splitlines()
+    return {name: float(value) for name, value in (line.rsplit(" ", 1) for line in lines if line.startswith("proglog_"))}
+
+
+class Transactional:
+    """A producer for partition 0, which may use any connection."""
+
+    def __init__(self, connection, topic):
+        self.topic, name = topic, unique()
+        self.id = connection.ask("InitProducerId", 4, transactional_id=name, transaction_timeout_ms=600_000).producer_id
+        self.given = dict(transactional_id=name, producer_id=self.id, v3_and_below_transactional_id=name, v3_and_below_producer_id=self.id)
+
+    def write(self, connection, sequence, *contents):
+        connection.ask("AddPartitionsToTxn", 3, name=self.topic, partitions=[0], **self.given)
+        self.send(connection, sequence, *contents)
+        return results(connection)[0]
+
+    def send(self, connection, sequence, *contents):
+        send(connection, self.topic, batch(*contents, producer=self.id, sequence=sequence, transactional=True), **self.given)
+
+    def end(self, connection, commits):
+        assert connection.ask("EndTxn", 3, committed=commits, **self.given).error_code == 0
+
+
+class Requests(unittest.TestCase):
+    def setUp(self):
+        self.host = leader()
+        self.leader = Connection(self.host)
+        self.topic = create(self.leader)
+
+    def connect(self):
+        connection = Connection(self.host)
+        connection.ask("ApiVersions", 0)
+        return connection
+
+    def transfer(self, *name):
+        """Returns the name of the new leader, once it has committed something."""
+        before = leader()
+        logctl("cluster", "transfer", *name)
+        host = eventually("another node leads", lambda: (found := leader()) != before and found)
+        eventually("it is ready", lambda: Connection(host).ask("ListOffsets", 5, name="log", timestamp=-1).topics[0].partitions[0].error_code == 0)
+        return host
+
+    def test_a_sequence_that_is_reused_after_an_abort_is_a_new_batch(self):
+        producer = Transactional(self.leader, self.topic)
+        for sequence, contents in [(0, "b"), (1, "cd")]:
+            _, aborted = producer.write(self.leader, sequence, "aborted")
+            producer.end(self.leader, commits=False)
+            self.assertEqual([producer.write(self.leader, sequence, *contents) for _ in range(2)], [(0, aborted + 2)] * 2)
+            producer.end(self.leader, commits=True)
+        self.assertEqual(values(self.topic), list("bcd"))
+
+    def test_late_requests_do_not_reach_the_next_transaction(self):
+        late = [self.connect() for _ in range(3)]
+        new, producer = self.connect(), Transactional(self.leader, self.topic)
+        producer.write(new, 0, "first")
+        producer.end(new, commits=True)
+        producer.write(new, 1, "second")
+        new.ask("TxnOffsetCommit", 3, group_id=self.topic, name=self.topic, committed_offset=2, **producer.given)
+        late[0].send("EndTxn", 3, committed=True, **producer.given)
+        late[1].send("TxnOffsetCommit", 3, group_id=self.topic, name=self.topic, committed_offset=1, **producer.given)
+        producer.send(late[2], 2, "late")
+        self.assertEqual([connection.frame() for connection in late], [None] * 3)
+        producer.end(new, commits=False)
+        self.assertEqual(values(self.topic), ["first"])
+
+    def test_a_late_commit_does_not_move_a_group_back(self):
+        joined = self.leader.ask("JoinGroup", 3, group_id=self.topic, protocol_type="test", name="test", session_timeout_ms=60_000)
+        member = dict(group_id=self.topic, member_id=joined.member_id, generation_id=joined.generation_id,
+                      generation_id_or_member_epoch=joined.generation_id, name=self.topic)
+        self.leader.ask("SyncGroup", 3, **member)
+        new = self.connect()
+        self.assertEqual(new.ask("OffsetCommit", 8, committed_offset=408, **member).topics[0].partitions[0].error_code, 0)
+        self.leader.send("OffsetCommit", 8, committed_offset=369, **member)
+        self.assertIsNone(self.leader.frame())
+        self.assertEqual(new.ask("OffsetFetch", 7, partition_indexes=[0], **member).topics[0].partitions[0].committed_offset, 408)
+
+    def test_programs_with_one_client_id_and_address_do_not_fence_each_other(self):
+        programs = [(connection, Transactional(connection, self.topic)) for connection in (self.leader, self.connect())]
+        for sequence in range(2):
+            for connection, producer in programs:
+                producer.write(connection, sequence, "x")
+                producer.end(connection, commits=True)
+                commit = connection.ask("OffsetCommit", 8, group_id=self.topic, name=self.topic)
+                self.assertEqual(commit.topics[0].partitions[0].error_code, 0)
+        self.assertEqual(values(self.topic), ["x"] * 4)
+
+    def test_a_request_is_late_after_another_leader_and_shares_survive_it(self):
+        producer = Transactional(self.leader, self.topic)
+        name = self.name_of_leader()
+        other = Connection(self.transfer())
+        producer.write(other, 0, "open")
+        self.transfer(name)
+        self.leader.send("EndTxn", 3, committed=True, **producer.given)
+        self.assertIsNone(self.leader.frame())
+        producer.end(self.connect(), commits=False)
+        eventually("the pair is counted", lambda: metrics(self.host).get(f'proglog_team_producer_pairs{{team="topic {self.topic}"}}') == 1)
+
+    def name_of_leader(self):
+        return next(line.split()[0] for line in logctl("servers").splitlines() if f"{self.host}:" in line)
+
+    def test_nothing_overtakes_a_batch_that_is_split(self):
+        for first in (0, 1000):
+            topic, part = create(self.leader), "x" * 800_000
+            send(self.leader, topic, batch(part, part, producer=7, sequence=first))
+            send(self.leader, topic, last := batch("last", producer=7, sequence=first + 2))
+            self.assertEqual(results(self.leader) + results(self.leader), [(TOO_LARGE, -1), (TIMED_OUT, -1)])
+            again = [batch(part, producer=7, sequence=first), batch(part, producer=7, sequence=first + 1), last]
+            self.assertEqual([produce(self.leader, topic, records) for records in again], [[(0, 0)], [(0, 1)], [(0, 2)]])
+
+    def test_a_batch_behind_one_that_is_sent_again_is_no_gap(self):
+        produce(self.leader, self.topic, batch("a", producer=7, sequence=0))
+        produce(self.leader, self.topic, batch("b", producer=7, sequence=1)[:-1] + b"!")
+        ahead = batch("c", producer=7, sequence=2)
+        self.assertEqual([produce(self.leader, self.topic, ahead) for _ in range(2)], [[(TIMED_OUT, -1)], [(OUT_OF_ORDER, -1)]])
+
+    def configs(self, topic):
+        described = self.leader.ask("DescribeConfigs", 2, resource_type=2, resource_name=topic, configuration_keys=None)
+        return {config.name: config.value for config in described.results[0].configs}
+
+    def test_changes_of_settings_in_flight_do_not_undo_each_other(self):
+        connections = {name: self.connect() for name in ("retention.ms", "retention.bytes", "delete.retention.ms")}
+        for value in map(str, range(10**9, 10**9 + 5)):
+            for name, connection in connections.items():
+                connection.send("IncrementalAlterConfigs", 1, resource_type=2, resource_name=self.topic, name=name, value=value)
+            for connection in connections.values():
+                connection.receive("IncrementalAlterConfigs", 1)
+            self.assertLessEqual({name: value for name in connections}.items(), self.configs(self.topic).items())
+
+    def test_nor_do_they_over_grpc(self):
+        with grpc.insecure_channel(f"{self.host}:8400") as channel:
+            alter = channel.unary_unary("/proglog.admin.v1.Topics/AlterTopic")
+            name = bytes([0x0A, len(self.topic)]) + self.topic.encode()
+            for value in range(100, 105):
+                # settings {retention_milliseconds}, and cleanup {minimum_lag_milliseconds}
+                for call in [alter.future(name + bytes(field)) for field in ([0x1A, 2, 0x08, value], [0x2A, 2, 0x10, value])]:
+                    call.result(PATIENCE)
+                configs = self.configs(self.topic)
+                self.assertEqual((configs["retention.ms"], configs["min.compaction.lag.ms"]), (str(value), str(value)))
+
+    def test_a_record_that_is_too_large_is_refused_as_such(self):
+        for megabytes, codec in [(20, "none"), (2, "zstd")]:
+            with self.assertRaises(confluent_kafka.KafkaException) as refusal:
+                write(self.topic, [bytes(megabytes << 20)], compression_type=codec, message_max_bytes=30 << 20, message_timeout_ms=30_000)
+            self.assertEqual(refusal.exception.args[0].code(), TOO_LARGE)
+
+    def test_a_request_that_is_too_large_stores_the_batches_that_fit(self):
+        topic = create(self.leader, 20)
+        send(self.leader, topic, *[batch("x" * 1_000_000)] * 19, batch("small"))
+        send(self.leader, topic, batch("next"))
+        self.assertEqual(results(self.leader), [(0, 0)] * 12 + [(TIMED_OUT, -1)] * 7 + [(0, 0)])
+        self.assertEqual(results(self.leader), [(0, 1)])
+
+    def test_a_request_decompresses_a_bounded_amount(self):
+        topic = create(self.leader, 10)
+        large = batch(*["x" * 1_000_000] * 25, codec=GZIP)
+        self.assertEqual(produce(self.leader, topic, *[large] * 9, batch("small")), [(0, 0)] * 2 + [(TIMED_OUT, -1)] * 7 + [(0, 0)])
+
+
+class Teams(unittest.TestCase):
+    """One node, with limits for `shop.*` and the user ann."""
+
+    @staticmethod
+    def login():
+        connection = Connection(HOSTS[0])
+        connection.ask("SaslHandshake", 1, mechanism="PLAIN")
+        assert connection.ask("SaslAuthenticate", 2, auth_bytes=b"\0ann\0sesame").error_code == 0
+        return connection
+
+    def test_a_team_leaves_room_for_others_and_all_that_is_acknowledged_is_remembered(self):
+        topic, connection = create(self.login(), 1000, "shop.events"), self.login()
+        for producer in range(1, 67):
+            request = [batch("x", producer=producer, sequence=0)] * 1000
+            answers = produce(connection, topic, *request)
+            if any(error for error, _ in answers):
+                break
+        self.assertEqual(produce(self.login(), topic, *request), answers)
+        self.assertEqual((producer, answers), (58, [(0, 57)] * 344 + [(TIMED_OUT, -1)] * 656))
+        connection = self.login()
+        self.assertEqual(produce(connection, create(connection, name="shop.other"), request[0]), [(TIMED_OUT, -1)])
+        self.assertEqual(produce(connection, create(connection, name="audit"), request[0]), [(0, 0)])
+        expected = {"proglog_producer_pairs": 57_345, 'proglog_team_producer_pairs{team="topics shop.*"}': 57_344,
+                    'proglog_team_producer_pairs{team="user ann"}': 1, 'proglog_team_producer_pairs_limit{team="user ann"}': 7168,
+                    'proglog_producers_refused{reason="too_many_producers"}': 1}
+        eventually("the metrics show it", lambda: expected.items() <= metrics(HOSTS[0]).items())
+        connection.ask("DeleteTopics", 1, topic_names=[topic])
+        eventually("the share is free again", lambda: produce(connection, "shop.other", request[0]) == [(0, 0)])
+
+
+class Compaction(unittest.TestCase):
+    """One node with small segments."""
+
+    def test_a_position_gets_to_the_end(self):
+        connection = Connection(HOSTS[0])
+        filler, ends = create(connection), {"marker": 2, "tombstone": 2}
+        for topic in ends:
+            logctl("topics", "create", topic, "--cleanup", "compact", "--tombstone-age", "1s", "--max-compaction-lag", "1s")
+        producer = confluent_kafka.Producer(settings(transactional_id="changelog"))
+        producer.init_transactions(PATIENCE)
+        producer.begin_transaction()
+        producer.produce("marker", "value", "kept")
+        producer.commit_transaction(PATIENCE)
+        producer = confluent_kafka.Producer(settings())
+        producer.produce("tombstone", "value", "kept")
+        producer.produce("tombstone", None, "deleted")
+        self.assertEqual(producer.flush(PATIENCE), 0)
+
+        def is_gone(topic):
+            produce(connection, filler, batch("x" * 30_000))
+            fetched = connection.ask("Fetch", 10, topic=topic, fetch_offset=1, partition_max_bytes=1000).responses[0].partitions[0]
+            return fetched.records[57:61] == bytes(4)
+
+        for topic, end in ends.items():
+            eventually(f"the {topic} is gone", lambda: is_gone(topic))
+            consumer = confluent_kafka.Consumer(settings(group_id=topic, enable_partition_eof=True, check_crcs=True, fetch_wait_max_ms=10))
+            self.addCleanup(consumer.close)
+            consumer.assign([confluent_kafka.TopicPartition(topic, 0, 0)])
+            self.assertEqual(consumer.poll(PATIENCE).key(), b"kept")
+            self.assertEqual(consumer.poll(PATIENCE).error().code(), confluent_kafka.KafkaError._PARTITION_EOF)
+            self.assertEqual(consumer.position([confluent_kafka.TopicPartition(topic, 0)])[0].offset, end)
+
+
+class WithoutQuorum(unittest.TestCase):
+    """After the line "connected" the followers are to be stopped; SIGUSR1 says that they are."""
+
+    def test_doubt_is_answered_as_doubt(self):
+        signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGUSR1})
+        connection = Connection(leader())
+        topics = [create(connection), "log"]
+        for topic in topics:
+            self.assertEqual(produce(connection, topic, batch("first", producer=7, sequence=0)), [(0, 0)])
+        print("connected", flush=True)
+        signal.sigwait({signal.SIGUSR1})
+        for topic in topics:
+            send(connection, topic, batch("in doubt"))
+            send(connection, topic, batch("gap", producer=7, sequence=5))
+        self.assertEqual([results(connection)[0][0] for _ in range(4)], [TIMED_OUT, NOT_LEADER] * 2)
+
+
+if __name__ == "__main__":
+    unittest.main()
