@@ -77,6 +77,18 @@ tests:
           - {labels: '{alertname="ProgLogDiskSpaceLow", pod="a-0"}', value: 1}
           - {labels: '{alertname="ProgLogProducersRefused", pod="a-0"}', value: 1}
 
+  - name: one team has nearly used up its share of the producer table
+    interval: 1m
+    input_series:
+      - {series: 'proglog_team_producer_pairs{pod="a-0",team="topics shop.*"}', values: 50000x10}
+      - {series: 'proglog_team_producer_pairs_limit{pod="a-0",team="topics shop.*"}', values: 57257x10}
+      - {series: 'proglog_team_producer_pairs{pod="a-0",team="user ann"}', values: 100x10}
+      - {series: 'proglog_team_producer_pairs_limit{pod="a-0",team="user ann"}', values: 13594x10}
+    promql_expr_test:
+      - eval_time: 5m
+        expr: count by (alertname, team) (ALERTS{alertstate="firing", team!=""})
+        exp_samples: [{labels: '{alertname="ProgLogProducerShareNearlyUsed", team="topics shop.*"}', value: 1}]
+
   - name: the operator runs, plans nothing, and what it last tried failed
     interval: 1m
     input_series:

@@ -137,6 +137,16 @@ groups:
           summary: "The leader {{ $labels.namespace }}/{{ $labels.pod }} refuses consumer groups of {{ $labels.team }}: {{ $labels.reason }}."
           description: "Its log names a group and a client."
           runbook_url: "docs/operations.md#progloggroupsrefused"
+      - alert: ProgLogProducerShareNearlyUsed
+        expr: |
+          proglog_team_producer_pairs > 0.8 * proglog_team_producer_pairs_limit
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "In {{ $labels.namespace }}/{{ $labels.pod }}, the share of {{ $labels.team }} in the producer table is nearly used up."
+          description: "Its new idempotent producers will be refused. Reuse producers instead of creating new ones."
+          runbook_url: "docs/operations.md#proglogproducersharenearlyused"
       - alert: ProgLogDiskLostEntries
         expr: |
           proglog_raft_entry_losses_total > 0

@@ -149,6 +149,16 @@ spec:
             summary: {{ `The leader {{ $labels.namespace }}/{{ $labels.pod }} refuses consumer groups of {{ $labels.team }}: {{ $labels.reason }}.` | quote }}
             description: {{ `Its log names a group and a client.` | quote }}
             runbook_url: {{ print $runbooks "#progloggroupsrefused" | quote }}
+        - alert: ProgLogProducerShareNearlyUsed
+          expr: |
+            proglog_team_producer_pairs > 0.8 * proglog_team_producer_pairs_limit
+          for: 1m
+          labels:
+            severity: warning
+          annotations:
+            summary: {{ `In {{ $labels.namespace }}/{{ $labels.pod }}, the share of {{ $labels.team }} in the producer table is nearly used up.` | quote }}
+            description: {{ `Its new idempotent producers will be refused. Reuse producers instead of creating new ones.` | quote }}
+            runbook_url: {{ print $runbooks "#proglogproducersharenearlyused" | quote }}
         - alert: ProgLogDiskLostEntries
           expr: |
             proglog_raft_entry_losses_total > 0
