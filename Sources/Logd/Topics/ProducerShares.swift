@@ -19,10 +19,7 @@ struct ProducerShares {
 
   /// The narrowest entry of the limits that covers the topic; or else the user; or else, without authentication, the topic.
   static func team(of topic: String, user: String?, in limits: UsageLimits?) -> Team {
-    // The topic's own entry comes first, then the patterns from the shortest on. `*` is everybody, and so no team.
-    let scopes = limits?.limits(on: topic).map(\.scope).filter { $0 != .topics("*") } ?? []
-    if scopes.first == .topics(topic) { return .topics(topic) }
-    return scopes.last ?? user.map { .user($0) } ?? .topics(topic)
+    (limits ?? UsageLimits()).team(of: topic, user: user) ?? .topics(topic)
   }
 
   /// Seven eighths of what the other teams leave. A fixed share would waste the table in a cluster with one team; with this one, the
