@@ -40,7 +40,10 @@ package struct MethodPermissions: Sendable {
         ])
       + methods(
         of: "proglog.admin.v1.Topics",
-        ["ListTopics": .topic, "CreateTopic": .topic, "AlterTopic": .topic, "DeleteTopic": .topic])
+        [
+          "ListTopics": .topic, "CreateTopic": .topic, "AlterTopic": .topic, "DeleteTopic": .topic,
+          "ForwardKafkaRequest": .topic,
+        ])
       + methods(of: "proglog.admin.v1.Groups", ["ListGroups": .topic, "CommitOffsets": .topic, "DeleteGroup": .topic])
       + methods(
         of: "proglog.admin.v1.Files",

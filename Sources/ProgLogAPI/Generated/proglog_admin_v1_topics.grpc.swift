@@ -75,12 +75,26 @@ package enum Proglog_Admin_V1_Topics: Sendable {
                 type: .unary
             )
         }
+        /// Namespace for "ForwardKafkaRequest" metadata.
+        package enum ForwardKafkaRequest: Sendable {
+            /// Request type for "ForwardKafkaRequest".
+            package typealias Input = Proglog_Admin_V1_ForwardKafkaRequestRequest
+            /// Response type for "ForwardKafkaRequest".
+            package typealias Output = Proglog_Admin_V1_ForwardKafkaRequestResponse
+            /// Descriptor for "ForwardKafkaRequest".
+            package static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "proglog.admin.v1.Topics"),
+                method: "ForwardKafkaRequest",
+                type: .unary
+            )
+        }
         /// Descriptors for all methods in the "proglog.admin.v1.Topics" service.
         package static let descriptors: [GRPCCore.MethodDescriptor] = [
             ListTopics.descriptor,
             CreateTopic.descriptor,
             AlterTopic.descriptor,
-            DeleteTopic.descriptor
+            DeleteTopic.descriptor,
+            ForwardKafkaRequest.descriptor
         ]
     }
 }
@@ -190,6 +204,29 @@ extension Proglog_Admin_V1_Topics {
             deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_DeleteTopicResponse>,
             options: GRPCCore.CallOptions,
             onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_DeleteTopicResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "ForwardKafkaRequest" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Only for members. Kafka's tools send changes to any broker, so a follower passes them on to the leader.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_ForwardKafkaRequestRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_ForwardKafkaRequestRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_ForwardKafkaRequestResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func forwardKafkaRequest<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_ForwardKafkaRequestRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_ForwardKafkaRequestRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_ForwardKafkaRequestResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_ForwardKafkaRequestResponse>) async throws -> Result
         ) async throws -> Result where Result: Sendable
     }
 
@@ -344,6 +381,40 @@ extension Proglog_Admin_V1_Topics {
                 onResponse: handleResponse
             )
         }
+
+        /// Call the "ForwardKafkaRequest" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Only for members. Kafka's tools send changes to any broker, so a follower passes them on to the leader.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_ForwardKafkaRequestRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_ForwardKafkaRequestRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_ForwardKafkaRequestResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        package func forwardKafkaRequest<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_ForwardKafkaRequestRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_ForwardKafkaRequestRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_ForwardKafkaRequestResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_ForwardKafkaRequestResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Proglog_Admin_V1_Topics.Method.ForwardKafkaRequest.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
     }
 }
 
@@ -461,6 +532,35 @@ extension Proglog_Admin_V1_Topics.ClientProtocol {
             request: request,
             serializer: GRPCProtobuf.ProtobufSerializer<Proglog_Admin_V1_DeleteTopicRequest>(),
             deserializer: GRPCProtobuf.ProtobufDeserializer<Proglog_Admin_V1_DeleteTopicResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "ForwardKafkaRequest" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Only for members. Kafka's tools send changes to any broker, so a follower passes them on to the leader.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Proglog_Admin_V1_ForwardKafkaRequestRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func forwardKafkaRequest<Result>(
+        request: GRPCCore.ClientRequest<Proglog_Admin_V1_ForwardKafkaRequestRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_ForwardKafkaRequestResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.forwardKafkaRequest(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Proglog_Admin_V1_ForwardKafkaRequestRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Proglog_Admin_V1_ForwardKafkaRequestResponse>(),
             options: options,
             onResponse: handleResponse
         )
@@ -596,6 +696,39 @@ extension Proglog_Admin_V1_Topics.ClientProtocol {
             metadata: metadata
         )
         return try await self.deleteTopic(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "ForwardKafkaRequest" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Only for members. Kafka's tools send changes to any broker, so a follower passes them on to the leader.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func forwardKafkaRequest<Result>(
+        _ message: Proglog_Admin_V1_ForwardKafkaRequestRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_ForwardKafkaRequestResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Proglog_Admin_V1_ForwardKafkaRequestRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.forwardKafkaRequest(
             request: request,
             options: options,
             onResponse: handleResponse

@@ -11,6 +11,11 @@
 /// Administration of topics. Send changes to the leader; other nodes refuse them with FAILED_PRECONDITION and an ErrorInfo of reason
 /// NOT_LEADER. Each change is answered once it is committed, and repeating it succeeds without effect.
 
+#if canImport(FoundationEssentials)
+package import FoundationEssentials
+#else
+package import Foundation
+#endif
 package import SwiftProtobuf
 
 // If the compiler emits an error on this type, it is because this file
@@ -383,6 +388,52 @@ package nonisolated struct Proglog_Admin_V1_DeleteTopicResponse: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+package nonisolated struct Proglog_Admin_V1_ForwardKafkaRequestRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var apiKey: Int32 = 0
+
+  package var apiVersion: Int32 = 0
+
+  package var correlationID: Int32 = 0
+
+  /// The request as the client sent it, without its header.
+  package var body: Data = Data()
+
+  /// The client as the follower authenticated it. The leader applies its own rules. Empty: the client is anonymous.
+  package var subject: String = String()
+
+  /// Whether the client has an administrator's certificate.
+  package var isAdmin: Bool = false
+
+  /// The client's IP address and port, for the leader's log.
+  package var clientIp: String = String()
+
+  package var clientPort: UInt32 = 0
+
+  /// Whether the client came to the port for other networks.
+  package var isExternal: Bool = false
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+package nonisolated struct Proglog_Admin_V1_ForwardKafkaRequestResponse: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// For the client's socket: length, header and body.
+  package var frame: Data = Data()
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -874,6 +925,106 @@ nonisolated extension Proglog_Admin_V1_DeleteTopicResponse: SwiftProtobuf.Messag
   }
 
   package static func ==(lhs: Proglog_Admin_V1_DeleteTopicResponse, rhs: Proglog_Admin_V1_DeleteTopicResponse) -> Bool {
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Proglog_Admin_V1_ForwardKafkaRequestRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".ForwardKafkaRequestRequest"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}api_key\0\u{3}api_version\0\u{3}correlation_id\0\u{1}body\0\u{1}subject\0\u{3}is_admin\0\u{3}client_ip\0\u{3}client_port\0\u{3}is_external\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularInt32Field(value: &self.apiKey) }()
+      case 2: try { try decoder.decodeSingularInt32Field(value: &self.apiVersion) }()
+      case 3: try { try decoder.decodeSingularInt32Field(value: &self.correlationID) }()
+      case 4: try { try decoder.decodeSingularBytesField(value: &self.body) }()
+      case 5: try { try decoder.decodeSingularStringField(value: &self.subject) }()
+      case 6: try { try decoder.decodeSingularBoolField(value: &self.isAdmin) }()
+      case 7: try { try decoder.decodeSingularStringField(value: &self.clientIp) }()
+      case 8: try { try decoder.decodeSingularUInt32Field(value: &self.clientPort) }()
+      case 9: try { try decoder.decodeSingularBoolField(value: &self.isExternal) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.apiKey != 0 {
+      try visitor.visitSingularInt32Field(value: self.apiKey, fieldNumber: 1)
+    }
+    if self.apiVersion != 0 {
+      try visitor.visitSingularInt32Field(value: self.apiVersion, fieldNumber: 2)
+    }
+    if self.correlationID != 0 {
+      try visitor.visitSingularInt32Field(value: self.correlationID, fieldNumber: 3)
+    }
+    if !self.body.isEmpty {
+      try visitor.visitSingularBytesField(value: self.body, fieldNumber: 4)
+    }
+    if !self.subject.isEmpty {
+      try visitor.visitSingularStringField(value: self.subject, fieldNumber: 5)
+    }
+    if self.isAdmin != false {
+      try visitor.visitSingularBoolField(value: self.isAdmin, fieldNumber: 6)
+    }
+    if !self.clientIp.isEmpty {
+      try visitor.visitSingularStringField(value: self.clientIp, fieldNumber: 7)
+    }
+    if self.clientPort != 0 {
+      try visitor.visitSingularUInt32Field(value: self.clientPort, fieldNumber: 8)
+    }
+    if self.isExternal != false {
+      try visitor.visitSingularBoolField(value: self.isExternal, fieldNumber: 9)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: Proglog_Admin_V1_ForwardKafkaRequestRequest, rhs: Proglog_Admin_V1_ForwardKafkaRequestRequest) -> Bool {
+    if lhs.apiKey != rhs.apiKey {return false}
+    if lhs.apiVersion != rhs.apiVersion {return false}
+    if lhs.correlationID != rhs.correlationID {return false}
+    if lhs.body != rhs.body {return false}
+    if lhs.subject != rhs.subject {return false}
+    if lhs.isAdmin != rhs.isAdmin {return false}
+    if lhs.clientIp != rhs.clientIp {return false}
+    if lhs.clientPort != rhs.clientPort {return false}
+    if lhs.isExternal != rhs.isExternal {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Proglog_Admin_V1_ForwardKafkaRequestResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".ForwardKafkaRequestResponse"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}frame\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularBytesField(value: &self.frame) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.frame.isEmpty {
+      try visitor.visitSingularBytesField(value: self.frame, fieldNumber: 1)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: Proglog_Admin_V1_ForwardKafkaRequestResponse, rhs: Proglog_Admin_V1_ForwardKafkaRequestResponse) -> Bool {
+    if lhs.frame != rhs.frame {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
