@@ -2,7 +2,8 @@ import CommitLog
 
 /// Kafka's settings of topics, as far as they mean something here. A value.
 ///
-/// Tools set many of them out of habit. Those that do no harm when nothing comes of them are taken; what their user would miss is refused.
+/// Tools set many of them out of habit, and MirrorMaker copies whatever its source has. Those that do no harm when nothing comes of them are
+/// checked and accepted; a value whose effect its user would miss is refused.
 enum TopicConfigs {
   private static let age = "retention.ms"
   private static let bytes = "retention.bytes"
@@ -10,20 +11,46 @@ enum TopicConfigs {
   private static let maximumLag = "max.compaction.lag.ms"
   private static let tombstone = "delete.retention.ms"
   static let cleanup = "cleanup.policy"
-  /// Each has one value that says what is so anyway.
-  private static let fixed = [
-    "compression.type": "producer", "message.timestamp.type": "CreateTime",
+  /// Each has one value for all topics, and any other is refused.
+  private static let fixed: [String: (value: String, syntax: ConfigSyntax)] = [
+    "message.timestamp.type": ("CreateTime", .oneOf(["CreateTime", "LogAppendTime"])),
+    "remote.storage.enable": ("false", .flag),
   ]
-  /// How Kafka's brokers keep their files and replicas.
-  private static let ignored: Set<String> = [
-    "file.delete.delay.ms", "flush.messages", "flush.ms",
-    "follower.replication.throttled.replicas",
-    "index.interval.bytes", "leader.replication.throttled.replicas", "max.message.bytes",
-    "message.downconversion.enable", "message.format.version", "message.timestamp.after.max.ms",
-    "message.timestamp.before.max.ms", "message.timestamp.difference.max.ms", "min.cleanable.dirty.ratio",
-    "min.insync.replicas", "preallocate", "segment.bytes", "segment.index.bytes",
-    "segment.jitter.ms", "segment.ms", "unclean.leader.election.enable",
+  /// The rest of Kafka 4.3's, with what its predecessors took, too. Nothing keeps their values.
+  private static let withoutEffect: [String: ConfigSyntax] = [
+    // Consumers get the same records, whoever compresses them.
+    "compression.type": .oneOf(["producer", "uncompressed", "gzip", "snappy", "lz4", "zstd"]),
+    "compression.gzip.level": .oneOf(["-1"] + (1...9).map { "\($0)" }),
+    "compression.lz4.level": .integer(1...17),
+    "compression.zstd.level": .integer(-131_072...22),
+    "file.delete.delay.ms": .long(from: 0),
+    "flush.messages": .long(from: 0),
+    "flush.ms": .long(from: 0),
+    "follower.replication.throttled.replicas": .replicas,
+    "index.interval.bytes": .int(from: 0),
+    "internal.segment.bytes": .int(from: 0),
+    "leader.replication.throttled.replicas": .replicas,
+    "local.retention.bytes": .long(from: -2),
+    "local.retention.ms": .long(from: -2),
+    "max.message.bytes": .int(from: 0),
+    "message.downconversion.enable": .flag,
+    "message.format.version": .text,
+    "message.timestamp.after.max.ms": .long(from: 0),
+    "message.timestamp.before.max.ms": .long(from: 0),
+    "message.timestamp.difference.max.ms": .long(from: 0),
+    "min.cleanable.dirty.ratio": .ratio,
+    "min.insync.replicas": .int(from: 1),
+    "preallocate": .flag,
+    "remote.log.copy.disable": .flag,
+    "remote.log.delete.on.disable": .flag,
+    "segment.bytes": .int(from: 14),
+    "segment.index.bytes": .int(from: 0),
+    "segment.jitter.ms": .long(from: 0),
+    "segment.ms": .long(from: 1),
+    "unclean.leader.election.enable": .flag,
   ]
+  /// What holds for all topics, whatever was accepted.
+  private static let inForce = ["compression.type": "producer", "unclean.leader.election.enable": "false"]
 
   private static let noLimit = "-1"
 
@@ -39,8 +66,11 @@ enum TopicConfigs {
   struct Refusal: Error, CustomStringConvertible { var description: String }
 
   /// - Parameter value: nil: as if nobody had set it.
-  static func set(_ name: String, to value: String?, in settings: inout TopicSettings) throws(Refusal) {
+  static func set(_ name: String, to text: String?, in settings: inout TopicSettings) throws(Refusal) {
+    let value = text.map { ConfigSyntax.trimmed($0) }
     switch name {
+    // Kafka takes any negative size for no limit.
+    case bytes where (value.flatMap { Int64($0) } ?? 0) < 0: settings.retentionBytes = TopicSettings.unlimited
     case minimumLag where value == noLimit: settings.minimumLagMilliseconds = nil
     case age: settings.retentionMilliseconds = try number(name, value)
     case bytes: settings.retentionBytes = try number(name, value)
@@ -54,15 +84,26 @@ enum TopicConfigs {
         throw Refusal(description: "\(name) is \"\(value ?? "")\": write delete, compact, or both with a comma")
       }
       settings.cleanup = policy
-    // Consumers get the same records, whoever compresses them.
-    case "compression.type" where ["uncompressed", "gzip", "snappy", "lz4", "zstd"].contains(value): return
-    case _ where ignored.contains(name): return
-    default:
-      guard let only = fixed[name] else { throw Refusal(description: "there is no setting \(name) of a topic") }
-      guard value == nil || value == only else {
-        throw Refusal(description: "\(name) is \(only) for all topics here, and cannot be \"\(value ?? "")\"")
-      }
+    // Deleting succeeds for any name, as in Kafka: MirrorMaker deletes each setting that is a default at its source, which may be newer.
+    default: if let value { try check(name, value) }
     }
+  }
+
+  private static func check(_ name: String, _ value: String) throws(Refusal) {
+    guard let syntax = fixed[name]?.syntax ?? withoutEffect[name] else {
+      throw Refusal(description: "there is no setting \(name) of a topic")
+    }
+    guard let parsed = syntax.parse(value) else {
+      throw Refusal(description: "\(name) is \"\(value)\": write \(syntax.advice)")
+    }
+    if let only = fixed[name]?.value, parsed != only {
+      throw Refusal(description: "\(name) is \(only) for all topics here, and cannot be \"\(value)\"")
+    }
+  }
+
+  /// Whether values can be appended to a setting that has no effect.
+  static func isListWithoutEffect(_ name: String) -> Bool {
+    if case .replicas? = withoutEffect[name] { true } else { false }
   }
 
   static func list(_ value: String) -> Set<Substring> { Set(value.split { $0 == "," || $0 == " " }) }
@@ -96,7 +137,8 @@ enum TopicConfigs {
       Entry(
         name: cleanup, value: settings.cleanup.description, source: settings.cleanup == .delete ? .byDefault : .topic),
     ]
-    return (entries + fixed.map { Entry(name: $0.key, value: $0.value) }).sorted { $0.name < $1.name }
+    let common = fixed.map { Entry(name: $0.key, value: $0.value.value) } + inForce.map { Entry(name: $0, value: $1) }
+    return (entries + common).sorted { $0.name < $1.name }
   }
 
   /// The cluster's retention, by the names that it has on Kafka's brokers.
