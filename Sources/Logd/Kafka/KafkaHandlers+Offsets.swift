@@ -48,24 +48,70 @@ extension KafkaHandlers {
     }
   }
 
-  /// Consumers only ever get what is committed, and no leader takes that back. So every epoch holds up to the partition's confirmed end.
+  /// No leader takes back what consumers have read, but a restore from a backup does. They notice when their epoch ends before their position.
   func findEpochEnds(_ request: OffsetForLeaderEpochRequest, _ call: KafkaCall) {
     confirmEnd { [self] doubt in
-      let epoch = cluster(for: call).leaderEpoch
-      let topics = request.topics.map { topic in
-        topic.map { wanted in
-          var result = OffsetForLeaderEpochRequest.PartitionResult.with { $0.index = wanted.index }
-          do throws(KafkaFailure) {
-            if let doubt { throw doubt }
-            let number = try partition(wanted.index, of: topic.name, for: .consume, call)
-            if 0...epoch ~= wanted.leaderEpoch, let end = reader(of: number, readsCommitted: false).highWatermark {
-              (result.leaderEpoch, result.endOffset) = (wanted.leaderEpoch, Int64(end.rawValue))
+      let term = cluster(for: call).leaderEpoch
+      call.inTurn(request.topics.flatMap { topic in topic.partitions.map { (topic.name, $0) } }) {
+        [self] wanted, done in
+        do throws(KafkaFailure) {
+          if let doubt { throw doubt }
+          let reader = reader(
+            of: try partition(wanted.1.index, of: wanted.0, for: .consume, call), readsCommitted: false)
+          guard let extent = reader.extent, 0...term ~= wanted.1.leaderEpoch else { return done(.success(nil)) }
+          guard wanted.1.leaderEpoch < term else { return done(.success(extent.end)) }
+          run(EpochSearch(epoch: wanted.1.leaderEpoch, in: extent), in: reader, done)
+        } catch { done(.failure(error)) }
+      } then: { (ends: [EpochEnd]) in
+        var rest = ends[...]
+        let topics = request.topics.map { topic in
+          topic.map { wanted in
+            OffsetForLeaderEpochRequest.PartitionResult.with { result in
+              result.index = wanted.index
+              switch rest.removeFirst() {
+              case .success(let end?):
+                (result.leaderEpoch, result.endOffset) = (wanted.leaderEpoch, Int64(end.rawValue))
+              case .success(nil): break
+              case .failure(let failure): result.error = failure.code
+              }
             }
-          } catch { result.error = error.code }
-          return result
+          }
         }
+        call.answer(OffsetForLeaderEpochRequest.self, .with { $0.topics = topics })
       }
-      call.answer(OffsetForLeaderEpochRequest.self, .with { $0.topics = topics })
+    }
+  }
+
+  /// nil: there was no such epoch.
+  private typealias EpochEnd = Result<Offset?, KafkaFailure>
+
+  private func run(_ search: EpochSearch, in reader: any PartitionReader, _ done: @escaping (EpochEnd) -> Void) {
+    guard let offset = search.next else { return done(.success(search.end)) }
+    func proceed(_ batches: [StoredRecords]) {
+      var search = search
+      search.take(batches.compactMap(EpochSearch.Batch.init).first)
+      run(search, in: reader, done)
+    }
+    // The smallest limit gives one batch.
+    if let batches = reader.readCached(from: offset, maximumBytes: 1) { return proceed(batches) }
+    reader.read(from: offset, maximumBytes: 1).assumeIsolated().whenComplete { result in
+      switch result {
+      case .success(let batches): proceed(batches)
+      case .failure(let error): done(.failure(KafkaFailure(.storageError, "\(error)")))
+      }
+    }
+  }
+}
+
+extension EpochSearch.Batch {
+  /// nil for an empty batch, which only stands for a gap.
+  fileprivate init?(_ stored: StoredRecords) {
+    switch stored {
+    case .topic(let batch), .aborted(let batch):
+      guard batch.count > 0 else { return nil }
+      self.init(offsets: batch.baseOffset..<batch.nextOffset, epoch: batch.leaderEpoch)
+    case .log(let batch):
+      self.init(offsets: batch.baseOffset..<batch.nextOffset, epoch: Int32(clamping: batch.term.rawValue))
     }
   }
 }
