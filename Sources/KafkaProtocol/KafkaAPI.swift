@@ -27,11 +27,16 @@ package enum KafkaAPI: Int16, CaseIterable, Sendable {
   case txnOffsetCommit = 28
   case describeConfigs = 32
   case alterConfigs = 33
+  case describeLogDirs = 35
   case saslAuthenticate = 36
   case createPartitions = 37
   case deleteGroups = 42
+  case electLeaders = 43
   case incrementalAlterConfigs = 44
+  case alterPartitionReassignments = 45
+  case listPartitionReassignments = 46
   case offsetDelete = 47
+  case describeQuorum = 55
   case describeCluster = 60
   case describeProducers = 61
   case describeTransactions = 65
@@ -70,11 +75,17 @@ package enum KafkaAPI: Int16, CaseIterable, Sendable {
     case .txnOffsetCommit: ("TxnOffsetCommit", 0...3, 3, TxnOffsetCommitRequest.self)
     case .describeConfigs: ("DescribeConfigs", 0...4, 4, DescribeConfigsRequest.self)
     case .alterConfigs: ("AlterConfigs", 0...2, 2, AlterConfigsRequest.self)
+    case .describeLogDirs: ("DescribeLogDirs", 0...4, 2, DescribeLogDirsRequest.self)
     case .saslAuthenticate: ("SaslAuthenticate", 0...2, 2, SaslAuthenticateRequest.self)
     case .createPartitions: ("CreatePartitions", 0...3, 2, CreatePartitionsRequest.self)
     case .deleteGroups: ("DeleteGroups", 0...2, 2, DeleteGroupsRequest.self)
+    case .electLeaders: ("ElectLeaders", 0...2, 2, ElectLeadersRequest.self)
     case .incrementalAlterConfigs: ("IncrementalAlterConfigs", 0...1, 1, IncrementalAlterConfigsRequest.self)
+    case .alterPartitionReassignments:
+      ("AlterPartitionReassignments", 0...1, 0, AlterPartitionReassignmentsRequest.self)
+    case .listPartitionReassignments: ("ListPartitionReassignments", 0...0, 0, ListPartitionReassignmentsRequest.self)
     case .offsetDelete: ("OffsetDelete", 0...0, .max, OffsetDeleteRequest.self)
+    case .describeQuorum: ("DescribeQuorum", 0...2, 0, DescribeQuorumRequest.self)
     case .describeCluster: ("DescribeCluster", 0...1, 0, DescribeClusterRequest.self)
     case .describeProducers: ("DescribeProducers", 0...0, 0, DescribeProducersRequest.self)
     case .describeTransactions: ("DescribeTransactions", 0...0, 0, DescribeTransactionsRequest.self)

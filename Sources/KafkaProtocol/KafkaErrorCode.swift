@@ -32,6 +32,7 @@ package enum KafkaErrorCode: Int16, Error, Sendable {
   case topicAlreadyExists = 36
   case invalidPartitions = 37
   case invalidReplicationFactor = 38
+  case invalidReplicaAssignment = 39
   case invalidConfig = 40
   /// Ask the controller.
   case notController = 41
@@ -55,6 +56,8 @@ package enum KafkaErrorCode: Int16, Error, Sendable {
   case groupMaxSizeReached = 81
   /// Another one has this member's instance ID now.
   case fencedInstanceID = 82
+  case electionNotNeeded = 84
+  case noReassignmentInProgress = 85
   case groupSubscribedToTopic = 86
   case invalidRecord = 87
   /// An open transaction is about to move the offset: ask again.

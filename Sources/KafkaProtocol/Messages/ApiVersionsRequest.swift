@@ -1,3 +1,5 @@
+import NIOCore
+
 /// Asks which requests the server answers, in which versions. Nearly every client begins with it.
 package struct ApiVersionsRequest: KafkaRequest, Hashable {
   package static let api = KafkaAPI.apiVersions
@@ -17,6 +19,7 @@ package struct ApiVersionsRequest: KafkaRequest, Hashable {
     package var error = KafkaErrorCode.none
     package var apis: [Range] = []
     package var throttleMilliseconds: Int32 = 0
+    private var features: [TaggedField] = []
 
     package init() {}
 
@@ -24,6 +27,7 @@ package struct ApiVersionsRequest: KafkaRequest, Hashable {
     package static let all: Response = {
       var response = Response()
       response.apis = KafkaAPI.allCases.map { Range($0) }
+      response.features = Feature.fields
       return response
     }()
 
@@ -39,6 +43,35 @@ package struct ApiVersionsRequest: KafkaRequest, Hashable {
       try error.code(with: &coder)
       try coder.code(&apis)
       if coder.version >= 1 { try coder.code(&throttleMilliseconds) }
+    }
+
+    package mutating func codeTags(with coder: inout some FieldCoder) throws(MalformedFields) {
+      try coder.codeTags(&features)
+    }
+  }
+
+  /// A feature with one level, which is both supported and finalized (KIP-584).
+  private struct Feature: Fields {
+    /// Consoles take a broker's version from this one. Level 20 is Kafka 3.8, which clients also infer from the versions of the requests.
+    /// Without `transaction.version` and `group.version`, clients keep to the protocols from before Kafka 4.
+    var name = "metadata.version"
+    var level: Int16 = 20
+
+    /// Tags 0 to 2: the supported features, the epoch of the finalized ones, and those.
+    static var fields: [TaggedField] {
+      var (writer, list) = (FieldWriter(version: 3, isFlexible: true), [Feature()])
+      do throws(MalformedFields) { try writer.code(&list) } catch {
+        preconditionFailure("writing a response cannot fail: \(error)")
+      }
+      let bytes = writer.finish().joined()
+      return [bytes, ByteBuffer(integer: Int64(0)), bytes].enumerated().map { TaggedField(tag: UInt32($0), bytes: $1) }
+    }
+
+    mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
+      try coder.code(&name)
+      // The lowest and the highest.
+      try coder.code(&level)
+      try coder.code(&level)
     }
   }
 

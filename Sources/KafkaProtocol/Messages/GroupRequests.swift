@@ -302,7 +302,7 @@ package struct DescribeGroupsRequest: KafkaRequest, Hashable {
   package static let api = KafkaAPI.describeGroups
 
   package var groups: [Text] = []
-  private var includesOperations = false
+  package var includesOperations = false
 
   package init() {}
 
@@ -330,7 +330,7 @@ package struct DescribeGroupsRequest: KafkaRequest, Hashable {
     package var protocolType = ""
     package var protocolName = ""
     package var members: [Member] = []
-    private var operations = Int32.min
+    package var operations = AuthorizedOperations.omitted
 
     package init() {}
 
@@ -341,7 +341,7 @@ package struct DescribeGroupsRequest: KafkaRequest, Hashable {
       try coder.code(&protocolType)
       try coder.code(&protocolName)
       try coder.code(&members)
-      if coder.version >= 3 { try coder.code(&operations) }
+      if coder.version >= 3 { try coder.code(&operations.rawValue) }
     }
   }
 

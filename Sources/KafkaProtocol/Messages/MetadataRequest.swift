@@ -5,8 +5,8 @@ package struct MetadataRequest: KafkaRequest, Hashable {
   /// nil: all of them.
   package var topics: [Topic]?
   package var createsTopics = true
-  private var includesClusterOperations = false
-  private var includesTopicOperations = false
+  package var includesClusterOperations = false
+  package var includesTopicOperations = false
 
   package init() {}
 
@@ -49,8 +49,7 @@ package struct MetadataRequest: KafkaRequest, Hashable {
     /// Who takes changes of topics; -1: nobody for now.
     package var controller: Int32 = -1
     package var topics: [TopicResult] = []
-    /// What the caller may do with the cluster, one bit each; the smallest number: it is not told.
-    private var clusterOperations = Int32.min
+    package var clusterOperations = AuthorizedOperations.omitted
 
     package init() {}
 
@@ -60,7 +59,7 @@ package struct MetadataRequest: KafkaRequest, Hashable {
       if coder.version >= 2 { try coder.code(&clusterID) }
       if coder.version >= 1 { try coder.code(&controller) }
       try coder.code(&topics)
-      if 8...10 ~= coder.version { try coder.code(&clusterOperations) }
+      if 8...10 ~= coder.version { try coder.code(&clusterOperations.rawValue) }
     }
   }
 
@@ -90,7 +89,7 @@ package struct MetadataRequest: KafkaRequest, Hashable {
     package var id = KafkaID.none
     private var isInternal = false
     package var partitions: [PartitionResult] = []
-    private var operations = Int32.min
+    package var operations = AuthorizedOperations.omitted
 
     package init() {}
 
@@ -106,7 +105,7 @@ package struct MetadataRequest: KafkaRequest, Hashable {
       if coder.version >= 10 { try coder.code(&id) }
       if coder.version >= 1 { try coder.code(&isInternal) }
       try coder.code(&partitions)
-      if coder.version >= 8 { try coder.code(&operations) }
+      if coder.version >= 8 { try coder.code(&operations.rawValue) }
     }
   }
 
@@ -138,7 +137,7 @@ package struct MetadataRequest: KafkaRequest, Hashable {
 package struct DescribeClusterRequest: KafkaRequest, Hashable {
   package static let api = KafkaAPI.describeCluster
 
-  private var includesOperations = false
+  package var includesOperations = false
   package var endpointType = Self.brokers
 
   package init() {}
@@ -159,7 +158,7 @@ package struct DescribeClusterRequest: KafkaRequest, Hashable {
     package var clusterID = ""
     package var controller: Int32 = -1
     package var brokers: [Broker] = []
-    private var operations = Int32.min
+    package var operations = AuthorizedOperations.omitted
 
     package init() {}
 
@@ -171,7 +170,7 @@ package struct DescribeClusterRequest: KafkaRequest, Hashable {
       try coder.code(&clusterID)
       try coder.code(&controller)
       try coder.code(&brokers)
-      try coder.code(&operations)
+      try coder.code(&operations.rawValue)
     }
   }
 

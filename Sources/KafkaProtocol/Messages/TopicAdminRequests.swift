@@ -66,7 +66,7 @@ package struct CreateTopicsRequest: KafkaRequest, Hashable {
     package var partitions: Int32 = -1
     package var replicationFactor: Int16 = -1
     /// The Java client does not take null.
-    private var configs: [CreatedConfig]? = []
+    package var configs: [CreatedConfig]? = []
 
     package init() {}
 
@@ -82,13 +82,15 @@ package struct CreateTopicsRequest: KafkaRequest, Hashable {
     }
   }
 
-  private struct CreatedConfig: Fields, Hashable {
-    var entry = ConfigEntry()
-    var isReadOnly = false
-    var source: Int8 = 0
-    var isSensitive = false
+  package struct CreatedConfig: Fields, Hashable {
+    package var entry = ConfigEntry()
+    private var isReadOnly = false
+    package var source = DescribeConfigsRequest.Config.byDefault
+    private var isSensitive = false
 
-    mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
+    package init() {}
+
+    package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
       try entry.code(with: &coder)
       try coder.code(&isReadOnly)
       try coder.code(&source)

@@ -15,8 +15,10 @@ package protocol FieldCoder {
   mutating func code(_ records: inout RecordBytes) throws(MalformedFields)
   mutating func code<Element: Fields>(_ list: inout [Element]) throws(MalformedFields)
   mutating func code<Element: Fields>(_ list: inout [Element]?) throws(MalformedFields)
-  /// What ends each structure of a flexible version. None of ours are read or written.
+  /// Ends a structure of a flexible version: writes no tagged fields, and skips those that are there.
   mutating func codeTags() throws(MalformedFields)
+  /// The same for a structure that has some, in the order of their tags.
+  mutating func codeTags(_ fields: inout [TaggedField]) throws(MalformedFields)
 }
 
 extension FieldCoder {
@@ -42,7 +44,7 @@ extension FieldCoder {
   /// A structure with its tagged fields.
   package mutating func code(_ structure: inout some Fields) throws(MalformedFields) {
     try structure.code(with: &self)
-    if isFlexible { try codeTags() }
+    if isFlexible { try structure.codeTags(with: &self) }
   }
 }
 
@@ -52,6 +54,14 @@ package protocol Fields: Sendable {
   static var isScalar: Bool { get }
   init()
   mutating func code(with coder: inout some FieldCoder) throws(MalformedFields)
+  /// By default there are no tagged fields.
+  mutating func codeTags(with coder: inout some FieldCoder) throws(MalformedFields)
+}
+
+/// An optional field at the end of a structure, already encoded.
+package struct TaggedField: Hashable, Sendable {
+  var tag: UInt32
+  var bytes: ByteBuffer
 }
 
 /// A number in a list. It is no structure, so nothing follows it.
@@ -109,6 +119,8 @@ package struct MalformedFields: Error, Hashable, CustomStringConvertible {
 
 extension Fields {
   package static var isScalar: Bool { false }
+
+  package mutating func codeTags(with coder: inout some FieldCoder) throws(MalformedFields) { try coder.codeTags() }
 
   /// One whose fields have their defaults, but for those that `fill` sets.
   package static func with(_ fill: (inout Self) -> Void) -> Self {

@@ -47,12 +47,20 @@ package struct FieldReader: FieldCoder {
   }
 
   package mutating func codeTags() throws(MalformedFields) {
-    for _ in 0..<(try readVarint()) {
-      _ = try readVarint()
-      guard let length = Int(exactly: try readVarint()), bytes.readSlice(length: length) != nil else {
-        throw incomplete()
-      }
+    for _ in 0..<(try readVarint()) { _ = try readTaggedField() }
+  }
+
+  package mutating func codeTags(_ fields: inout [TaggedField]) throws(MalformedFields) {
+    fields = []
+    for _ in 0..<(try readVarint()) { fields.append(try readTaggedField()) }
+  }
+
+  private mutating func readTaggedField() throws(MalformedFields) -> TaggedField {
+    let tag = try readVarint()
+    guard let length = Int(exactly: try readVarint()), let value = bytes.readSlice(length: length) else {
+      throw incomplete()
     }
+    return TaggedField(tag: tag, bytes: value)
   }
 
   // MARK: Lengths

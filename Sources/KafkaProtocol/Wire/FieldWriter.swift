@@ -62,13 +62,26 @@ package struct FieldWriter: FieldCoder {
 
   package mutating func codeTags() { open.writeInteger(UInt8(0)) }
 
+  package mutating func codeTags(_ fields: inout [TaggedField]) {
+    writeVarint(UInt32(fields.count))
+    for field in fields {
+      writeVarint(field.tag)
+      writeVarint(UInt32(field.bytes.readableBytes))
+      open.writeImmutableBuffer(field.bytes)
+    }
+  }
+
   /// - Parameter length: nil: null.
   private mutating func writeLength<Length: FixedWidthInteger>(_ length: Int?, as type: Length.Type) {
     guard isFlexible else {
       open.writeInteger(length.map { Length($0) } ?? -1)
       return
     }
-    var rest = length.map { UInt32($0) + 1 } ?? 0
+    writeVarint(length.map { UInt32($0) + 1 } ?? 0)
+  }
+
+  private mutating func writeVarint(_ value: UInt32) {
+    var rest = value
     while rest > 0x7F {
       open.writeInteger(UInt8(truncatingIfNeeded: rest) | 0x80)
       rest >>= 7

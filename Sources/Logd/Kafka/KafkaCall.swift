@@ -21,6 +21,8 @@ final class KafkaSession {
   /// The first term in which this node led while the connection was opened or used.
   var firstTermAsLeader: Term?
   var refusedBatches = RefusedBatches()
+  /// Whether the client is one that copes when a broker that is down leaves the list.
+  var takesLiveBrokers = false
   private let identify: () -> Caller?
   private var certified: Caller?
 

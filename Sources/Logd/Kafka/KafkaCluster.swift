@@ -6,6 +6,7 @@ import Synchronization
 
 /// The members as Kafka's clients are told of them.
 struct KafkaCluster: Hashable, Sendable {
+  /// In Kafka's form.
   var id: String?
   /// Also those that are down. librdkafka retires a broker that an answer lacks, and hangs if that was the coordinator of its transaction's group.
   var brokers: [MetadataRequest.Broker] = []
@@ -17,19 +18,24 @@ struct KafkaCluster: Hashable, Sendable {
   private var followers: Set<Int32> = []
   /// nil: nobody leads, or nobody knows where.
   var leader: Int32?
-  var leaderEpoch: Int32
+  /// The newest that this node knows of, which may have no leader yet.
+  let term: Int32
+  /// -1 without a leader. librdkafka 2.4 to 2.6 take the first leader that they are told for an epoch, even "none", and ignore any other.
+  var leaderEpoch: Int32 { leader == nil ? -1 : term }
+  /// As Kafka lists them. Tools that ask every broker wait for one that is down until they time out.
+  var liveBrokers: [MetadataRequest.Broker] { brokers.filter { alive.contains($0.id) } }
 
   /// - Parameters:
   ///   - addresses: where members listen for Kafka's clients, by their names.
   ///   - usualPort: of a member without an address, which was joined by its RPC address and not met in gossip; nil: it is left out.
-  ///   - failed: members that gossip takes for dead.
+  ///   - failed: members that gossip takes for dead, or that this node cannot connect to.
   init(
     _ status: NodeStatus, addresses: [String: HostPort], usualPort: Int? = nil, racks: [String: String] = [:],
     failed: Set<String> = []
   ) {
-    id = status.clusterID
+    id = status.clusterID.map(ClusterID.forKafka)
     // Clients ignore what comes from an epoch before one that they know, so a term beyond 32 bits must not wrap.
-    leaderEpoch = Int32(clamping: status.raft.role.term.rawValue)
+    term = Int32(clamping: status.raft.role.term.rawValue)
     let own = status.peer.id.name
     let members: [(name: String, rpcAddress: String)] =
       status.configuration?.members.map { ($0.peer.id.name, $0.address) } ?? [(own, status.address)]
@@ -138,12 +144,14 @@ final class KafkaAddresses: Sendable {
   /// - Parameter outside: for a client that came to the external port.
   func cluster(_ status: NodeStatus, outside: ClientAddressBook?) -> KafkaCluster {
     let own = status.peer.id.name
+    // Gossip takes seconds to notice, and knows nothing of a member that joined by an RPC address.
+    let unreached = status.configuration?.members.filter { status.reached[$0.peer] == nil }.map(\.peer.id.name) ?? []
     return state.withLock { state in
       var (addresses, racks) = (state.others, state.racks)
       (addresses[own], racks[own]) = (state.own, state.ownRack)
       return KafkaCluster(
         status, addresses: outside?.members.compactMapValues { HostPort($0) } ?? addresses,
-        usualPort: outside == nil ? state.own?.port : nil, racks: racks, failed: state.failed)
+        usualPort: outside == nil ? state.own?.port : nil, racks: racks, failed: state.failed.union(unreached))
     }
   }
 }

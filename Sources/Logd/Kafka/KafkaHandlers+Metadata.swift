@@ -2,15 +2,25 @@ import Authorization
 import CommitLog
 import KafkaProtocol
 import NIOCore
-import Raft
 
 extension KafkaHandlers {
+  /// Libraries by the names that they give themselves. librdkafka, which must not lose a broker (see ``KafkaCluster/brokers``), goes by the
+  /// name of whatever wraps it.
+  private static let takersOfLiveBrokers: Set<String> = ["apache-kafka-java", "kafka-python"]
+
+  /// - Parameter request: nil if it is malformed, which is no reason to refuse the answer.
+  func listVersions(_ request: ApiVersionsRequest?, _ call: KafkaCall) {
+    if let request, Self.takersOfLiveBrokers.contains(request.software) { call.session.takesLiveBrokers = true }
+    call.answer(ApiVersionsRequest.self, .all)
+  }
+
   func describeCluster(_ request: DescribeClusterRequest, _ call: KafkaCall) {
     var response = DescribeClusterRequest.Response()
     if request.endpointType == DescribeClusterRequest.brokers {
       let cluster = cluster(for: call)
       (response.clusterID, response.controller) = (cluster.id ?? "", cluster.leader ?? -1)
-      response.brokers = cluster.brokers.map { broker in
+      if request.includesOperations { response.operations = .onCluster }
+      response.brokers = cluster.liveBrokers.map { broker in
         .with { ($0.id, $0.host, $0.port, $0.rack) = (broker.id, broker.host, broker.port, broker.rack) }
       }
     } else {
@@ -21,13 +31,13 @@ extension KafkaHandlers {
   }
 
   func describeTopics(_ request: MetadataRequest, _ call: KafkaCall) {
-    // Topics and partitions may have been added or deleted a moment ago. Who has no leader says so at once.
-    guard request.topics?.isEmpty != true, control.nodeStatus.leader != nil else {
-      return answer(request, call, isSure: false)
-    }
+    guard request.topics?.isEmpty != true else { return answer(request, call, isSure: false) }
+    // Topics and partitions may have been added or deleted a moment ago.
     confirmEnd { doubt in
       let wanted = doubt == nil && request.createsTopics ? request.topics?.compactMap(\.name) : nil
-      self.createMissing(wanted ?? [], call) { self.answer(request, call, isSure: doubt == nil) }
+      self.createMissing(wanted ?? [], call) {
+        self.whenLed(call) { self.answer(request, call, isSure: doubt == nil) }
+      }
     }
   }
 
@@ -65,12 +75,9 @@ extension KafkaHandlers {
   private func answer(_ request: MetadataRequest, _ call: KafkaCall, isSure: Bool) {
     var response = MetadataRequest.Response()
     let cluster = cluster(for: call)
-    // Clients forget the brokers and topics that an answer lacks, and the protocol has no "ask another" here. A closed connection says that.
-    guard directory.topics.topics != nil, control.nodeStatus.configuration != nil, !cluster.brokers.isEmpty else {
-      report("this node does not know its cluster's members, addresses or topics yet", "starting", call.address)
-      return call.finish(.init(closes: true))
-    }
-    response.brokers = cluster.brokers
+    // Clients forget the brokers and topics that an answer lacks.
+    guard directory.topics.topics != nil, !cluster.brokers.isEmpty else { return sendAway(call) }
+    response.brokers = call.session.takesLiveBrokers ? cluster.liveBrokers : cluster.brokers
     response.clusterID = cluster.id
     response.controller = cluster.leader ?? -1
     if let topics = request.topics {
@@ -90,6 +97,11 @@ extension KafkaHandlers {
       response.topics = ([.log] + topics.map { .topic($0) }).filter { access.shows($0.name.rawValue, to: call) }
         .map { describe($0, cluster) }
     }
+    if request.includesClusterOperations { response.clusterOperations = .onCluster }
+    for index in response.topics.indices where request.includesTopicOperations {
+      guard response.topics[index].error == .none, let name = response.topics[index].name else { continue }
+      response.topics[index].operations = .onTopic { access.allows($0, on: name, call) }
+    }
     call.answer(MetadataRequest.self, response)
   }
 
@@ -108,12 +120,13 @@ extension KafkaHandlers {
   }
 
   func name(of id: KafkaID) -> String? {
-    directory.topics.topics?.topic(TopicID(high: id.high, low: id.low))?.name.rawValue
+    if id == .log { return TopicName.log.rawValue }
+    return directory.topics.topics?.topic(TopicID(high: id.high, low: id.low))?.name.rawValue
   }
 
   private func describe(_ topic: TopicDirectory.Found, _ cluster: KafkaCluster) -> MetadataRequest.TopicResult {
     var result = MetadataRequest.TopicResult()
-    result.name = topic.name.rawValue
+    (result.name, result.id) = (topic.name.rawValue, .log)
     var count = 1
     if case .topic(let topic) = topic {
       result.id = KafkaID(high: topic.id.high, low: topic.id.low)
@@ -135,6 +148,28 @@ extension KafkaHandlers {
       partition.index = Int32(index)
       return partition
     }
+  }
+}
+
+extension KafkaID {
+  /// Topic `log` is older than IDs, and zero would mean that it has none. It is never created again, so one ID serves all clusters: "proglog
+  /// topic log" in ASCII, without the first space.
+  fileprivate static let log = KafkaID(high: 0x7072_6F67_6C6F_6774, low: 0x6F70_6963_206C_6F67)
+}
+
+extension AuthorizedOperations {
+  /// Every client may do these. The others are rights to topics here, or cannot be done over this protocol.
+  fileprivate static let onCluster: Self = [.describe, .describeConfigs, .idempotentWrite]
+  /// All of them come with `consume` on the group's name.
+  static let onGroup: Self = [.read, .describe, .delete]
+
+  /// For a caller who may see the topic.
+  fileprivate static func onTopic(allows: (RequestKind) -> Bool) -> Self {
+    var operations: Self = [.describe, .describeConfigs]
+    if allows(.consume) { operations.insert(.read) }
+    if allows(.produce) { operations.insert(.write) }
+    if allows(.admin) { operations.formUnion([.create, .delete, .alter, .alterConfigs]) }
+    return operations
   }
 }
 

@@ -7,7 +7,7 @@ extension KafkaHandlers {
   func listOffsets(_ request: ListOffsetsRequest, _ call: KafkaCall) {
     // What was acknowledged before is there, in all partitions.
     confirmEnd { [self] doubt in
-      let epoch = cluster(for: call).leaderEpoch
+      let epoch = cluster(for: call).term
       call.inTurn(request.topics.flatMap { topic in topic.partitions.map { (topic.name, $0) } }) {
         [self] wanted, done in
         do throws(KafkaFailure) {
@@ -51,7 +51,7 @@ extension KafkaHandlers {
   /// No leader takes back what consumers have read, but a restore from a backup does. They notice when their epoch ends before their position.
   func findEpochEnds(_ request: OffsetForLeaderEpochRequest, _ call: KafkaCall) {
     confirmEnd { [self] doubt in
-      let term = cluster(for: call).leaderEpoch
+      let term = cluster(for: call).term
       call.inTurn(request.topics.flatMap { topic in topic.partitions.map { (topic.name, $0) } }) {
         [self] wanted, done in
         do throws(KafkaFailure) {

@@ -1,7 +1,9 @@
 import Authorization
+import Basics
 import CommitLog
 import KafkaProtocol
 import NIOCore
+import Raft
 
 /// Topics as Kafka's tools create, change and delete them.
 extension KafkaHandlers {
@@ -25,11 +27,7 @@ extension KafkaHandlers {
           throw KafkaFailure(
             .invalidReplicationFactor, "the replication factor must be positive, or -1; every member gets a copy")
         }
-        var settings = TopicSettings()
-        for config in topic.configs { try self.set(config.name, config.value, in: &settings) }
-        let partitions =
-          topic.assignments.isEmpty
-          ? topic.partitions == -1 ? self.autoCreator?.partitions ?? 1 : Int(topic.partitions) : topic.assignments.count
+        let (settings, partitions) = (try self.settings(of: topic), self.partitions(of: topic))
         return (
           .create(id: .random(), name: name, partitions: partitions, settings: settings),
           "create topic \(name) with \(partitions) partition\(partitions == 1 ? "" : "s")"
@@ -37,16 +35,33 @@ extension KafkaHandlers {
       },
       completion: { outcomes in
         response.topics.take(outcomes)
-        for place in outcomes.indices where response.topics[place].error == .none {
-          guard let name = try? TopicName(request.topics[place].name),
-            let topic = self.directory.topics.topics?.topic(named: name)
-          else { continue }
-          response.topics[place].id = KafkaID(high: topic.id.high, low: topic.id.low)
-          response.topics[place].partitions = Int32(topic.partitions.count)
-          response.topics[place].replicationFactor = Int16(clamping: self.cluster(for: call).replicas.count)
+        let replicas = self.cluster(for: call).replicas.count
+        for (index, wanted) in request.topics.enumerated() where response.topics[index].error == .none {
+          if !request.onlyChecks, case .topic(let topic)? = self.lookUp(wanted.name) {
+            response.topics[index].id = KafkaID(high: topic.id.high, low: topic.id.low)
+          }
+          response.topics[index].partitions = Int32(clamping: self.partitions(of: wanted))
+          response.topics[index].replicationFactor = Int16(clamping: replicas)
+          response.topics[index].configs = self.configs(of: (try? self.settings(of: wanted)) ?? TopicSettings()).map {
+            config in
+            CreateTopicsRequest.CreatedConfig.with {
+              ($0.entry.name, $0.entry.value, $0.source) = (config.name, config.value, config.source.code)
+            }
+          }
         }
         call.answer(CreateTopicsRequest.self, response)
       })
+  }
+
+  private func settings(of topic: CreateTopicsRequest.Topic) throws(KafkaFailure) -> TopicSettings {
+    var settings = TopicSettings()
+    for config in topic.configs { try set(config.name, config.value, in: &settings) }
+    return settings
+  }
+
+  private func partitions(of topic: CreateTopicsRequest.Topic) -> Int {
+    guard topic.assignments.isEmpty else { return topic.assignments.count }
+    return topic.partitions == -1 ? autoCreator?.partitions ?? 1 : Int(topic.partitions)
   }
 
   func deleteTopics(_ request: DeleteTopicsRequest, _ call: KafkaCall) {
@@ -61,6 +76,10 @@ extension KafkaHandlers {
       change: { wanted throws(KafkaFailure) in
         guard let name = wanted.name ?? self.name(of: wanted.id) else {
           throw KafkaFailure(.unknownTopicID, "no topic has this ID")
+        }
+        // The usual refusal would name the topic.
+        guard wanted.name != nil || self.access.permits(.admin, on: name, call) else {
+          throw KafkaFailure(.topicAuthorizationFailed, "not permitted to delete the topic with this ID")
         }
         let topic = try self.topic(name, call)
         return (.delete(id: topic.id), "delete topic \(topic.name)")
@@ -159,6 +178,8 @@ extension KafkaHandlers {
           )
           let wanted = operation == .append ? present.union(named) : present.subtracting(named)
           try self.set(config.name, wanted.joined(separator: ","), in: &settings)
+        case .some where TopicConfigs.isListWithoutEffect(config.name):
+          try self.set(config.name, config.value, in: &settings)
         default:
           throw KafkaFailure(.invalidConfig, "\(config.name) is not a list, so values cannot be appended or subtracted")
         }
@@ -215,8 +236,7 @@ extension KafkaHandlers {
               ($0.entry.name, $0.entry.value) = (config.name, config.value)
               $0.isReadOnly = wanted.resource.type != ConfigResource.topic
               if Int64(config.value) != nil { $0.type = DescribeConfigsRequest.Config.number }
-              if config.source == .topic { $0.source = DescribeConfigsRequest.Config.ofTopic }
-              if config.source == .cluster { $0.source = DescribeConfigsRequest.Config.ofBroker }
+              $0.source = config.source.code
             }
           }
         } catch { result.refuse(error) }
@@ -229,15 +249,7 @@ extension KafkaHandlers {
   private func configs(
     of resource: ConfigResource, _ call: KafkaCall
   ) throws(KafkaFailure) -> [TopicConfigs.Entry] {
-    let largest = "\(directory.log.batchLimits.maximumBatchBytes - RecordBatch.topicOverheadBytes)"
-    if resource.type == ConfigResource.broker {
-      return [
-        ("auto.create.topics.enable", "\(autoCreator != nil)"),
-        ("default.replication.factor", "\(cluster(for: call).replicas.count)"), ("delete.topic.enable", "true"),
-        ("message.max.bytes", largest), ("num.partitions", "\(autoCreator?.partitions ?? 1)"),
-        ("transaction.max.timeout.ms", "\(TransactionPlanner.timeouts.upperBound)"),
-      ].map { TopicConfigs.Entry(name: $0, value: $1) } + TopicConfigs.all(of: retention)
-    }
+    if resource.type == ConfigResource.broker { return configs(ofBroker: Int32(resource.name), call) }
     guard resource.type == ConfigResource.topic else {
       throw KafkaFailure(.invalidRequest, "only topics and brokers have settings")
     }
@@ -246,7 +258,35 @@ extension KafkaHandlers {
       throw KafkaFailure(.unknownTopicOrPartition, "there is no such topic")
     }
     let settings = if case .topic(let topic) = found { topic.settings } else { TopicSettings() }
-    return TopicConfigs.all(of: settings, in: retention) + [.init(name: "max.message.bytes", value: largest)]
+    return configs(of: settings)
+  }
+
+  private func configs(of settings: TopicSettings) -> [TopicConfigs.Entry] {
+    TopicConfigs.all(of: settings, in: retention) + [.init(name: "max.message.bytes", value: largestBatch), quorum]
+  }
+
+  /// - Parameter id: nil: what all brokers have in common.
+  private func configs(ofBroker id: Int32?, _ call: KafkaCall) -> [TopicConfigs.Entry] {
+    let cluster = cluster(for: call)
+    let common = [
+      ("auto.create.topics.enable", "\(autoCreator != nil)"),
+      ("default.replication.factor", "\(cluster.replicas.count)"), ("delete.topic.enable", "true"),
+      ("message.max.bytes", largestBatch), ("num.partitions", "\(autoCreator?.partitions ?? 1)"),
+      ("transaction.max.timeout.ms", "\(TransactionPlanner.timeouts.upperBound)"),
+    ]
+    var entries = common.map { TopicConfigs.Entry(name: $0, value: $1) } + [quorum] + TopicConfigs.all(of: retention)
+    if let broker = cluster.brokers.first(where: { $0.id == id }) {
+      let listener = "\(listenerName)://\(HostPort(host: broker.host, port: Int(broker.port)))"
+      entries.append(.init(name: "advertised.listeners", value: listener, source: .cluster))
+    }
+    return entries
+  }
+
+  private var largestBatch: String { "\(directory.log.batchLimits.maximumBatchBytes - RecordBatch.topicOverheadBytes)" }
+
+  /// A write needs a quorum of the voters, whatever a topic was given.
+  private var quorum: TopicConfigs.Entry {
+    TopicConfigs.Entry(name: "min.insync.replicas", value: "\(control.nodeStatus.configuration?.quorum ?? 1)")
   }
 
   // MARK: What they share
@@ -274,6 +314,10 @@ extension KafkaHandlers {
       throw KafkaFailure(.unknownTopicOrPartition, "there is no topic \"\(text)\"")
     }
     do throws(TopicRefusal) { return try table.existingTopic(named: name) } catch {
+      var error = error
+      if case .unknownName(_, let nearest?) = error, !access.shows(nearest.rawValue, to: call) {
+        error = .unknownName(name, nearest: nil)
+      }
       throw KafkaFailure(.unknownTopicOrPartition, error.description)
     }
   }
@@ -314,6 +358,16 @@ extension KafkaHandlers {
       if case .failure(let failure) = outcome { refusal = failure.message }
       self.administration.note(deed, of: call.caller, at: call.address, refusal: refusal)
       done(outcome)
+    }
+  }
+}
+
+extension TopicConfigs.Entry.Source {
+  fileprivate var code: Int8 {
+    switch self {
+    case .topic: DescribeConfigsRequest.Config.ofTopic
+    case .cluster: DescribeConfigsRequest.Config.ofBroker
+    case .byDefault: DescribeConfigsRequest.Config.byDefault
     }
   }
 }

@@ -29,6 +29,9 @@ final class KafkaHandlers: Sendable {
   let access: KafkaAccess
   let limiter: UsageLimiter?
   let groups: NIOLoopBound<GroupCoordinator>
+  let leaderWatch: NIOLoopBound<LeaderWatch>
+  let forwarder: KafkaForwarder
+  let diskUsage: NIOLoopBound<DiskUsage>
   /// nil: a topic that a client names first is an error.
   let autoCreator: TopicAutoCreator?
   let maximumRequestBytes: Int
@@ -61,6 +64,10 @@ final class KafkaHandlers: Sendable {
     groups = NIOLoopBound(
       GroupCoordinator(topics: replica, control: replica, limiter: limiter, logger: logger),
       eventLoop: replica.eventLoop)
+    leaderWatch = NIOLoopBound(
+      LeaderWatch(replica, electionTimeout: TimeAmount(configuration.electionTimeout)), eventLoop: replica.eventLoop)
+    forwarder = KafkaForwarder(security: configuration.clientSecurity, eventLoop: replica.eventLoop, logger: logger)
+    diskUsage = NIOLoopBound(DiskUsage(replica), eventLoop: replica.eventLoop)
     autoCreator = settings.partitionsOfNewTopics.map {
       TopicAutoCreator(
         partitions: $0, replica: replica, limiter: limiter, security: configuration.clientSecurity, logger: logger)
@@ -90,19 +97,30 @@ final class KafkaHandlers: Sendable {
     }
     try admit(api, call.session)
     if api == .produce || api == .fetch { follow(call, api) }
+    do throws(MalformedFields) { try route(api, call, body) } catch { throw Self.refusal(error, of: api, header) }
+  }
+
+  /// For a request that may have waited, so that there is nobody to throw to.
+  func dispatchOrClose(_ api: KafkaAPI, _ call: KafkaCall, _ body: ByteBuffer) {
     do throws(MalformedFields) { try dispatch(api, call, body) } catch {
-      throw Refusal(reason: "\(api.name) is malformed: \(error)\(Self.client(header))", label: "malformed")
+      let refusal = Self.refusal(error, of: api, call.header)
+      report(refusal.reason, refusal.label, call.address)
+      call.finish(.init(closes: true))
     }
   }
 
-  private func dispatch(_ api: KafkaAPI, _ call: KafkaCall, _ body: ByteBuffer) throws(MalformedFields) {
+  private static func refusal(_ error: MalformedFields, of api: KafkaAPI, _ header: RequestHeader) -> Refusal {
+    Refusal(reason: "\(api.name) is malformed: \(error)\(client(header))", label: "malformed")
+  }
+
+  func dispatch(_ api: KafkaAPI, _ call: KafkaCall, _ body: ByteBuffer) throws(MalformedFields) {
     func serve<Request: KafkaRequest>(_ handler: (Request, KafkaCall) -> Void) throws(MalformedFields) {
       precondition(Request.api == api, "\(api.name) went to the handler of \(Request.api.name)")
       let request = try Request(decoding: body, version: call.header.version)
       if !dropIfLate(request, call) { handler(request, call) }
     }
     switch api {
-    case .apiVersions: call.answer(ApiVersionsRequest.self, .all)
+    case .apiVersions: listVersions(try? ApiVersionsRequest(decoding: body, version: call.header.version), call)
     case .saslHandshake: try serve(beginLogin)
     case .saslAuthenticate: try serve(authenticate)
     case .metadata: try serve(describeTopics)
@@ -129,6 +147,11 @@ final class KafkaHandlers: Sendable {
     case .describeConfigs: try serve(describeConfigs)
     case .alterConfigs: try serve(replaceConfigs)
     case .incrementalAlterConfigs: try serve(alterConfigs)
+    case .alterPartitionReassignments: try serve(alterReassignments)
+    case .listPartitionReassignments: try serve(listReassignments)
+    case .electLeaders: try serve(electLeaders)
+    case .describeLogDirs: try serve(describeLogDirs)
+    case .describeQuorum: try serve(describeQuorum)
     case .initProducerID: try serve(initProducer)
     case .addPartitionsToTxn: try serve(addPartitions)
     case .addOffsetsToTxn: try serve(addOffsets)
@@ -270,10 +293,12 @@ struct KafkaAccess: Sendable {
 
   /// Whether the caller is to know that there is such a topic. Without a line in the server's log when not.
   func shows(_ topic: String, to call: KafkaCall) -> Bool {
-    guard let control else { return true }
-    return [RequestKind.consume, .produce, .admin].contains {
-      control.permits($0, on: Object(topic: topic), to: call.caller?.identity)
-    }
+    [RequestKind.consume, .produce, .admin].contains { allows($0, on: topic, call) }
+  }
+
+  /// As ``permits(_:on:_:)``, for what the caller has not tried to do: nothing is counted or logged.
+  func allows(_ kind: RequestKind, on name: String, _ call: KafkaCall) -> Bool {
+    control?.permits(kind, on: Object(topic: name), to: call.caller?.identity) ?? true
   }
 }
 

@@ -44,6 +44,12 @@ struct KafkaListener: Service {
     let sweep = eventLoop.scheduleRepeatedTask(initialDelay: Self.sweepInterval, delay: Self.sweepInterval) { _ in
       connections.value.closeOverdue(at: .now())
     }
+    let interval = try await eventLoop.submit { [handlers] in handlers.leaderWatch.value.checkInterval }.get()
+    let watch = eventLoop.scheduleRepeatedTask(initialDelay: interval, delay: interval) { [handlers] _ in
+      if handlers.leaderWatch.value.check() { connections.value.sendAway() }
+    }
+    // Only after the drain, which waits for requests that are held during an election.
+    defer { watch.cancel() }
     try? await gracefulShutdown()
     sweep.cancel()
     for listener in listeners { try? await listener.close() }
@@ -144,6 +150,14 @@ final class KafkaConnections {
   }
 
   func closeOverdue(at now: NIODeadline) { for (connection, _) in open.values { connection.closeIfOverdue(at: now) } }
+
+  /// Also the clients that are idle or wait for records, which would not ask in time.
+  func sendAway() {
+    for (connection, channel) in open.values {
+      handlers.reportSendingAway(channel.remoteAddress)
+      connection.drain()
+    }
+  }
 
   /// Succeeds when all requests that had begun are answered, or the time is over, and no connection is left.
   func drain(within time: TimeAmount, _ eventLoop: any EventLoop) -> EventLoopFuture<Void> {

@@ -30,6 +30,34 @@ import Testing
     #expect(KafkaCluster(status(at: 0, leader: nil), addresses: [:]).leader == nil)
   }
 
+  @Test func `An epoch is never shown without its leader`() {
+    let electing = KafkaCluster(status(at: 1, leader: nil), addresses: [:], usualPort: 9092)
+    let unlocated = KafkaCluster(status(at: 1), addresses: ["log-1": HostPort(host: "h", port: 1)])
+    for cluster in [electing, unlocated] { #expect(cluster.leader == nil && cluster.leaderEpoch == -1) }
+  }
+
+  @Test(arguments: [
+    ("fbff0000000000000000000000000001", "-_8AAAAAAAAAAAAAAAAAAQ"),
+    ("fbff0000-0000-0000-0000-000000000001", "-_8AAAAAAAAAAAAAAAAAAQ"),
+    ("MkU3OEVBNTcwNTJENDM2Qk", "MkU3OEVBNTcwNTJENDM2Qk"), ("abc", "ungWv48Bz-pBQUDeXa4iIw"),
+  ])
+  func `A cluster's ID has the form of Kafka's`(id: String, expected: String) {
+    #expect(ClusterID.forKafka(id) == expected)
+  }
+
+  @Test func `The quorum has voters and observers, and how far each is`() {
+    let members = Raft.Configuration(
+      clusterID: "c",
+      members: zip(Self.peers, [Member.Role.voter, .voter, .learner]).map { Member(peer: $0, address: "h:1", role: $1) }
+    )
+    let status = NodeStatus.make(
+      Self.peers[1], address: "h:1", configuration: members, leader: Self.peers[1], lags: ["log-2": 2])
+    let (quorum, last) = (KafkaCluster(status, addresses: [:]).quorum(status), Int64(FakeCluster.lastIndex))
+    #expect(quorum.leader == 1 && quorum.leaderEpoch == 3 && quorum.highWatermark == last)
+    #expect(quorum.voters.map(\.id) == [0, 1] && quorum.voters.map(\.endOffset) == [last, last])
+    #expect(quorum.observers.map(\.id) == [2] && quorum.observers.map(\.endOffset) == [last - 2])
+  }
+
   @Test func `No address is guessed that another member has`() {
     let members = Raft.Configuration(
       clusterID: "c",
@@ -43,6 +71,7 @@ import Testing
   @Test func `A member that is down stays a broker, and is not in sync`() {
     let cluster = KafkaCluster(status(at: 1), addresses: [:], usualPort: 9092, failed: ["log-2"])
     #expect(cluster.brokers.map(\.id) == [0, 1, 2] && cluster.alive == [0, 1])
+    #expect(cluster.liveBrokers.map(\.id) == [0, 1])
   }
 
   @Test func `Members whose names end alike have different numbers`() {

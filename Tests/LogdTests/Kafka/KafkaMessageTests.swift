@@ -113,6 +113,28 @@ import Testing
     try check(InitProducerIDRequest(), InitProducerIDRequest.Response())
   }
 
+  @Test func `The messages about replicas, the quorum and features are read as they are written`() throws {
+    let named = [TopicPartitions<Number<Int32>>(name: "orders", partitions: [0, 2])]
+    let outcomes = [TopicPartitions(name: "orders", partitions: [ExplainedPartition.with { $0.message = "why" }])]
+    let moves: [AlterPartitionReassignmentsRequest.Partition] = [.init(), .with { $0.replicas = [1, 2] }]
+    try check(
+      AlterPartitionReassignmentsRequest.with { $0.topics = [.init(name: "orders", partitions: moves)] },
+      .with { $0.topics = outcomes })
+    try check(ListPartitionReassignmentsRequest.with { $0.topics = named }, .init())
+    try check(ElectLeadersRequest.with { $0.topics = named }, .with { $0.topics = outcomes })
+
+    var directory = DescribeLogDirsRequest.LogDirectory()
+    directory.topics = [.init(name: "orders", partitions: [.init()])]
+    try check(DescribeLogDirsRequest.with { $0.topics = named }, .with { $0.directories = [directory] })
+
+    var (state, quorum) = (DescribeQuorumRequest.PartitionResult(), DescribeQuorumRequest.Response())
+    (state.voters, state.observers) = ([.init()], [.init()])
+    quorum.topics = [.init(name: DescribeQuorumRequest.topic, partitions: [state])]
+    quorum.nodes = [.with { $0.listeners = [.init()] }]
+    try check(DescribeQuorumRequest.with { $0.topics = [.init(name: "t", partitions: [.init()])] }, quorum)
+    try check(ApiVersionsRequest(), .all)
+  }
+
   @Test func `A list that claims more than there is takes no memory`() {
     // Metadata 1 for 2 billion topics.
     #expect(throws: MalformedFields.self) { try MetadataRequest(decoding: Self.hex("7fffffff"), version: 1) }

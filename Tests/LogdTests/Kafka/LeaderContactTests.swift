@@ -1,0 +1,19 @@
+import NIOCore
+import Testing
+
+@testable import Logd
+
+@Suite struct LeaderContactTests {
+  private func contact(_ milliseconds: Int64?, knowsMembers: Bool = true) -> LeaderContact {
+    LeaderContact(
+      leaderless: milliseconds.map { .milliseconds($0) }, knowsMembers: knowsMembers, electionTimeout: .seconds(1))
+  }
+
+  @Test func `Clients stay through an election, and are sent away after an election timeout`() {
+    #expect([nil, 0, 999, 1000].map { contact($0) } == [.led, .electing, .electing, .lost])
+  }
+
+  @Test func `A node that is in no cluster sends them away at once`() {
+    #expect(contact(0, knowsMembers: false) == .lost && contact(nil, knowsMembers: false) == .lost)
+  }
+}
