@@ -99,7 +99,7 @@ struct RPCService: Service {
       logger: logger)
     let groupService = GroupService(
       replica: replica, coordinator: kafka.groups, access: access, addresses: addresses, logger: logger)
-    return service.methods + admin.methods + groupService.methods + files.methods
+    return service.methods + admin.methods + groupService.methods + files.methods + [kafka.forwardingMethod]
   }
 
   private func listen() async throws -> Listener {
