@@ -9,7 +9,8 @@ extension KafkaHandlers {
 
   func findCoordinators(_ request: FindCoordinatorRequest, _ call: KafkaCall) {
     let cluster = cluster(for: call)
-    let leader = cluster.brokers.first { $0.id == cluster.leader }
+    // Not COORDINATOR_NOT_AVAILABLE: librdkafka retries that twice, and then waits for a broker's state to change.
+    guard let leader = cluster.brokers.first(where: { $0.id == cluster.leader }) else { return sendAway(call) }
     var response = FindCoordinatorRequest.Response()
     response.coordinators = request.keys.map { key in
       var coordinator = FindCoordinatorRequest.Coordinator()
@@ -23,10 +24,6 @@ extension KafkaHandlers {
       if directory.topics.topics != nil, directory.topics.clusterVersion < .topics {
         (coordinator.error, coordinator.message) = (.coordinatorNotAvailable, ProduceError.noTopics.description)
         report(ProduceError.noTopics.description, "version", call.address)
-        return coordinator
-      }
-      guard let leader else {
-        (coordinator.error, coordinator.message) = (.coordinatorNotAvailable, "no leader is known")
         return coordinator
       }
       (coordinator.broker, coordinator.host, coordinator.port) = (leader.id, leader.host, leader.port)
@@ -233,6 +230,7 @@ extension KafkaHandlers {
         var result = DescribeGroupsRequest.Group()
         result.name = name.value
         result.error = !access.permits(.consume, on: name.value, call) ? .groupAuthorizationFailed : error
+        if request.includesOperations, result.error == .none { result.operations = .onGroup }
         guard result.error == .none, let group = coordinator.group(named: name.value) else {
           result.state = result.error == .none ? "Dead" : ""
           return result
