@@ -65,6 +65,9 @@ class Programs(unittest.TestCase):
     def test_java(self):
         java_clients(unique())
 
+    def test_java_tools(self):
+        run(*java(SOURCES / "Tools.java", BROKERS, unique()))
+
     def test_old_kafka_python(self):
         old_client(unique())
 

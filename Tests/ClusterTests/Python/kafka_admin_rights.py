@@ -1,0 +1,67 @@
+"""Kafka's tools at a follower of a cluster with TLS. The rules let ann administer and consume "mine", and administer "secrets-a"."""
+
+import os
+import pathlib
+import ssl
+import unittest
+
+import grpc
+
+import kafka_admin
+from kafka_admin import SET, alter, create, described
+from kafka_support import HOSTS
+from kafka_wire import Connection
+
+FOLDER = pathlib.Path(os.environ["CERTIFICATES"])
+LEADER, FOLLOWER = HOSTS
+
+
+def connect(user):
+    context = ssl.create_default_context(cafile=FOLDER / "ca.pem")
+    context.load_cert_chain(FOLDER / f"{user}.pem", FOLDER / f"{user}-key.pem")
+    connection = Connection(FOLLOWER)
+    connection.file.close()
+    connection.socket = context.wrap_socket(connection.socket, server_hostname=FOLLOWER)
+    connection.file = connection.socket.makefile("rb")
+    return connection
+
+
+class Rights(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.ann, cls.admin = connect("ann"), connect("admin")
+        cls.foreign = create(cls.admin, "secrets-b")
+        assert (cls.foreign.error_code, create(cls.ann, "mine").error_code) == (0, 0)
+
+    def test_the_leader_applies_the_rules_to_the_client(self):
+        change = ("retention.ms", SET, "5000")
+        self.assertEqual([alter(self.ann, topic, change).error_code for topic in ("mine", "secrets-b")], [0, 29])
+        self.assertEqual([described(self.admin, topic)["retention.ms"] for topic in ("mine", "secrets-b")], ["5000", "-1"])
+
+    def test_only_members_forward(self):
+        for user in ("ann", "admin"):
+            credentials = grpc.ssl_channel_credentials(*((FOLDER / name).read_bytes() for name in ("ca.pem", f"{user}-key.pem", f"{user}.pem")))
+            with grpc.secure_channel(f"{LEADER}:8400", credentials) as channel:
+                self.assertRaisesRegex(grpc.RpcError, "only members forward", channel.unary_unary("/proglog.admin.v1.Topics/ForwardKafkaRequest"), b"")
+
+    def test_no_answer_names_a_foreign_topic(self):
+        by_id = self.ann.ask("DeleteTopics", 6, name=None, topic_id=self.foreign.topic_id).responses[0]
+        misspelled = self.ann.ask("DeleteTopics", 6, name="secrets-a").responses[0]
+        self.assertEqual((by_id.error_code, misspelled.error_code), (29, 3))
+        self.assertNotIn("secrets-b", repr([by_id, misspelled]))
+        self.assertIn("secrets-b", self.admin.ask("DeleteTopics", 6, name="secrets-a").responses[0].error_message)
+        directory = self.ann.ask("DescribeLogDirs", 4, topics=None).results[0]
+        self.assertEqual(([topic.name for topic in directory.topics], directory.total_bytes), (["mine"], -1))
+
+    def test_moving_and_electing_need_admin(self):
+        moved = self.ann.ask("AlterPartitionReassignments", 0, name="secrets-b", replicas=[1]).responses[0].partitions[0]
+        elected = self.ann.ask("ElectLeaders", 2, topic="secrets-b", partitions=[0]).replica_election_results[0].partition_result[0]
+        self.assertEqual((moved.error_code, elected.error_code), (29, 29))
+
+    def test_authorized_operations_follow_the_rules(self):
+        found = self.ann.ask("Metadata", 12, name="mine", include_topic_authorized_operations=True).topics[0].authorized_operations
+        self.assertEqual(found & {kafka_admin.READ, kafka_admin.WRITE, kafka_admin.ALTER}, {kafka_admin.READ, kafka_admin.ALTER})
+
+
+if __name__ == "__main__":
+    unittest.main()
