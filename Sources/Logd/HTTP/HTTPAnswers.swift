@@ -99,11 +99,11 @@ struct HTTPAnswers: Sendable {
     } catch TopicProduceError.log(let error) {
       return failure(error, request)
     } catch TopicProduceError.lookup(let error) {
-      return failure(status(of: error), error.description)
+      return await failure(error, context)
     } catch let error as TopicProduceError {
       return failure(.badRequest, error.description)
     } catch let error as TopicLookupError {
-      return failure(status(of: error), error.description)
+      return await failure(error, context)
     } catch let error as EndUnconfirmed {
       return failure(.serviceUnavailable, error.description)
     } catch let error as UsageRefusal {
@@ -120,6 +120,11 @@ struct HTTPAnswers: Sendable {
   private func failure(_ error: ProduceError, _ request: Request) -> Response {
     let error = error.addressed(by: addresses, for: request.head.authority)
     return failure(status(of: error), error.description, leader: error.leader)
+  }
+
+  private func failure(_ error: TopicLookupError, _ context: APIRequestContext) async -> Response {
+    let identity = await access?.identity(at: context.channel)
+    return failure(status(of: error), error.shown(to: identity, by: access).description)
   }
 
   private func status(of error: TopicLookupError) -> HTTPResponse.Status {

@@ -314,11 +314,8 @@ extension KafkaHandlers {
       throw KafkaFailure(.unknownTopicOrPartition, "there is no topic \"\(text)\"")
     }
     do throws(TopicRefusal) { return try table.existingTopic(named: name) } catch {
-      var error = error
-      if case .unknownName(_, let nearest?) = error, !access.shows(nearest.rawValue, to: call) {
-        error = .unknownName(name, nearest: nil)
-      }
-      throw KafkaFailure(.unknownTopicOrPartition, error.description)
+      throw KafkaFailure(
+        .unknownTopicOrPartition, error.shown(to: call.caller?.identity, by: access.control).description)
     }
   }
 

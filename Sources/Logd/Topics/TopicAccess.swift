@@ -22,6 +22,11 @@ struct TopicAccess: Sendable {
     return control.permits(kind, on: Object(topic: topic), to: identity) ? nil : refusal(of: kind, on: topic, to: call)
   }
 
+  /// What the caller is told of a topic or partition that was not found.
+  func status(of error: TopicLookupError, for call: RPCCall) -> RPCStatus {
+    RPCStatus(error.shown(to: (call.peer.identity as? Caller)?.identity, by: control))
+  }
+
   /// Without a line in the server's log when not: for what is left out of a list.
   func permits(_ kinds: [RequestKind], on topic: String, to call: RPCCall) -> Bool {
     guard let control else { return true }

@@ -57,7 +57,7 @@ struct TopicAdminService: Sendable {
         {
           throw refusal
         }
-        response.topics.append(Proglog_Admin_V1_Topic(try topic(named: name, in: table), in: topics))
+        response.topics.append(Proglog_Admin_V1_Topic(try topic(named: name, in: table, for: call), in: topics))
       }
       return response
     }
@@ -74,9 +74,10 @@ struct TopicAdminService: Sendable {
     return table
   }
 
-  private func topic(named name: String, in table: TopicTable) throws(RPCStatus) -> Topic {
+  private func topic(named name: String, in table: TopicTable, for call: RPCCall) throws(RPCStatus) -> Topic {
     let parsed = try TopicName(field: name)
-    do throws(TopicRefusal) { return try table.existingTopic(named: parsed) } catch {
+    do throws(TopicRefusal) { return try table.existingTopic(named: parsed) } catch let refusal {
+      let error = refusal.shown(to: (call.peer.identity as? Caller)?.identity, by: access.control)
       guard topics.clusterVersion >= .topics else {
         var status = RPCStatus(error)
         status.message += "; \(TopicLookupError.unsupported(topics.clusterVersion))"
@@ -100,7 +101,7 @@ struct TopicAdminService: Sendable {
     let deed = "create topic \(name) with \(partitions) partition\(partitions == 1 ? "" : "s")"
     carryOut(change, deed, call) { () throws(RPCStatus) in
       var response = Proglog_Admin_V1_CreateTopicResponse()
-      response.topic = try message(for: name)
+      response.topic = try message(for: name, to: call)
       return response
     }
   }
@@ -108,7 +109,7 @@ struct TopicAdminService: Sendable {
   @Sendable private func alter(_ request: Proglog_Admin_V1_AlterTopicRequest, _ call: RPCCall) throws(RPCStatus) {
     let name = try TopicName(field: request.name)
     try authorize(name, call)
-    let topic = try topic(named: request.name, in: try table())
+    let topic = try topic(named: request.name, in: try table(), for: call)
     // What the request leaves out stays as it is.
     let present = Proglog_Admin_V1_Topic(topics.latestTopics?.topic(topic.id) ?? topic, in: topics)
     let settings = try TopicSettings(
@@ -119,7 +120,7 @@ struct TopicAdminService: Sendable {
       settings: request.hasSettings || request.hasCleanup || request.hasOwner ? settings : nil)
     carryOut(change, "change topic \(name)", call) { () throws(RPCStatus) in
       var response = Proglog_Admin_V1_AlterTopicResponse()
-      response.topic = try message(for: name)
+      response.topic = try message(for: name, to: call)
       return response
     }
   }
@@ -150,9 +151,9 @@ struct TopicAdminService: Sendable {
     if let refusal = access.refusal(of: .admin, on: name.rawValue, to: call) { throw refusal }
   }
 
-  private func message(for name: TopicName) throws(RPCStatus) -> Proglog_Admin_V1_Topic {
+  private func message(for name: TopicName, to call: RPCCall) throws(RPCStatus) -> Proglog_Admin_V1_Topic {
     let table = try table()
-    return Proglog_Admin_V1_Topic(try topic(named: name.rawValue, in: table), in: topics)
+    return Proglog_Admin_V1_Topic(try topic(named: name.rawValue, in: table, for: call), in: topics)
   }
 
   private func carryOut(

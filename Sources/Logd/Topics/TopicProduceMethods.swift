@@ -40,7 +40,7 @@ final class TopicProduceMethods: ProduceMethods {
   ) {
     let user = request.producer == nil ? nil : (call.peer.identity as? Caller)?.identity.subject.text
     directory.append(request, by: user, trace: trace, handedOver: handedOver) { result in
-      completion(result.mapError { ProduceRefusal($0, self.addresses, for: call) })
+      completion(result.mapError { ProduceRefusal($0, self.access, self.addresses, for: call) })
     }
   }
 
@@ -60,9 +60,9 @@ final class TopicProduceMethods: ProduceMethods {
 }
 
 extension ProduceRefusal {
-  fileprivate init(_ error: TopicProduceError, _ addresses: ClientAddresses, for call: RPCCall) {
+  fileprivate init(_ error: TopicProduceError, _ access: TopicAccess, _ addresses: ClientAddresses, for call: RPCCall) {
     switch error {
-    case .lookup(let error): self.init(status: RPCStatus(error))
+    case .lookup(let error): self.init(status: access.status(of: error, for: call))
     case .valuesOnly:
       self.init(
         status: RPCStatus(.invalidArgument, error.description, details: [RPCStatus.errorInfo("VALUES_ONLY")]))

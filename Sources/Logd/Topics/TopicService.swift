@@ -54,7 +54,7 @@ struct TopicService: Sendable {
       do throws(TopicLookupError) {
         next(try directory.reader(of: partition, in: try found.get()))
       } catch {
-        call.finish(RPCStatus(error))
+        call.finish(access.status(of: error, for: call))
       }
     }
   }

@@ -1,9 +1,11 @@
-"""Kafka's tools at a follower of a cluster with TLS. The rules let ann administer and consume "mine", and administer "secrets-a"."""
+"""Kafka's tools at a follower of a cluster with TLS. The rules let ann administer and consume "mine", and likewise "secrets-a"."""
 
 import os
 import pathlib
 import ssl
 import unittest
+import urllib.error
+import urllib.request
 
 import grpc
 
@@ -52,6 +54,24 @@ class Rights(unittest.TestCase):
         self.assertIn("secrets-b", self.admin.ask("DeleteTopics", 6, name="secrets-a").responses[0].error_message)
         directory = self.ann.ask("DescribeLogDirs", 4, topics=None).results[0]
         self.assertEqual(([topic.name for topic in directory.topics], directory.total_bytes), (["mine"], -1))
+
+    def test_grpc_and_http_suggest_no_foreign_topic(self):
+        # Field 1 of each request is the topic's name.
+        request = b"\x0a\x09secrets-a"
+        for user in ("ann", "admin"):
+            ca, key, certificate = (FOLDER / name for name in ("ca.pem", f"{user}-key.pem", f"{user}.pem"))
+            answers = []
+            with grpc.secure_channel(f"{LEADER}:8400", grpc.ssl_channel_credentials(ca.read_bytes(), key.read_bytes(), certificate.read_bytes())) as channel:
+                for method in ("proglog.admin.v1.Topics/ListTopics", "proglog.admin.v1.Topics/AlterTopic", "log.v2.Log/FindOffset"):
+                    with self.assertRaisesRegex(grpc.RpcError, "there is no topic") as refused:
+                        channel.unary_unary(f"/{method}")(request)
+                    answers.append(refused.exception.details())
+            context = ssl.create_default_context(cafile=ca)
+            context.load_cert_chain(certificate, key)
+            with self.assertRaisesRegex(urllib.error.HTTPError, "404") as refused:
+                urllib.request.urlopen(f"https://{LEADER}:8080/topics/secrets-a?offset=0", context=context)
+            answers.append(refused.exception.read().decode())
+            self.assertEqual(["secrets-b" in answer for answer in answers], [user == "admin"] * 4, answers)
 
     def test_moving_and_electing_need_admin(self):
         moved = self.ann.ask("AlterPartitionReassignments", 0, name="secrets-b", replicas=[1]).responses[0].partitions[0]

@@ -57,7 +57,7 @@ extension ReplicationTests {
 
     @Test func `A forwarded request has the rights of its client`() async throws {
       let security = try await ClusterSecurity()
-      try "p, ann, mine, admin\np, ann, mine, consume\np, ann, secrets-a, admin\n"
+      try "p, ann, mine, admin\np, ann, mine, consume\np, ann, secrets-a, admin\np, ann, secrets-a, consume\n"
         .write(toFile: security.policyFile, atomically: true, encoding: .utf8)
       _ = try await security.authority.issueAdmin("admin")
       _ = try await security.authority.issueClient("ann")
