@@ -82,7 +82,7 @@ struct ColdReadBenchmark: Benchmark {
       try survey.update(log, log.derivedState, end: log.flushedEnd, now: .now)
       let verdict = log.derivedState.manifest.pending?.verdict(on: [keeper.report], quorum: 1, waitsForAll: false)
       let entries =
-        verdict.map { [.mergeChange($0, timestamp: .now)] } ?? MergePlanner(survey, limits, now: .now).entries
+        verdict.map { [.mergeChange($0, timestamp: .now)] } ?? MergePlanner(survey, limits, now: .now).plan.entries
       guard !entries.isEmpty, verdict != .abandon else { return }
       try append(entries, to: log)
     }

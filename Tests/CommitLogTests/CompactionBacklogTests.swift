@@ -51,7 +51,7 @@ import Testing
         continue
       }
       try survey.update(log, log.derivedState, end: log.flushedEnd, now: Self.time)
-      let entries = MergePlanner(survey, limits, now: Self.time).entries
+      let entries = MergePlanner(survey, limits, now: Self.time).plan.entries
       if entries.isEmpty { return (read / (segments * Self.segmentBytes), log.derivedState.manifest.files) }
       try commit(entries)
     }

@@ -48,7 +48,7 @@ import Testing
   ) throws -> String {
     var limits = Self.limits
     change(&limits)
-    return MergePlanner(try survey(topics), limits, now: time(4.5)).entries.map { entry in
+    return MergePlanner(try survey(topics), limits, now: time(4.5)).plan.entries.map { entry in
       if case .moveStarts(_, let index, let starts)? = entry.topicChange {
         return
           "starts \(starts.sorted { $0.key < $1.key }.map { "t\($0):\($1)" }.joined(separator: " ")), needed \(index)"
@@ -114,14 +114,40 @@ import Testing
 
   @Test func `Planning pauses until records reach an age, but not while a merge waits for space`() throws {
     let aging = try survey([(TopicSettings(retentionMilliseconds: 5 * Self.day), 900)])
-    let pause = try #require(MergePlanner(aging, Self.limits, now: time(5.39)).pause)
+    let pause = try #require(MergePlanner(aging, Self.limits, now: time(5.39)).plan.pause)
     var limits = Self.limits
     limits.roomBytes = 0
     #expect([5.38, 5.395, 5.401].map { pause.holds(under: limits, now: time($0)) } == [false, true, false])
-    let waiting = MergePlanner(try survey([(Self.compacted(), 900)]), limits, now: time(4.5))
+    let waiting = MergePlanner(try survey([(Self.compacted(), 900)]), limits, now: time(4.5)).plan
     #expect(waiting.entries.isEmpty && waiting.pause == nil)
     limits.pressure = .short
     #expect(!pause.holds(under: limits, now: time(5.395)))
+  }
+
+  @Test func `A hold proposes nothing`() throws {
+    for settings in [Self.brief, Self.compacted { $0.maximumLagMilliseconds = 1 }] {
+      #expect(try plan([(settings, 900)]) != "")
+      #expect(try plan([(settings, 900)]) { $0.isHeld = true } == "")
+    }
+  }
+
+  @Test func `A sweep merges as far as removed records go, and writes nothing else`() throws {
+    func sweep(
+      _ topics: [(TopicSettings, UInt64)], _ change: (inout Erasure.Target) -> Void = { _ in }
+    ) throws -> String {
+      var target = Erasure.Target(index: LogIndex(51), topics: try survey(topics).state.topics)
+      change(&target)
+      return try plan(topics) { ($0.erasure, $0.wantedFrom) = (target, LogIndex(31)) }
+    }
+    let aging = TopicSettings(retentionMilliseconds: 3 * Self.day)
+    #expect(try sweep([(Self.forever, 900)]) == "")
+    #expect(try sweep([(aging, 900)]) == "starts t1:20, needed 21")
+    #expect(try sweep([(Self.forever, 900), (aging, 1)]) == "starts t2:20, needed 1; merge 1..<21")
+    #expect(try sweep([(Self.forever, 900), (aging, 1)]) { $0.index = LogIndex(11) }.hasSuffix("merge 1..<11"))
+    #expect(try sweep([(Self.forever, 900)]) { $0.forcedBefore = LogIndex(15) } == "merge 1..<21")
+    let compacted = [(Self.compacted(), UInt64(1)), (Self.forever, 900)]
+    #expect(try sweep(compacted) == "endSegment; merge 1..<31, compact t1 before 40")
+    #expect(try sweep(compacted) { $0.waitsForReaders = false } == "endSegment; merge 1..<41, compact t1 before 40")
   }
 
   @Test func `Many topics are sorted though nothing goes`() throws {

@@ -24,6 +24,12 @@ extension Log {
     (try? view().segments.dropFirst().first).map { $0.base.nextIndex <= end } ?? false
   }
 
+  /// The entries of the oldest segment, as far as they are flushed.
+  package var firstSegment: Range<LogIndex>? {
+    guard let view = try? view() else { return nil }
+    return view.segments[0].base.nextIndex..<(view.segments.dropFirst().first?.base ?? view.flushed).nextIndex
+  }
+
   /// Runs `body` again if a merge has replaced files under it.
   func withCatalog<Result>(_ body: (MergedCatalog) throws(LogError) -> Result) throws(LogError) -> Result {
     while true {

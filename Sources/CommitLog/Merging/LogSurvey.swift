@@ -6,6 +6,8 @@ package struct LogSurvey: Sendable {
     var times: ClosedRange<Timestamp>
     /// In the order of their partitions.
     var shares: [Share]
+    /// A topic was deleted within it. Its records here, if any, are in no share.
+    var hasDeletedTopic = false
 
     var recordBytes: UInt64 { shares.reduce(0) { $0 + UInt64($1.bytes) } }
 
@@ -44,6 +46,8 @@ package struct LogSurvey: Sendable {
   /// Whether the entry comes before the segment that is being written.
   package func isSealed(_ index: LogIndex) -> Bool { segments.last.map { index < $0.entries.lowerBound } ?? false }
 
+  func source(ofSegment place: Int) -> PartitionHistory.Source { place == segments.count - 1 ? .tail : .segment(place) }
+
   /// Brings the survey up to date. Checkpoints are read only for segments that it did not know as sealed.
   ///
   /// - Parameter end: behind the last entry that `committed` knows of.
@@ -56,7 +60,7 @@ package struct LogSurvey: Sendable {
     if !isWhole { isWhole = try log.checkpoint(of: all[0]).topics.isUnused }
     guard summaries.map(\.start).starts(with: all.map(\.base)), isWhole
     else { throw .elsewhere(why: "its segments do not begin with entry \(needed)") }
-    let known = Dictionary(segments.dropLast().map { ($0.entries, $0.shares) }) { $1 }
+    let known = Dictionary(segments.dropLast().map { ($0.entries, $0) }) { $1 }
     var found: [Segment] = []
     for (place, segment) in all.enumerated() where segment.base.nextIndex <= end.nextIndex {
       let next = all.dropFirst(place + 1).first.flatMap { $0.base.nextIndex <= end.nextIndex ? $0 : nil }
@@ -67,7 +71,9 @@ package struct LogSurvey: Sendable {
       let before = segment.header.maximumAppendTime
       let first = max(try segment.firstAppendTime() ?? last, before <= last ? before : Timestamp(microseconds: .min))
       var summary = Segment(
-        entries: entries, bytes: summaries[place].bytes, times: min(first, last)...last, shares: known[entries] ?? [])
+        entries: entries, bytes: summaries[place].bytes, times: min(first, last)...last,
+        shares: known[entries]?.shares ?? [],
+        hasDeletedTopic: known[entries]?.hasDeletedTopic ?? false)
       if known[entries] == nil {
         summary.addShares(
           from: try log.checkpoint(of: segment), to: try next.map(log.checkpoint) ?? committed,
@@ -96,6 +102,8 @@ extension LogSurvey.Segment {
         partition.number, (earlier?.nextOffset ?? Offset(0))..<partition.nextOffset,
         partition.bytes &- (earlier?.bytes ?? 0))
     }
+    let created = Int(after.topics.nextNumber.rawValue) - Int(before.topics.nextNumber.rawValue)
+    hasDeletedTopic = after.topics.partitions.count < before.topics.partitions.count + created
     // Without the spare capacity that appending has left.
     shares = shares.map(\.self)
   }

@@ -11,10 +11,23 @@ package struct MergePlanner {
     package var wantedFrom = LogIndex(.max)
     /// A table of these takes 48 MiB.
     package var maximumKeys: UInt32 = 1_500_000
+    /// Nothing is proposed during a ``RetentionHold``.
+    package var isHeld = false
+    package var erasure: Erasure.Target?
 
     package init(retention: RetentionPolicy, segmentBytes: UInt64) {
       (self.retention, self.segmentBytes) = (retention, segmentBytes)
     }
+  }
+
+  package struct Plan: Sendable {
+    /// To be proposed, in order.
+    package var entries: [RecordBatch] = []
+    /// nil: there is something to do, or would be with more space. Planning takes time for each partition in each segment, which an
+    /// idle cluster should not spend.
+    package var pause: Pause?
+    /// Of the segments and files that the erasure has yet to replace; 0: none.
+    package var unerasedBytes: UInt64 = 0
   }
 
   /// A time in which planning again would find nothing to do, unless the log changes.
@@ -56,6 +69,10 @@ package struct MergePlanner {
     var partitions: [PartitionNumber] = []
     /// A topic's settings ask for compaction by now, whatever it costs.
     var isOverdue = false
+    /// Of the runs that have records. Unlike bytes, they tell exactly whether a start has moved into a run.
+    var liveOffsets: UInt64 = 0
+    /// It has removed or superseded records that the erasure asks for.
+    var needsErasing = false
   }
 
   private let survey: LogSurvey
@@ -82,33 +99,32 @@ package struct MergePlanner {
       tally(history, of: number)
       retain(history, of: number, crowdedOut: crowdedOut)
     }
+    if let target = limits.erasure { findRemovedRecords(for: target) }
   }
 
-  /// The entries to propose, in order.
-  package var entries: [RecordBatch] {
+  package var plan: Plan {
+    guard !limits.isHeld else { return Plan(pause: pause, unerasedBytes: unerasedBytes) }
     let starts = starts
-    // First, for any entry before it would make the segment young again.
-    var entries: [RecordBatch] = isTailDue || isTailWasteful ? [.mergeChange(.endSegment, timestamp: now)] : []
     // A merge is planned by the starts that come before it.
-    var next = self
+    var (next, entries) = (self, [RecordBatch]())
     if topics.verdict(on: starts) == .next {
       var survey = survey
       survey.state.apply(starts)
       next = MergePlanner(survey, limits, now: now)
       entries.append(.topicChange(starts, timestamp: now))
     }
-    let changes: [MergeChange?] = [
-      marks.isEmpty ? nil : .mark(marks), next.job.map { .begin($0) },
-    ]
-    return entries + changes.compactMap { change in change.map { .mergeChange($0, timestamp: now) } }
+    if isTailDue || isTailWasteful || next.tallies[.tail]?.needsErasing == true {
+      // First, for any entry before it would make the segment young again.
+      entries.insert(.mergeChange(.endSegment, timestamp: now), at: 0)
+    }
+    var waitsForSpace = false
+    let changes: [MergeChange?] = [marks.isEmpty ? nil : .mark(marks), next.job(&waitsForSpace).map { .begin($0) }]
+    entries += changes.compactMap { change in change.map { .mergeChange($0, timestamp: now) } }
+    return Plan(
+      entries: entries, pause: entries.isEmpty && !waitsForSpace ? pause : nil, unerasedBytes: next.unerasedBytes)
   }
 
-  /// nil: there is something to do, or would be with more space. Planning takes time for each partition in each segment, which an
-  /// idle cluster should not spend.
-  package var pause: Pause? {
-    var unhindered = self
-    unhindered.limits.roomBytes = .max
-    guard unhindered.entries.isEmpty else { return nil }
+  private var pause: Pause {
     let end = PartitionHistories(survey).reduce(now.advanced(by: Self.longestPause)) { end, next in
       min(end, next.history.nextDeadline(by: limits.retention, mark: manifest.marks[next.number], now: now) ?? end)
     }
@@ -125,12 +141,17 @@ package struct MergePlanner {
         tombstoneEnd: history.tombstoneEnd(by: manifest.marks[number], now: now))
       marks[number] = history.nextMark(after: manifest.marks[number], now: now)
     }
+    let supersededBefore = limits.erasure?.topics.partition(number)?.nextOffset ?? Offset(0)
     for (run, source) in history.runs {
       tallies[source, default: Tally()].live += run.bytes
       tallies[source]?.partitions.append(number)
+      tallies[source]?.liveOffsets += run.storedOffsets
       guard let compaction = compactions[number] else { continue }
+      let isUncompacted = run.cleanedThrough < supersededBefore
+      if isUncompacted, source == .tail { tallies[source]?.needsErasing = true }
       if let first = run.firstTombstone, first < compaction.tombstoneEnd { tallies[source]?.isOverdue = true }
       guard let backlog = history.backlog(of: run, before: compaction.end) else { continue }
+      if isUncompacted, run.bytes > 0 { tallies[source]?.needsErasing = true }
       if backlog.bytes * Self.wasteShare >= history.bytes { tallies[source]?.dirty += run.bytes }
       if backlog.since < history.compactionDeadline(now: now) { tallies[source]?.isOverdue = true }
     }
@@ -141,8 +162,43 @@ package struct MergePlanner {
     survey.segments.indices.dropLast().filter { place in
       let end = survey.segments[place].entries.upperBound
       return end > topics.neededFrom
-        && (end <= limits.wantedFrom || survey.segments.count - place > Self.waitingSegments)
+        && (end <= limits.wantedFrom || survey.segments.count - place > Self.waitingSegments
+          || limits.erasure?.waitsForReaders == false)
     }
+  }
+
+  // MARK: Erasure
+
+  /// What was written since the target has none of the records that were removed before it.
+  private mutating func findRemovedRecords(for target: Erasure.Target) {
+    func check(_ source: PartitionHistory.Source, storedOffsets: UInt64, isForced: Bool = false) {
+      guard isForced || storedOffsets > tallies[source]?.liveOffsets ?? 0 else { return }
+      tallies[source, default: Tally()].needsErasing = true
+    }
+    for (place, file) in survey.files.enumerated() where file.file.point < target.index {
+      check(.file(place), storedOffsets: file.runs.reduce(0) { $0 + $1.storedOffsets })
+    }
+    for (place, segment) in survey.segments.enumerated() {
+      let (source, first) = (survey.source(ofSegment: place), segment.entries.lowerBound)
+      if first < target.forcedBefore {
+        check(source, storedOffsets: 0, isForced: true)
+      } else if first < target.index {
+        let stored = segment.shares.reduce(0) { $0 + segment.run(of: $1).storedOffsets }
+        check(source, storedOffsets: stored, isForced: segment.hasDeletedTopic)
+      }
+    }
+  }
+
+  /// Segments leave from the front, so those before one that needs erasing count too.
+  private var unerasedBytes: UInt64 {
+    guard limits.erasure != nil else { return 0 }
+    let last = survey.segments.indices.last { tallies[survey.source(ofSegment: $0)]?.needsErasing == true } ?? -1
+    let files = survey.files.indices.filter { tallies[.file($0)]?.needsErasing == true }
+    // A file that cannot be read here may have anything.
+    let unread = Set(manifest.files).subtracting(survey.files.map(\.file))
+    let sizes: [UInt64] =
+      survey.segments.prefix(last + 1).map(\.bytes) + files.map { survey.files[$0].file.bytes } + unread.map(\.bytes)
+    return sizes.reduce(0, +)
   }
 
   // MARK: Retention
@@ -201,12 +257,15 @@ package struct MergePlanner {
   }
 
   /// Merges that free much come first.
-  private var job: MergeJob? {
+  ///
+  /// - Parameter waitsForSpace: set if something was left out for lack of disk space.
+  private func job(_ waitsForSpace: inout Bool) -> MergeJob? {
     guard manifest.pending == nil else { return nil }
-    return job(under: .ample) ?? (pressure == .ample ? nil : job(under: pressure))
+    if let job = job(under: .ample, &waitsForSpace) { return job }
+    return pressure == .ample ? nil : job(under: pressure, &waitsForSpace)
   }
 
-  private func job(under pressure: DiskSpace.Pressure) -> MergeJob? {
+  private func job(under pressure: DiskSpace.Pressure, _ waitsForSpace: inout Bool) -> MergeJob? {
     let budget = min(max(liveBytes / Self.jobShare, limits.segmentBytes), Self.largestJobSegments * limits.segmentBytes)
     var job = MergeJob(
       entries: topics.neededFrom..<topics.neededFrom, appendTimes: now...now, now: now,
@@ -215,7 +274,11 @@ package struct MergePlanner {
     func take(_ sources: [PartitionHistory.Source], within limit: UInt64) -> Bool {
       let taken = sources.compactMap { tallies[$0] }
       let bytes = taken.reduce(0) { $0 + $1.live }
-      guard bytes == 0 || (written < limit && written + bytes <= limits.roomBytes) else { return false }
+      guard bytes == 0 || written < limit else { return false }
+      guard bytes == 0 || written + bytes <= limits.roomBytes else {
+        waitsForSpace = true
+        return false
+      }
       written += bytes
       for number in taken.lazy.flatMap(\.partitions) { job.compactions[number] = compactions[number] }
       return true
@@ -245,7 +308,8 @@ package struct MergePlanner {
       guard tally.partitions.isEmpty || !file.isDamaged else { continue }
       let all = file.runs.reduce(0) { $0 + $1.bytes }
       let waste = all - min(all, tally.live) + tally.dirty
-      if tally.partitions.isEmpty || tally.isOverdue || Self.isWorthMerging(waste, of: all, under: pressure) {
+      let isRequired = tally.partitions.isEmpty || tally.isOverdue || tally.needsErasing
+      if isRequired || Self.isWorthMerging(waste, of: all, under: pressure) {
         due.append([place])
       } else if file.file.bytes < smallBytes {
         // Sizes within a factor of eight: a byte is then written again only a few times.
@@ -259,7 +323,7 @@ package struct MergePlanner {
   /// Segments leave from the front only. So they are judged together, and stay as they are unless enough is to be gained.
   private func dueSegments(under pressure: DiskSpace.Pressure) -> [Int] {
     var (all, waste, scattered): (UInt64, UInt64, UInt64) = (0, 0, 0)
-    var (lastUseful, isOverdue) = (-1, false)
+    var (lastUseful, lastToErase, isOverdue) = (-1, -1, false)
     for place in availableSegments {
       let (segment, tally) = (survey.segments[place], tallies[.segment(place)] ?? Tally())
       let records = segment.recordBytes
@@ -270,12 +334,13 @@ package struct MergePlanner {
       waste += gain
       if isScattered { scattered += segment.bytes }
       if gain > 0 || isScattered || tally.isOverdue { lastUseful = place }
+      if tally.needsErasing { lastToErase = place }
       isOverdue = isOverdue || tally.isOverdue
     }
     // Several at once give each partition a longer run.
     if scattered > (Self.segmentsAtOnce - 1) * limits.segmentBytes { waste += scattered }
-    guard isOverdue || Self.isWorthMerging(waste, of: all, under: pressure) else { return [] }
-    return availableSegments.filter { $0 <= lastUseful }
+    let isDue = isOverdue || Self.isWorthMerging(waste, of: all, under: pressure)
+    return availableSegments.filter { $0 <= max(isDue ? lastUseful : -1, lastToErase) }
   }
 
   /// The partitions of a single topic are mostly read together.

@@ -14,6 +14,9 @@ struct Run: Hashable, Sendable {
 
   var isClean: Bool { cleanedThrough >= offsets.upperBound }
 
+  /// How many offsets it covers, if it has any records.
+  var storedOffsets: UInt64 { bytes == 0 ? 0 : offsets.upperBound.rawValue - offsets.lowerBound.rawValue }
+
   /// What is left of it from `start` on, with its share of the bytes; nil: nothing.
   func suffix(from start: Offset) -> Run? {
     guard start < offsets.upperBound else { return nil }

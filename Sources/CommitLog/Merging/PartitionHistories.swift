@@ -42,8 +42,7 @@ struct PartitionHistories: Sequence, IteratorProtocol {
         let share = segment.shares[cursors[place]]
         cursors[place] += 1
         guard share.partition == number else { continue }
-        let source: PartitionHistory.Source = place == survey.segments.count - 1 ? .tail : .segment(place)
-        history.append(segment.run(of: share), in: source, isSound: true)
+        history.append(segment.run(of: share), in: survey.source(ofSegment: place), isSound: true)
       }
     }
     return (number, history)

@@ -67,9 +67,9 @@ extension MergeSimulation {
     if isHindered { limits.roomBytes = oneOf(.max, .max, .max, 1000, 0) }
     if isHindered, below(2) == 0, let archiver { limits.wantedFrom = archiver.wantedFrom }
     try survey.update(replicas[leader].log, model.state, end: replicas[leader].log.flushedEnd, now: now)
-    let planner = MergePlanner(survey, limits, now: now)
-    let entries = planner.entries
-    if let pause = planner.pause { try check(pause, limits) }
+    let plan = MergePlanner(survey, limits, now: now).plan
+    let entries = plan.entries
+    if let pause = plan.pause { try check(pause, limits) }
     for entry in entries { try model.checkStarts(of: entry, by: limits.retention, now: now) }
     try commit(entries)
     return !entries.isEmpty
@@ -79,7 +79,7 @@ extension MergeSimulation {
   private func check(_ pause: MergePlanner.Pause, _ limits: MergePlanner.Limits) throws {
     let times = [1, 3, 10, 30, 100, 1000].map { now.advanced(by: .seconds($0)) }
     guard let later = times.last(where: { pause.holds(under: limits, now: $0) }) else { return }
-    guard MergePlanner(survey, limits, now: later).entries.isEmpty else {
+    guard MergePlanner(survey, limits, now: later).plan.entries.isEmpty else {
       throw BrokenPromise("planning pauses past \(later), when there is something to do")
     }
   }

@@ -1,0 +1,126 @@
+/// A leader's sweeps, which take removed records off all disks however little space that frees. A value without I/O.
+///
+/// The log does not say when a record was removed. So a sweep erases all that was removed before it began, and sweeps begin often
+/// enough to meet the deadline. That also bounds their cost: a byte is written once for each sweep, not for each removal.
+package struct Erasure: Sendable {
+  /// What the planner is asked to erase.
+  package struct Target: Equatable, Sendable {
+    /// Segments and files from before this entry are to have no removed records.
+    var index: LogIndex
+    /// As of `index`. Compaction is to reach these ends.
+    var topics: TopicTable
+    /// Entries before this are merged in any case: another member has them in one segment with removed records.
+    var forcedBefore = LogIndex(0)
+    var waitsForReaders = true
+  }
+
+  /// What one member has on its disk.
+  package struct Disk: Sendable {
+    /// The generation of the manifest of which it has every file, and no older one; nil: it lacks some.
+    var completeAt: LogIndex?
+    /// nil: its release does not say.
+    var firstSegment: Range<LogIndex>?
+
+    package init(completeAt: LogIndex?, firstSegment: Range<LogIndex>?) {
+      (self.completeAt, self.firstSegment) = (completeAt, firstSegment)
+    }
+  }
+
+  private struct Sweep {
+    var target: Target
+    let start: Timestamp
+    var isMerging = true
+    var remainingBytes: UInt64?
+    /// Once the merges are done: a disk that begins here and has these files has no removed records.
+    var result: (neededFrom: LogIndex, generation: LogIndex)?
+    var unfinishedMembers: [String] = []
+  }
+
+  private let schedule: ErasureSchedule?
+  /// Records that were removed before this time, or before this entry, are on no member's disk.
+  package private(set) var erasedBefore: Timestamp
+  package private(set) var erasedIndex = LogIndex(0)
+  private var lastStart: Timestamp
+  private var sweep: Sweep?
+
+  /// - Parameters:
+  ///   - schedule: nil: sweeps begin on request only.
+  ///   - erasedBefore: from the members' notes. nil: they have none, and the deadline counts from now.
+  package init(_ schedule: ErasureSchedule?, erasedBefore: Timestamp?, now: Timestamp) {
+    self.schedule = schedule
+    let noted = erasedBefore ?? now
+    // A time from a clock that was ahead says nothing.
+    self.erasedBefore = noted > now.believable ? now.advanced(by: .zero - (schedule?.sweepInterval ?? .zero)) : noted
+    lastStart = self.erasedBefore
+  }
+
+  /// nil: the planner has nothing to do for a sweep.
+  package var target: Target? { sweep?.isMerging == true ? sweep?.target : nil }
+
+  package var isSweeping: Bool { sweep != nil }
+
+  /// When the next sweep begins without a request.
+  package var nextStart: Timestamp? { schedule.map { lastStart.advanced(by: $0.sweepInterval) } }
+
+  /// Begins a sweep if it is time. One that only waits for members gives way, so that a member that is down holds up no other.
+  ///
+  /// - Parameter requested: an administrator wants what was removed before this entry erased.
+  package mutating func advance(_ committed: CommittedState, requested: LogIndex, now: Timestamp) {
+    let isRequested = requested > max(erasedIndex, sweep?.target.index ?? erasedIndex)
+    if isRequested || (target == nil && nextStart.map { $0 <= now } == true) {
+      sweep = Sweep(target: Target(index: committed.end.nextIndex, topics: committed.state.topics), start: now)
+      lastStart = now
+    }
+    if let start = sweep?.start, let schedule, start.advanced(by: schedule.segmentTimeout) < now {
+      sweep?.target.waitsForReaders = false
+    }
+  }
+
+  /// - Parameter remainingBytes: of a plan for ``target`` that was made by `state`.
+  package mutating func planned(remainingBytes: UInt64, by state: DerivedState) {
+    guard var sweep, sweep.isMerging else { return }
+    (sweep.remainingBytes, sweep.isMerging) = (remainingBytes, remainingBytes > 0)
+    if !sweep.isMerging, sweep.result == nil { sweep.result = (state.topics.neededFrom, state.manifest.generation) }
+    self.sweep = sweep
+  }
+
+  /// Ends the sweep if all members have followed its merges.
+  ///
+  /// - Parameter disks: of all members, by name; nil for one that does not answer.
+  package mutating func confirm(by disks: [(name: String, disk: Disk?)], neededFrom: LogIndex) {
+    guard var sweep, !sweep.isMerging, let result = sweep.result else { return }
+    sweep.unfinishedMembers = []
+    for (name, disk) in disks {
+      let segment = disk?.firstSegment
+      let hasFiles = disk?.completeAt.map { $0 >= result.generation } ?? false
+      let keepsEntries = segment.map { $0.lowerBound < result.neededFrom } ?? false
+      if !hasFiles || keepsEntries { sweep.unfinishedMembers.append(name) }
+      // Each replica has its own borders between segments.
+      if keepsEntries, let end = segment?.upperBound, end > neededFrom {
+        (sweep.target.forcedBefore, sweep.isMerging) = (max(sweep.target.forcedBefore, end), true)
+      }
+    }
+    guard sweep.unfinishedMembers.isEmpty else { return self.sweep = sweep }
+    (erasedBefore, erasedIndex, self.sweep) = (sweep.start, sweep.target.index, nil)
+  }
+
+  /// What the sweep has yet to do, for people.
+  package var progress: String? {
+    guard let sweep else { return nil }
+    guard sweep.isMerging else { return "waiting for " + sweep.unfinishedMembers.joined(separator: ", ") }
+    return sweep.remainingBytes.map { "merging: \(($0 + (1 << 20) - 1) >> 20) MiB to go" } ?? "planning"
+  }
+
+  /// Why removed records may be on a disk after their deadline. The same text for as long as the cause lasts.
+  package func problem(isHeld: Bool, now: Timestamp) -> String? {
+    guard let schedule, let sweep, erasedBefore.advanced(by: schedule.diskDeadline) < now else { return nil }
+    if !sweep.isMerging {
+      return "\(sweep.unfinishedMembers.joined(separator: ", ")) may still have removed records: start such a member, "
+        + "or remove it and wipe its disk"
+    }
+    return isHeld
+      ? "the hold keeps removed records on the disks: 'logctl cluster resume' ends it"
+      : "merges have not yet taken removed records off the disks: check the free space in 'logctl log status', or raise "
+        + "--merge-rate"
+  }
+}

@@ -1,0 +1,60 @@
+import Testing
+
+@testable import CommitLog
+
+/// When sweeps begin and end, with a deadline of eight days.
+@Suite struct ErasureTests {
+  private static let schedule = ErasureSchedule(within: .seconds(8 * 86_400), archiveRetention: nil)
+  private static let clean = Erasure.Disk(completeAt: LogIndex(0), firstSegment: LogIndex(20)..<LogIndex(30))
+
+  private var committed: CommittedState {
+    var state = DerivedState()
+    state.apply(.moveStarts(log: Offset(0), index: LogIndex(20), partitions: [:]))
+    return CommittedState(state, end: LogEnd(nextIndex: LogIndex(50), nextOffset: Offset(0), lastTerm: Term(1)))
+  }
+
+  private func day(_ number: Int64) -> Timestamp { Timestamp(milliseconds: number * 86_400_000) }
+
+  private func sweep(_ erasure: inout Erasure, on number: Int64, other: Erasure.Disk? = clean, left: UInt64 = 0) {
+    erasure.advance(committed, requested: LogIndex(0), now: day(number))
+    erasure.planned(remainingBytes: left, by: committed.state)
+    erasure.confirm(by: [("a", Self.clean), ("b", other)], neededFrom: LogIndex(20))
+  }
+
+  @Test func `A sweep begins every half deadline, whoever leads`() {
+    var erasure = Erasure(Self.schedule, erasedBefore: nil, now: day(1))
+    sweep(&erasure, on: 4)
+    #expect(erasure.erasedBefore == day(1) && erasure.nextStart == day(5))
+    erasure = Erasure(Self.schedule, erasedBefore: erasure.erasedBefore, now: day(5))
+    sweep(&erasure, on: 5)
+    #expect(erasure.erasedBefore == day(5) && erasure.erasedIndex == LogIndex(50) && !erasure.isSweeping)
+    #expect(Erasure(Self.schedule, erasedBefore: day(900), now: day(5)).nextStart == day(5))
+  }
+
+  @Test func `Without a deadline only a request begins one`() {
+    var erasure = Erasure(nil, erasedBefore: day(0), now: day(0))
+    sweep(&erasure, on: 900, left: 1)
+    #expect(!erasure.isSweeping)
+    erasure.advance(committed, requested: LogIndex(50), now: day(900))
+    #expect(erasure.target?.index == LogIndex(50) && erasure.problem(isHeld: false, now: day(999)) == nil)
+  }
+
+  @Test func `A member that is down makes erasure overdue, and holds up no later sweep`() {
+    var erasure = Erasure(Self.schedule, erasedBefore: day(0), now: day(0))
+    sweep(&erasure, on: 4, other: nil)
+    #expect(erasure.progress == "waiting for b" && erasure.problem(isHeld: false, now: day(8)) == nil)
+    #expect(erasure.problem(isHeld: false, now: day(9))?.hasPrefix("b may still have") == true)
+    sweep(&erasure, on: 9, other: nil, left: 1)
+    #expect(erasure.target != nil && erasure.problem(isHeld: true, now: day(9))?.hasPrefix("the hold") == true)
+    sweep(&erasure, on: 10)
+    #expect(erasure.erasedBefore == day(9) && erasure.problem(isHeld: false, now: day(10)) == nil)
+  }
+
+  @Test func `Merges go on to the end of a member's segment that has other borders`() {
+    var erasure = Erasure(Self.schedule, erasedBefore: day(0), now: day(0))
+    sweep(&erasure, on: 4, other: Erasure.Disk(completeAt: LogIndex(0), firstSegment: LogIndex(10)..<LogIndex(20)))
+    #expect(erasure.isSweeping && erasure.target == nil)
+    sweep(&erasure, on: 4, other: Erasure.Disk(completeAt: LogIndex(0), firstSegment: LogIndex(15)..<LogIndex(25)))
+    #expect(erasure.target?.forcedBefore == LogIndex(25))
+  }
+}
