@@ -13,7 +13,10 @@ extension ArchiveIndex {
     let firstKept = bases.lastIndex { $0.time <= horizon && reach(of: $0) != nil } ?? 0
     // A base before the first one may just not be listed yet, unless it would be too old anyway.
     let hasExpired = oldest.time <= horizon
-    let superseded = superseded
+    // A piece that is about to be trimmed stands in for no other.
+    var whole = self
+    whole.remove(Set(overhanging(before: horizon).map { key($0.piece.name) }))
+    let superseded = whole.superseded
     var names = bases[..<firstKept].map(\.name)
     names += pieces.filter { superseded.contains($0) || (hasExpired && $0.entries.upperBound < start) }.map(\.name)
     guard hasExpired else { return names.map(key) }
@@ -22,6 +25,28 @@ extension ArchiveIndex {
       !needed.contains(name) && MergedFile.point(inName: name).map { $0 <= oldest.generation } == true
     }.map { "files/\($0)" }
     return names.map(key)
+  }
+
+  /// Pieces that a restore needs and that begin with expired entries, each with the piece that replaces it. Nothing else would ever
+  /// delete those entries while the first base stays, as it does on an idle cluster.
+  func overhanging(before horizon: Timestamp) -> [(piece: Piece, trimmed: Piece)] {
+    guard let start = expiredEnd(before: horizon) else { return [] }
+    return pieces.prefix { $0.entries.lowerBound < start }.filter { $0.entries.upperBound >= start }.map {
+      ($0, Piece(entries: start..<$0.entries.upperBound, until: $0.until))
+    }
+  }
+
+  /// Whether a base or entries are left that no restore to `horizon` or later needs.
+  func hasExpiredObjects(before horizon: Timestamp) -> Bool {
+    guard let start = expiredEnd(before: horizon) else { return false }
+    return pieces.first.map { $0.entries.lowerBound < start } == true
+      || bases.dropFirst().contains { $0.time <= horizon && reach(of: $0) != nil }
+  }
+
+  /// No base needs the entries before this. nil: an earlier base may just not be listed yet.
+  private func expiredEnd(before horizon: Timestamp) -> LogIndex? {
+    guard let oldest = bases.first, oldest.time <= horizon, restorableUntil != nil else { return nil }
+    return bases.map(\.entries.lowerBound).min()
   }
 
   /// Pieces that lie within another one whose time is no earlier. No two supersede each other, so two nodes can delete at once.

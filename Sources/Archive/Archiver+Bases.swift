@@ -85,7 +85,7 @@ extension Archiver {
     guard !state.needsBase, let base = index.bases.last, canBeContinued(base) else { return true }
     guard start > base.entries.lowerBound || manifest.generation > base.generation else { return false }
     // The archive reaches back to the last base before its retention, so by a quarter further at most.
-    if base.time.advanced(by: retention / 4) <= now { return true }
+    if base.time.advanced(by: min(retention / 4, limits.erasure?.baseInterval ?? retention)) <= now { return true }
     let since = index.pieces.reversed().prefix { $0.entries.upperBound > base.entries.upperBound }
     return since.reduce(0) { $0 + $1.bytes }
       >= max(manifest.bytes, UInt64(Self.segmentsAfterBase * log.configuration.maximumStoreBytes))

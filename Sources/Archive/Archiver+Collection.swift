@@ -7,7 +7,15 @@ extension Archiver {
   private static let maximumJoinedPieces = 20_000
 
   /// The time between two collections, which a restore has to finish after its base has expired. Pieces are joined within as long.
-  package var collectionInterval: Duration { min(.seconds(3600), retention / 4) }
+  package var collectionInterval: Duration {
+    min(.seconds(3600), retention / 4, limits.erasure?.collectionInterval ?? retention)
+  }
+
+  /// Whether objects that may hold removed records should have been deleted by now.
+  package func isErasureOverdue(now: Timestamp) -> Bool {
+    guard let erasure = limits.erasure else { return false }
+    return index.hasExpiredObjects(before: now.advanced(by: .zero - retention - erasure.collectionDeadline))
+  }
 
   /// Deletes what retention no longer needs, and joins small pieces; the next collection deletes those. Not while a base is being
   /// uploaded.
@@ -26,9 +34,17 @@ extension Archiver {
       return key.split(separator: "-").last.flatMap { Int64($0) }.map { $0 <= horizon.microseconds } == true
     }
     let garbage = listed.garbage(before: horizon, oldestFiles: files) + expired.sorted()
+    let overhanging = listed.overhanging(before: horizon)
     update(folder) { $0.index.remove(Set(garbage)) }
     listed.remove(Set(garbage))
     _ = try await garbage.map(width: limits.width) { [store] in try await store.delete($0) }
+    for (piece, trimmed) in overhanging {
+      guard let entries = try await readOrDiscard(piece, from: folder) else { continue }
+      try await put(trimmed, entries.filter { trimmed.entries.contains($0.index) }, to: folder)
+      update(folder) { $0.index.remove([folder.key(piece.name)]) }
+      try await store.delete(folder.key(piece.name))
+    }
+    listed.remove(Set(overhanging.map { folder.key($0.piece.name) }))
     var budget = Self.maximumJoinedPieces
     for group in listed.joins(span: collectionInterval, maximumBytes: UInt64(limits.pieceBytes), now: now) {
       guard budget > 0, self.folder == folder else { return }

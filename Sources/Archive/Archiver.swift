@@ -14,6 +14,8 @@ package final class Archiver: Sendable {
     package var width = 4
     /// Merged files that are held open for a base, well below the usual limit of 1,024 descriptors.
     package var openFiles = 32
+    /// Shortens the times between bases and between collections; nil: removed records have no deadline.
+    package var erasure: ErasureSchedule?
 
     package init() {}
   }

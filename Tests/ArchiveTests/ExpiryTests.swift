@@ -1,0 +1,62 @@
+import CommitLog
+import NIOCore
+import Testing
+
+@testable import Archive
+
+/// What the log has dropped leaves the archive, which keeps seven days.
+@Suite struct ExpiryTests {
+  private static let hour = Duration.seconds(3600)
+
+  /// - Parameter isInOnePiece: otherwise each entry has its own, and only its repetition is in a piece that a restore needs.
+  @Test(arguments: [true, false])
+  func `Dropped entries leave an idle archive within the deadline, even from pieces that stay`(
+    isInOnePiece: Bool
+  )
+    async throws
+  {
+    let node = try ArchivedLog()
+    node.limits.erasure = ErasureSchedule(within: Self.hour * 24 * 8, archiveRetention: Self.hour * 24 * 7)
+    try await node.upload(["first"])
+    for value in values("secret" + String(repeating: "x", count: 1000), 7) + ["kept"] {
+      if isInOnePiece { try node.write([value]) } else { try await node.upload([value]) }
+    }
+    try await node.upload()
+    try node.log.removeSegments(before: Offset(7))
+    let gone = Set(node.history.prefix { $0.index < node.log.start.nextIndex }.dropFirst().map(\.buffer))
+    try #require(!gone.isEmpty)
+    func isErased() -> Bool {
+      !node.store.objects.values.contains { object in
+        gone.contains { object.readableBytesView.firstRange(of: $0.readableBytesView) != nil }
+      }
+    }
+    func pass(hours: Int, collecting: Bool) async throws {
+      for _ in 0..<hours {
+        node.wait(Self.hour)
+        try await node.upload()
+        if collecting { try await node.archiver().collect(before: node.end, now: node.now) }
+      }
+    }
+    try await pass(hours: 4, collecting: true)
+    node.wait(Self.hour * (7 * 24 - 6))
+    try await pass(hours: 1, collecting: true)
+    let archiver = try await node.archiver()
+    #expect(!isErased() && !archiver.isErasureOverdue(now: node.now))
+    try await pass(hours: 8, collecting: false)
+    #expect(archiver.isErasureOverdue(now: node.now))
+    try await pass(hours: 2, collecting: true)
+    #expect(isErased() && !archiver.isErasureOverdue(now: node.now))
+
+    node.restart()
+    try await node.upload(["new"])
+    #expect(node.findings.isEmpty)
+    let (index, start) = (ArchiveIndex(cluster: "c", listing: try await node.store.list("")), node.log.start.nextIndex)
+    let kept = node.history.filter { $0.index >= start }
+    for time in [nil, node.now.advanced(by: Self.hour * -168)] as [Timestamp?] {
+      let expected = time == nil ? kept : Array(kept.dropLast())
+      let restored = try ArchivedLog()
+      let outcome = try await Restore(index, in: node.store, to: time).run(into: restored.log)
+      #expect(try restored.log.read(from: start, maximumBytes: 1 << 20) == expected && outcome.unchained == 0)
+    }
+  }
+}
