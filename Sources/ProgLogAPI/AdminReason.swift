@@ -32,6 +32,8 @@ package enum AdminReason: String, CaseIterable, Sendable {
   case noSpace = "NO_SPACE"
   /// A member cannot do what the cluster's new version asks for, or does not answer.
   case versionRefused = "VERSION_REFUSED"
+  /// Retention and merges are on hold.
+  case held = "HELD"
   /// With `field`, its name in the request.
   case invalidField = "INVALID_FIELD"
 }

@@ -41,6 +41,7 @@ import Testing
     case .scrubInterval: "2h"
     case .archiveURL: "s3://backups/logs"
     case .archiveInterval, .archiveRetention: "5m"
+    case .eraseWithin: "30d"
     case .logLevel: "debug"
     case .logFormat: "json"
     }

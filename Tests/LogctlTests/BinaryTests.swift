@@ -53,7 +53,7 @@ struct BinaryTests {
       ["tail"], ["members"], ["bench", "produce"], ["bench", "consume"],
       ["topics", "list"], ["topics", "create", "a"], ["topics", "delete", "a"], ["offsets", "--topic", "a"],
       ["consume", "--topic", "a"], ["tail", "--topic", "a", "--partition", "0"], ["produce", "--topic", "a", "b"],
-      ["cluster", "upgrade"],
+      ["cluster", "upgrade"], ["cluster", "hold"], ["cluster", "resume"], ["log", "merge"],
       ["cluster", "status"], ["cluster", "remove", "a"], ["cluster", "bootstrap"], ["cluster", "add", "127.0.0.1:1"],
     ])
   func unreachable(arguments: [String]) async throws {

@@ -31,7 +31,7 @@ package struct MethodPermissions: Sendable {
         [
           "GetStatus": .admin, "Bootstrap": .admin, "Join": .join, "AddMember": .admin, "PromoteMember": .admin,
           "DemoteMember": .admin, "RemoveMember": .admin, "TransferLeadership": .admin, "Recover": .admin,
-          "RaiseVersion": .admin,
+          "RaiseVersion": .admin, "SetHold": .admin, "EndHold": .admin, "Merge": .admin,
         ])
       + methods(
         of: "log.v2.Log",
@@ -47,7 +47,10 @@ package struct MethodPermissions: Sendable {
       + methods(of: "proglog.admin.v1.Groups", ["ListGroups": .topic, "CommitOffsets": .topic, "DeleteGroup": .topic])
       + methods(
         of: "proglog.admin.v1.Files",
-        ["GetFiles": .files, "ReadFile": .files, "ReadLog": .files, "VerifyFile": .admin, "VerifyEntries": .admin])
+        [
+          "GetFiles": .files, "ReadFile": .files, "VerifyFile": .admin, "VerifyEntries": .admin,
+          "ReadLog": .files, "ExchangeRetentionNote": .files,
+        ])
       + methods(of: "grpc.health.v1.Health", ["Check": .health, "Watch": .health])
       + methods(of: "grpc.reflection.v1.ServerReflection", ["ServerReflectionInfo": .reflection])
       + methods(of: "grpc.reflection.v1alpha.ServerReflection", ["ServerReflectionInfo": .reflection]))

@@ -11,7 +11,8 @@ struct RestoreCommand: AsyncParsableCommand {
     discussion: """
       Restore one directory, start logd on it, and let the other nodes join with empty ones. The new cluster has another \
       ID: it never speaks to the old one's nodes, and archives into a folder of its own. Topics, consumer groups and \
-      producers are as they were at that time, so offsets after it are given out again.
+      producers are as they were at that time, so offsets after it are given out again. Retention and merges are on hold \
+      for a day from the first start, or until 'logctl cluster resume'.
 
       A restore waits up to an hour for a store that is out of reach. One that was interrupted begins anew when you \
       repeat the command. \(ArchiveOptions.access)
@@ -52,6 +53,7 @@ struct RestoreCommand: AsyncParsableCommand {
       let contents = try await restore.run(showingProgressInto: log).contents
       try Restore.beginCluster(id, in: log)
       try log.close()
+      try SmallFile.replace("\(self.dataDir)/\(RetentionNote.fileName)", with: RetentionNote.restored.encoded)
       try SmallFile.remove(marker)
       try Console.say("restored \(contents); 'logd --data-dir \(self.dataDir)' starts cluster \(id)")
     }

@@ -26,6 +26,6 @@ struct ClusterCommand: ParsableCommand {
     subcommands: [
       ClusterStatusCommand.self, ClusterAddCommand.self, ClusterPromoteCommand.self, ClusterDemoteCommand.self,
       ClusterRemoveCommand.self, ClusterTransferCommand.self, ClusterBootstrapCommand.self,
-      ClusterRecoverCommand.self, ClusterUpgradeCommand.self,
+      ClusterRecoverCommand.self, ClusterUpgradeCommand.self, ClusterHoldCommand.self, ClusterResumeCommand.self,
     ])
 }

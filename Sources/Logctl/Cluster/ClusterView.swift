@@ -28,6 +28,8 @@ struct ClusterView {
   let version: UInt32
   /// The members in the order of their names, then other nodes that answered.
   let rows: [Row]
+  /// `nil`: retention and merges are not on hold.
+  let hold: RetentionReport.Hold?
   /// Each in a sentence.
   let problems: [String]
   /// It has a leader, and that has a quorum.
@@ -46,8 +48,11 @@ struct ClusterView {
     let strangers = Self.strangers(reports, best: best)
     self.rows =
       (best?.members ?? []).map { Self.row($0, best: best, reports: reports) } + strangers.map(Self.row(stranger:))
+    let holdView = HoldView(best: best, reports: reports)
+    self.hold = holdView.hold
+    let ofCluster = quorum.problems + Self.problems(ofCluster: best) + holdView.problems
     self.problems =
-      quorum.problems + Self.problems(ofCluster: best)
+      ofCluster
       + (best?.members ?? []).flatMap { MemberProblems(member: $0, best: best, answers: answers).list }
       + strangers.map { Self.problem(ofStranger: $0, best: best) }
       + SettingDifferences(members: best?.members ?? [], reports: reports).list
@@ -111,8 +116,8 @@ extension ClusterView {
   /// A table, the leader marked by a star, and what is wrong below it.
   var text: String {
     let header = [" ", "NAME", "ROLE", "STATE", "TERM", "COMMIT", "LAST", "LAG", "ADDRESS"]
-    let table =
-      TextTable.text([header] + self.rows.map(\.cells)) + (self.shownVersion.map { "\nversion \($0)\n" } ?? "")
+    let notes = [self.shownVersion.map { "version \($0)\n" }, self.hold.map { "\($0.sentence)\n" }].compactMap(\.self)
+    let table = TextTable.text([header] + self.rows.map(\.cells)) + (notes.isEmpty ? "" : "\n" + notes.joined())
     guard !self.problems.isEmpty else { return table }
     return table + "\n" + self.problems.map { "! \($0)\n" }.joined()
   }
@@ -123,7 +128,7 @@ extension ClusterView {
   var json: JSONCluster {
     JSONCluster(
       clusterID: self.clusterID, clusterVersion: self.shownVersion, leader: self.leader, term: self.term,
-      working: self.isWorking,
+      working: self.isWorking, hold: self.hold.map(JSONHold.init),
       members: self.rows.map(JSONMember.init), problems: self.problems)
   }
 }
@@ -145,6 +150,7 @@ struct JSONCluster: Encodable, Sendable {
   let leader: String?
   let term: UInt64
   let working: Bool
+  let hold: JSONHold?
   let members: [JSONMember]
   let problems: [String]
 
@@ -154,6 +160,7 @@ struct JSONCluster: Encodable, Sendable {
     case leader
     case term
     case working
+    case hold
     case members
     case problems
   }

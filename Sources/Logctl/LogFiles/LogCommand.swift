@@ -9,14 +9,16 @@ struct LogCommand: ParsableCommand {
     abstract: "Verifies, prints and repairs the files in a server's data directory.",
     discussion: """
       These commands read the files directly. verify and dump change nothing and can be used while the server runs; \
-      for repair, it must be stopped.
+      for repair, it must be stopped. status and merge ask a running cluster instead.
 
       Examples:
         logctl log verify /var/lib/proglog
         logctl log dump /var/lib/proglog --from 100 --limit 5
         logctl log repair /var/lib/proglog
       """,
-    subcommands: [LogVerifyCommand.self, LogDumpCommand.self, LogRepairCommand.self, LogStatusCommand.self])
+    subcommands: [
+      LogVerifyCommand.self, LogDumpCommand.self, LogRepairCommand.self, LogStatusCommand.self, LogMergeCommand.self,
+    ])
 }
 
 /// Ends the process with one line and exit code 1 when `body` fails.

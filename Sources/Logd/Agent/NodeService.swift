@@ -73,6 +73,8 @@ struct NodeService: Service {
       loop.scheduleRepeatedTask(initialDelay: .zero, delay: .seconds(1)) { _ in replica.performPeriodicTasks() }
     }.get()
     defer { periodicTasks.cancel() }
+    let noteFile = try await readers.runIfActive { RetentionNoteFile(in: log.path, logger: logger) }
+    replica.updateFiles { $0.retention.note = noteFile.initial }
     let retention = Retention(
       replica: replica, policy: configuration.retention, interval: TimeAmount(configuration.retentionInterval),
       logger: logger)
@@ -113,9 +115,11 @@ struct NodeService: Service {
       return NIOLoopBound(peers, eventLoop: loop)
     }.get()
     let nodeFiles = try NodeFiles(replica, configuration, logger: logger)
+    let holds = RetentionService(files: nodeFiles, file: noteFile, addresses: addresses)
     let rpc = RPCService(
       configuration: configuration, security: security, limiter: limiter, addresses: addresses, replica: replica,
-      directory: directory, kafka: kafka.handlers, files: nodeFiles, peers: peers, ioLoops: ioLoops, board: board,
+      directory: directory, kafka: kafka.handlers, files: nodeFiles, holds: holds, peers: peers, ioLoops: ioLoops,
+      board: board,
       tracer: tracer,
       logger: logger
     )
@@ -143,6 +147,7 @@ struct NodeService: Service {
       FileReloader(security: security, files: files, requests: reloads, readers: readers, logger: logger))
     services.append(LeadershipService(replica: replica))
     services.append(nodeFiles)
+    services.append(holds)
     if let location = nodeFiles.archiveLocation {
       services.insert(Archiving(files: nodeFiles, location: location), at: 1)
     }

@@ -25,6 +25,7 @@ struct RPCService: Service {
   let directory: TopicDirectory
   let kafka: KafkaHandlers
   let files: NodeFiles
+  let holds: RetentionService
   let peers: NIOLoopBound<PeerHub>
   /// For the connections of clients; nil: they are served on the replica's loop.
   let ioLoops: (any EventLoopGroup)?
@@ -116,7 +117,7 @@ struct RPCService: Service {
     }
     let reflection = try ReflectionService(
       descriptorSets: [descriptors], services: Self.serviceNames + [HealthService.name])
-    let methods = service.methods + admin.methods + topicMethods
+    let methods = service.methods + admin.methods + holds.methods + topicMethods
     let router = RPCRouter(methods + health.methods + reflection.methods)
     var limits = RPCServer.Configuration.defaults
     let wanted = HostPort(host: configuration.bindAddress.host, port: configuration.rpcPort)

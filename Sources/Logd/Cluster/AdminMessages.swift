@@ -114,7 +114,7 @@ enum AdminField {
 }
 
 extension RPCStatus {
-  fileprivate static func invalidField(_ field: String, _ problem: String) -> RPCStatus {
+  static func invalidField(_ field: String, _ problem: String) -> RPCStatus {
     RPCStatus(
       .invalidArgument, "\(field): \(problem)",
       details: [errorInfo(AdminReason.invalidField.rawValue, [AdminMetadata.field: field])])
@@ -156,6 +156,7 @@ extension Proglog_Admin_V1_GetStatusResponse {
       archive.restorableUntil = (archived.until?.microseconds ?? 0) / 1_000_000
       archive.problem = archived.problem ?? ""
     }
+    retention = Proglog_Admin_V1_RetentionStatus(status.retention)
     if let security { tls = Proglog_Admin_V1_TLSStatus(security) }
   }
 }

@@ -51,6 +51,7 @@ package struct NodeStatus: Sendable {
   package var supportedVersion = ClusterVersion.log
   /// Of a leader that has an archive.
   var archive: ArchiveStatus?
+  var retention = RetentionStatus()
   /// Where this node is connected to other members.
   package var reached: [Peer: String] = [:]
 

@@ -16,7 +16,7 @@ package struct SharedSettings: Hashable, Sendable {
 
   init(_ configuration: NodeConfiguration) {
     func text(_ duration: Duration) -> String { "\(Int64(duration / .milliseconds(1)))ms" }
-    values = Dictionary(
+    var values = Dictionary(
       uniqueKeysWithValues: Self.keys.map { key in
         let value =
           switch key {
@@ -32,6 +32,9 @@ package struct SharedSettings: Hashable, Sendable {
           }
         return (key.rawValue, value)
       })
+    // For `logctl cluster status` only: the digest stays as earlier releases have it.
+    values[SettingKey.eraseWithin.rawValue] = text(configuration.files.erasure?.deadline ?? .zero)
+    self.values = values
   }
 
   /// One character for each setting: little enough for a gossip tag, and enough to say which ones differ. One difference in 64 is

@@ -1,5 +1,6 @@
 import Basics
 import Certificates
+import CommitLog
 import Gossip
 import Logging
 import Telemetry
@@ -15,6 +16,7 @@ extension NodeConfiguration {
     try checkSecurity(settings)
     try checkPorts(settings)
     try checkKafka(settings)
+    try checkErasure(settings)
     guard !bootstrap || startJoinAddresses.isEmpty else {
       throw ConfigurationError(
         origin: settings.origin(of: .startJoinAddresses), problem: "a node that starts a cluster cannot join another",
@@ -57,6 +59,18 @@ extension NodeConfiguration {
         origin: settings.origin(of: .retentionInterval), problem: "the interval must not be 0",
         allowed: "use at least 1ms, such as 10s")
     }
+  }
+
+  private func checkErasure(_ settings: RawSettings) throws(ConfigurationError) {
+    let least = ErasureSchedule.leastMargin + (files.archiveURL == nil ? .zero : files.archiveRetention)
+    guard let deadline = files.eraseWithin, deadline != .zero, deadline < least else { return }
+    let why =
+      files.archiveURL == nil
+      ? "" : ", because the archive keeps records for \(Quantity.text(duration: files.archiveRetention))"
+    throw ConfigurationError(
+      origin: settings.origin(of: .eraseWithin), problem: "\(Quantity.text(duration: deadline)) is too short\(why)",
+      allowed: "use \(Quantity.text(duration: least)) or more"
+        + (files.archiveURL == nil ? "" : ", or lower \(SettingKey.archiveRetention.rawValue)"))
   }
 
   /// One half of TLS would leave the other open on the same port, and rules are worth nothing without names.

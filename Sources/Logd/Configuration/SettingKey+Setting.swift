@@ -180,6 +180,10 @@ extension SettingKey {
         A single node to try things on: implies --bootstrap and --kafka-auto-create 1, and also creates a topic when a \
         gRPC or HTTP client first produces to it. Records are kept as on any node.
         """)
+    case .eraseWithin:
+      Setting(
+        .duration, \.files.eraseWithin, default: "7d, plus archive-retention if there is an archive",
+        "How soon deleted, expired and superseded records must leave all disks and the archive; 0s sets no deadline.")
     }
   }
 }

@@ -57,6 +57,7 @@ package enum SettingKey: String, CaseIterable, Sendable {
   case ioThreads = "io-threads"
   case initialClusterVersion = "initial-cluster-version"
   case development = "dev"
+  case eraseWithin = "erase-within"
 
   package static let environmentPrefix = "LOGD_"
 

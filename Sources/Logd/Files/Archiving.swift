@@ -27,6 +27,8 @@ final class Archiving: Service {
   private static let statusInterval = Duration.seconds(1)
   /// One for entries and one for bases.
   private static let threadCount = 2
+  private static let erasureProblem =
+    "the archive still has expired objects: end any hold, and check that the store answers and allows deleting"
 
   /// One time as the leader.
   private struct Tenure {
@@ -125,8 +127,11 @@ final class Archiving: Service {
   }
 
   private func makeArchiver(_ cluster: String, _ store: S3Store) async throws -> Archiver {
-    try await Archiver(
+    var limits = Archiver.Limits()
+    limits.erasure = files.settings.erasure
+    return try await Archiver(
       files.log, cluster: cluster, store: store, retention: files.settings.archiveRetention, threads: threads,
+      limits: limits,
       committedEnd: {
         guard let view = try await view(of: cluster) else { throw ArchiveError("this node has left the cluster") }
         return view.committed.end.nextIndex
@@ -171,7 +176,8 @@ final class Archiving: Service {
         try await reporting(.checks) { try await archiver.check(before: end, now: view.now) }
       }
       try await reporting(.bases) { try await archiver.uploadBase(view.committed, now: view.now) }
-      if collection <= .now {
+      // A base may have taken hours, so the hold is looked up again.
+      if collection <= .now, try await files.replica.fileView()?.status.mayDelete == true {
         collection = .now + checkInterval  // If it fails.
         try await reporting(.collection) { try await archiver.collect(before: end, now: view.now) }
         collection = .now + archiver.collectionInterval
@@ -227,7 +233,10 @@ final class Archiving: Service {
       let problem = tenure.health.problem(at: age)
       let status = ArchiveStatus(
         until: progress?.until, wantedFrom: tenure.archiver?.wantedFrom ?? LogIndex(0), problem: problem?.text)
-      files.replica.updateFiles { $0.archive = status }
+      let isOverdue = tenure.archiver?.isErasureOverdue(now: .now) == true
+      files.replica.updateFiles {
+        ($0.archive, $0.retention.archiveProblem) = (status, isOverdue ? Self.erasureProblem : nil)
+      }
       hasProblem.record(problem == nil ? 0 : 1)
       if let progress {
         until.record((progress.until?.microseconds ?? 0) / 1_000_000)

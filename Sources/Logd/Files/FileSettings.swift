@@ -1,4 +1,5 @@
 import Archive
+import CommitLog
 
 /// How a node merges, scrubs and archives.
 struct FileSettings: Hashable, Sendable {
@@ -12,6 +13,13 @@ struct FileSettings: Hashable, Sendable {
   var archiveURL: String?
   var archiveInterval = Duration.seconds(10)
   var archiveRetention = Duration.seconds(7 * 86_400)
+  /// nil: the default of ``ErasureSchedule``; zero: there is no deadline.
+  var eraseWithin: Duration?
+
+  var erasure: ErasureSchedule? {
+    guard eraseWithin != .zero else { return nil }
+    return ErasureSchedule(within: eraseWithin, archiveRetention: archiveURL == nil ? nil : archiveRetention)
+  }
 
   /// With the region and the endpoint that the environment names.
   func locateArchive() throws -> S3Location? {

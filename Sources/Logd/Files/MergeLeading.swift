@@ -20,7 +20,9 @@ struct MergeLeading {
   /// What the last round saw; a change of it is a reason for another.
   private var seen: [UInt64] = []
   /// Of the last plan, if it found nothing to do: the log that it saw, and for how long that stays so.
-  private var idle: (end: LogEnd, lacking: [MergedFile], pause: MergePlanner.Pause)?
+  private var idle: (end: LogEnd, lacking: [MergedFile], plan: MergePlanner.Plan)?
+  /// nil until this node leads and knows the members' notes.
+  private var erasure: Erasure?
   private var due = ContinuousClock.now
   /// Since when this node has had the result of the pending merge.
   private var done: (point: LogIndex, since: ContinuousClock.Instant)?
@@ -32,13 +34,18 @@ struct MergeLeading {
 
   mutating func advanceMerges() async throws {
     guard let first = try await files.replica.fileView(), first.leads, first.hasTopics else {
-      return (survey, idle) = (LogSurvey(), nil)
+      if erasure != nil {
+        files.replica.updateFiles { ($0.retention.requestedIndex, $0.retention.diskProblem) = (LogIndex(0), nil) }
+      }
+      return (survey, idle, erasure) = (LogSurvey(), nil, nil)
     }
     let raft = first.status.raft
-    let sight = [
+    let sight: [UInt64] = [
       raft.role.term.rawValue, raft.configuration?.index.rawValue ?? 0,
       first.committed.state.manifest.revision.rawValue,
       UInt64(files.log.segmentCount), files.keeper.report.point.rawValue, raft.hasRoom ? 1 : 0,
+      first.status.knowsHold ? 1 : 0, first.status.retention.isHeld ? 1 : 0,
+      first.status.retention.requestedIndex.rawValue,
     ]
     guard sight != seen || due <= .now, let view = try await files.replica.confirmedFileView(), view.leads,
       let members = view.status.configuration
@@ -66,14 +73,45 @@ struct MergeLeading {
         "handing leadership to a member that has all merged files", metadata: ["member": "\(other.peer)"])
       return files.replica.eventLoop.execute { [files] in files.replica.transferLeadership(to: other.peer.id) { _ in } }
     }
-    if let point = state.manifest.pending {
-      return try await judge(point, members.voters.compactMap { reports[$0] }, quorum: members.quorum, view)
+    guard view.status.knowsHold else { return }
+    let retention = view.status.retention
+    erasure = erasure ?? Erasure(files.settings.erasure, erasedBefore: retention.note.erasedBefore, now: now)
+    erasure?.advance(view.committed, requested: retention.requestedIndex, now: now)
+    let isHeldBack: Bool
+    do {
+      defer { confirmErasure(by: members.members.map { ($0.peer.id.name, answers[$0.peer]) }, view, now: now) }
+      if let point = state.manifest.pending {
+        // It may have begun just before the hold, or in the cluster that this one was restored from.
+        guard !retention.isHeld else {
+          return try await files.replica.commit([.mergeChange(.abandon, timestamp: .now)], plannedBy: view)
+        }
+        return try await judge(point, members.voters.compactMap { reports[$0] }, quorum: members.quorum, view)
+      }
+      isHeldBack = try await plan(view, space, now: now)
     }
-    let isHeldBack = try await plan(view, space, now: now)
-    let isBusy = isHeldBack || isShort || copies.count < members.members.count
-    due =
-      .now
-      + min(files.configuration.retentionInterval, isBusy ? Self.busyInterval : files.configuration.retentionInterval)
+    var pause = files.configuration.retentionInterval
+    let isSweeping = erasure?.isSweeping == true
+    if isHeldBack || isShort || copies.count < members.members.count || (isSweeping && !retention.isHeld) {
+      pause = min(pause, Self.busyInterval)
+    } else if !isSweeping, let next = erasure?.nextStart {
+      pause = min(pause, .microseconds(next.microseconds) - .microseconds(now.microseconds))
+    }
+    due = .now + pause
+  }
+
+  private mutating func confirmErasure(
+    by answers: [(name: String, answer: Proglog_Admin_V1_GetFilesResponse?)], _ view: Replica.FileView, now: Timestamp
+  ) {
+    erasure?.confirm(
+      by: answers.map { ($0.name, $0.answer.map(Erasure.Disk.init)) },
+      neededFrom: view.committed.state.topics.neededFrom)
+    guard let erasure else { return }
+    let problem = erasure.problem(isHeld: view.status.retention.isHeld, now: now)
+    files.replica.updateFiles {
+      $0.retention.note.merge(RetentionNote(erasedBefore: erasure.erasedBefore))
+      $0.retention.erasedIndex = max($0.retention.erasedIndex, erasure.erasedIndex)
+      ($0.retention.erasureProgress, $0.retention.diskProblem) = (erasure.progress, problem)
+    }
   }
 
   private func ask(_ view: Replica.FileView) async -> [Peer: Proglog_Admin_V1_GetFilesResponse] {
@@ -123,22 +161,35 @@ struct MergeLeading {
     let archive = files.settings.archiveURL == nil ? nil : (view.status.archive ?? ArchiveStatus()).wantedFrom
     limits.wantedFrom = (followers + [archive ?? limits.wantedFrom]).min() ?? limits.wantedFrom
     if !space.canHoldSegments { limits.wantedFrom = LogIndex(.max) }
-    let lacking = files.log.merged.lacking
-    if let idle, idle.end == view.committed.end, idle.lacking == lacking, idle.pause.holds(under: limits, now: now) {
+    (limits.isHeld, limits.erasure) = (view.status.retention.isHeld, erasure?.target)
+    let (lacking, state) = (files.log.merged.lacking, view.committed.state)
+    if let idle, idle.end == view.committed.end, idle.lacking == lacking,
+      idle.plan.pause?.holds(under: limits, now: now) == true
+    {
+      erasure?.planned(remainingBytes: idle.plan.unerasedBytes, by: state)
       return survey.isSealed(limits.wantedFrom)
     }
-    let (entries, live, pause): ([RecordBatch], UInt64, MergePlanner.Pause?)
-    (survey, entries, live, pause) = try await files.threads.runIfActive { [files, survey, limits] in
+    let (plan, live): (MergePlanner.Plan, UInt64)
+    (survey, plan, live) = try await files.threads.runIfActive { [files, survey, limits] in
       var survey = survey
-      try survey.update(files.log, view.committed.state, end: view.committed.end, now: now)
+      try survey.update(files.log, state, end: view.committed.end, now: now)
       let planner = MergePlanner(survey, limits, now: now)
-      let entries = planner.entries
-      return (survey, entries, planner.liveBytes, entries.isEmpty ? planner.pause : nil)
+      return (survey, planner.plan, planner.liveBytes)
     }
-    idle = pause.map { (view.committed.end, lacking, $0) }
+    idle = plan.pause.map { _ in (view.committed.end, lacking, plan) }
     liveBytes.record(live)
-    try await files.replica.commit(entries, plannedBy: view)
+    erasure?.planned(remainingBytes: plan.unerasedBytes, by: state)
+    try await files.replica.commit(plan.entries, plannedBy: view)
     return survey.isSealed(limits.wantedFrom)
+  }
+}
+
+extension Erasure.Disk {
+  fileprivate init(_ answer: Proglog_Admin_V1_GetFilesResponse) {
+    let (first, end) = (LogIndex(answer.firstIndex), LogIndex(answer.firstSegmentEnd))
+    self.init(
+      completeAt: answer.hasCompleteAt ? LogIndex(answer.completeAt) : nil,
+      firstSegment: end.rawValue > 0 && first <= end ? first..<end : nil)
   }
 }
 

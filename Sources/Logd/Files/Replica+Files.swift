@@ -13,6 +13,7 @@ struct FileState {
   /// The first damaged segment of this node, as a sentence; nil: none.
   var damage: String?
   var archive: ArchiveStatus?
+  var retention = RetentionStatus()
   /// How far this node's clock is ahead of the time that retention goes by.
   var clockError = Duration.zero
 }
@@ -52,12 +53,12 @@ extension Replica {
     }
   }
 
-  /// Commits what was planned by a view, unless a setting or the manifest has changed since.
+  /// Commits what was planned by a view, unless a setting, the manifest or the hold has changed since.
   func commit(_ entries: [RecordBatch], plannedBy view: FileView) async throws {
     try await eventLoop.flatSubmit { [self] in
       let done = eventLoop.makePromise(of: Void.self)
       proposeTurn()
-      if !entries.isEmpty, decidesRetention,
+      if !entries.isEmpty, decidesRetention, state.files.retention.note.hold == view.status.retention.note.hold,
         state.ledger.state?.manifest.revision == view.committed.state.manifest.revision
       {
         commit(entries) { _ in done.succeed() }

@@ -45,10 +45,12 @@ final class Retention: Sendable {
     replica.segments(now: now).assumeIsolated().whenSuccess { segments in
       guard let first = segments.first else { return }
       self.count(segments, from: first.start)
-      let start = self.policy.start(of: segments, now: now)
+      let status = self.replica.nodeStatus
+      // During a hold even a full disk keeps its segments. The leader ends the hold if a quorum needs the space.
+      let start = status.retention.isHeld ? first.start : self.policy.start(of: segments, now: now)
       self.replica.removeSegments(of: segments, due: start)
       // Whoever leads decides for all.
-      self.replica.retain(from: start)
+      if status.mayDelete { self.replica.retain(from: start) }
     }
   }
 

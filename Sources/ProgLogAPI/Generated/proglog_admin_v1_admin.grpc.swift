@@ -154,6 +154,45 @@ package enum Proglog_Admin_V1_Admin: Sendable {
                 type: .unary
             )
         }
+        /// Namespace for "SetHold" metadata.
+        package enum SetHold: Sendable {
+            /// Request type for "SetHold".
+            package typealias Input = Proglog_Admin_V1_SetHoldRequest
+            /// Response type for "SetHold".
+            package typealias Output = Proglog_Admin_V1_HoldResponse
+            /// Descriptor for "SetHold".
+            package static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "proglog.admin.v1.Admin"),
+                method: "SetHold",
+                type: .unary
+            )
+        }
+        /// Namespace for "EndHold" metadata.
+        package enum EndHold: Sendable {
+            /// Request type for "EndHold".
+            package typealias Input = Proglog_Admin_V1_EndHoldRequest
+            /// Response type for "EndHold".
+            package typealias Output = Proglog_Admin_V1_HoldResponse
+            /// Descriptor for "EndHold".
+            package static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "proglog.admin.v1.Admin"),
+                method: "EndHold",
+                type: .unary
+            )
+        }
+        /// Namespace for "Merge" metadata.
+        package enum Merge: Sendable {
+            /// Request type for "Merge".
+            package typealias Input = Proglog_Admin_V1_MergeRequest
+            /// Response type for "Merge".
+            package typealias Output = Proglog_Admin_V1_MergeResponse
+            /// Descriptor for "Merge".
+            package static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "proglog.admin.v1.Admin"),
+                method: "Merge",
+                type: .unary
+            )
+        }
         /// Descriptors for all methods in the "proglog.admin.v1.Admin" service.
         package static let descriptors: [GRPCCore.MethodDescriptor] = [
             GetStatus.descriptor,
@@ -165,7 +204,10 @@ package enum Proglog_Admin_V1_Admin: Sendable {
             RemoveMember.descriptor,
             TransferLeadership.descriptor,
             Recover.descriptor,
-            RaiseVersion.descriptor
+            RaiseVersion.descriptor,
+            SetHold.descriptor,
+            EndHold.descriptor,
+            Merge.descriptor
         ]
     }
 }
@@ -413,6 +455,76 @@ extension Proglog_Admin_V1_Admin {
             deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_RaiseVersionResponse>,
             options: GRPCCore.CallOptions,
             onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_RaiseVersionResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "SetHold" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Pauses retention, merges and the expiry of the archive, in place of any earlier hold. Returns once a quorum has stored it.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_SetHoldRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_SetHoldRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_HoldResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func setHold<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_SetHoldRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_SetHoldRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_HoldResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_HoldResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "EndHold" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Ends the hold, if there is one.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_EndHoldRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_EndHoldRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_HoldResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func endHold<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_EndHoldRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_EndHoldRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_HoldResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_HoldResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "Merge" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Erases removed records from all members' disks now. It returns at once: repeat it with the index of the first response until
+        /// > `is_done`, also after a change of leader. FAILED_PRECONDITION during a hold.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_MergeRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_MergeRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_MergeResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func merge<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_MergeRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_MergeRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_MergeResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_MergeResponse>) async throws -> Result
         ) async throws -> Result where Result: Sendable
     }
 
@@ -771,6 +883,109 @@ extension Proglog_Admin_V1_Admin {
                 onResponse: handleResponse
             )
         }
+
+        /// Call the "SetHold" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Pauses retention, merges and the expiry of the archive, in place of any earlier hold. Returns once a quorum has stored it.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_SetHoldRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_SetHoldRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_HoldResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        package func setHold<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_SetHoldRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_SetHoldRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_HoldResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_HoldResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Proglog_Admin_V1_Admin.Method.SetHold.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
+        /// Call the "EndHold" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Ends the hold, if there is one.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_EndHoldRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_EndHoldRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_HoldResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        package func endHold<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_EndHoldRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_EndHoldRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_HoldResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_HoldResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Proglog_Admin_V1_Admin.Method.EndHold.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
+        /// Call the "Merge" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Erases removed records from all members' disks now. It returns at once: repeat it with the index of the first response until
+        /// > `is_done`, also after a change of leader. FAILED_PRECONDITION during a hold.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_MergeRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_MergeRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_MergeResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        package func merge<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_MergeRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_MergeRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_MergeResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_MergeResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Proglog_Admin_V1_Admin.Method.Merge.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
     }
 }
 
@@ -1062,6 +1277,94 @@ extension Proglog_Admin_V1_Admin.ClientProtocol {
             request: request,
             serializer: GRPCProtobuf.ProtobufSerializer<Proglog_Admin_V1_RaiseVersionRequest>(),
             deserializer: GRPCProtobuf.ProtobufDeserializer<Proglog_Admin_V1_RaiseVersionResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "SetHold" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Pauses retention, merges and the expiry of the archive, in place of any earlier hold. Returns once a quorum has stored it.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Proglog_Admin_V1_SetHoldRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func setHold<Result>(
+        request: GRPCCore.ClientRequest<Proglog_Admin_V1_SetHoldRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_HoldResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.setHold(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Proglog_Admin_V1_SetHoldRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Proglog_Admin_V1_HoldResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "EndHold" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Ends the hold, if there is one.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Proglog_Admin_V1_EndHoldRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func endHold<Result>(
+        request: GRPCCore.ClientRequest<Proglog_Admin_V1_EndHoldRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_HoldResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.endHold(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Proglog_Admin_V1_EndHoldRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Proglog_Admin_V1_HoldResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "Merge" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Erases removed records from all members' disks now. It returns at once: repeat it with the index of the first response until
+    /// > `is_done`, also after a change of leader. FAILED_PRECONDITION during a hold.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Proglog_Admin_V1_MergeRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func merge<Result>(
+        request: GRPCCore.ClientRequest<Proglog_Admin_V1_MergeRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_MergeResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.merge(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Proglog_Admin_V1_MergeRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Proglog_Admin_V1_MergeResponse>(),
             options: options,
             onResponse: handleResponse
         )
@@ -1395,6 +1698,106 @@ extension Proglog_Admin_V1_Admin.ClientProtocol {
             metadata: metadata
         )
         return try await self.raiseVersion(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "SetHold" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Pauses retention, merges and the expiry of the archive, in place of any earlier hold. Returns once a quorum has stored it.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func setHold<Result>(
+        _ message: Proglog_Admin_V1_SetHoldRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_HoldResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Proglog_Admin_V1_SetHoldRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.setHold(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "EndHold" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Ends the hold, if there is one.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func endHold<Result>(
+        _ message: Proglog_Admin_V1_EndHoldRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_HoldResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Proglog_Admin_V1_EndHoldRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.endHold(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "Merge" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Erases removed records from all members' disks now. It returns at once: repeat it with the index of the first response until
+    /// > `is_done`, also after a change of leader. FAILED_PRECONDITION during a hold.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func merge<Result>(
+        _ message: Proglog_Admin_V1_MergeRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_MergeResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Proglog_Admin_V1_MergeRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.merge(
             request: request,
             options: options,
             onResponse: handleResponse

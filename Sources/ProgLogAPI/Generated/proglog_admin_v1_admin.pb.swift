@@ -380,11 +380,232 @@ package nonisolated struct Proglog_Admin_V1_GetStatusResponse: @unchecked Sendab
   /// Clears the value of `archive`. Subsequent reads from it will return its default value.
   package mutating func clearArchive() {_uniqueStorage()._archive = nil}
 
+  /// Unset on nodes of a release without holds.
+  package var retention: Proglog_Admin_V1_RetentionStatus {
+    get {_storage._retention ?? Proglog_Admin_V1_RetentionStatus()}
+    set {_uniqueStorage()._retention = newValue}
+  }
+  /// Returns true if `retention` has been explicitly set.
+  package var hasRetention: Bool {_storage._retention != nil}
+  /// Clears the value of `retention`. Subsequent reads from it will return its default value.
+  package mutating func clearRetention() {_uniqueStorage()._retention = nil}
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
   fileprivate var _storage = _StorageClass.defaultInstance
+}
+
+package nonisolated struct Proglog_Admin_V1_RetentionStatus: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The last hold that the node knows of, even if it is over.
+  package var hold: Proglog_Admin_V1_Hold {
+    get {_hold ?? Proglog_Admin_V1_Hold()}
+    set {_hold = newValue}
+  }
+  /// Returns true if `hold` has been explicitly set.
+  package var hasHold: Bool {self._hold != nil}
+  /// Clears the value of `hold`. Subsequent reads from it will return its default value.
+  package mutating func clearHold() {self._hold = nil}
+
+  /// Whether that hold is in force, by the node's clock.
+  package var isHeld: Bool = false
+
+  /// On the leader: why removed records are still stored after their deadline. Empty if none are.
+  package var erasureProblem: String = String()
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+
+  fileprivate var _hold: Proglog_Admin_V1_Hold? = nil
+}
+
+package nonisolated struct Proglog_Admin_V1_Hold: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var state: Proglog_Admin_V1_Hold.State = .unspecified
+
+  /// When it ends or would have ended, in seconds since 1970.
+  package var until: Int64 = 0
+
+  /// Of two holds, the one with the higher term is in force; if equal, the one with the higher sequence.
+  package var term: UInt64 = 0
+
+  package var sequence: UInt64 = 0
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package nonisolated enum State: SwiftProtobuf.Enum, Swift.CaseIterable {
+    package typealias RawValue = Int
+    case unspecified // = 0
+
+    /// Set by a restore.
+    case restored // = 1
+
+    /// Set by SetHold.
+    case requested // = 2
+
+    /// Ended early by EndHold.
+    case resumed // = 3
+
+    /// Ended early because a quorum ran out of disk space.
+    case outOfSpace // = 4
+    case UNRECOGNIZED(Int)
+
+    package init() {
+      self = .unspecified
+    }
+
+    package init?(rawValue: Int) {
+      switch rawValue {
+      case 0: self = .unspecified
+      case 1: self = .restored
+      case 2: self = .requested
+      case 3: self = .resumed
+      case 4: self = .outOfSpace
+      default: self = .UNRECOGNIZED(rawValue)
+      }
+    }
+
+    package var rawValue: Int {
+      switch self {
+      case .unspecified: return 0
+      case .restored: return 1
+      case .requested: return 2
+      case .resumed: return 3
+      case .outOfSpace: return 4
+      case .UNRECOGNIZED(let i): return i
+      }
+    }
+
+    // The compiler won't synthesize support with the UNRECOGNIZED case.
+    package static let allCases: [Proglog_Admin_V1_Hold.State] = [
+      .unspecified,
+      .restored,
+      .requested,
+      .resumed,
+      .outOfSpace,
+    ]
+
+  }
+
+  package init() {}
+}
+
+/// A hold lasts for at most 365 days.
+package nonisolated struct Proglog_Admin_V1_SetHoldRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var end: Proglog_Admin_V1_SetHoldRequest.OneOf_End? = nil
+
+  /// In seconds since 1970.
+  package var until: Int64 {
+    get {
+      if case .until(let v)? = end {return v}
+      return 0
+    }
+    set {end = .until(newValue)}
+  }
+
+  /// From now, by the leader's clock.
+  package var seconds: UInt32 {
+    get {
+      if case .seconds(let v)? = end {return v}
+      return 0
+    }
+    set {end = .seconds(newValue)}
+  }
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package nonisolated enum OneOf_End: Equatable, Sendable {
+    /// In seconds since 1970.
+    case until(Int64)
+    /// From now, by the leader's clock.
+    case seconds(UInt32)
+
+  }
+
+  package init() {}
+}
+
+package nonisolated struct Proglog_Admin_V1_EndHoldRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// If not 0, only a hold that lasts until then is ended.
+  package var until: Int64 = 0
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+package nonisolated struct Proglog_Admin_V1_HoldResponse: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var retention: Proglog_Admin_V1_RetentionStatus {
+    get {_retention ?? Proglog_Admin_V1_RetentionStatus()}
+    set {_retention = newValue}
+  }
+  /// Returns true if `retention` has been explicitly set.
+  package var hasRetention: Bool {self._retention != nil}
+  /// Clears the value of `retention`. Subsequent reads from it will return its default value.
+  package mutating func clearRetention() {self._retention = nil}
+
+  /// The members that have not stored it: they do not answer, or run a release without holds.
+  package var uninformedMembers: [String] = []
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+
+  fileprivate var _retention: Proglog_Admin_V1_RetentionStatus? = nil
+}
+
+package nonisolated struct Proglog_Admin_V1_MergeRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// Erases what was removed before this entry; 0: before the call.
+  package var index: UInt64 = 0
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+package nonisolated struct Proglog_Admin_V1_MergeResponse: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var index: UInt64 = 0
+
+  package var isDone: Bool = false
+
+  /// What remains to be done, for people.
+  package var progress: String = String()
+
+  /// How long the archive keeps records after they have left the disks, at least; 0 without an archive.
+  package var archiveRetentionSeconds: UInt64 = 0
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
 }
 
 package nonisolated struct Proglog_Admin_V1_ArchiveStatus: Sendable {
@@ -945,7 +1166,7 @@ nonisolated extension Proglog_Admin_V1_GetStatusRequest: SwiftProtobuf.Message, 
 
 nonisolated extension Proglog_Admin_V1_GetStatusResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GetStatusResponse"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{3}rpc_addr\0\u{3}cluster_id\0\u{1}state\0\u{1}term\0\u{3}leader_id\0\u{3}leader_rpc_addr\0\u{3}first_index\0\u{3}last_index\0\u{3}flushed_index\0\u{3}commit_index\0\u{3}start_offset\0\u{3}end_offset\0\u{1}members\0\u{3}configuration_index\0\u{3}configuration_is_committed\0\u{3}transfer_target\0\u{3}uncommitted_bytes\0\u{3}has_room\0\u{1}version\0\u{1}tls\0\u{3}last_term\0\u{1}problem\0\u{1}settings\0\u{3}log_end_offset\0\u{3}cluster_version\0\u{3}supported_version\0\u{1}archive\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{3}rpc_addr\0\u{3}cluster_id\0\u{1}state\0\u{1}term\0\u{3}leader_id\0\u{3}leader_rpc_addr\0\u{3}first_index\0\u{3}last_index\0\u{3}flushed_index\0\u{3}commit_index\0\u{3}start_offset\0\u{3}end_offset\0\u{1}members\0\u{3}configuration_index\0\u{3}configuration_is_committed\0\u{3}transfer_target\0\u{3}uncommitted_bytes\0\u{3}has_room\0\u{1}version\0\u{1}tls\0\u{3}last_term\0\u{1}problem\0\u{1}settings\0\u{3}log_end_offset\0\u{3}cluster_version\0\u{3}supported_version\0\u{1}archive\0\u{1}retention\0")
 
   fileprivate class _StorageClass {
     var _node: Proglog_Admin_V1_Node? = nil
@@ -976,6 +1197,7 @@ nonisolated extension Proglog_Admin_V1_GetStatusResponse: SwiftProtobuf.Message,
     var _clusterVersion: UInt32 = 0
     var _supportedVersion: UInt32 = 0
     var _archive: Proglog_Admin_V1_ArchiveStatus? = nil
+    var _retention: Proglog_Admin_V1_RetentionStatus? = nil
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -1014,6 +1236,7 @@ nonisolated extension Proglog_Admin_V1_GetStatusResponse: SwiftProtobuf.Message,
       _clusterVersion = source._clusterVersion
       _supportedVersion = source._supportedVersion
       _archive = source._archive
+      _retention = source._retention
     }
   }
 
@@ -1060,6 +1283,7 @@ nonisolated extension Proglog_Admin_V1_GetStatusResponse: SwiftProtobuf.Message,
         case 26: try { try decoder.decodeSingularUInt32Field(value: &_storage._clusterVersion) }()
         case 27: try { try decoder.decodeSingularUInt32Field(value: &_storage._supportedVersion) }()
         case 28: try { try decoder.decodeSingularMessageField(value: &_storage._archive) }()
+        case 29: try { try decoder.decodeSingularMessageField(value: &_storage._retention) }()
         default: break
         }
       }
@@ -1156,6 +1380,9 @@ nonisolated extension Proglog_Admin_V1_GetStatusResponse: SwiftProtobuf.Message,
       try { if let v = _storage._archive {
         try visitor.visitSingularMessageField(value: v, fieldNumber: 28)
       } }()
+      try { if let v = _storage._retention {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 29)
+      } }()
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -1193,10 +1420,305 @@ nonisolated extension Proglog_Admin_V1_GetStatusResponse: SwiftProtobuf.Message,
         if _storage._clusterVersion != rhs_storage._clusterVersion {return false}
         if _storage._supportedVersion != rhs_storage._supportedVersion {return false}
         if _storage._archive != rhs_storage._archive {return false}
+        if _storage._retention != rhs_storage._retention {return false}
         return true
       }
       if !storagesAreEqual {return false}
     }
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Proglog_Admin_V1_RetentionStatus: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".RetentionStatus"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}hold\0\u{3}is_held\0\u{3}erasure_problem\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularMessageField(value: &self._hold) }()
+      case 2: try { try decoder.decodeSingularBoolField(value: &self.isHeld) }()
+      case 3: try { try decoder.decodeSingularStringField(value: &self.erasureProblem) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    try { if let v = self._hold {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
+    } }()
+    if self.isHeld != false {
+      try visitor.visitSingularBoolField(value: self.isHeld, fieldNumber: 2)
+    }
+    if !self.erasureProblem.isEmpty {
+      try visitor.visitSingularStringField(value: self.erasureProblem, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: Proglog_Admin_V1_RetentionStatus, rhs: Proglog_Admin_V1_RetentionStatus) -> Bool {
+    if lhs._hold != rhs._hold {return false}
+    if lhs.isHeld != rhs.isHeld {return false}
+    if lhs.erasureProblem != rhs.erasureProblem {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Proglog_Admin_V1_Hold: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".Hold"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}state\0\u{1}until\0\u{1}term\0\u{1}sequence\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularEnumField(value: &self.state) }()
+      case 2: try { try decoder.decodeSingularInt64Field(value: &self.until) }()
+      case 3: try { try decoder.decodeSingularUInt64Field(value: &self.term) }()
+      case 4: try { try decoder.decodeSingularUInt64Field(value: &self.sequence) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.state != .unspecified {
+      try visitor.visitSingularEnumField(value: self.state, fieldNumber: 1)
+    }
+    if self.until != 0 {
+      try visitor.visitSingularInt64Field(value: self.until, fieldNumber: 2)
+    }
+    if self.term != 0 {
+      try visitor.visitSingularUInt64Field(value: self.term, fieldNumber: 3)
+    }
+    if self.sequence != 0 {
+      try visitor.visitSingularUInt64Field(value: self.sequence, fieldNumber: 4)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: Proglog_Admin_V1_Hold, rhs: Proglog_Admin_V1_Hold) -> Bool {
+    if lhs.state != rhs.state {return false}
+    if lhs.until != rhs.until {return false}
+    if lhs.term != rhs.term {return false}
+    if lhs.sequence != rhs.sequence {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Proglog_Admin_V1_Hold.State: SwiftProtobuf._ProtoNameProviding {
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0STATE_UNSPECIFIED\0\u{1}RESTORED\0\u{1}REQUESTED\0\u{1}RESUMED\0\u{1}OUT_OF_SPACE\0")
+}
+
+nonisolated extension Proglog_Admin_V1_SetHoldRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".SetHoldRequest"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}until\0\u{1}seconds\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try {
+        var v: Int64?
+        try decoder.decodeSingularInt64Field(value: &v)
+        if let v = v {
+          if self.end != nil {try decoder.handleConflictingOneOf()}
+          self.end = .until(v)
+        }
+      }()
+      case 2: try {
+        var v: UInt32?
+        try decoder.decodeSingularUInt32Field(value: &v)
+        if let v = v {
+          if self.end != nil {try decoder.handleConflictingOneOf()}
+          self.end = .seconds(v)
+        }
+      }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    switch self.end {
+    case .until?: try {
+      guard case .until(let v)? = self.end else { preconditionFailure() }
+      try visitor.visitSingularInt64Field(value: v, fieldNumber: 1)
+    }()
+    case .seconds?: try {
+      guard case .seconds(let v)? = self.end else { preconditionFailure() }
+      try visitor.visitSingularUInt32Field(value: v, fieldNumber: 2)
+    }()
+    case nil: break
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: Proglog_Admin_V1_SetHoldRequest, rhs: Proglog_Admin_V1_SetHoldRequest) -> Bool {
+    if lhs.end != rhs.end {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Proglog_Admin_V1_EndHoldRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".EndHoldRequest"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}until\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularInt64Field(value: &self.until) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.until != 0 {
+      try visitor.visitSingularInt64Field(value: self.until, fieldNumber: 1)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: Proglog_Admin_V1_EndHoldRequest, rhs: Proglog_Admin_V1_EndHoldRequest) -> Bool {
+    if lhs.until != rhs.until {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Proglog_Admin_V1_HoldResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".HoldResponse"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}retention\0\u{3}uninformed_members\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularMessageField(value: &self._retention) }()
+      case 2: try { try decoder.decodeRepeatedStringField(value: &self.uninformedMembers) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    try { if let v = self._retention {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
+    } }()
+    if !self.uninformedMembers.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.uninformedMembers, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: Proglog_Admin_V1_HoldResponse, rhs: Proglog_Admin_V1_HoldResponse) -> Bool {
+    if lhs._retention != rhs._retention {return false}
+    if lhs.uninformedMembers != rhs.uninformedMembers {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Proglog_Admin_V1_MergeRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".MergeRequest"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}index\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.index) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.index != 0 {
+      try visitor.visitSingularUInt64Field(value: self.index, fieldNumber: 1)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: Proglog_Admin_V1_MergeRequest, rhs: Proglog_Admin_V1_MergeRequest) -> Bool {
+    if lhs.index != rhs.index {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Proglog_Admin_V1_MergeResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".MergeResponse"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}index\0\u{3}is_done\0\u{1}progress\0\u{3}archive_retention_seconds\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.index) }()
+      case 2: try { try decoder.decodeSingularBoolField(value: &self.isDone) }()
+      case 3: try { try decoder.decodeSingularStringField(value: &self.progress) }()
+      case 4: try { try decoder.decodeSingularUInt64Field(value: &self.archiveRetentionSeconds) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.index != 0 {
+      try visitor.visitSingularUInt64Field(value: self.index, fieldNumber: 1)
+    }
+    if self.isDone != false {
+      try visitor.visitSingularBoolField(value: self.isDone, fieldNumber: 2)
+    }
+    if !self.progress.isEmpty {
+      try visitor.visitSingularStringField(value: self.progress, fieldNumber: 3)
+    }
+    if self.archiveRetentionSeconds != 0 {
+      try visitor.visitSingularUInt64Field(value: self.archiveRetentionSeconds, fieldNumber: 4)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: Proglog_Admin_V1_MergeResponse, rhs: Proglog_Admin_V1_MergeResponse) -> Bool {
+    if lhs.index != rhs.index {return false}
+    if lhs.isDone != rhs.isDone {return false}
+    if lhs.progress != rhs.progress {return false}
+    if lhs.archiveRetentionSeconds != rhs.archiveRetentionSeconds {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -87,13 +87,27 @@ package enum Proglog_Admin_V1_Files: Sendable {
                 type: .unary
             )
         }
+        /// Namespace for "ExchangeRetentionNote" metadata.
+        package enum ExchangeRetentionNote: Sendable {
+            /// Request type for "ExchangeRetentionNote".
+            package typealias Input = Proglog_Admin_V1_RetentionNote
+            /// Response type for "ExchangeRetentionNote".
+            package typealias Output = Proglog_Admin_V1_ExchangeRetentionNoteResponse
+            /// Descriptor for "ExchangeRetentionNote".
+            package static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "proglog.admin.v1.Files"),
+                method: "ExchangeRetentionNote",
+                type: .unary
+            )
+        }
         /// Descriptors for all methods in the "proglog.admin.v1.Files" service.
         package static let descriptors: [GRPCCore.MethodDescriptor] = [
             GetFiles.descriptor,
             ReadFile.descriptor,
             VerifyFile.descriptor,
             VerifyEntries.descriptor,
-            ReadLog.descriptor
+            ReadLog.descriptor,
+            ExchangeRetentionNote.descriptor
         ]
     }
 }
@@ -222,6 +236,29 @@ extension Proglog_Admin_V1_Files {
             deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_ReadLogResponse>,
             options: GRPCCore.CallOptions,
             onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_ReadLogResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "ExchangeRetentionNote" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Only for members. The leader sends its note; the node stores whichever parts are newer than its own, and returns the result.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_RetentionNote` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_RetentionNote` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_ExchangeRetentionNoteResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func exchangeRetentionNote<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_RetentionNote>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_RetentionNote>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_ExchangeRetentionNoteResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_ExchangeRetentionNoteResponse>) async throws -> Result
         ) async throws -> Result where Result: Sendable
     }
 
@@ -406,6 +443,40 @@ extension Proglog_Admin_V1_Files {
                 onResponse: handleResponse
             )
         }
+
+        /// Call the "ExchangeRetentionNote" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Only for members. The leader sends its note; the node stores whichever parts are newer than its own, and returns the result.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_RetentionNote` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_RetentionNote` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_ExchangeRetentionNoteResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        package func exchangeRetentionNote<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_RetentionNote>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_RetentionNote>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_ExchangeRetentionNoteResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_ExchangeRetentionNoteResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Proglog_Admin_V1_Files.Method.ExchangeRetentionNote.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
     }
 }
 
@@ -548,6 +619,35 @@ extension Proglog_Admin_V1_Files.ClientProtocol {
             request: request,
             serializer: GRPCProtobuf.ProtobufSerializer<Proglog_Admin_V1_ReadLogRequest>(),
             deserializer: GRPCProtobuf.ProtobufDeserializer<Proglog_Admin_V1_ReadLogResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "ExchangeRetentionNote" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Only for members. The leader sends its note; the node stores whichever parts are newer than its own, and returns the result.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Proglog_Admin_V1_RetentionNote` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func exchangeRetentionNote<Result>(
+        request: GRPCCore.ClientRequest<Proglog_Admin_V1_RetentionNote>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_ExchangeRetentionNoteResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.exchangeRetentionNote(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Proglog_Admin_V1_RetentionNote>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Proglog_Admin_V1_ExchangeRetentionNoteResponse>(),
             options: options,
             onResponse: handleResponse
         )
@@ -712,6 +812,39 @@ extension Proglog_Admin_V1_Files.ClientProtocol {
             metadata: metadata
         )
         return try await self.readLog(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "ExchangeRetentionNote" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Only for members. The leader sends its note; the node stores whichever parts are newer than its own, and returns the result.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func exchangeRetentionNote<Result>(
+        _ message: Proglog_Admin_V1_RetentionNote,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_ExchangeRetentionNoteResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Proglog_Admin_V1_RetentionNote>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.exchangeRetentionNote(
             request: request,
             options: options,
             onResponse: handleResponse

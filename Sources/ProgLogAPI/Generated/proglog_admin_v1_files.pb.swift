@@ -99,6 +99,11 @@ package nonisolated struct Proglog_Admin_V1_GetFilesResponse: Sendable {
   /// What it is doing, for people; empty if nothing.
   package var activity: String = String()
 
+  /// The first entry of its oldest segment, and the entry after that segment's last. 0 from nodes that do not know the fields.
+  package var firstIndex: UInt64 = 0
+
+  package var firstSegmentEnd: UInt64 = 0
+
   /// Segments that it has found damaged and not yet repaired.
   package var damagedSegments: UInt32 = 0
 
@@ -114,6 +119,63 @@ package nonisolated struct Proglog_Admin_V1_GetFilesResponse: Sendable {
   package init() {}
 
   fileprivate var _completeAt: UInt64? = nil
+}
+
+/// What members remember about retention outside the log.
+package nonisolated struct Proglog_Admin_V1_RetentionNote: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// A node of another cluster refuses the note.
+  package var clusterID: String = String()
+
+  package var hold: Proglog_Admin_V1_Hold {
+    get {_hold ?? Proglog_Admin_V1_Hold()}
+    set {_hold = newValue}
+  }
+  /// Returns true if `hold` has been explicitly set.
+  package var hasHold: Bool {self._hold != nil}
+  /// Clears the value of `hold`. Subsequent reads from it will return its default value.
+  package mutating func clearHold() {self._hold = nil}
+
+  /// Records removed before this time are on no member's disk. In microseconds since 1970; 0 if unknown.
+  package var erasedBefore: Int64 = 0
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+
+  fileprivate var _hold: Proglog_Admin_V1_Hold? = nil
+}
+
+package nonisolated struct Proglog_Admin_V1_ExchangeRetentionNoteResponse: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var incarnation: String = String()
+
+  package var note: Proglog_Admin_V1_RetentionNote {
+    get {_note ?? Proglog_Admin_V1_RetentionNote()}
+    set {_note = newValue}
+  }
+  /// Returns true if `note` has been explicitly set.
+  package var hasNote: Bool {self._note != nil}
+  /// Clears the value of `note`. Subsequent reads from it will return its default value.
+  package mutating func clearNote() {self._note = nil}
+
+  /// False if the node could not write the note to its disk.
+  package var isStored: Bool = false
+
+  /// The node has less disk space than producers require.
+  package var lacksSpace: Bool = false
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+
+  fileprivate var _note: Proglog_Admin_V1_RetentionNote? = nil
 }
 
 package nonisolated struct Proglog_Admin_V1_ReadFileRequest: Sendable {
@@ -308,7 +370,7 @@ nonisolated extension Proglog_Admin_V1_GetFilesRequest: SwiftProtobuf.Message, S
 
 nonisolated extension Proglog_Admin_V1_GetFilesResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GetFilesResponse"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}incarnation\0\u{1}time\0\u{3}free_bytes\0\u{3}disk_bytes\0\u{3}complete_at\0\u{1}point\0\u{1}made\0\u{1}failure\0\u{1}files\0\u{3}file_bytes\0\u{3}lacking_files\0\u{1}names\0\u{1}segments\0\u{1}activity\0\u{4}\u{6}damaged_segments\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}incarnation\0\u{1}time\0\u{3}free_bytes\0\u{3}disk_bytes\0\u{3}complete_at\0\u{1}point\0\u{1}made\0\u{1}failure\0\u{1}files\0\u{3}file_bytes\0\u{3}lacking_files\0\u{1}names\0\u{1}segments\0\u{1}activity\0\u{3}first_index\0\u{3}first_segment_end\0\u{3}damaged_segments\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -344,7 +406,9 @@ nonisolated extension Proglog_Admin_V1_GetFilesResponse: SwiftProtobuf.Message, 
       case 12: try { try decoder.decodeRepeatedStringField(value: &self.names) }()
       case 13: try { try decoder.decodeSingularUInt32Field(value: &self.segments) }()
       case 14: try { try decoder.decodeSingularStringField(value: &self.activity) }()
-      case 20: try { try decoder.decodeSingularUInt32Field(value: &self.damagedSegments) }()
+      case 15: try { try decoder.decodeSingularUInt64Field(value: &self.firstIndex) }()
+      case 16: try { try decoder.decodeSingularUInt64Field(value: &self.firstSegmentEnd) }()
+      case 17: try { try decoder.decodeSingularUInt32Field(value: &self.damagedSegments) }()
       default: break
       }
     }
@@ -402,8 +466,14 @@ nonisolated extension Proglog_Admin_V1_GetFilesResponse: SwiftProtobuf.Message, 
     if !self.activity.isEmpty {
       try visitor.visitSingularStringField(value: self.activity, fieldNumber: 14)
     }
+    if self.firstIndex != 0 {
+      try visitor.visitSingularUInt64Field(value: self.firstIndex, fieldNumber: 15)
+    }
+    if self.firstSegmentEnd != 0 {
+      try visitor.visitSingularUInt64Field(value: self.firstSegmentEnd, fieldNumber: 16)
+    }
     if self.damagedSegments != 0 {
-      try visitor.visitSingularUInt32Field(value: self.damagedSegments, fieldNumber: 20)
+      try visitor.visitSingularUInt32Field(value: self.damagedSegments, fieldNumber: 17)
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -422,7 +492,102 @@ nonisolated extension Proglog_Admin_V1_GetFilesResponse: SwiftProtobuf.Message, 
     if lhs.names != rhs.names {return false}
     if lhs.segments != rhs.segments {return false}
     if lhs.activity != rhs.activity {return false}
+    if lhs.firstIndex != rhs.firstIndex {return false}
+    if lhs.firstSegmentEnd != rhs.firstSegmentEnd {return false}
     if lhs.damagedSegments != rhs.damagedSegments {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Proglog_Admin_V1_RetentionNote: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".RetentionNote"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}cluster_id\0\u{1}hold\0\u{3}erased_before\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.clusterID) }()
+      case 2: try { try decoder.decodeSingularMessageField(value: &self._hold) }()
+      case 3: try { try decoder.decodeSingularInt64Field(value: &self.erasedBefore) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    if !self.clusterID.isEmpty {
+      try visitor.visitSingularStringField(value: self.clusterID, fieldNumber: 1)
+    }
+    try { if let v = self._hold {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
+    } }()
+    if self.erasedBefore != 0 {
+      try visitor.visitSingularInt64Field(value: self.erasedBefore, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: Proglog_Admin_V1_RetentionNote, rhs: Proglog_Admin_V1_RetentionNote) -> Bool {
+    if lhs.clusterID != rhs.clusterID {return false}
+    if lhs._hold != rhs._hold {return false}
+    if lhs.erasedBefore != rhs.erasedBefore {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Proglog_Admin_V1_ExchangeRetentionNoteResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".ExchangeRetentionNoteResponse"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}incarnation\0\u{1}note\0\u{3}is_stored\0\u{3}lacks_space\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.incarnation) }()
+      case 2: try { try decoder.decodeSingularMessageField(value: &self._note) }()
+      case 3: try { try decoder.decodeSingularBoolField(value: &self.isStored) }()
+      case 4: try { try decoder.decodeSingularBoolField(value: &self.lacksSpace) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    if !self.incarnation.isEmpty {
+      try visitor.visitSingularStringField(value: self.incarnation, fieldNumber: 1)
+    }
+    try { if let v = self._note {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
+    } }()
+    if self.isStored != false {
+      try visitor.visitSingularBoolField(value: self.isStored, fieldNumber: 3)
+    }
+    if self.lacksSpace != false {
+      try visitor.visitSingularBoolField(value: self.lacksSpace, fieldNumber: 4)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: Proglog_Admin_V1_ExchangeRetentionNoteResponse, rhs: Proglog_Admin_V1_ExchangeRetentionNoteResponse) -> Bool {
+    if lhs.incarnation != rhs.incarnation {return false}
+    if lhs._note != rhs._note {return false}
+    if lhs.isStored != rhs.isStored {return false}
+    if lhs.lacksSpace != rhs.lacksSpace {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

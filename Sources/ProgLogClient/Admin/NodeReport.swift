@@ -136,6 +136,8 @@ package struct NodeReport: Sendable, Hashable {
   /// Of a leader that has an archive: the newest moment that can be restored, in seconds since 1970, and why uploads fail.
   package var restorableUntil: Int64?
   package var archiveProblem: String?
+  /// `nil`: its release has no holds.
+  package var retention: RetentionReport?
 
   package init(identity: NodeIdentity, address: String) {
     self.identity = identity
@@ -237,6 +239,7 @@ extension NodeReport {
     self.problem = status.problem.nonEmpty
     self.restorableUntil = status.archive.restorableUntil == 0 ? nil : status.archive.restorableUntil
     self.archiveProblem = status.archive.problem.nonEmpty
+    self.retention = status.hasRetention ? RetentionReport(status.retention) : nil
     self.settings = status.settings
     self.tls = status.hasTls ? NodeTLSReport(status.tls) : nil
     // A release that knows only version 1 does not say so.

@@ -1,0 +1,65 @@
+import ArgumentParser
+import CommitLog
+import ProgLogClient
+
+/// Pauses all that deletes on its own.
+struct ClusterHoldCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "hold",
+    abstract: "Pauses retention, compaction, merges and the expiry of the archive.",
+    discussion: """
+      The hold replaces any earlier one, and survives restarts and changes of leader. It ends when its time is over, \
+      by 'logctl cluster resume', or when a quorum runs out of disk space. A restored cluster starts with a hold of a day.
+
+      Topics and records that somebody deletes during a hold cannot be read any more, but are not erased until it ends.
+
+      Examples:
+        logctl cluster hold
+        logctl cluster hold --for 3d
+      """)
+
+  @Option(
+    name: .customLong("for"), help: ArgumentHelp("How long, up to 365d. Default: 1d.", valueName: "time"),
+    transform: { try DurationText.duration(argument: $0) })
+  var duration: Duration?
+
+  @OptionGroup var connection: ConnectionOptions
+
+  private var seconds: Int64 { self.duration?.components.seconds ?? RetentionHold.defaultSeconds }
+
+  func validate() throws {
+    guard self.seconds <= RetentionHold.maximumSeconds else { throw ValidationError("--for must be 365d or less") }
+  }
+
+  func run() async throws {
+    try await self.connection.withLeader { leader in
+      let (retention, uninformed) = try await leader { try await $0.setHold(seconds: UInt32(self.seconds), at: $1) }
+      for name in uninformed {
+        Console.complain("\(name) has not stored the hold: it is down, or its release ignores holds when it leads")
+      }
+      try Console.say(retention.holdInForce?.sentence ?? "the hold is over already")
+    }
+  }
+}
+
+/// Ends a hold.
+struct ClusterResumeCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "resume",
+    abstract: "Ends the hold on retention and merges.",
+    discussion: """
+      Records that have expired are deleted within seconds. To keep them, raise their topic's retention first.
+
+      Example:
+        logctl cluster resume
+      """)
+
+  @OptionGroup var connection: ConnectionOptions
+
+  func run() async throws {
+    try await self.connection.withLeader { leader in
+      _ = try await leader { try await $0.endHold(at: $1) }
+      try Console.say("retention and merges go on")
+    }
+  }
+}

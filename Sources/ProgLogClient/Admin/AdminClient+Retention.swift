@@ -1,0 +1,105 @@
+import GRPCCore
+import GRPCNIOTransportHTTP2Posix
+package import ProgLogAPI
+import SwiftProtobuf
+
+/// What a node says of holds and erasure.
+package struct RetentionReport: Sendable, Hashable {
+  package struct Hold: Sendable, Hashable {
+    package enum State: String, Sendable {
+      case restored
+      case requested
+      case resumed
+      case outOfSpace = "out-of-space"
+    }
+
+    package var state: State
+    /// When it ends or would have ended, in seconds since 1970.
+    package var until: Int64
+
+    package init(_ state: State, until: Int64) { (self.state, self.until) = (state, until) }
+  }
+
+  /// The last one, even if it is over.
+  package var hold: Hold?
+  package var isHeld: Bool
+  /// Of a leader: why removed records are still stored after their deadline.
+  package var erasureProblem: String?
+
+  package init(hold: Hold? = nil, isHeld: Bool = false) { (self.hold, self.isHeld) = (hold, isHeld) }
+
+  package var holdInForce: Hold? { self.isHeld ? self.hold : nil }
+}
+
+extension RetentionReport {
+  init(_ status: Proglog_Admin_V1_RetentionStatus) {
+    let state: Hold.State =
+      switch status.hold.state {
+      case .restored: .restored
+      case .requested, .unspecified, .UNRECOGNIZED: .requested
+      case .resumed: .resumed
+      case .outOfSpace: .outOfSpace
+      }
+    self.init(hold: status.hasHold ? Hold(state, until: status.hold.until) : nil, isHeld: status.isHeld)
+    self.erasureProblem = status.erasureProblem.isEmpty ? nil : status.erasureProblem
+  }
+}
+
+/// Holds, and erasing on request.
+extension AdminClient {
+  package typealias HoldOutcome = (retention: RetentionReport, uninformed: [String])
+
+  /// - Parameter until: in seconds since 1970.
+  package func setHold(until: Int64, at address: NodeAddress) async throws -> HoldOutcome {
+    try await self.setHold(.until(until), at: address)
+  }
+
+  package func setHold(seconds: UInt32, at address: NodeAddress) async throws -> HoldOutcome {
+    try await self.setHold(.seconds(seconds), at: address)
+  }
+
+  private func setHold(
+    _ end: Proglog_Admin_V1_SetHoldRequest.OneOf_End, at address: NodeAddress
+  ) async throws -> HoldOutcome {
+    let response = try await self.callLeader(address, changes: true) {
+      try await $0.setHold(.with { $0.end = end }, options: $1)
+    }
+    return (RetentionReport(response.retention), response.uninformedMembers)
+  }
+
+  /// - Parameter until: only a hold that lasts until then is ended; `nil`: any.
+  package func endHold(until: Int64? = nil, at address: NodeAddress) async throws -> HoldOutcome {
+    let response = try await self.callLeader(address, changes: true) {
+      try await $0.endHold(.with { $0.until = until ?? 0 }, options: $1)
+    }
+    return (RetentionReport(response.retention), response.uninformedMembers)
+  }
+
+  /// - Parameter index: 0 at first, then that of the response.
+  package func merge(before index: UInt64, at address: NodeAddress) async throws -> Proglog_Admin_V1_MergeResponse {
+    // Repeating it does no harm.
+    try await self.callLeader(address, changes: false) { try await $0.merge(.with { $0.index = index }, options: $1) }
+  }
+
+  /// `nil`: the member's release has no notes.
+  package func exchange(
+    _ note: Proglog_Admin_V1_RetentionNote, at address: NodeAddress
+  ) async throws -> Proglog_Admin_V1_ExchangeRetentionNoteResponse? {
+    try await self.connect(address, changes: false) { connection, options in
+      do {
+        return try await Proglog_Admin_V1_Files.Client(wrapping: connection).exchangeRetentionNote(
+          note, options: options)
+      } catch let error as RPCError where error.code == .unimplemented { return nil }
+    }
+  }
+
+  private func callLeader<Result: Sendable>(
+    _ address: NodeAddress, changes: Bool, _ body: @escaping @Sendable (Stub, CallOptions) async throws -> Result
+  ) async throws -> Result {
+    try await self.call(address, changes: changes) { admin, options in
+      do { return try await body(admin, options) } catch let error as RPCError where error.code == .unimplemented {
+        throw RPCError(code: .unimplemented, message: "its release cannot do that yet: upgrade all servers")
+      }
+    }
+  }
+}
