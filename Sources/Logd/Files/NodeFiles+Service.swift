@@ -41,6 +41,9 @@ extension NodeFiles {
       (response.files, response.fileBytes) = (UInt32(files.count), files.reduce(0) { $0 + $1.bytes })
       (response.lackingFiles, response.segments) = (UInt32(log.merged.lacking.count), UInt32(log.segmentCount))
       response.damagedSegments = UInt32(log.damage.count)
+      if let entries = log.firstSegment {
+        (response.firstIndex, response.firstSegmentEnd) = (entries.lowerBound.rawValue, entries.upperBound.rawValue)
+      }
       response.activity = activity.withLock { $0 }
     }
   }
