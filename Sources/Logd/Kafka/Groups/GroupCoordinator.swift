@@ -282,7 +282,7 @@ final class GroupCoordinator {
     for (name, group) in groups where group.deadline.map({ $0 <= now }) ?? false { use(name) { $0.tick(now) } }
     if now >= nextExpiry {
       nextExpiry = now + Self.expiryInterval
-      expire(at: .now)
+      if control.nodeStatus.mayDelete { expire(at: .now) }
     }
     if now >= nextCount {
       nextCount = now + Self.countInterval
