@@ -157,6 +157,15 @@ tests:
         exp_samples:
           - {labels: '{alertname="ProgLogGroupShareNearlyFull", team="topics shop.*"}', value: 1}
           - {labels: '{alertname="ProgLogGroupsRefused", team="user ann"}', value: 1}
+  - name: removed records past their deadline
+    interval: 1m
+    input_series:
+      - {series: 'proglog_erasure_overdue{pod="a-0"}', values: 0x15 1x4}
+      - {series: 'proglog_erasure_overdue{pod="b-0"}', values: 1x20}
+    promql_expr_test:
+      - eval_time: 20m
+        expr: count by (alertname, pod) (ALERTS{alertstate="firing", pod!=""})
+        exp_samples: [{labels: '{alertname="ProgLogErasureOverdue", pod="b-0"}', value: 1}]
   - name: a disk that has lost entries
     interval: 1m
     input_series:

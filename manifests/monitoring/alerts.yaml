@@ -43,6 +43,16 @@ groups:
           summary: "The archive that {{ $labels.namespace }}/{{ $labels.pod }} writes is behind, or has lost objects."
           description: "A restore may lack records. status.archive says why."
           runbook_url: "docs/operations.md#proglogarchivebehind"
+      - alert: ProgLogErasureOverdue
+        expr: |
+          proglog_erasure_overdue == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The log that {{ $labels.namespace }}/{{ $labels.pod }} leads keeps removed records past their deadline."
+          description: "They are on a volume or in the archive. logctl cluster status says why."
+          runbook_url: "docs/operations.md#proglogerasureoverdue"
       - alert: ProgLogCertificateExpires
         expr: |
           proglog_operator_certificate_expiry_timestamp_seconds - time() < 14 * 86400

@@ -49,6 +49,8 @@ enum MetricDescriptions {
       "proglog_archive_has_problem", "1 on a leader whose backup is not current, or had a finding within the hour."),
     .init("proglog_archive_findings_total", "Lost or damaged objects, gaps and other histories found in the archive."),
     .init("proglog_archive_failures_total", "Uploads and listings that failed after their retries."),
+    .init("proglog_retention_held_until_timestamp_seconds", "When the hold on retention ends; 0 without a hold."),
+    .init("proglog_erasure_overdue", "1 on a leader while removed records are stored longer than erase-within allows."),
     .init("proglog_raft_term", "The term of this node."),
     .init("proglog_raft_is_leader", "1 on the leader."),
     .init("proglog_raft_has_leader", "1 if this node knows the leader."),

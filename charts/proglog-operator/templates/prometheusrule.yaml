@@ -55,6 +55,16 @@ spec:
             summary: {{ `The archive that {{ $labels.namespace }}/{{ $labels.pod }} writes is behind, or has lost objects.` | quote }}
             description: {{ `A restore may lack records. status.archive says why.` | quote }}
             runbook_url: {{ print $runbooks "#proglogarchivebehind" | quote }}
+        - alert: ProgLogErasureOverdue
+          expr: |
+            proglog_erasure_overdue == 1
+          for: 15m
+          labels:
+            severity: warning
+          annotations:
+            summary: {{ `The log that {{ $labels.namespace }}/{{ $labels.pod }} leads keeps removed records past their deadline.` | quote }}
+            description: {{ `They are on a volume or in the archive. logctl cluster status says why.` | quote }}
+            runbook_url: {{ print $runbooks "#proglogerasureoverdue" | quote }}
         - alert: ProgLogCertificateExpires
           expr: |
             proglog_operator_certificate_expiry_timestamp_seconds - time() < 14 * 86400
