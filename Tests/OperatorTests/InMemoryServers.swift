@@ -23,6 +23,7 @@ final class InMemoryServers: MemberClient {
     /// Entries that a quorum has, and of which clients were told.
     var acknowledged: UInt64 = 1
     var clusterVersion: UInt32 = 1
+    var retention: RetentionReport? = RetentionReport()
     /// By name.
     var topics: [String: TopicDescription] = [:]
   }
@@ -103,6 +104,7 @@ final class InMemoryServers: MemberClient {
       guard disk.clusterID != nil, let group = state.groups[Self.log(of: pod)] else { return .report(report) }
       report.term = group.term
       report.clusterVersion = group.clusterVersion
+      report.retention = group.retention
       report.lastIndex = disk.lastIndex
       report.flushedIndex = disk.lastIndex
       report.commitIndex = min(disk.lastIndex, group.acknowledged)
@@ -276,6 +278,14 @@ extension InMemoryServers.State {
       group.term += 1
       changes.append("transfer to \(name)")
       groups[log] = group
+      return nil
+    case .setHold(let until, _):
+      groups[log]?.retention = RetentionReport(hold: .init(.requested, until: until), isHeld: true)
+      changes.append("hold")
+      return nil
+    case .endHold(let until, _):
+      groups[log]?.retention = RetentionReport(hold: .init(.resumed, until: until))
+      changes.append("resume")
       return nil
     case .raiseVersion(let version, let members, _):
       let supported = group.members.allSatisfy { members[$0.identity].map { $0 >= version } ?? false }

@@ -28,6 +28,7 @@ log: {}
   # The oldest segments are deleted when the log is larger than this, or their records are older. If omitted: never.
   # retentionBytes: 10737418240
   # retentionAge: 168h
+  # eraseWithin: 30d
 
 http:
   # How the JSON API writes record values: Base64 or Text.

@@ -211,6 +211,15 @@ spec:
                       minLength: 2
                       maxLength: 16
                       pattern: '^(1000000|[0-9]{1,6})(ms|s|m|h|d)$'
+                    eraseWithin:
+                      description: >-
+                        How soon deleted, expired and superseded records must leave all volumes and the archive: a number
+                        with s, m, h or d. It must be longer than the archive's retention. If omitted, 7d plus that
+                        retention; 0s sets no deadline.
+                      type: string
+                      minLength: 2
+                      maxLength: 16
+                      pattern: '^(1000000|[0-9]{1,6})(s|m|h|d)$'
                 http:
                   description: The JSON API.
                   type: object
@@ -1307,6 +1316,12 @@ spec:
                       description: Records from this offset on that were acknowledged before that time may be lost.
                       type: integer
                       format: int64
+                heldUntil:
+                  description: >-
+                    Retention and merges are on hold until then. To end the hold, set the annotation proglog.io/resume to this
+                    value.
+                  type: string
+                  format: date-time
                 archive:
                   description: How far the archive is.
                   type: object
@@ -1352,7 +1367,7 @@ spec:
                   description: >-
                     Ready (everything in the spec is in place and working), Progressing (steps are in progress or
                     waiting) and Degraded (a person has to act). Reconciling is present only while a ready log does not match a
-                    changed spec yet.
+                    changed spec yet. Held (retention and merges are paused) is present once the log has had a hold.
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]

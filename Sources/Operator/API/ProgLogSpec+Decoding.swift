@@ -44,6 +44,19 @@ extension ProgLogSpec {
     archive = try Archive(reader.object("archive"))
     restore = try Restore(reader.object("restore"))
     try checkNamesAreShown(reader)
+    try checkErasure(reader.object("log"))
+  }
+
+  /// logd would refuse to start.
+  private func checkErasure(_ reader: SpecReader) throws(InvalidSpec) {
+    let (leastMargin, defaultRetention) = (Duration.seconds(10), "7d")
+    let retention = archive.map { $0.retention ?? defaultRetention }
+    guard let deadline = log.eraseWithin.flatMap(Syntax.logdDuration), deadline != .zero,
+      deadline < leastMargin + (retention.flatMap(Syntax.logdDuration) ?? .zero)
+    else { return }
+    throw reader.invalid(
+      "eraseWithin",
+      "must be 0s, or at least 10s" + (retention.map { " longer than the archive's retention, which is \($0)" } ?? ""))
   }
 
   private mutating func readImage(_ reader: SpecReader) throws(InvalidSpec) {
@@ -94,6 +107,9 @@ extension ProgLogSpec.LogSettings {
     retentionAge = try reader.string(
       "retentionAge", longest: 16, allowed: "a number up to 1000000 followed by ms, s, m, h or d, such as 168h",
       where: Syntax.isLogdDuration)
+    eraseWithin = try reader.string(
+      "eraseWithin", longest: 16, allowed: "a number up to 1000000 followed by s, m, h or d, such as 30d"
+    ) { Syntax.isLogdDuration($0) && !$0.hasSuffix("ms") }
     let storeBytes = maxStoreBytes ?? Self.defaultStoreBytes
     if let record = maxRecordBytes, record + Self.recordOverheadBytes > storeBytes {
       throw reader.invalid(

@@ -98,6 +98,8 @@ struct ProgLogSpec: Sendable, Hashable {
     var retentionBytes: Int64?
     /// As logd reads it, such as `168h`; nil: never for its age.
     var retentionAge: String?
+    /// As logd reads it: how soon removed records must leave the volumes and the archive.
+    var eraseWithin: String?
   }
 
   struct Storage: Sendable, Hashable {

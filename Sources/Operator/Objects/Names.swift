@@ -81,6 +81,10 @@ enum Names {
   static let recoverAnnotation = "proglog.io/recover"
   /// Any text: every pod that was made under another one is restarted in turn.
   static let restartAnnotation = "proglog.io/restart"
+  /// A time: retention and merges are on hold until then, at least.
+  static let holdUntilAnnotation = "proglog.io/hold-until"
+  /// The time of `status.heldUntil`: that hold ends now.
+  static let resumeAnnotation = "proglog.io/resume"
 
   /// Set by the chart `proglog`: the value `replicas` that it applied last.
   static let chartReplicasAnnotation = "proglog.io/chart-replicas"

@@ -160,6 +160,7 @@ extension ObjectBuilder {
     // By the names that servers of earlier releases ignore: `spec.image` may be one.
     variables.append(Self.variable("PROGLOG_LIMITS_FILE", "\(Names.configurationDirectory)/\(Names.limitsFile)"))
     variables += kafkaVariables + archiveVariables
+    if let deadline = spec.log.eraseWithin { variables.append(Self.variable("PROGLOG_ERASE_WITHIN", deadline)) }
     return .array(variables + spec.additions.environment)
   }
 

@@ -21,7 +21,7 @@ extension Planner {
     status["observedGeneration"] = .integer(resource.generation)
     status["plan"] = .array(steps.map(\.status))
     let ready = ready(steps, resource, assessment.valid?.situation.spec)
-    var conditions = [ready, progressing(steps), degraded(steps)]
+    var conditions = [ready, progressing(steps), degraded(steps)] + [held(assessment)].compactMap(\.self)
     let underWay = ready.isTrue ? steps.first(where: \.isUnderWay) : nil
     let readyGeneration = underWay == nil ? nil : generationServed(before: resource)
     // Helm 4 and Flux (kstatus) do not read the generation of a condition, and wait for as long as there is one of this name.
@@ -96,6 +96,7 @@ extension Planner {
     describeFirstMember(situation, in: &status)
     status["kafka"] = situation.builder.kafkaStatus
     describeArchive(situation, in: &status)
+    describeHold(situation, in: &status)
     describeClusterVersion(situation, in: &status)
     describeRecovery(situation, in: &status)
   }
@@ -162,7 +163,7 @@ extension Step.Reason {
   /// Obstacles beside which the log serves as the spec asks.
   static let harmless: Set<Step.Reason> = [
     .storageImmutable, .serviceImmutable, .templatePending, .tlsModeImmutable, .unknownMember, .trustSpreading,
-    .userRemoved, .claimDeleted,
+    .userRemoved, .claimDeleted, .holdInvalid,
   ]
 }
 

@@ -37,6 +37,7 @@ struct Planner: Sendable {
     steps += foreignObjects(contents, ofUsers: true)
     steps += supportingObjects(contents)
     steps += surplusObjects(contents)
+    steps += hold(situation)
     steps += servers(situation)
     steps += addresses(situation)
     steps += modes(situation) + accessSource(situation) + waitingForTurn(situation)

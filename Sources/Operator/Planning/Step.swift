@@ -43,6 +43,9 @@ struct Step: Sendable, Hashable {
     case recover(at: String, RecoveryClaim)
     /// - Parameter supportedBy: the newest version that each member supports.
     case raiseVersion(to: UInt32, supportedBy: [NodeIdentity: UInt32], at: String)
+    /// - Parameter until: in seconds since 1970.
+    case setHold(until: Int64, at: String)
+    case endHold(until: Int64, at: String)
   }
 
   /// What a quorum's loss was decided on: the node refuses when it finds anything else.
@@ -79,6 +82,7 @@ struct Step: Sendable, Hashable {
     case leaderMustMove = "LeaderMustMove"
     case recovering = "Recovering"
     case versionSupported = "VersionSupported"
+    case holdChanged = "HoldChanged"
     case certificateMissing = "CertificateMissing"
     case certificateExpiring = "CertificateExpiring"
     case certificateNamesChanged = "CertificateNamesChanged"
@@ -115,6 +119,7 @@ struct Step: Sendable, Hashable {
     case accessListMissing = "AccessListMissing"
     case accessListInvalid = "AccessListInvalid"
     case staleClaims = "StaleClaims"
+    case holdInvalid = "HoldInvalid"
   }
 }
 
@@ -170,6 +175,8 @@ extension Step.MembershipChange {
     case .transferLeadership: "move leadership off"
     case .recover: "go on alone with"
     case .raiseVersion: "raise the cluster's version on"
+    case .setHold: "hold retention and merges on"
+    case .endHold: "end the hold on"
     }
   }
 }

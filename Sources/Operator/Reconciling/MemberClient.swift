@@ -89,6 +89,8 @@ struct AdminMemberClient: MemberClient {
           address, abandoning: claim.clusterID, newClusterID: claim.newClusterID, lastIndex: claim.lastIndex)
       case .raiseVersion(let version, let members, _):
         _ = try await client.raiseVersion(to: version, supportedBy: members, at: address)
+      case .setHold(let until, _): _ = try await client.setHold(until: until, at: address)
+      case .endHold(let until, _): _ = try await client.endHold(until: until, at: address)
       }
     }
   }

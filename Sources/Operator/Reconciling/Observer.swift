@@ -141,7 +141,8 @@ extension Step.MembershipChange {
   var pod: String {
     switch self {
     case .bootstrap(let pod, _), .add(_, _, let pod), .promote(_, let pod), .remove(_, let pod),
-      .transferLeadership(_, let pod), .recover(let pod, _), .raiseVersion(_, _, let pod):
+      .transferLeadership(_, let pod), .recover(let pod, _), .raiseVersion(_, _, let pod), .setHold(_, let pod),
+      .endHold(_, let pod):
       pod
     }
   }

@@ -350,12 +350,12 @@ extension Reconciler {
       let level: Logger.Level = step.isRefused ? .warning : .info
       logger.log(level: level, "\(step.title)", metadata: step.logMetadata)
     }
-    for type in ["Ready", "Degraded"] {
+    for type in ["Ready", "Degraded", Planner.heldCondition] {
       guard let condition = new.condition(type), let reason = condition["reason"]?.string else { continue }
       let (before, after) = (old.condition(type)?["status"]?.string ?? "False", condition["status"]?.string)
       let isSameReason = old.condition(type)?["reason"]?.string == reason
-      guard before != after || (type == "Degraded" && after == "True" && !isSameReason) else { continue }
-      let isGood = (type == "Ready") == (after == "True")
+      guard before != after || (type != "Ready" && after == "True" && !isSameReason) else { continue }
+      let isGood = (type == "Ready") == (after == "True") && reason != Planner.outOfSpaceReason
       let message = condition["message"]?.string ?? ""
       logger.log(
         level: isGood ? .notice : .warning, "\(type) is \(after ?? "Unknown")",

@@ -190,7 +190,7 @@ extension TraceWorld {
     case .bootstrap, .recover:
       violate("nobody has consented to \(request.step.title)")
       return .refused
-    case .raiseVersion:
+    case .raiseVersion, .setHold, .endHold:
       violate("no server supports what comes of \(request.step.title)")
       return .refused
     case .add(let identity, _, _):

@@ -1,0 +1,69 @@
+import KubernetesClient
+import ProgLogClient
+
+/// Holds on retention and merges. The servers keep the hold; annotations name it by its end, so each takes effect once, and one that
+/// is copied to a restored log does not end that log's hold.
+extension Planner {
+  static let heldCondition = "Held"
+  static let outOfSpaceReason = "HoldOutOfSpace"
+
+  func hold(_ situation: Situation) -> [Step] {
+    let annotations = situation.observation.resource.annotations
+    for name in [Names.holdUntilAnnotation, Names.resumeAnnotation] {
+      guard let text = annotations[name], OperatorClock.seconds(of: text) == nil else { continue }
+      let because = "the annotation \(name) must be a time such as 2026-11-21T15:04:05Z"
+      return [refuse(.holdInvalid, progLog(situation), because: because)]
+    }
+    guard let pod = situation.cluster.leaderPod, let leader = situation.cluster.leader else { return [] }
+    let resumed = annotations[Names.resumeAnnotation].flatMap(OperatorClock.seconds(of:))
+    let (last, inForce) = (leader.retention?.hold, leader.retention?.holdInForce)
+    // Also one that logctl or a full disk has ended has been carried out.
+    if let wanted = annotations[Names.holdUntilAnnotation].flatMap(OperatorClock.seconds(of:)),
+      wanted > situation.observation.time, wanted != resumed, wanted != last?.until, wanted > inForce?.until ?? 0
+    {
+      let because = "the annotation \(Names.holdUntilAnnotation) asks for a hold"
+      guard leader.retention != nil else {
+        return [refuse(.holdInvalid, progLog(situation), because: "\(because), and the release of \(pod) has none")]
+      }
+      return [administer(.setHold(until: wanted, at: pod), pod, .holdChanged, because: because)]
+    }
+    guard let resumed, resumed == inForce?.until else { return [] }
+    return [
+      administer(
+        .endHold(until: resumed, at: pod), pod, .holdChanged,
+        because: "the annotation \(Names.resumeAnnotation) names the hold")
+    ]
+  }
+
+  /// `status.heldUntil`. While no leader answers, the last one stays.
+  func describeHold(_ situation: Situation, in status: inout JSONValue) {
+    guard let leader = situation.cluster.leader else { return }
+    status["heldUntil"] = leader.retention?.holdInForce.map { .string($0.endText) }
+  }
+
+  /// nil for a log that was never held.
+  func held(_ assessment: Assessment) -> Condition? {
+    let previous = assessment.observation.resource.condition(Self.heldCondition)
+    guard let leader = assessment.valid?.situation.cluster.leader else {
+      return previous.map {
+        Condition(
+          Self.heldCondition, $0["status"]?.string == "True", $0["reason"]?.string ?? "", $0["message"]?.string ?? "")
+      }
+    }
+    if let hold = leader.retention?.holdInForce {
+      return Condition(
+        Self.heldCondition, true, hold.state == .restored ? "Restored" : "HoldRequested",
+        "retention and merges are on hold until \(hold.endText); to end the hold, set the annotation "
+          + "\(Names.resumeAnnotation) to that time")
+    }
+    if leader.retention?.hold?.state == .outOfSpace {
+      return Condition(
+        Self.heldCondition, false, Self.outOfSpaceReason, "the hold ended early, because the volumes needed the space")
+    }
+    return previous.map { _ in Condition(Self.heldCondition, false, "HoldEnded", "retention and merges go on") }
+  }
+}
+
+extension RetentionReport.Hold {
+  fileprivate var endText: String { OperatorClock { [until] in until }.text() }
+}
