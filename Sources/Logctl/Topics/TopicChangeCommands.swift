@@ -97,7 +97,7 @@ struct TopicsAlterCommand: AsyncParsableCommand {
         return try await client.alterTopic(
           self.name, partitions: self.partitions.map { Int($0) },
           retention: self.retention.isEmpty ? nil : present.map { self.retention.over($0.retention) },
-          cleanup: present.flatMap { self.cleanup.over($0.cleanup) }, at: seed)
+          cleanup: present.flatMap { self.cleanup.over($0.cleanup) }, from: present, at: seed)
       }
       try Console.say(topic.sentence)
       SettingsChange.unusedSettings(of: topic).forEach(Console.complain)

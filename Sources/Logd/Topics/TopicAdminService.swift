@@ -111,10 +111,16 @@ struct TopicAdminService: Sendable {
     try authorize(name, call)
     let topic = try topic(named: request.name, in: try table(), for: call)
     // What the request leaves out stays as it is.
-    let present = Proglog_Admin_V1_Topic(topics.latestTopics?.topic(topic.id) ?? topic, in: topics)
-    let settings = try TopicSettings(
+    let latest = topics.latestTopics?.topic(topic.id) ?? topic
+    let present = Proglog_Admin_V1_Topic(latest, in: topics)
+    var settings = try TopicSettings(
       request.hasSettings ? request.settings : present.settings, request.hasCleanup ? request.cleanup : present.cleanup,
       owner: request.hasOwner ? request.owner : present.owner)
+    let previous = try TopicSettings(
+      request.hasSettings && request.hasPreviousSettings ? request.previousSettings : present.settings,
+      request.hasCleanup && request.hasPreviousCleanup ? request.previousCleanup : present.cleanup, owner: present.owner
+    )
+    settings.keep(latest.settings, whereUnchangedFrom: previous)
     let change = TopicChange.alter(
       id: topic.id, partitions: request.partitions == 0 ? nil : Int(request.partitions),
       settings: request.hasSettings || request.hasCleanup || request.hasOwner ? settings : nil)
@@ -208,6 +214,17 @@ extension TopicSettings {
     if cleanup.hasMinimumLagMilliseconds { minimumLagMilliseconds = cleanup.minimumLagMilliseconds }
     if cleanup.hasMaximumLagMilliseconds { maximumLagMilliseconds = cleanup.maximumLagMilliseconds }
     if cleanup.hasTombstoneMilliseconds { tombstoneMilliseconds = cleanup.tombstoneMilliseconds }
+  }
+
+  fileprivate mutating func keep(_ current: TopicSettings, whereUnchangedFrom previous: TopicSettings) {
+    if cleanup == previous.cleanup { cleanup = current.cleanup }
+    let numbers: [WritableKeyPath<TopicSettings, UInt64?>] = [
+      \.retentionMilliseconds, \.retentionBytes, \.minimumLagMilliseconds, \.maximumLagMilliseconds,
+      \.tombstoneMilliseconds,
+    ]
+    for number in numbers where self[keyPath: number] == previous[keyPath: number] {
+      self[keyPath: number] = current[keyPath: number]
+    }
   }
 
   static func owner(_ text: String) throws(RPCStatus) -> String? {

@@ -339,6 +339,26 @@ package nonisolated struct Proglog_Admin_V1_AlterTopicRequest: Sendable {
   /// Clears the value of `cleanup`. Subsequent reads from it will return its default value.
   package mutating func clearCleanup() {self._cleanup = nil}
 
+  /// What the caller read and made `settings` and `cleanup` from. If present, a setting that the caller left as it was keeps its
+  /// current value, so that the request does not undo another one. Earlier releases ignore both.
+  package var previousSettings: Proglog_Admin_V1_TopicSettings {
+    get {_previousSettings ?? Proglog_Admin_V1_TopicSettings()}
+    set {_previousSettings = newValue}
+  }
+  /// Returns true if `previousSettings` has been explicitly set.
+  package var hasPreviousSettings: Bool {self._previousSettings != nil}
+  /// Clears the value of `previousSettings`. Subsequent reads from it will return its default value.
+  package mutating func clearPreviousSettings() {self._previousSettings = nil}
+
+  package var previousCleanup: Proglog_Admin_V1_TopicCleanup {
+    get {_previousCleanup ?? Proglog_Admin_V1_TopicCleanup()}
+    set {_previousCleanup = newValue}
+  }
+  /// Returns true if `previousCleanup` has been explicitly set.
+  package var hasPreviousCleanup: Bool {self._previousCleanup != nil}
+  /// Clears the value of `previousCleanup`. Subsequent reads from it will return its default value.
+  package mutating func clearPreviousCleanup() {self._previousCleanup = nil}
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -346,6 +366,8 @@ package nonisolated struct Proglog_Admin_V1_AlterTopicRequest: Sendable {
   fileprivate var _settings: Proglog_Admin_V1_TopicSettings? = nil
   fileprivate var _owner: String? = nil
   fileprivate var _cleanup: Proglog_Admin_V1_TopicCleanup? = nil
+  fileprivate var _previousSettings: Proglog_Admin_V1_TopicSettings? = nil
+  fileprivate var _previousCleanup: Proglog_Admin_V1_TopicCleanup? = nil
 }
 
 package nonisolated struct Proglog_Admin_V1_AlterTopicResponse: Sendable {
@@ -790,7 +812,7 @@ nonisolated extension Proglog_Admin_V1_CreateTopicResponse: SwiftProtobuf.Messag
 
 nonisolated extension Proglog_Admin_V1_AlterTopicRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".AlterTopicRequest"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}partitions\0\u{1}settings\0\u{1}owner\0\u{1}cleanup\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}partitions\0\u{1}settings\0\u{1}owner\0\u{1}cleanup\0\u{3}previous_settings\0\u{3}previous_cleanup\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -803,6 +825,8 @@ nonisolated extension Proglog_Admin_V1_AlterTopicRequest: SwiftProtobuf.Message,
       case 3: try { try decoder.decodeSingularMessageField(value: &self._settings) }()
       case 4: try { try decoder.decodeSingularStringField(value: &self._owner) }()
       case 5: try { try decoder.decodeSingularMessageField(value: &self._cleanup) }()
+      case 6: try { try decoder.decodeSingularMessageField(value: &self._previousSettings) }()
+      case 7: try { try decoder.decodeSingularMessageField(value: &self._previousCleanup) }()
       default: break
       }
     }
@@ -828,6 +852,12 @@ nonisolated extension Proglog_Admin_V1_AlterTopicRequest: SwiftProtobuf.Message,
     try { if let v = self._cleanup {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
     } }()
+    try { if let v = self._previousSettings {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
+    } }()
+    try { if let v = self._previousCleanup {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -837,6 +867,8 @@ nonisolated extension Proglog_Admin_V1_AlterTopicRequest: SwiftProtobuf.Message,
     if lhs._settings != rhs._settings {return false}
     if lhs._owner != rhs._owner {return false}
     if lhs._cleanup != rhs._cleanup {return false}
+    if lhs._previousSettings != rhs._previousSettings {return false}
+    if lhs._previousCleanup != rhs._previousCleanup {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -43,12 +43,15 @@ extension AdminClient {
   ///   - partitions: how many there are to be; `nil`: as they are.
   ///   - retention: in place of all settings; `nil`: as they are.
   ///   - owner: whose it is from now on; empty: nobody's; `nil`: as it is.
+  ///   - previous: what `retention` and `cleanup` were made from. Only the settings that differ from it are changed.
   package func alterTopic(
     _ name: String, partitions: Int? = nil, retention: TopicRetention? = nil, cleanup: TopicCleanup? = nil,
-    owner: String? = nil,
-    at address: NodeAddress
+    owner: String? = nil, from previous: TopicDescription? = nil, at address: NodeAddress
   ) async throws -> TopicDescription {
     var request = Proglog_Admin_V1_AlterTopicRequest()
+    if let previous {
+      (request.previousSettings, request.previousCleanup) = (previous.retention.message, previous.cleanup.message)
+    }
     request.name = name
     request.partitions = UInt32(clamping: partitions ?? 0)
     if let retention { request.settings = retention.message }

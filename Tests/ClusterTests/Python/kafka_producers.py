@@ -190,6 +190,15 @@ class Requests(unittest.TestCase):
                 configs = self.configs(self.topic)
                 self.assertEqual((configs["retention.ms"], configs["min.compaction.lag.ms"]), (str(value), str(value)))
 
+    def test_nor_do_changes_that_were_made_from_the_same_reading(self):
+        with grpc.insecure_channel(f"{self.host}:8400") as channel:
+            name = bytes([0x0A, len(self.topic)]) + self.topic.encode()
+            # As logctl sends them: settings with an age, then with a size, each with empty previous_settings.
+            for field in (0x08, 0x10):
+                channel.unary_unary("/proglog.admin.v1.Topics/AlterTopic")(name + bytes([0x1A, 2, field, 100, 0x32, 0]))
+        configs = self.configs(self.topic)
+        self.assertEqual((configs["retention.ms"], configs["retention.bytes"]), ("100", "100"))
+
     def test_a_record_that_is_too_large_is_refused_as_such(self):
         for megabytes, codec in [(20, "none"), (2, "zstd")]:
             with self.assertRaises(confluent_kafka.KafkaException) as refusal:
