@@ -43,7 +43,7 @@ struct FullDiskTests {
     let result = try await produce(2 * Self.diskBytes / Self.recordBytes, at: address, timeout: "10")
     #expect(result.status != 0, "\(result.errors)")
     let count = try await count(at: address)
-    #expect(count > Self.diskBytes / Self.recordBytes / 2)
+    #expect(count > Self.diskBytes / Self.recordBytes / 2, "\(result.errors)")
     return count
   }
 

@@ -50,7 +50,9 @@ private let ballast = (0..<300).map { "kept \($0) \(String(repeating: "x", count
       #expect(away.count("retention and merges are on hold") == 1)
 
       try await logctl("cluster resume", at: addresses)
-      try await eventually("it expires") { try await logctl("consume --topic brief", at: addresses) == "" ? () : nil }
+      try await eventually("it expires") {
+        (try? await logctl("consume --topic brief", at: addresses)) == "" ? () : nil
+      }
       #expect(try await !logctl("cluster status", at: addresses).contains("hold"))
       #expect(cluster.nodes.contains { $0.log.contains("end the hold on retention and merges") })
     }
@@ -124,7 +126,8 @@ private let ballast = (0..<300).map { "kept \($0) \(String(repeating: "x", count
     try await logctl("topics delete \(word)-gone --yes", at: addresses)
     try await logctl("topics alter \(word)-brief --retention-age 1s --yes", at: addresses)
     try await eventually("it expires") {
-      try await logctl("consume --topic \(word)-brief", at: addresses) == "" ? () : nil
+      // It fails if the record expires while it reads.
+      (try? await logctl("consume --topic \(word)-brief", at: addresses)) == "" ? () : nil
     }
   }
 
