@@ -106,8 +106,9 @@ package struct SyncGroupRequest: KafkaRequest, Hashable {
   package var generation: Int32 = 0
   package var member = ""
   package var instance: String?
-  private var protocolType: String?
-  private var protocolName: String?
+  /// What the member takes the group to have agreed on; nil before version 5.
+  package var protocolType: String?
+  package var protocolName: String?
   package var assignments: [Assignment] = []
 
   package init() {}

@@ -344,8 +344,9 @@ struct ConsumerGroup {
 
   /// Whether a member may speak for its generation.
   func check(_ id: String, instance: String?, generation: Int32) -> KafkaErrorCode {
-    if let instance, let place = members.firstIndex(where: { $0.instance == instance }), members[place].id != id {
-      return .fencedInstanceID
+    if let instance {
+      guard let holder = members.first(where: { $0.instance == instance }) else { return .unknownMemberID }
+      guard holder.id == id else { return .fencedInstanceID }
     }
     guard place(of: id) != nil else { return .unknownMemberID }
     return generation == self.generation ? .none : .illegalGeneration
@@ -354,6 +355,9 @@ struct ConsumerGroup {
   mutating func sync(_ request: SyncGroupRequest, _ call: Call, now: NIODeadline) -> [Action] {
     var response = SyncGroupRequest.Response()
     response.error = check(request.member, instance: request.instance, generation: request.generation)
+    let agrees =
+      request.protocolType ?? protocolType == protocolType && request.protocolName ?? protocolName == protocolName
+    if response.error == .none, !agrees { response.error = .inconsistentGroupProtocol }
     guard response.error == .none, let place = place(of: request.member) else { return [.sync(call, response)] }
     members[place].expiry = now + members[place].sessionTimeout
     switch phase {
@@ -433,7 +437,7 @@ struct ConsumerGroup {
   mutating func leave(_ id: String, instance: String?, now: NIODeadline) -> (KafkaErrorCode, [Action]) {
     if promised.removeValue(forKey: id) != nil { return (.none, finishJoining(now)) }
     // An administrator names the instance alone.
-    let place = instance.flatMap { instance in members.firstIndex { $0.instance == instance } } ?? place(of: id)
+    let place = instance == nil ? place(of: id) : members.firstIndex { $0.instance == instance }
     guard let place else { return (.unknownMemberID, []) }
     guard id.isEmpty || members[place].id == id else { return (.fencedInstanceID, []) }
     return (.none, remove([members[place].id], now))

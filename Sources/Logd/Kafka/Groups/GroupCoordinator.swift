@@ -173,7 +173,9 @@ final class GroupCoordinator {
   }
 
   func checkCommit(_ request: OffsetCommitRequest) -> KafkaErrorCode {
-    (groups[request.group] ?? ConsumerGroup()).checkCommit(request)
+    // As in Kafka, a member of a group that is gone is told that its generation is over.
+    guard group(named: request.group) != nil || request.generation < 0 else { return .illegalGeneration }
+    return (groups[request.group] ?? ConsumerGroup()).checkCommit(request)
   }
 
   /// Call it before offsets are written, on their own or in a transaction.

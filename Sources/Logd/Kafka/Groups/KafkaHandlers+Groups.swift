@@ -34,7 +34,8 @@ extension KafkaHandlers {
 
   /// Goes on with `.none` when this node coordinates groups and the caller may use this one.
   func withCoordinator(of group: String, _ call: KafkaCall, _ next: @escaping (KafkaErrorCode) -> Void) {
-    guard !group.isEmpty else { return next(.invalidGroupID) }
+    // Java before 2.2 commits under the empty name if its program assigns partitions itself and sets no group.id.
+    guard !group.isEmpty || call.header.api == KafkaAPI.offsetCommit.rawValue else { return next(.invalidGroupID) }
     guard access.permits(.consume, on: group, call) else { return next(.groupAuthorizationFailed) }
     coordinator.prepare { error in if !call.isEnded { next(error) } }
   }
@@ -235,11 +236,16 @@ extension KafkaHandlers {
           result.state = result.error == .none ? "Dead" : ""
           return result
         }
-        (result.state, result.protocolType, result.protocolName) = (group.state, group.protocolType, group.protocolName)
+        (result.state, result.protocolType) = (group.state, group.protocolType)
+        // During a rebalance, the protocol and the assignments are those of a generation that is over.
+        let isStable = group.phase == .stable && !group.members.isEmpty
+        if isStable { result.protocolName = group.protocolName }
         result.members = group.members.map { member in
           var described = DescribeGroupsRequest.Member()
           (described.id, described.instance) = (member.id, member.instance)
-          (described.client, described.host, described.assignment) = (member.client, member.host, member.assignment)
+          (described.client, described.host) = (member.client, member.host)
+          guard isStable else { return described }
+          described.assignment = member.assignment
           described.metadata = member.metadata(for: group.protocolName) ?? ByteBuffer()
           return described
         }
