@@ -28,6 +28,7 @@ package enum KafkaErrorCode: Int16, Error, Sendable {
   case topicAuthorizationFailed = 29
   case groupAuthorizationFailed = 30
   case unsupportedSaslMechanism = 33
+  case illegalSaslState = 34
   case unsupportedVersion = 35
   case topicAlreadyExists = 36
   case invalidPartitions = 37
@@ -37,7 +38,6 @@ package enum KafkaErrorCode: Int16, Error, Sendable {
   /// Ask the controller.
   case notController = 41
   case invalidRequest = 42
-  case unsupportedForMessageFormat = 43
   case policyViolation = 44
   case outOfOrderSequence = 45
   case invalidProducerEpoch = 47
@@ -51,6 +51,8 @@ package enum KafkaErrorCode: Int16, Error, Sendable {
   case saslAuthenticationFailed = 58
   case groupNotEmpty = 68
   case groupNotFound = 69
+  /// Send a Fetch that names all partitions.
+  case fetchSessionNotFound = 70
   /// Join again with the ID that comes with it.
   case memberIDRequired = 79
   case groupMaxSizeReached = 81
@@ -65,7 +67,10 @@ package enum KafkaErrorCode: Int16, Error, Sendable {
   case producerFenced = 90
   case unknownTopicID = 100
   case transactionalIDNotFound = 105
+  case mismatchedEndpointType = 114
   case unsupportedEndpointType = 115
+  /// Abort the transaction; the producer can go on.
+  case transactionAbortable = 120
 }
 
 /// What came of a part of a request, with room for a sentence about it.

@@ -20,6 +20,9 @@ package struct FetchRequest: KafkaRequest, Hashable {
 
   package init() {}
 
+  /// Whether it names only the partitions that have changed since the last request of a session (KIP-227).
+  package var continuesSession: Bool { sessionID != 0 && sessionEpoch > 0 }
+
   package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
     try coder.code(&replica)
     try coder.code(&maximumWaitMilliseconds)

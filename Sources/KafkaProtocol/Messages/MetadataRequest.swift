@@ -149,6 +149,7 @@ package struct DescribeClusterRequest: KafkaRequest, Hashable {
 
   /// The other type is that of Kafka's controllers.
   package static let brokers: Int8 = 1
+  package static let controllers: Int8 = 2
 
   package struct Response: Fields, Hashable, ExplainedResult {
     private var throttleMilliseconds: Int32 = 0

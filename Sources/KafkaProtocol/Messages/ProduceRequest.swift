@@ -1,6 +1,8 @@
 /// Appends record batches to partitions.
 package struct ProduceRequest: KafkaRequest, Hashable {
   package static let api = KafkaAPI.produce
+  /// Clients of earlier ones do not know TRANSACTION_ABORTABLE (KIP-890).
+  package static let firstVersionWithAbortableErrors: Int16 = 11
   /// Earlier ones have messages of format 1.
   package static let firstVersionWithBatches: Int16 = 3
 

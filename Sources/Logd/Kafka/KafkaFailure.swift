@@ -56,6 +56,15 @@ extension KafkaFailure {
     if case .leadershipLost = error { code = .requestTimedOut }
   }
 
+  /// A batch outside its transaction is fatal to a producer, unless its version can be told to abort and go on.
+  func forProduce(version: Int16) -> Self {
+    guard code == .invalidTransactionState, version >= KafkaProtocol.ProduceRequest.firstVersionWithAbortableErrors
+    else {
+      return self
+    }
+    return KafkaFailure(.transactionAbortable, message)
+  }
+
   init(_ error: TopicProduceError) {
     switch error {
     case .lookup(let error): self.init(error)
@@ -67,9 +76,8 @@ extension KafkaFailure {
   init(_ error: TopicBatchError) {
     let code: KafkaErrorCode =
       switch error {
-      case .notABatch: .unsupportedForMessageFormat
-      // A client sends it again.
-      case .checksum, .incomplete: .corruptMessage
+      // A client sends it again, which helps only if the batch was damaged on its way.
+      case .checksum: .corruptMessage
       case .compression(_, .tooLarge): .messageTooLarge
       default: .invalidRecord
       }

@@ -9,6 +9,10 @@ extension KafkaHandlers {
   fileprivate static let maximumFetchBytes = 4 << 20
 
   func fetch(_ request: FetchRequest, _ call: KafkaCall) {
+    // The session is one of a Kafka broker that had this address.
+    guard !request.continuesSession else {
+      return call.answer(FetchRequest.self, .with { $0.error = .fetchSessionNotFound })
+    }
     awaitTopics(request.topics.map(\.name)) { self.start(request, call, doubt: $0) }
   }
 

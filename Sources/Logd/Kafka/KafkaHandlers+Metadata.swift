@@ -24,8 +24,11 @@ extension KafkaHandlers {
         .with { ($0.id, $0.host, $0.port, $0.rack) = (broker.id, broker.host, broker.port, broker.rack) }
       }
     } else {
+      let isKnown = request.endpointType == DescribeClusterRequest.controllers
       response.refuse(
-        KafkaFailure(.unsupportedEndpointType, "there are no separate controllers: use bootstrap.servers"))
+        KafkaFailure(
+          isKnown ? .mismatchedEndpointType : .unsupportedEndpointType,
+          "there are no separate controllers: use bootstrap.servers"))
     }
     call.answer(DescribeClusterRequest.self, response)
   }

@@ -111,9 +111,11 @@ extension KafkaHandlers {
         .invalidRequiredAcks, "acks is \(request.acks): use all, 1 or 0; here 1 waits for a quorum too")
     }
     guard batch.isTransactional else { return }
-    guard let name = request.transactionalID, batch.producer != nil, partition != .log else {
-      throw KafkaFailure(
-        .invalidRecord, "a transaction needs a transactional ID, a producer ID, and a topic other than \"log\"")
+    guard let name = request.transactionalID else {
+      throw KafkaFailure(.transactionalIDAuthorizationFailed, "a transactional batch needs a transactional ID")
+    }
+    guard batch.producer != nil, partition != .log else {
+      throw KafkaFailure(.invalidRecord, "a transaction needs a producer ID, and a topic other than \"log\"")
     }
     guard access.permits(.produce, on: name, call) else {
       throw KafkaFailure(
@@ -163,7 +165,7 @@ extension KafkaHandlers {
     directory.topics.produce(
       [TopicWrite(partition: write.number, batch: batch, transactionalID: name, user: user)], trace: call.trace
     ) {
-      finish($0.map { $0[0].offset }.mapError { KafkaFailure(ofBatch: $0) })
+      finish($0.map { $0[0].offset }.mapError { KafkaFailure(ofBatch: $0).forProduce(version: call.header.version) })
     }
   }
 

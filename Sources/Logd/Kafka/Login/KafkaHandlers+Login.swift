@@ -18,6 +18,7 @@ extension KafkaHandlers {
     }
     switch (api, session.login) {
     case (.apiVersions, _), (.saslHandshake, .none), (.saslAuthenticate, .underWay): return
+    case (.saslAuthenticate, .none) where users == nil: return
     case (.saslHandshake, _), (.saslAuthenticate, _), (_, .underWay):
       throw Refusal(reason: "\(api.name) is not allowed at this stage of a login", label: "login")
     default:
@@ -33,7 +34,7 @@ extension KafkaHandlers {
       call.session.login = .underWay(
         SaslExchange(mechanism, nonce: "\(TopicID.random())"), isBare: call.header.version == 0)
     } else {
-      response.error = .unsupportedSaslMechanism
+      response.error = users == nil ? .illegalSaslState : .unsupportedSaslMechanism
       report(
         users == nil
           ? "it wants to log in, but this node has no --kafka-users-file"
@@ -44,7 +45,11 @@ extension KafkaHandlers {
 
   func authenticate(_ request: SaslAuthenticateRequest, _ call: KafkaCall) {
     guard case .underWay(var exchange, let isBare) = call.session.login, let users else {
-      preconditionFailure("a token was admitted outside a login")
+      return call.answer(
+        SaslAuthenticateRequest.self,
+        .with {
+          ($0.error, $0.message) = (.illegalSaslState, "this node takes no passwords: it has no --kafka-users-file")
+        })
     }
     func answer(_ token: String) {
       let bytes = ByteBuffer(string: token)
