@@ -32,7 +32,7 @@ package struct DescribeConfigsRequest: KafkaRequest, Hashable {
   package static let api = KafkaAPI.describeConfigs
 
   package var resources: [Resource] = []
-  private var includesSynonyms = false
+  package var includesSynonyms = false
   private var includesDocumentation = false
 
   package init() {}
@@ -89,19 +89,28 @@ package struct DescribeConfigsRequest: KafkaRequest, Hashable {
     /// A setting that the broker was started with.
     package static let ofBroker: Int8 = 4
     package static let byDefault: Int8 = 5
-    /// Types of values.
-    package static let text: Int8 = 2
-    package static let number: Int8 = 5
+
+    package enum ValueType: Int8, Sendable {
+      case unknown = 0
+      case boolean = 1
+      case string = 2
+      case int = 3
+      case long = 5
+      case list = 7
+    }
 
     package var entry = ConfigEntry()
     package var isReadOnly = false
     package var source = Self.byDefault
     private var isSensitive = false
     private var synonyms: [Synonym] = []
-    package var type = Self.text
+    package var type = ValueType.unknown
     private var documentation: String?
 
     package init() {}
+
+    /// Synonyms are the settings that a value may come from. Kafka's list begins with the one that it does come from.
+    package mutating func listAsOwnSynonym() { synonyms = [Synonym(entry: entry, source: source)] }
 
     package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
       try entry.code(with: &coder)
@@ -117,7 +126,9 @@ package struct DescribeConfigsRequest: KafkaRequest, Hashable {
       try coder.code(&isSensitive)
       if coder.version >= 1 { try coder.code(&synonyms) }
       guard coder.version >= 3 else { return }
-      try coder.code(&type)
+      var number = type.rawValue
+      try coder.code(&number)
+      type = ValueType(rawValue: number) ?? .unknown
       try coder.code(&documentation)
     }
   }

@@ -71,9 +71,14 @@ extension KafkaHandlers {
       result.topic = topic
       return result
     }
+    // By the name or the ID that the request has.
+    var deleted: [DeleteTopicsRequest.Topic: DeleteTopicsRequest.Topic] = [:]
     carryOut(
       request.topics, call, onlyChecks: false,
       change: { wanted throws(KafkaFailure) in
+        guard wanted.name != nil || wanted.id != .none else {
+          throw KafkaFailure(.invalidRequest, "give the name or the ID of the topic")
+        }
         guard let name = wanted.name ?? self.name(of: wanted.id) else {
           throw KafkaFailure(.unknownTopicID, "no topic has this ID")
         }
@@ -82,10 +87,16 @@ extension KafkaHandlers {
           throw KafkaFailure(.topicAuthorizationFailed, "not permitted to delete the topic with this ID")
         }
         let topic = try self.topic(name, call)
+        let id = KafkaID(high: topic.id.high, low: topic.id.low)
+        guard wanted.id == .none || wanted.id == id else {
+          throw KafkaFailure(.invalidRequest, "topic \"\(name)\" has another ID; give only the name or only the ID")
+        }
+        deleted[wanted] = .with { ($0.name, $0.id) = (name, id) }
         return (.delete(id: topic.id), "delete topic \(topic.name)")
       },
       completion: { outcomes in
         response.topics.take(outcomes)
+        for (index, wanted) in request.topics.enumerated() { response.topics[index].topic = deleted[wanted] ?? wanted }
         call.answer(DeleteTopicsRequest.self, response)
       })
   }
@@ -235,8 +246,8 @@ extension KafkaHandlers {
             .with {
               ($0.entry.name, $0.entry.value) = (config.name, config.value)
               $0.isReadOnly = wanted.resource.type != ConfigResource.topic
-              if Int64(config.value) != nil { $0.type = DescribeConfigsRequest.Config.number }
-              $0.source = config.source.code
+              ($0.type, $0.source) = (config.type, config.source.code)
+              if request.includesSynonyms { $0.listAsOwnSynonym() }
             }
           }
         } catch { result.refuse(error) }
@@ -254,7 +265,7 @@ extension KafkaHandlers {
       throw KafkaFailure(.invalidRequest, "only topics and brokers have settings")
     }
     if !access.shows(resource.name, to: call) { try access.check(.consume, on: resource.name, call) }
-    guard let found = lookUp(resource.name) else {
+    guard let found = lookUp(try Self.validName(resource.name).rawValue) else {
       throw KafkaFailure(.unknownTopicOrPartition, "there is no such topic")
     }
     let settings = if case .topic(let topic) = found { topic.settings } else { TopicSettings() }
@@ -301,6 +312,10 @@ extension KafkaHandlers {
 
   private func name(_ text: String, _ call: KafkaCall) throws(KafkaFailure) -> TopicName {
     try access.check(.admin, on: text, call)
+    return try Self.validName(text)
+  }
+
+  static func validName(_ text: String) throws(KafkaFailure) -> TopicName {
     do throws(TopicNameError) { return try TopicName(text) } catch {
       throw KafkaFailure(.invalidTopic, error.description)
     }
@@ -356,6 +371,17 @@ extension KafkaHandlers {
       self.administration.note(deed, of: call.caller, at: call.address, refusal: refusal)
       done(outcome)
     }
+  }
+}
+
+extension TopicConfigs.Entry {
+  /// Kafka's numbers are `long` if they count milliseconds or the bytes of a whole log, and `int` otherwise.
+  fileprivate var type: DescribeConfigsRequest.Config.ValueType {
+    if name == TopicConfigs.cleanup || name == "advertised.listeners" { return .list }
+    if Bool(value) != nil { return .boolean }
+    guard Int64(value) != nil else { return .string }
+    let isLong = name.hasSuffix(".ms") && !name.hasPrefix("transaction.") || name.hasSuffix("retention.bytes")
+    return isLong ? .long : .int
   }
 }
 

@@ -105,6 +105,9 @@ extension KafkaHandlers {
       var response = ListTransactionsRequest.Response()
       // Clients ask every server, and put the lists together.
       response.error = error == .notCoordinator ? .none : error
+      response.unknownStates = request.states.filter { state in
+        !TransactionTable.Phase.kafkaNames.contains { [state].admits($0) }
+      }
       let phases = TransactionTable.Phase.allCases.filter { request.states.admits($0.kafkaName) }
       let producers = Set(request.producerIDs.map(\.value))
       for (name, session) in error == .none ? directory.topics.transactions?.sessions ?? [:] : [:]
@@ -126,6 +129,7 @@ extension KafkaHandlers {
           result.transactionalID = name
           result.error = access.shows(name, to: call) ? error : .transactionalIDAuthorizationFailed
           guard result.error == .none else { return }
+          guard !name.isEmpty else { return result.error = .invalidRequest }
           guard let session = directory.topics.transactions?.sessions[name] else {
             return result.error = .transactionalIDNotFound
           }
@@ -147,6 +151,7 @@ extension KafkaHandlers {
           var result = DescribeProducersRequest.PartitionResult.with { $0.index = index.value }
           do throws(KafkaFailure) {
             if let doubt { throw doubt }
+            _ = try Self.validName(topic.name)
             let number = try partition(index.value, of: topic.name, for: .consume, call)
             result.producers = (producers.removeValue(forKey: number) ?? []).map { producer in
               .with {
@@ -166,6 +171,10 @@ extension KafkaHandlers {
 }
 
 extension TransactionTable.Phase {
+  /// With the states that never show here, where a transaction ends in one step.
+  fileprivate static let kafkaNames =
+    allCases.map(\.kafkaName) + ["PrepareCommit", "PrepareAbort", "PrepareEpochFence", "Dead"]
+
   fileprivate var kafkaName: String {
     switch self {
     case .empty: "Empty"
