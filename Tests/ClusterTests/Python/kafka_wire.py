@@ -39,8 +39,8 @@ def batch(value, producer=-1, sequence=-1):
 
 
 class Connection:
-    def __init__(self, host):
-        self.socket = socket.create_connection((host, 9092), PATIENCE)
+    def __init__(self, host, port=9092):
+        self.socket = socket.create_connection((host, port), PATIENCE)
         self.file = self.socket.makefile("rb")
 
     def __del__(self):

@@ -1,0 +1,104 @@
+"""Where logd's answers differ from Kafka's. Each title is a row of docs/kafka-differences.md, which has the reason."""
+
+import typing
+
+ANY = object()
+INVALID_REQUEST, INVALID_CONFIG, INVALID_RECORD = 42, 40, 87
+
+
+class Rule(typing.NamedTuple):
+    case: str  # a regular expression
+    field: str  # a pattern as for file names
+    ours: object = ANY
+
+
+def accepted(api, *cases):
+    return [Rule(rf"{api} \d+: {case}", "*/error_code", 0) for case in cases]
+
+
+def refused(code, api, *cases):
+    return [Rule(rf"{api} \d+: {case}", "*/error_code", code) for case in cases]
+
+
+KNOWN = {
+    "Requests and features": [
+        Rule(r"ApiVersions \d+: a client", "/api_keys/*"),
+        Rule(r"ApiVersions \d+: a client", "/*_features/*"),
+    ],
+    "Replication factor and assignments": [
+        *accepted("CreateTopics", "replication factor 3", "assignments (and a count|and a factor|with a gap)", "a partition assigned twice",
+                  "an assignment to .*"),
+        *accepted("CreatePartitions", "too few assignments", "an assignment to an unknown broker"),
+    ],
+    "Elections": [Rule(r"ElectLeaders \d+: all partitions", "/replica_election_results/NAME", "absent")],
+    "The quorum": [
+        Rule(r"DescribeQuorum 2: the metadata log", "*/last_*_timestamp", -1),
+        Rule(r"DescribeQuorum 2: the metadata log", "*/replica_directory_id", "an ID"),
+        Rule(r"DescribeQuorum 2: .*", "/nodes/*"),
+    ],
+    "Brokers' settings": [
+        *refused(INVALID_REQUEST, "IncrementalAlterConfigs", "a broker"),
+        *accepted("DescribeConfigs", "another broker", "a broker that is no number"),
+        Rule(r"DescribeConfigs \d+: the defaults of brokers", "*/configs/num.partitions"),
+    ],
+    "A group that nobody could join": [Rule(r"DescribeGroups \d+: a group that has refused all", "*/group_state", "Dead")],
+    "Authorized operations": [
+        Rule(r"DescribeCluster \d+: authorized operations", "/authorized_operations", [8, 10, 12]),
+        Rule(r"DescribeGroups \d+: authorized operations", "*/authorized_operations", [3, 6, 8]),
+    ],
+    "Default retention": [Rule(r"DescribeConfigs \d+: what replacing has left out of retention", "*/retention.ms/value", "-1")],
+    "Default of `max.compaction.lag.ms`": [Rule(r"DescribeConfigs \d+: all of a topic", "*/max.compaction.lag.ms/value", "604800000")],
+    "Settings without effect": [
+        Rule(r"DescribeConfigs \d+: (all of a topic|after setting segment.ms)", "*/configs/*", "absent"),
+        Rule(r"DescribeConfigs \d+: all of a topic", "*/max.message.bytes/value"),
+        Rule(r"DescribeConfigs \d+: all of a topic", "*/min.insync.replicas/config_source", 5),
+        *accepted("Produce", "more than max.message.bytes", "a timestamp in 2100"),
+    ],
+    "Settings that are refused": refused(INVALID_CONFIG, "IncrementalAlterConfigs", "message.timestamp.type=LogAppendTime", "cleanup.policy="),
+    "Both cleanup policies": [Rule(r"DescribeConfigs \d+: after appending", "*/cleanup.policy/value", "compact,delete")],
+    "Synonyms": [Rule(r"DescribeConfigs \d+: synonyms of a default", "*/synonyms/*")],
+    "Validating a topic": [Rule(r"CreateTopics 7: validating", "*/topic_id", None)],
+    "Malformed batches": refused(INVALID_RECORD, "Produce", "magic 3", "a negative length", "an unknown codec", "gzip that is none",
+                                 "bytes after the batch", "offsets out of order"),
+    "A batch that is sent again": [Rule(r"Produce \d+: .* again", "*/log_append_time_ms", -1)],
+    "The largest timestamp of a batch": [Rule(r"ListOffsets \d+: a record later than its batch says", "*/partitions/0/*", -1)],
+    "Fetch sessions": [Rule(r"Fetch \d+: a new session", "/session_id", 0)],
+    "Leader epochs": [
+        *accepted("(Fetch|ListOffsets)", "a later epoch"),
+        *accepted("OffsetForLeaderEpoch", "a client in a later epoch"),
+    ],
+    "Producers' times": [
+        Rule(r"DescribeProducers 0: .*", "*/last_timestamp", -1),
+        Rule(r"DescribeTransactions 0: an? (committed|aborted) transaction", "*/transaction_start_time_ms", -1),
+    ],
+    "Offsets in a transaction": [Rule(r"DescribeTransactions 0: an open transaction", "*/topics/__consumer_offsets", "absent")],
+    "Producers' epochs": [
+        Rule(r"InitProducerId \d+: (an instance that finds an open transaction|raising the own epoch.*)", "/producer_epoch"),
+    ],
+    "Timeouts": [
+        *accepted("InitProducerId", "a timeout of 30 minutes"),
+        Rule(r"JoinGroup \d+: a session of 1 s", "/error_code"),
+    ],
+    "Names": [
+        *accepted("CreateTopics", "a name that differs by dot and underscore"),
+        *accepted("ApiVersions", "a client's name with a space"),
+    ],
+    "Something named twice": [
+        *accepted("(CreateTopics|CreatePartitions|DeleteTopics|IncrementalAlterConfigs)", "a topic twice"),
+        *accepted("(AlterConfigs|IncrementalAlterConfigs)", "a setting twice"),
+        *accepted("DeleteTopics", "both name and ID"),
+        *accepted("ListOffsets", "a partition twice"),
+        Rule(r"\w+ \d+: a (topic|partition) twice", "* again"),
+    ],
+    "Values of settings": [
+        *accepted("(AlterConfigs|IncrementalAlterConfigs|CreateTopics)", "(null|setting null|retention.ms=None)"),
+        *accepted("IncrementalAlterConfigs", "delete.retention.ms=-1", "min.compaction.lag.ms=-1", "max.compaction.lag.ms=0",
+                  "message.format.version=2.8"),
+    ],
+    "Fields that are not needed": [
+        *accepted("Produce", "a base offset of 5", "zstd", "a plain batch of a producer in a transaction"),
+        *accepted("ListOffsets", "the largest timestamp"),
+        *accepted("InitProducerId", "an ID without an epoch"),
+        Rule(r"SyncGroup 5: no protocol", "/error_code"),
+    ],
+}
