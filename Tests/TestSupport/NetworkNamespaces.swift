@@ -105,6 +105,11 @@ package final class NetworkNamespaces: Sendable {
     try await Self.shell((0..<count).map { iptables($0, "-A", rule) })
   }
 
+  /// Hands what one host sends to another to the program on the receiver that has bound a netfilter queue. It decides when each packet arrives.
+  package func enqueue(from sender: Int, to receiver: Int, queue: Int) async throws {
+    try await Self.shell([iptables(receiver, "-A", "INPUT -s \(address(sender)) -j NFQUEUE --queue-num \(queue)")])
+  }
+
   /// Lets one host hear another again.
   package func heal(from sender: Int, to receiver: Int) async throws {
     let rule = self.rule(from: sender)
