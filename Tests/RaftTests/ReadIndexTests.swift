@@ -83,6 +83,19 @@ struct ReadIndexTests {
     #expect(cluster.answers(of: "b")[0].hasPrefix("read 2 refused: notLeader"))
   }
 
+  @Test("a forwarded read does not wait for its timeout when this node takes over")
+  func successor() {
+    var cluster = TestCluster(voters: ["a", "b", "c"])
+    cluster.elect("a")
+    cluster.isCut = { $0.isReadResponse }
+    cluster.read(at: "b")
+    cluster.deliver()
+    cluster.transfer(to: "b", at: "a")
+    cluster.deliver()
+    #expect(cluster.role(of: "b") == .leader)
+    #expect(cluster.answers(of: "b") == ["read 1 refused: notLeader(hint: nil)"])
+  }
+
   @Test("a forwarded read that nobody answers is refused in the end")
   func expiry() {
     var cluster = TestCluster(voters: ["a", "b", "c"])

@@ -70,12 +70,17 @@ extension RaftCore {
   }
 
   private mutating func forgetSilentLeader() {
-    if !isLeaderHeard() { leader = nil }
+    if !isLeaderHeard() { forgetLeader() }
+  }
+
+  private mutating func forgetLeader() {
+    leader = nil
+    refuseForwardedReads()
   }
 
   private mutating func startPreVote() {
     role = .preCandidate
-    leader = nil
+    forgetLeader()
     ballot = Ballot(granted: [peer])
     ask(VoteRequest(term: Term(term.rawValue + 1), last: log.last, isPreVote: true, isTransfer: false))
     countVotes()
@@ -83,7 +88,7 @@ extension RaftCore {
 
   mutating func startElection(isTransfer: Bool) {
     role = .candidate
-    leader = nil
+    forgetLeader()
     term = Term(term.rawValue + 1)
     vote = peer
     // Its own vote counts when it is on the disk (openraft ee460f37).
