@@ -61,8 +61,7 @@ extension KafkaHandlers {
   }
 
   func reportSendingAway(_ address: SocketAddress?) {
-    let status = control.nodeStatus
-    guard status.configuration != nil, status.leader == nil else {
+    guard control.nodeStatus.configuration != nil, leaderWatch.value.contact != .led else {
       return report("this node does not know its cluster's members, addresses or topics yet", "starting", address)
     }
     report(

@@ -46,7 +46,7 @@ struct KafkaListener: Service {
     }
     let interval = try await eventLoop.submit { [handlers] in handlers.leaderWatch.value.checkInterval }.get()
     let watch = eventLoop.scheduleRepeatedTask(initialDelay: interval, delay: interval) { [handlers] _ in
-      if handlers.leaderWatch.value.check() { connections.value.sendAway() }
+      if handlers.leaderWatch.value.check(hasClients: !connections.value.isEmpty) { connections.value.sendAway() }
     }
     // Only after the drain, which waits for requests that are held during an election.
     defer { watch.cancel() }
@@ -151,11 +151,13 @@ final class KafkaConnections {
 
   func closeOverdue(at now: NIODeadline) { for (connection, _) in open.values { connection.closeIfOverdue(at: now) } }
 
-  /// Also the clients that are idle or wait for records, which would not ask in time.
+  var isEmpty: Bool { open.isEmpty }
+
+  /// Also the clients that are idle or wait for records, which would not ask in time. Requests that wait for a quorum get no answer.
   func sendAway() {
-    for (connection, channel) in open.values {
+    for (_, channel) in open.values {
       handlers.reportSendingAway(channel.remoteAddress)
-      connection.drain()
+      channel.close(promise: nil)
     }
   }
 

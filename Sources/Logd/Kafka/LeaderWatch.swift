@@ -1,4 +1,6 @@
+import CommitLog
 import NIOCore
+import Raft
 
 /// Whether a node can tell Kafka's clients where the leader is.
 ///
@@ -11,10 +13,14 @@ enum LeaderContact: Hashable {
   /// No quorum is within reach, or the node is in no cluster yet.
   case lost
 
-  /// - Parameter leaderless: for how long no leader has been known; nil: one is.
-  init(leaderless: TimeAmount?, knowsMembers: Bool, electionTimeout: TimeAmount) {
+  /// - Parameters:
+  ///   - leaderless: for how long no leader has been known; nil: one is.
+  ///   - unconfirmed: for how long no quorum has confirmed a read. A node that hears the leader and is not heard notices only this.
+  init(leaderless: TimeAmount?, unconfirmed: TimeAmount, knowsMembers: Bool, electionTimeout: TimeAmount) {
     switch leaderless {
     case _ where !knowsMembers: self = .lost
+    // An election begins within two timeouts, so the other side of a partition has a leader by now.
+    case _ where unconfirmed >= electionTimeout * 2: self = .lost
     case nil: self = .led
     case let time?: self = time < electionTimeout ? .electing : .lost
     }
@@ -31,8 +37,8 @@ final class LeaderWatch {
   /// At most one for each connection, which begins no other request meanwhile.
   private var held: [ObjectIdentifier: () -> Void] = [:]
   private var awaitsLeader = false
-  /// The start of the last time without a leader that ``check()`` has reported.
-  private var reported: NIODeadline?
+  /// At the last ``check(hasClients:)``.
+  private var wasLost = false
 
   init(_ replica: Replica, electionTimeout: TimeAmount) {
     self.replica = replica
@@ -41,9 +47,13 @@ final class LeaderWatch {
 
   var checkInterval: TimeAmount { .nanoseconds(electionTimeout.nanoseconds / Self.checksPerTimeout) }
 
+  /// The newest that this node knows of, as a leader epoch.
+  var term: Int32 { Int32(clamping: replica.state.cluster.role.term.rawValue) }
+
   var contact: LeaderContact {
     LeaderContact(
       leaderless: replica.state.cluster.leaderlessSince.map { NIODeadline.now() - $0 },
+      unconfirmed: replica.state.readers.unconfirmedSince.map { NIODeadline.now() - $0 } ?? .zero,
       knowsMembers: replica.state.cluster.members != nil, electionTimeout: electionTimeout)
   }
 
@@ -52,10 +62,15 @@ final class LeaderWatch {
     let key = ObjectIdentifier(call)
     held[key] = next
     call.onEnd = { self.held[key] = nil }
+    awaitLeader()
+  }
+
+  private func awaitLeader() {
     guard !awaitsLeader else { return }
     awaitsLeader = true
     replica.whenLed {
       self.awaitsLeader = false
+      self.replica.confirmEnd { _ in }
       self.release()
     }
   }
@@ -63,12 +78,15 @@ final class LeaderWatch {
   /// Call it every ``checkInterval``.
   ///
   /// - Returns: true once each time that the leader is lost.
-  func check() -> Bool {
-    guard contact == .lost else { return false }
-    release()
-    let since = replica.state.cluster.leaderlessSince
-    defer { reported = since }
-    return since != reported
+  func check(hasClients: Bool) -> Bool {
+    if hasClients || replica.state.readers.unconfirmedSince != nil {
+      // A read now, or as soon as there is a leader to ask.
+      awaitLeader()
+    }
+    let isLost = contact == .lost
+    defer { wasLost = isLost }
+    if isLost { release() }
+    return isLost && !wasLost
   }
 
   private func release() {

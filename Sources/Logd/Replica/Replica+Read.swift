@@ -85,6 +85,7 @@ extension Replica: RecordLog {
     #endif
     let request = state.steps.makeRequest()
     state.readers.asked[request] = completion
+    if state.readers.unconfirmedSince == nil { state.readers.unconfirmedSince = .now() }
     step(.read(request))
   }
 
@@ -136,7 +137,10 @@ extension Replica: RecordLog {
   }
 
   func readAnswered(_ request: RequestID, _ result: Result<LogIndex, ReadRefusal>) {
-    if case .success(let index) = result { state.readers.catchUp.leaderHad(index) }
+    if case .success(let index) = result {
+      state.readers.catchUp.leaderHad(index)
+      state.readers.unconfirmedSince = nil
+    }
     guard let completion = state.readers.asked.removeValue(forKey: request) else { return }
     switch result {
     case .success(let index) where index <= state.readable.end.lastIndex: deliver { completion(.success(())) }

@@ -180,6 +180,8 @@ extension ReplicaState {
     private var lastWaiter: UInt64 = 0
     /// Reads that the core has not answered.
     var asked: [RequestID: EndCompletion] = [:]
+    /// When the first read was asked after the last one that a quorum confirmed; nil: none was.
+    var unconfirmedSince: NIODeadline?
     /// Reads that wait until this node has what the leader had, in the order of the indexes.
     var confirmed: Deque<ConfirmedRead> = []
     var catchUp = CatchUp()

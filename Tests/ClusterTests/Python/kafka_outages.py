@@ -70,6 +70,7 @@ class MembersDown(unittest.TestCase):
         self.assertIsNone(idle.frame())
         self.assertEqual([answers(leader, api, 2) for api in ("ApiVersions", "Metadata", "FindCoordinator", "Fetch", "ListGroups")],
                          [True, False, False, False, False])
+        self.assertFalse(answers(leader, "ApiVersions", 3, client_software_name="librdkafka", client_software_version="1"))
         metrics = urllib.request.urlopen(f"http://{leader}:8402/metrics").read().decode()
         self.assertIn('proglog_kafka_refusals_total{reason="no_quorum"}', metrics)
         fault("restart", first)
