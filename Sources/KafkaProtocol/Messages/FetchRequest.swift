@@ -42,8 +42,8 @@ package struct FetchRequest: KafkaRequest, Hashable {
 
   package struct Partition: Fields, Hashable {
     package var index: Int32 = 0
-    /// The leader that the client knows of; -1: any. What is read here is committed, so no leader can take it back.
-    private var leaderEpoch: Int32 = -1
+    /// The leader that the client knows of; -1: any.
+    package var leaderEpoch: Int32 = -1
     package var offset: Int64 = 0
     private var lastFetchedEpoch: Int32 = -1
     private var replicaStart: Int64 = -1

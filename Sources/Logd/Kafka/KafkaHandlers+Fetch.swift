@@ -221,8 +221,20 @@ private final class FetchCall {
 
   // MARK: Answering
 
+  /// A consumer that learns of a new leader asks where the old epoch ended. If a Fetch from before then still brought it newer records,
+  /// librdkafka would find itself beyond that end, take the log for truncated, and read them again.
+  private func refuseOldEpochs() {
+    let term = handlers.leaderWatch.value.term
+    // No leader has epoch 0, so a client that says 0 keeps no epochs, like one that says -1.
+    for (place, wanted) in request.topics.lazy.flatMap(\.partitions).enumerated()
+    where wanted.leaderEpoch > 0 && wanted.leaderEpoch < term {
+      refuse(place, KafkaFailure(.fencedLeaderEpoch, "the leader has changed"))
+    }
+  }
+
   private func answer() {
     stopWaiting()
+    refuseOldEpochs()
     convert { [self] in
       guard !call.isEnded else { return }
       var (response, pause, rest) = (response(), TimeAmount.zero, plan.partitions[...])

@@ -15,7 +15,7 @@ import kafka.protocol.sasl
 from kafka.protocol.api_message import ApiMessage
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
-from kafka_support import CODECS, HOSTS, PATIENCE, eventually, new_topic, run, unique, values
+from kafka_support import CODECS, HOSTS, PATIENCE, eventually, logctl, new_topic, run, unique, values
 
 MESSAGES = {name: found for part in ("admin", "consumer", "metadata", "producer", "sasl")
             for name, found in vars(getattr(kafka.protocol, part)).items() if isinstance(found, type) and issubclass(found, ApiMessage)}
@@ -142,6 +142,18 @@ class Wire(unittest.TestCase):
         epoch = int.from_bytes(self.fetch().records[12:16], "big")
         found = follower.ask("OffsetForLeaderEpoch", 4, topic=self.topic, leader_epoch=epoch).topics[0].partitions[0]
         self.assertEqual((found.leader_epoch, found.end_offset), (epoch, 5))
+
+    def test_a_consumer_that_knows_an_older_leader_gets_no_records(self):
+        self.produce(batch("x"))
+        old = int.from_bytes(self.fetch().records[12:16], "big")
+        logctl("cluster", "transfer")
+
+        def epoch():
+            return self.leader.ask("Metadata", 9, name=self.topic).topics[0].partitions[0].leader_epoch
+
+        eventually("the former leader knows the new one", lambda: epoch() > old)
+        answers = [self.fetch(current_leader_epoch=known) for known in (old, epoch(), 0, -1)]
+        self.assertEqual([(answer.error_code, bool(answer.records)) for answer in answers], [(74, False)] + [(0, True)] * 3)
 
     def test_sequences_may_begin_anywhere_wrap_and_be_retried(self):
         five = [batch(str(number), 7, (2**31 - 2 + number) % 2**31) for number in range(5)]
