@@ -2,7 +2,7 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help deps build run stop check test test-release test-long test-upgrade crash cluster-faults scale simulate fuzz sanitize bench proto manifests format lint image build-docker kube-up kube-down clean
+.PHONY: help deps build run stop check test test-release test-long test-upgrade crash cluster-faults kafka-faults scale simulate fuzz sanitize bench proto manifests format lint image build-docker kube-up kube-down clean
 
 # The parts of `make test`, in order.
 PARTS ?= unit scripts kube
@@ -46,6 +46,7 @@ test-long: ## Run the tests in full, then all that repeats for hours: what a rel
 	$(MAKE) simulate WHAT=operator SEEDS=100000
 	$(MAKE) crash
 	$(MAKE) cluster-faults
+	$(MAKE) kafka-faults
 
 test-upgrade: ## Test the way from an earlier release of the servers, FROM=COMMIT: its data, and a roll under load
 	@hack/test-upgrade $(or $(FROM),$(error FROM=COMMIT names the earlier release))
@@ -57,6 +58,11 @@ cluster-faults: ## Kill, stop, cut off, fill and wipe nodes of clusters under lo
 	hack/build
 	PROGLOG_PROGRAMS=$(CURDIR)/.build/release PROGLOG_CLUSTER_ROUNDS=$(or $(ROUNDS),100) \
 		$(if $(SEED),PROGLOG_CLUSTER_SEED=$(SEED)) hack/quick test --filter ClusterTests.ReplicationTests
+
+kafka-faults: ## Run Kafka's clients through ROUNDS faults (default 300); Java too with KAFKA_HOME; SEED=N; LOGS=FOLDER
+	@hack/deps --librdkafka
+	PROGLOG_KAFKA_FAULTS=$(or $(ROUNDS),300) $(if $(SEED),PROGLOG_CLUSTER_SEED=$(SEED)) \
+		$(if $(LOGS),PROGLOG_KAFKA_LOGS=$(LOGS)) hack/quick test --filter 'ClusterTests.*UnderFaults'
 
 scale: ## Measure the operator with RESOURCES ProgLogs (default 1000) at rest for SECONDS (default 600), and after a 410
 	@hack/scale $(or $(RESOURCES),1000) $(or $(SECONDS),600)
