@@ -1,6 +1,7 @@
 import Authorization
 import CommitLog
 import KafkaProtocol
+import NIOCore
 import Synchronization
 
 /// A client that gets no answer sends its request again on a new connection, and goes on. The first copy may still arrive: an EndTxn
@@ -26,6 +27,26 @@ extension KafkaHandlers {
     }
     call.finish(.init(closes: true))
     return true
+  }
+
+  /// Acknowledges a transactional batch as a retry only if the stored batch has the same bytes.
+  ///
+  /// librdkafka uses a sequence again after an abort. If the aborted batch was still on its way, it arrives in the next transaction and
+  /// takes the sequence of that transaction's own batch. Clients abort after INVALID_RECORD, so the stray batch is never committed.
+  func confirmRetry(
+    _ batch: TopicBatch, at place: TopicPlace, _ completion: @escaping (Result<Offset, KafkaFailure>) -> Void
+  ) {
+    let read = directory.topics.read(place.partition, from: place.offset, maximumBytes: 1)
+    read.assumeIsolated().whenComplete { result in
+      guard let stored = try? result.get().first else {
+        return completion(.failure(KafkaFailure(.storageError, "the batch that this one repeats cannot be read now")))
+      }
+      var stamped = batch
+      stamped.stamp(baseOffset: stored.baseOffset, term: Term(UInt64(clamping: stored.leaderEpoch)))
+      guard stamped != stored else { return completion(.success(place.offset)) }
+      let message = "the open transaction has other records with this sequence, from an aborted one; abort it too"
+      completion(.failure(KafkaFailure(.invalidRecord, message)))
+    }
   }
 }
 

@@ -164,8 +164,13 @@ extension KafkaHandlers {
     let user = origin.producer == nil ? nil : call.caller?.identity.subject.text
     directory.topics.produce(
       [TopicWrite(partition: write.number, batch: batch, transactionalID: name, user: user)], trace: call.trace
-    ) {
-      finish($0.map { $0[0].offset }.mapError { KafkaFailure(ofBatch: $0).forProduce(version: call.header.version) })
+    ) { result in
+      switch result {
+      case .success(let places) where places[0].isDuplicate && batch.isTransactional:
+        self.confirmRetry(batch, at: places[0], finish)
+      case .success(let places): finish(.success(places[0].offset))
+      case .failure(let error): finish(.failure(KafkaFailure(ofBatch: error).forProduce(version: call.header.version)))
+      }
     }
   }
 

@@ -1,6 +1,7 @@
 """Producers whose requests are late, refused, too large or in doubt. The argument names a class; each needs a cluster of its own."""
 
 import signal
+import time
 import unittest
 import urllib.request
 
@@ -13,12 +14,14 @@ from kafka_wire import MESSAGES, Connection
 
 NOT_LEADER, TIMED_OUT, TOO_LARGE, OUT_OF_ORDER = 6, 7, 10, 45
 GZIP = 1
+# A retry has the same bytes.
+TIMESTAMP = int(time.time() * 1000)
 
 
 def batch(*contents, producer=-1, sequence=-1, transactional=False, codec=0):
     builder = DefaultRecordBatchBuilder(2, codec, transactional, producer, min(producer, 0), sequence, 1 << 30)
     for offset, value in enumerate(contents):
-        builder.append(offset, None, None, value.encode(), [])
+        builder.append(offset, TIMESTAMP, None, value.encode(), [])
     return bytes(builder.build())
 
 
@@ -101,6 +104,19 @@ class Requests(unittest.TestCase):
             self.assertEqual([producer.write(self.leader, sequence, *contents) for _ in range(2)], [(0, aborted + 2)] * 2)
             producer.end(self.leader, commits=True)
         self.assertEqual(values(self.topic), list("bcd"))
+
+    def test_a_late_batch_of_an_aborted_transaction_does_not_stand_in_for_the_next(self):
+        old, new, producer = self.connect(), self.connect(), Transactional(self.leader, self.topic)
+        new.ask("AddPartitionsToTxn", 3, name=self.topic, partitions=[0], **producer.given)
+        producer.end(new, commits=False)
+        new.ask("AddPartitionsToTxn", 3, name=self.topic, partitions=[0], **producer.given)
+        producer.send(old, 0, "aborted")
+        self.assertEqual(results(old)[0][0], 0)
+        self.assertEqual(producer.write(new, 0, "wanted"), (87, -1))
+        producer.end(new, commits=False)
+        self.assertEqual(producer.write(new, 0, "wanted")[0], 0)
+        producer.end(new, commits=True)
+        self.assertEqual(values(self.topic), ["wanted"])
 
     def test_late_requests_do_not_reach_the_next_transaction(self):
         late = [self.connect() for _ in range(3)]
