@@ -59,11 +59,9 @@ struct HTTPAnswers: Sendable {
     }
   }
 
-  /// Whether the caller may do one of these with a topic.
-  func permits(_ kinds: [RequestKind], on topic: String, _ context: APIRequestContext) async -> Bool {
+  func shows(_ topic: String, _ context: APIRequestContext) async -> Bool {
     guard let access else { return true }
-    let identity = await access.identity(at: context.channel)
-    return kinds.contains { access.permits($0, on: Object(topic: topic), to: identity) }
+    return access.shows(topic, to: await access.identity(at: context.channel))
   }
 
   /// Waits as long as the limits on a topic and on the caller require after this many bytes.

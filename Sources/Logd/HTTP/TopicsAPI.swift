@@ -52,7 +52,7 @@ struct TopicsAPI {
     guard let table, let transactions else { throw EndUnconfirmed.noLeader }
     var listed: [TopicJSON.Topics.Topic] = []
     for topic in table.topicsByName
-    where await answers.permits([.consume, .produce, .admin], on: topic.name.rawValue, context) {
+    where await answers.shows(topic.name.rawValue, context) {
       listed.append(TopicJSON.Topics.Topic(topic, in: table, transactions))
     }
     return TopicJSON.Topics(topics: listed)

@@ -293,7 +293,7 @@ struct KafkaAccess: Sendable {
 
   /// Whether the caller is to know that there is such a topic. Without a line in the server's log when not.
   func shows(_ topic: String, to call: KafkaCall) -> Bool {
-    [RequestKind.consume, .produce, .admin].contains { allows($0, on: topic, call) }
+    control?.shows(topic, to: call.caller?.identity) ?? true
   }
 
   /// As ``permits(_:on:_:)``, for what the caller has not tried to do: nothing is counted or logged.

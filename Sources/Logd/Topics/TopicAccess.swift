@@ -27,11 +27,22 @@ struct TopicAccess: Sendable {
     RPCStatus(error.shown(to: (call.peer.identity as? Caller)?.identity, by: control))
   }
 
+  func shows(_ topic: String, to call: RPCCall) -> Bool {
+    control?.shows(topic, to: (call.peer.identity as? Caller)?.identity) ?? true
+  }
+
   /// Without a line in the server's log when not: for what is left out of a list.
   func permits(_ kinds: [RequestKind], on topic: String, to call: RPCCall) -> Bool {
     guard let control else { return true }
     let identity = (call.peer.identity as? Caller)?.identity
     return kinds.contains { control.permits($0, on: Object(topic: topic), to: identity) }
+  }
+}
+
+extension AccessControl {
+  /// Whether the caller is to know that there is such a topic, which any right to it allows. Nothing is counted or logged.
+  func shows(_ topic: String, to identity: Identity?) -> Bool {
+    [RequestKind.consume, .produce, .admin].contains { permits($0, on: Object(topic: topic), to: identity) }
   }
 }
 

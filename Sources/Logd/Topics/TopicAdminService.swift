@@ -52,7 +52,7 @@ struct TopicAdminService: Sendable {
     var response = Proglog_Admin_V1_ListTopicsResponse()
     guard names.isEmpty else {
       for name in names {
-        if !access.permits(Self.readers, on: name, to: call),
+        if !access.shows(name, to: call),
           let refusal = access.refusal(of: .consume, on: name, to: call)
         {
           throw refusal
@@ -61,13 +61,10 @@ struct TopicAdminService: Sendable {
       }
       return response
     }
-    response.topics = table.topicsByName.filter { access.permits(Self.readers, on: $0.name.rawValue, to: call) }
+    response.topics = table.topicsByName.filter { access.shows($0.name.rawValue, to: call) }
       .map { Proglog_Admin_V1_Topic($0, in: topics) }
     return response
   }
-
-  /// Whoever may do any of these sees a topic.
-  private static let readers: [RequestKind] = [.consume, .produce, .admin]
 
   private func table() throws(RPCStatus) -> TopicTable {
     guard let table = topics.topics else { throw RPCStatus(EndUnconfirmed.noLeader) }

@@ -7,10 +7,7 @@ extension TopicRefusal {
   /// - Parameter control: nil if everybody may see everything.
   func shown(to identity: Identity?, by control: AccessControl?) -> TopicRefusal {
     guard let control, case .unknownName(let name, let nearest?) = self else { return self }
-    let isVisible = [RequestKind.consume, .produce, .admin].contains {
-      control.permits($0, on: Object(topic: nearest.rawValue), to: identity)
-    }
-    return isVisible ? self : .unknownName(name, nearest: nil)
+    return control.shows(nearest.rawValue, to: identity) ? self : .unknownName(name, nearest: nil)
   }
 }
 
