@@ -69,4 +69,7 @@ package struct NodeStatus: Sendable {
   package var configuration: Raft.Configuration? { raft.configuration?.configuration }
   /// The leader as a member, if both are known.
   package var leader: Member? { raft.role.leader.flatMap { configuration?[$0] } }
+
+  /// Where to call a member: where this node is connected to it, or else where the configuration says.
+  func rpcAddress(of peer: Peer) -> String? { reached[peer] ?? configuration?[peer]?.address }
 }

@@ -118,9 +118,7 @@ struct MergeLeading {
     let (client, status) = (files.client(timeout: Self.askTimeout), view.status)
     return await withTaskGroup { [files] tasks in
       for follower in status.raft.followers where follower.isActive {
-        guard let address = status.reached[follower.peer] ?? status.configuration?[follower.peer]?.address else {
-          continue
-        }
+        guard let address = status.rpcAddress(of: follower.peer) else { continue }
         tasks.addTask { (follower.peer, try? await client.files(at: NodeAddress(parsing: address))) }
       }
       var answers = [status.peer: files.describe(at: view.now)]

@@ -51,11 +51,7 @@ final class NodeFiles: Service {
     if fileSystem.free < bytes + segmentBytes + DiskSpace.leastFreeBytes { try reserve.resize(to: 0) }
   }
 
-  private var fileSystem: (free: UInt64, all: UInt64) {
-    var space = statvfs()
-    guard statvfs(log.path, &space) == 0 else { return (0, 0) }
-    return (UInt64(space.f_bavail) * UInt64(space.f_frsize), UInt64(space.f_blocks) * UInt64(space.f_frsize))
-  }
+  private var fileSystem: (free: UInt64, all: UInt64) { log.volume ?? (0, 0) }
 
   /// Blocks a thread of ``threads``, whose work cannot await.
   ///
@@ -64,7 +60,7 @@ final class NodeFiles: Service {
     repeat {
       guard !isStopping.load(ordering: .relaxed) else { return false }
       let microseconds = UInt32(max(0, min(deadline - .now, Self.pollInterval) / .microseconds(1)))
-      usleep(microseconds)  // Keeps a rate.
+      usleep(microseconds)  // Keeps the rate of a merge or a scrub, which cannot await on this thread.
     } while .now < deadline
     return true
   }

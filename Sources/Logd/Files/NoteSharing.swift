@@ -110,7 +110,7 @@ struct NoteSharing {
     let client = files.client(timeout: Self.askTimeout)
     return await withTaskGroup(of: (Peer, Answer?).self) { tasks in
       for peer in peers {
-        guard let address = status.reached[peer] ?? status.configuration?[peer]?.address else { continue }
+        guard let address = status.rpcAddress(of: peer) else { continue }
         tasks.addTask {
           do {
             // A release without notes has acknowledged none, which is all that a leader needs to know.

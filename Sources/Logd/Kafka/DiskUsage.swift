@@ -1,5 +1,4 @@
 import CommitLog
-import Glibc
 import NIOCore
 import NIOPosix
 
@@ -8,7 +7,7 @@ final class DiskUsage {
   struct Measurement: Sendable {
     var partitions: [PartitionNumber: UInt64]
     /// Of the file system, in bytes; nil: it does not say.
-    var volume: (total: UInt64, usable: UInt64)?
+    var volume: (free: UInt64, all: UInt64)?
   }
 
   private let replica: Replica
@@ -30,12 +29,7 @@ final class DiskUsage {
     replica.readers.runIfActive(eventLoop: replica.eventLoop) { () -> (LogSurvey, Measurement) in
       var survey = known
       try survey.update(log, committed, end: end, now: .now)
-      var (measurement, space) = (Measurement(partitions: survey.partitionBytes), statvfs())
-      if statvfs(log.path, &space) == 0 {
-        let blockBytes = UInt64(space.f_frsize)
-        measurement.volume = (UInt64(space.f_blocks) * blockBytes, UInt64(space.f_bavail) * blockBytes)
-      }
-      return (survey, measurement)
+      return (survey, Measurement(partitions: survey.partitionBytes, volume: log.volume))
     }.assumeIsolated().whenComplete { [self] result in
       let (found, completions) = (try? result.get(), waiting)
       (survey, waiting) = (found?.0 ?? LogSurvey(), [])

@@ -66,7 +66,7 @@ extension KafkaHandlers {
         }
         // As over gRPC, the disk as a whole is for the cluster's administrators.
         if let volume = measurement?.volume, access.allows(.admin, on: TopicName.log.rawValue, call) {
-          (result.totalBytes, result.usableBytes) = (Int64(clamping: volume.total), Int64(clamping: volume.usable))
+          (result.totalBytes, result.usableBytes) = (Int64(clamping: volume.all), Int64(clamping: volume.free))
         }
         call.answer(DescribeLogDirsRequest.self, .with { $0.directories = [result] })
       }
