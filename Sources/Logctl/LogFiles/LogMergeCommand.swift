@@ -33,7 +33,7 @@ struct LogMergeCommand: AsyncParsableCommand {
           throw ClusterRefusal(description: "not done within \(DurationText.text(wait)): \(answer.progress)")
         }
         change.progress.show(answer.progress)
-        try await Task.sleep(for: Self.pollInterval)
+        try await Task.sleep(for: Self.pollInterval)  // The server answers at once, so it is polled.
         answer = try await change.leader { [index = answer.index] in try await $0.merge(before: index, at: $1) }
       }
       let done = "no member has removed records on its disk"

@@ -95,7 +95,9 @@ final class KafkaFaultRun {
     try await fault.cause(at: node, leader: leader, cluster, network)
     let caused = Self.now
     let moment = fault.replacesLeader ? try await election(among: cluster.others(than: node)) : caused
-    if prompt.isEmpty { try await Task.sleep(for: .milliseconds(Self.outage)) }
+    if prompt.isEmpty {
+      try await Task.sleep(for: .milliseconds(Self.outage))  // The length of the fault, not a wait for its effect.
+    }
     try await awaitResumption(of: prompt, since: moment, within: 2 * Self.allowedWait)
     try await repair(fault, at: node)
     let repaired = Self.now

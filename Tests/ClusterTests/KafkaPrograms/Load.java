@@ -78,7 +78,7 @@ public class Load {
             if (error == null) wrote(client, partition, value); else record(client, "failed", error);
           });
         }
-        Thread.sleep(pace.toMillis());
+        Thread.sleep(pace.toMillis()); // Sets the rate of the load.
       }
     }
   }
@@ -106,7 +106,7 @@ public class Load {
           continue;
         }
         for (var partition : partitionsOf(transacted)) wrote(client, partition, value);
-        Thread.sleep(Math.max(0, value + pace.toMillis() - System.currentTimeMillis()));
+        Thread.sleep(Math.max(0, value + pace.toMillis() - System.currentTimeMillis())); // Sets the rate of the load.
       }
       expectCommitted(bystander, Map.of(first, new OffsetAndMetadata(ends.get(new TopicPartition(transacted, 0)))));
     }
@@ -209,7 +209,7 @@ public class Load {
     racks.forEach((rack, topic) -> readers.add(start("rack-" + rack, () -> readFromStart("rack-" + rack, Map.of("client.rack", rack), topic))));
     var writers = List.of(
         start("idempotent", () -> writeIdempotently("idempotent")), start("transactional", () -> writeTransactions("transactional")));
-    while (!Files.exists(Path.of(arguments[3] + ".stop"))) Thread.sleep(pace.toMillis());
+    while (!Files.exists(Path.of(arguments[3] + ".stop"))) Thread.sleep(pace.toMillis()); // Polls for the file that ends the run.
     stopWriting = true;
     for (var thread : writers) thread.join();
     stopReading = true;

@@ -130,7 +130,7 @@ def write_transactions(client):
             continue
         for partition in names(TRANSACTED):
             wrote(client, partition, value)
-        time.sleep(max(0, PACE - (now() - value) / 1000))
+        time.sleep(max(0, PACE - (now() - value) / 1000))  # Sets the rate of the load.
     expect_committed(bystander, {(PLAIN, 0): ends[f"{TRANSACTED}-0"]})
 
 
@@ -222,7 +222,7 @@ def main():
     readers += [start(read, rack, [topic], client_rack=rack[-1]) for rack, topic in racks.items()]
     writers = [start(write_idempotently, "idempotent"), start(write_transactions, "transactional")]
     while not os.path.exists(f"{JOURNAL}.stop"):
-        time.sleep(PACE)
+        time.sleep(PACE)  # Polls for the file that ends the run.
     for event, threads in [(stop_writing, writers), (stop_reading, readers)]:
         event.set()
         for thread in threads:

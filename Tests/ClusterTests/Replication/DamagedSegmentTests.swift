@@ -12,15 +12,6 @@ extension ReplicationTests {
     ]
     private static let records = (0..<300).map { "record \($0) \(String(repeating: "x", count: 1000))\n" }.joined()
 
-    @discardableResult
-    private func logctl(_ command: String, at address: String, input: String = "") async throws -> String {
-      let result = try await run(
-        Products.path("logctl"), "\(command) --addr \(address) --timeout 60".split(separator: " ").map(String.init),
-        input: Data(input.utf8))
-      guard result.status == 0 else { throw NeverHappened(description: "logctl \(command): \(result.errors)") }
-      return result.output
-    }
-
     private func fill(_ cluster: LogdCluster, topic: String = "--topic orders") async throws {
       if !topic.isEmpty { try await logctl("topics create orders", at: cluster.addresses) }
       try await logctl("produce --quiet --max-batch-bytes 10000 \(topic)", at: cluster.addresses, input: Self.records)
