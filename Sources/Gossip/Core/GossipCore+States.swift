@@ -77,6 +77,7 @@ extension GossipCore {
       counts.malformed += 1
       return
     }
+    repeatRefutation(of: suspicion.member, suspicion.incarnation)
     guard var known = members.record(of: suspicion.member), suspicion.incarnation >= known.incarnation else { return }
     if var timer = known.suspicion {
       // Each confirmation is passed on, so that it reaches the others who suspect (Lifeguard §IV-B).
@@ -137,6 +138,7 @@ extension GossipCore {
       counts.malformed += 1
       return
     }
+    repeatRefutation(of: death.member, death.incarnation)
     guard var record = members.record(of: death.member), death.incarnation >= record.incarnation else { return }
     guard !record.isGone else { return }
     if record.name == name && !departure.hasLeft { return refute(death.incarnation) }
@@ -161,6 +163,13 @@ extension GossipCore {
     own.incarnation =
       settings.has(.refutationNotRaised) ? max(own.incarnation, accused) : max(own.incarnation, accused).following
     put(own)
+    broadcast(.alive(own.alive))
+  }
+
+  /// An accusation under an old incarnation shows that its sender has missed the refutation, as when this node's packets were lost for a
+  /// while. Without a new one it would count as dead until the next exchange of states.
+  private mutating func repeatRefutation(of member: MemberName, _ accused: Incarnation) {
+    guard member == name, accused < own.incarnation, !departure.hasLeft, !settings.has(.noRefutation) else { return }
     broadcast(.alive(own.alive))
   }
 

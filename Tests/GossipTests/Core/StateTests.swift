@@ -101,7 +101,9 @@ struct StateTests {
       member.hear(message)
       #expect(member.core.incarnation == Incarnation(expected))
       #expect(member.state(of: "a") == .alive)
-      #expect(member.core.broadcasts.messages.map(\.text) == (expected == 1 ? [] : ["alive a@\(expected)"]))
+      #expect(
+        member.core.broadcasts.messages.map(\.text) == ["alive a@\(expected)"],
+        "also for a sender that missed the last one")
       #expect(member.core.healthScore == (expected == 1 ? 0 : 1))
     }
   }
