@@ -24,6 +24,10 @@ struct KafkaCluster: Hashable, Sendable {
   var leaderEpoch: Int32 { leader == nil ? -1 : term }
   /// As Kafka lists them. Tools that ask every broker wait for one that is down until they time out.
   var liveBrokers: [MetadataRequest.Broker] { brokers.filter { alive.contains($0.id) } }
+  /// For a client that may consume. Java waits forever if the leader sends it to a follower that its metadata lacks, and only the leader knows
+  /// which followers it can reach.
+  var brokersForConsumers: [MetadataRequest.Broker] { isOfLeader ? liveBrokers : brokers }
+  private let isOfLeader: Bool
 
   /// - Parameters:
   ///   - addresses: where members listen for Kafka's clients, by their names.
@@ -37,6 +41,7 @@ struct KafkaCluster: Hashable, Sendable {
     // Clients ignore what comes from an epoch before one that they know, so a term beyond 32 bits must not wrap.
     term = Int32(clamping: status.raft.role.term.rawValue)
     let own = status.peer.id.name
+    isOfLeader = own == status.leader?.peer.id.name
     let members: [(name: String, rpcAddress: String)] =
       status.configuration?.members.map { ($0.peer.id.name, $0.address) } ?? [(own, status.address)]
     let located = Self.locate(members, known: addresses, usualPort: usualPort)

@@ -83,7 +83,9 @@ extension KafkaHandlers {
     let cluster = cluster(for: call)
     // Clients forget the brokers and topics that an answer lacks.
     guard directory.topics.topics != nil, !cluster.brokers.isEmpty else { return sendAway(call) }
-    response.brokers = call.session.takesLiveBrokers ? cluster.liveBrokers : cluster.brokers
+    // Tools ask for the brokers alone; consumers name their topics, or ask for all.
+    let live = request.topics?.isEmpty == true ? cluster.liveBrokers : cluster.brokersForConsumers
+    response.brokers = call.session.takesLiveBrokers ? live : cluster.brokers
     response.clusterID = cluster.id
     response.controller = cluster.leader ?? -1
     if let topics = request.topics {

@@ -74,6 +74,16 @@ import Testing
     #expect(cluster.liveBrokers.map(\.id) == [0, 1])
   }
 
+  @Test func `A consumer knows the follower that the leader sends it to, though another member cannot reach that one`()
+  {
+    let leader = KafkaCluster(status(at: 0), addresses: [:], usualPort: 9092, racks: ["log-2": "c"], failed: ["log-2"])
+    let follower = KafkaCluster(status(at: 1), addresses: [:], usualPort: 9092, failed: ["log-2"])
+    #expect(leader.nearest(to: "c") == 2)
+    for cluster in [leader, follower] { #expect(cluster.brokersForConsumers.map(\.id) == [0, 1, 2]) }
+    let without = KafkaCluster(status(at: 0, absent: ["log-2"]), addresses: [:], usualPort: 9092, failed: ["log-2"])
+    #expect(without.brokersForConsumers.map(\.id) == [0, 1])
+  }
+
   @Test func `Members whose names end alike have different numbers`() {
     let peers = ["east-1", "west-1"].map { Peer(id: NodeID($0), incarnation: LogIncarnation(high: 0, low: 1)) }
     let members = Raft.Configuration(
