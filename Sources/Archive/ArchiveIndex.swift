@@ -102,19 +102,21 @@ package struct ArchiveIndex: Sendable {
 
   mutating func add(_ piece: Piece) {
     let place = (pieces.lastIndex { $0.entries.lowerBound <= piece.entries.lowerBound } ?? -1) + 1
-    let neighbours = pieces[..<place].reversed().prefix { $0.entries.lowerBound == piece.entries.lowerBound }
-    guard !neighbours.contains(where: { $0.entries == piece.entries && $0.until == piece.until }) else { return }
+    // No slice may be alive when its array changes: that would copy the whole array for each piece.
+    let isKnown = pieces[..<place].reversed().prefix { $0.entries.lowerBound == piece.entries.lowerBound }
+      .contains { $0.entries == piece.entries && $0.until == piece.until }
+    guard !isKnown else { return }
     pieces.insert(piece, at: place)
     pieceBytes &+= piece.bytes
     var run = Run(entries: piece.entries, latest: piece)
     let first = (runs.lastIndex { $0.entries.upperBound < piece.entries.lowerBound } ?? -1) + 1
-    let touched = runs[first...].prefix { $0.entries.lowerBound <= piece.entries.upperBound }
-    for other in touched {
+    let touched = runs[first...].prefix { $0.entries.lowerBound <= piece.entries.upperBound }.indices
+    for other in runs[touched] {
       let start = min(run.entries.lowerBound, other.entries.lowerBound)
       run.entries = start..<max(run.entries.upperBound, other.entries.upperBound)
       if other.latest.until > run.latest.until { run.latest = other.latest }
     }
-    runs.replaceSubrange(first..<first + touched.count, with: [run])
+    runs.replaceSubrange(touched, with: [run])
   }
 
   mutating func add(_ base: Base) {

@@ -26,6 +26,23 @@ import Testing
       listing: Dictionary(uniqueKeysWithValues: (bases.map(base) + pieces.map(piece) + more).map { ($0, 1) }))
   }
 
+  @Test func `Adding a piece does not copy the others`() {
+    var index = self.index(bases: [], pieces: [])
+    func storage() -> [UInt] {
+      [
+        index.pieces.withUnsafeBytes { UInt(bitPattern: $0.baseAddress) },
+        index.runs.withUnsafeBytes { UInt(bitPattern: $0.baseAddress) },
+      ]
+    }
+    var moves = 0
+    for number in UInt64(1)...1000 {
+      let before = storage()
+      index.add(ArchiveIndex.Piece(entries: LogIndex(3 * number)..<LogIndex(3 * number + 1), until: time(1)))
+      if storage() != before { moves += 1 }
+    }
+    #expect(index.runs.count == 1000 && moves < 50)
+  }
+
   @Test func `Pieces of two leaders may overlap, and one without entries moves the time on`() {
     #expect(
       index(bases: [(1..<3, 5)], pieces: [(1..<5, 10), (3..<9, 20), (5..<7, 15), (9..<9, 30)]).periods == [
