@@ -207,6 +207,7 @@ import Testing
     // By the names of gRPC's Prometheus middleware, for whose dashboards they are.
     let consume = #"grpc_method="Consume",grpc_service="log.v1.Log",grpc_type="unary""#
     #expect(metrics.body.contains(#"grpc_server_handled_total{grpc_code="Canceled",\#(consume)} 0"#), "\(metrics.body)")
+    #expect(!metrics.body.contains("\ntelemetry_series_refused_total{"))
   }
 
   struct Answer: Equatable {

@@ -21,7 +21,10 @@ struct Agent {
   /// Runs the node until a signal or a failure ends it.
   func run() async throws {
     try checkHost()
-    let metrics = PrometheusRegistry(MetricDescriptions.all + SpanExport.descriptions)
+    var limits = PrometheusRegistry.Limits.defaults
+    // grpc_server_handled_total has a series for each of some 40 methods and 17 status codes.
+    limits.seriesPerFamily = 1_000
+    let metrics = PrometheusRegistry(MetricDescriptions.all + SpanExport.descriptions, limits: limits)
     ProcessMetrics.register(with: metrics)
     MetricsSystem.bootstrap(metrics)
     let health = NodeHealth(now: .now)
