@@ -77,15 +77,22 @@ enum Cluster {
       "upgrade", "--install", "proglog-operator", "\(root)/charts/proglog-operator", "--namespace", operatorNamespace,
       "--create-namespace",
     ]
-    for (variable, value) in [("PROGLOG_OPERATOR_IMAGE", "image"), ("PROGLOG_LOGD_IMAGE", "logdImage")] {
+    arguments += try imageValues()
+    for value in values { arguments += ["--set", value] }
+    try await release(arguments)
+  }
+
+  /// Helm's flags for the images that the variables with this prefix name.
+  static func imageValues(prefix: String = "PROGLOG") throws -> [String] {
+    var arguments: [String] = []
+    for (variable, value) in [("\(prefix)_OPERATOR_IMAGE", "image"), ("\(prefix)_LOGD_IMAGE", "logdImage")] {
       guard let image = environment[variable], let colon = image.lastIndex(of: ":") else {
         throw Failure(description: "\(variable) does not name the image that hack/test packed")
       }
       arguments += ["--set", "\(value).repository=\(image[..<colon])"]
       arguments += ["--set-string", "\(value).tag=\(image[image.index(after: colon)...])"]
     }
-    for value in values { arguments += ["--set", value] }
-    try await release(arguments)
+    return arguments
   }
 
   /// A command of Helm that must succeed, after which the operator is ready.
