@@ -15,6 +15,7 @@ struct TransitionTests {
       try await sizes(&load)
       try await hibernation(&load)
       try await growth(&load)
+      try await unavailableClasses(&load)
     }
     async let lives: Void = log("lives") { load in
       try await restarts(&load)
@@ -121,6 +122,34 @@ struct TransitionTests {
     let sizes = try await Cluster.kubectl(
       "get", "pvc", "-n", log.namespace, "-o", "jsonpath={.items[*].spec.resources.requests.storage}")
     #expect(Set(sizes.split(separator: " ")) == ["2Gi"])
+  }
+
+  private func unavailableClasses(_ load: inout LoadedLog) async throws {
+    let log = load.log
+    func claims() async throws -> [String] {
+      try await Cluster.kubectl(
+        "get", "pvc", "-n", log.namespace, "-o",
+        "jsonpath={range .items[*]}{.metadata.uid}{.metadata.deletionTimestamp} {end}"
+      ).split(separator: " ").map(String.init)
+    }
+    let before = try await claims()
+    let broken = """
+      {"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": {"name": "\(log.namespace)"},
+       "provisioner": "proglog.io/not-installed"}
+      """
+    try await load.goes(through: "storage classes that provide no volume") {
+      try await log.patch(#"{"spec":{"storage":{"storageClassName":"standrad"}}}"#)
+      let message = try await log.hasCondition("Degraded", reason: "StorageUnavailable")
+      #expect(message.hasPrefix("StorageClass standrad: it does not exist"), "\(message)")
+      try await Cluster.kubectl("apply", "-f", "-", input: broken)
+      try await log.patch(#"{"spec":{"storage":{"storageClassName":"\#(log.namespace)"}}}"#)
+      try await Cluster.eventually("a trial claim waits for a volume") { () -> Void? in
+        try await "\(log.status()["plan"] ?? "")".contains("has no volume yet") ? () : nil
+      }
+      try await log.patch(#"{"spec":{"storage":{"storageClassName":null}}}"#)
+    }
+    try await Cluster.kubectl("delete", "storageclass", log.namespace)
+    try await Cluster.eventually("the same claims are left") { try await claims() == before ? () : nil }
   }
 
   /// What clients and pods do not notice.

@@ -60,7 +60,7 @@ import Testing
     try await subject.reconcile()
     #expect(transcript() == ["wait for Service log-0 (AddressPending)"])
     cluster.runControllers()
-    #expect(transcript() == ["change ConfigMap log-config (SpecChanged)"], "clients are told of the address")
+    #expect(transcript() == ["change ConfigMap log-config (Outdated)"], "clients are told of the address")
     try await subject.settle()
     #expect(transcript() == [])
   }

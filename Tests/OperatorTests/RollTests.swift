@@ -14,6 +14,7 @@ import Testing
   init() {
     servers = InMemoryServers(cluster)
     subject = OperatorUnderTest(cluster)
+    for name in ["fast", "slow"] { cluster.addStorageClass(name) }
   }
 
   private func apply(_ spec: [String: JSONValue]) {
@@ -291,8 +292,11 @@ import Testing
     #expect(try await subject.settle())
     let claims = Set(cluster.all(.persistentVolumeClaim).map(\.uid))
     apply(["storage": ["size": "1Gi", "storageClassName": "slow"]])
-    subject.sync()
-    try await subject.reconcile()
+    // The trial, then the marks.
+    for _ in 0..<2 {
+      subject.sync()
+      try await subject.reconcile()
+    }
     #expect(cluster.all(.persistentVolumeClaim).count(where: \.isToBeReplaced) > 0)
     apply(["storage": ["size": "1Gi", "storageClassName": "fast"]])
     #expect(try await subject.settle())

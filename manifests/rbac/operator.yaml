@@ -50,7 +50,7 @@ rules:
     verbs: [list, watch, create, delete]
   - apiGroups: [""]
     resources: [persistentvolumeclaims]
-    verbs: [list, watch, patch, delete]
+    verbs: [list, watch, create, patch, delete]
   - apiGroups: [""]
     resources: [events]
     verbs: [create, patch]
@@ -70,7 +70,7 @@ rules:
   - apiGroups: [proglog.io]
     resources: [proglogtopics/status, proglogusers/status]
     verbs: [patch]
-  # Whether volumes of a class may grow; it belongs to no namespace.
+  # Whether a class exists and its volumes may grow; it belongs to no namespace.
   - apiGroups: [storage.k8s.io]
     resources: [storageclasses]
     verbs: [get]

@@ -18,6 +18,15 @@ extension Planner {
     status["archive"] = archive == [:] ? .none : archive
   }
 
+  /// For the conditions only: no step waits for the archive.
+  func archiveFailure(in status: JSONValue, of resource: KubernetesObject) -> Step? {
+    status[path: "archive", "problem"]?.string.map {
+      refuse(
+        .archiveFailing, ObjectReference(type: .progLog, name: resource.name),
+        because: "the backup in spec.archive is not current: \($0)")
+    }
+  }
+
   /// Why the first pod's restore has failed, in its own words.
   func failedRestore(_ situation: Situation) -> Step? {
     let container = situation.pod(0)?.status["initContainerStatuses"]?.array?.first {

@@ -32,6 +32,8 @@ enum Names {
     case certificates
     /// Secrets of `spec.users`.
     case user
+    /// A claim that shows whether a volume can be had.
+    case volumeTrial = "volume-trial"
   }
 
   static func selector(_ instance: String) -> [String: JSONValue] {
@@ -70,6 +72,8 @@ enum Names {
 
   /// On a claim: its server is to get another one, of another class or a smaller one.
   static let replacedAnnotation = "proglog.io/replaced"
+  /// On a ProgLog, by a person: volumes of the class that it names can be had, so they are replaced without a trial.
+  static let volumesAvailableAnnotation = "proglog.io/volumes-available"
 
   // MARK: Annotations that a person sets on a ProgLog
 

@@ -6,6 +6,8 @@ struct Observation: Sendable, Hashable {
   var resource: KubernetesObject
   /// Every object that has a name which we need, ours or not, and every object that bears the ProgLog's labels.
   var objects: [ObjectReference: KubernetesObject] = [:]
+  /// Objects that were looked up and do not exist. Those that the operator may not read are not among them.
+  var absent: Set<ObjectReference> = []
   /// What the server in each pod answered, by the pod's name. A pod that is not here was not asked: it does not run.
   var answers: [String: MemberAnswer] = [:]
   /// Steps that were refused a moment ago and are not to be tried again yet, in the words of whoever refused them.
@@ -88,6 +90,12 @@ extension KubernetesObject {
   var isPaused: Bool {
     annotations[Names.pausedAnnotation].map { !["", "false", "f", "no", "n", "off", "0"].contains($0.lowercased()) }
       ?? false
+  }
+
+  /// Of a pod that no node was found for, in seconds since 1970.
+  var unschedulableSince: Int64? {
+    guard let scheduled = condition("PodScheduled"), scheduled["reason"]?.string == "Unschedulable" else { return nil }
+    return scheduled["lastTransitionTime"]?.string.flatMap(OperatorClock.seconds(of:))
   }
 
   /// As RFC 3339.

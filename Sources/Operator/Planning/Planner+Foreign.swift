@@ -11,10 +11,12 @@ extension Planner {
       references.append(ObjectReference(type: .podMonitor, name: Names.podMonitor(observation.resource.name)))
     }
     let size = Quantity(spec.storage.size)
-    let growing = observation.all(.persistentVolumeClaim).filter { claim in
-      Quantity(claim.spec[path: "resources", "requests", "storage"]?.string ?? "") != size
+    let unsettled = observation.all(.persistentVolumeClaim).filter { claim in
+      Quantity(claim.spec[path: "resources", "requests", "storage"]?.string ?? "") != size || !isBound(claim)
+        || isOtherClass(claim, situation.builder)
     }
-    let classes = Set(growing.compactMap { $0.spec["storageClassName"]?.string })
+    var classes = Set(unsettled.compactMap { $0.spec["storageClassName"]?.string })
+    if !unsettled.isEmpty, let wanted = spec.storage.storageClassName { classes.insert(wanted) }
     return references + classes.sorted().map { ObjectReference(type: .storageClass, name: $0) }
   }
 }

@@ -3,6 +3,9 @@ import ProgLogClient
 
 /// Restarts: of servers that are down first, of healthy ones only as long as the cluster can spare them, of the leader last.
 extension Planner {
+  /// After this a pod without a node needs attention. An autoscaler has added one by then. In seconds.
+  static let schedulingTimeout: Int64 = 300
+
   /// Waits for pods that do not serve; shown beside whatever else is done.
   func unready(_ situation: Situation) -> [Step] {
     if situation.spec.isHibernated {
@@ -16,6 +19,9 @@ extension Planner {
       if pod == nil, let words = situation.observation.podRefusal {
         return refuse(
           .podRefused, situation.reference(pod: ordinal), because: "Kubernetes refuses to create it: \(words)")
+      }
+      if let pod, let since = pod.unschedulableSince, situation.observation.time - since >= Self.schedulingTimeout {
+        return refuse(.podUnschedulable, situation.reference(pod: ordinal), because: Self.whyNotReady(pod))
       }
       return pending(
         .podNotReady, situation.reference(pod: ordinal),

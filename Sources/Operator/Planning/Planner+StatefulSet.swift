@@ -12,7 +12,7 @@ extension Planner {
       step.reason = reason
       step.because = because
     }
-    if situation.builder.inputs.isInTurn, step.reason == .specChanged {
+    if situation.builder.inputs.isInTurn, [.specChanged, .outdated].contains(step.reason) {
       (step.reason, step.because) = (.operatorChanged, Self.operatorChanged)
     }
     if let pod = strangersPod(below: count, situation) {

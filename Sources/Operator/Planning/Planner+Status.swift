@@ -20,8 +20,9 @@ extension Planner {
     }
     status["observedGeneration"] = .integer(resource.generation)
     status["plan"] = .array(steps.map(\.status))
-    let ready = ready(steps, resource, assessment.valid?.situation.spec)
-    var conditions = [ready, progressing(steps), degraded(steps)] + [held(assessment)].compactMap(\.self)
+    let findings = steps + [archiveFailure(in: status, of: resource)].compactMap(\.self)
+    let ready = ready(findings, resource, assessment.valid?.situation.spec)
+    var conditions = [ready, progressing(steps), degraded(findings)] + [held(assessment)].compactMap(\.self)
     let underWay = ready.isTrue ? steps.first(where: \.isUnderWay) : nil
     let readyGeneration = underWay == nil ? nil : generationServed(before: resource)
     // Helm 4 and Flux (kstatus) do not read the generation of a condition, and wait for as long as there is one of this name.
@@ -155,7 +156,10 @@ extension Planner {
       return Condition(
         "Degraded", true, refused.first?.reason.rawValue ?? "StepFailed", sentences.joined(separator: "; "))
     }
-    return Condition("Degraded", false, "AsExpected", "nothing needs attention")
+    let waiting = steps.first { $0.isWaiting && !Step.Reason.harmless.contains($0.reason) }
+    return Condition(
+      "Degraded", false, "AsExpected",
+      waiting.map { "nothing has failed; waiting for \($0.object)" } ?? "nothing needs attention")
   }
 }
 
@@ -164,6 +168,7 @@ extension Step.Reason {
   static let harmless: Set<Step.Reason> = [
     .storageImmutable, .serviceImmutable, .templatePending, .tlsModeImmutable, .unknownMember, .trustSpreading,
     .userRemoved, .claimDeleted, .holdInvalid,
+    .volumeTrial, .storageUnavailable, .archiveFailing,
   ]
 }
 

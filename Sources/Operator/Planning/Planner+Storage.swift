@@ -17,7 +17,8 @@ extension Planner {
       if (replacement != nil) != claim.isToBeReplaced {
         return Step(
           action: .change(desired), object: reference, reason: .storageReplaced,
-          because: replacement ?? "it no longer has to be replaced")
+          because: replacement ?? "it no longer has to be replaced",
+          heldBackBy: replacement == nil ? nil : replacementObstacle(situation))
       }
       if replacement == nil, isBound(claim) || !isMisfit(claim, builder), let growth = growth(of: claim, builder) {
         guard !forbidsGrowth(claim, situation) else { return nil }
@@ -137,7 +138,7 @@ extension Planner {
   }
 
   /// Kubernetes lets no other claim grow.
-  private func isBound(_ claim: KubernetesObject) -> Bool {
+  func isBound(_ claim: KubernetesObject) -> Bool {
     claim.status["phase"].map { $0.string == "Bound" } ?? true
   }
 
@@ -167,7 +168,7 @@ extension Planner {
 extension Planner {
   private func canReplace(_ situation: Situation) -> Bool { situation.spec.replicas >= 3 }
 
-  private func isOtherClass(_ claim: KubernetesObject, _ builder: ObjectBuilder) -> Bool {
+  func isOtherClass(_ claim: KubernetesObject, _ builder: ObjectBuilder) -> Bool {
     builder.spec.storage.storageClassName.map { $0 != claim.spec["storageClassName"]?.string } ?? false
   }
 
@@ -186,12 +187,12 @@ extension Planner {
     return "spec.storage.size is \(storage.size) but it has \(size)"
   }
 
-  /// Of a claim that no volume was ever found for: anything else than the spec says is wrong.
-  private func isMisfit(_ claim: KubernetesObject, _ builder: ObjectBuilder) -> Bool {
+  /// Whether it differs from the spec in any way.
+  func isMisfit(_ claim: KubernetesObject, _ builder: ObjectBuilder) -> Bool {
     misfit(claim, builder, isShrinking: true) != nil || growth(of: claim, builder) != nil
   }
 
-  private func whyReplaced(_ claim: KubernetesObject, _ ordinal: Int, _ situation: Situation) -> String? {
+  func whyReplaced(_ claim: KubernetesObject, _ ordinal: Int, _ situation: Situation) -> String? {
     guard canReplace(situation), situation.wanted.contains(ordinal), isBound(claim) else { return nil }
     let template = situation.statefulSet?.spec["volumeClaimTemplates"]?.array?.first
     let made = template?[path: "spec", "resources", "requests", "storage"]?.string.flatMap { Quantity($0) }
@@ -226,7 +227,9 @@ extension Planner {
       cluster.member(situation.podName(ordinal))?.role != .voter || situation.pod(ordinal)?.isReady != true
         || situation.deletedClaim(ordinal) != nil
     }
-    if let away {
+    if let obstacle = replacementObstacle(situation) {
+      step.heldBackBy = obstacle
+    } else if let away {
       step.heldBackBy = "one at a time: Pod \(situation.podName(away)) must be back as a voter first"
     } else if !cluster.keepsQuorum(without: [situation.podName(ordinal)]) {
       step.heldBackBy = "a quorum of the other voters must be caught up"
@@ -234,7 +237,7 @@ extension Planner {
     return [step]
   }
 
-  private func wantedClaims(_ situation: Situation) -> [(ordinal: Int, claim: KubernetesObject)] {
+  func wantedClaims(_ situation: Situation) -> [(ordinal: Int, claim: KubernetesObject)] {
     situation.wanted.compactMap { ordinal in
       let claim = situation.observation[.persistentVolumeClaim, Names.claim(situation.name, ordinal)]
       return claim.flatMap { isUsable($0, situation.builder) ? (ordinal, $0) : nil }

@@ -47,7 +47,7 @@ struct Planner: Sendable {
 
   /// Volumes, the StatefulSet, members and restarts: all that can cost a log its records.
   func servers(_ situation: Situation) -> [Step] {
-    var steps = claims(situation) + statefulSet(situation)
+    var steps = volumeTrial(situation) + claimsWithoutClass(situation) + claims(situation) + statefulSet(situation)
     let unsettled = steps.filter { $0.object.type == .statefulSet }
     let isTemplateSettled = unsettled.isEmpty
     // A template that is refused is not waited for: what is down gets the one before.
@@ -217,9 +217,20 @@ struct Planner: Sendable {
     }
     let annotation = Names.appliedAnnotation
     if observed.annotations[annotation] != desired.object.annotations[annotation] {
+      let resource = observation.resource
+      let forSpec = Step(
+        action: .change(desired), object: desired.reference, reason: .specChanged, because: "the spec changed")
+      // A step that has to wait keeps its reason.
+      let isPlanned = (resource.status["plan"]?.array ?? []).contains {
+        $0["step"] == forSpec.status["step"] && $0["reason"] == forSpec.status["reason"]
+      }
+      if isPlanned || resource.status["observedGeneration"]?.integer != resource.generation { return forSpec }
+      // Members, addresses, teams' resources or the operator itself have changed.
+      var body = desired.object.content
+      body["metadata"] = .none
+      let subject = Difference(desired: body, observed: observed.content).map { "its \($0)" } ?? "it"
       return Step(
-        action: .change(desired), object: desired.reference, reason: .specChanged,
-        because: "the spec or the operator changed since it was last applied")
+        action: .change(desired), object: desired.reference, reason: .outdated, because: "\(subject) is out of date")
     }
     return Difference(desired: desired.object.content, observed: observed.content).map { difference in
       Step(

@@ -61,6 +61,8 @@ struct Step: Sendable, Hashable {
   enum Reason: String, Sendable {
     case missing = "Missing"
     case specChanged = "SpecChanged"
+    /// The spec is the same, and something else that the object follows has changed.
+    case outdated = "Outdated"
     case drifted = "Drifted"
     case surplus = "Surplus"
     case retentionChanged = "RetentionChanged"
@@ -70,6 +72,7 @@ struct Step: Sendable, Hashable {
     case notReady = "NotReady"
     case storageGrown = "StorageGrown"
     case storageReplaced = "StorageReplaced"
+    case volumeTrial = "VolumeTrial"
     case scalingUp = "ScalingUp"
     case scalingDown = "ScalingDown"
     case hibernating = "Hibernating"
@@ -108,6 +111,9 @@ struct Step: Sendable, Hashable {
     case notOwned = "NotOwned"
     case podRefused = "PodRefused"
     case storageImmutable = "StorageImmutable"
+    case storageUnavailable = "StorageUnavailable"
+    case podUnschedulable = "PodUnschedulable"
+    case archiveFailing = "ArchiveFailing"
     case serviceImmutable = "ServiceImmutable"
     case tlsModeImmutable = "TLSModeImmutable"
     case certificateInvalid = "CertificateInvalid"
@@ -156,7 +162,10 @@ extension Step {
   }
 
   /// Such as `create Service log-0`.
-  var title: String { "\(verb) \(object)" }
+  var title: String {
+    guard case .administer(let change) = action else { return "\(verb) \(object)" }
+    return "\(verb) \(object)\(change.complement)"
+  }
 }
 
 extension Step: CustomStringConvertible {
@@ -169,14 +178,25 @@ extension Step.MembershipChange {
   var verb: String {
     switch self {
     case .bootstrap: "bootstrap the cluster on"
-    case .add: "add as a learner"
-    case .promote: "make a voter of"
-    case .remove: "remove from the cluster"
+    case .add: "add"
+    case .promote: "promote"
+    case .remove: "remove"
     case .transferLeadership: "move leadership off"
-    case .recover: "go on alone with"
+    case .recover: "recover the cluster from"
     case .raiseVersion: "raise the cluster's version on"
     case .setHold: "hold retention and merges on"
     case .endHold: "end the hold on"
+    }
+  }
+
+  /// What follows the pod's name in a step's title.
+  fileprivate var complement: String {
+    switch self {
+    case .add: " as a learner"
+    case .promote: " to a voter"
+    case .remove: " from the cluster"
+    case .recover: " alone"
+    case .bootstrap, .transferLeadership, .raiseVersion, .setHold, .endHold: ""
     }
   }
 }

@@ -89,7 +89,11 @@ struct Observer: Sendable {
         reference.type.isNamespaced
         ? observation.identity.key(reference) : ObjectKey(namespace: "", name: reference.name)
       do {
-        guard let found = try await api.get(reference.type, key) else { continue }
+        guard let found = try await api.get(reference.type, key) else {
+          observation.absent.insert(reference)
+          continue
+        }
+        observation.absent.remove(reference)
         observation.objects[reference] = found
         isNew = true
       } catch  where error.isForbidden && !reference.type.isNamespaced {

@@ -222,6 +222,9 @@ extension Reconciler {
     if !reasons.isDisjoint(with: Step.Reason.unwatched) || assessment.observation.podRefusal != nil {
       return .again(after: Self.foreignObjectInterval)
     }
+    if assessment.observation.pods.contains(where: { $0.unschedulableSince != nil }) {
+      return .again(after: Self.foreignObjectInterval)
+    }
     // No server has answered yet. A change of a pod starts the next pass.
     guard !assessment.observation.answers.isEmpty else { return .done }
     return .again(after: min(Self.restInterval, untilCertificatesChange(assessment)))
@@ -256,7 +259,9 @@ extension Step.Reason {
 
 extension Step.Reason {
   /// What others change that no cache shows.
-  fileprivate static let unwatched: Set<Step.Reason> = [.notOwned, .deletionPending, .secretMissing, .claimDeleted]
+  fileprivate static let unwatched: Set<Step.Reason> = [
+    .notOwned, .deletionPending, .secretMissing, .claimDeleted, .storageUnavailable,
+  ]
 }
 
 extension Step {
@@ -348,7 +353,7 @@ extension Reconciler {
     // What may be taken now is told when it is taken.
     for step in steps where !step.isExecutable && !known.contains(step.status) {
       let level: Logger.Level = step.isRefused ? .warning : .info
-      logger.log(level: level, "\(step.title)", metadata: step.logMetadata)
+      logger.log(level: level, "\(step.pendingTitle)", metadata: step.logMetadata)
     }
     for type in ["Ready", "Degraded", Planner.heldCondition] {
       guard let condition = new.condition(type), let reason = condition["reason"]?.string else { continue }
@@ -367,6 +372,12 @@ extension Reconciler {
 }
 
 extension Step {
+  /// For the log, where the plain title means that the step was taken.
+  fileprivate var pendingTitle: String {
+    if isWaiting { return "waiting for \(object)" }
+    return isRefused ? "\(object) needs attention" : "held back: \(title)"
+  }
+
   fileprivate var logMetadata: Logger.Metadata {
     var metadata: Logger.Metadata = ["reason": "\(reason.rawValue)", "because": "\(because)"]
     if let heldBackBy { metadata["held-back-by"] = "\(heldBackBy)" }

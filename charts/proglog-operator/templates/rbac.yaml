@@ -39,7 +39,7 @@ metadata:
     {{- include "operator.labels" . | nindent 4 }}
 rules:
   {{- include "operator.rules" . | nindent 2 }}
-  # Whether volumes of a class may grow; it belongs to no namespace.
+  # Whether a class exists and its volumes may grow; it belongs to no namespace.
   - apiGroups: [storage.k8s.io]
     resources: [storageclasses]
     verbs: [get]

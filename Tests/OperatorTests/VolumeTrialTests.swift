@@ -1,0 +1,127 @@
+import KubernetesClient
+import ProgLogClient
+import Synchronization
+import Testing
+
+@testable import Operator
+
+@Suite struct VolumeTrialTests {
+  let cluster = InMemoryCluster()
+  let subject: OperatorUnderTest
+  let claims: Set<String>
+
+  init() async throws {
+    subject = OperatorUnderTest(cluster)
+    cluster.addStorageClass("standard")
+    cluster.apply(spec: ["replicas": 3, "storage": ["storageClassName": "standard"]])
+    #expect(try await subject.settle())
+    claims = Set(cluster.all(.persistentVolumeClaim).map(\.uid))
+  }
+
+  private var present: Set<String> {
+    Set(cluster.all(.persistentVolumeClaim).filter { !$0.isBeingDeleted }.map(\.uid))
+  }
+
+  private func ask(for name: String) {
+    cluster.apply(spec: ["replicas": 3, "storage": ["storageClassName": .string(name)]])
+  }
+
+  private func expectRefusal(containing words: String) {
+    let degraded = cluster.condition("Degraded")
+    #expect(degraded.reason == "StorageUnavailable" && degraded.message?.contains(words) == true, "\(degraded)")
+    #expect(cluster.condition("Ready").status == "True")
+    #expect(present.isSuperset(of: claims) && cluster.voters.count == 3)
+  }
+
+  @Test func `A misspelled class costs no volume, and is named`() async throws {
+    ask(for: "standrad")
+    cluster.forgetWrites()
+    #expect(try await subject.settle())
+    expectRefusal(containing: "StorageClass standrad: it does not exist")
+    #expect(!cluster.writes.contains { $0.contains("StatefulSet") || $0.contains("PersistentVolumeClaim") })
+    ask(for: "standard")
+    #expect(try await subject.settle())
+    #expect(present == claims && cluster.condition("Degraded").status == "False")
+  }
+
+  @Test(arguments: [false, true])
+  func `A class that provides no volume costs none, until it does`(isRepaired: Bool) async throws {
+    cluster.addStorageClass("broken")
+    ask(for: "broken")
+    subject.sync()
+    try await subject.reconcile()
+    let trial = try #require(cluster.all(.persistentVolumeClaim).first { !claims.contains($0.uid) })
+    let now = cluster.time.withLock { $0 }
+    cluster.edit(.persistentVolumeClaim, trial.name) {
+      $0["status"] = ["phase": "Pending"]
+      $0["metadata"]?["creationTimestamp"] = .string(OperatorClock { now }.text())
+    }
+    #expect(try await subject.settle())
+    expectRefusal(containing: "got no volume within 120 s")
+    if isRepaired {
+      cluster.edit(.persistentVolumeClaim, trial.name) { $0["status"] = ["phase": "Bound"] }
+    } else {
+      ask(for: "standard")
+    }
+    #expect(try await subject.settle())
+    #expect(isRepaired ? present.isDisjoint(with: claims) : present == claims)
+    #expect(cluster.all(.persistentVolumeClaim).map(\.name).sorted() == ["data-log-0", "data-log-1", "data-log-2"])
+  }
+
+  @Test func `Volumes that are created by hand are replaced once somebody says that they are there`() async throws {
+    cluster.addStorageClass("local", provisioner: "kubernetes.io/no-provisioner")
+    ask(for: "local")
+    cluster.annotate(Names.volumesAvailableAnnotation, "another")
+    #expect(try await subject.settle())
+    expectRefusal(containing: "proglog.io/volumes-available=local")
+    cluster.annotate(Names.volumesAvailableAnnotation, "local")
+    #expect(try await subject.settle())
+    #expect(present.isDisjoint(with: claims) && cluster.voters.count == 3)
+  }
+
+  @Test func `A claim that waits for a missing class, and a pod that finds no node, need attention`() async throws {
+    let now = cluster.time.withLock { $0 }
+    cluster.edit(.pod, "log-2") {
+      let since = JSONValue.string(OperatorClock { now }.text())
+      $0["status"] = [
+        "conditions": [
+          ["type": "PodScheduled", "status": "False", "reason": "Unschedulable", "lastTransitionTime": since]
+        ]
+      ]
+    }
+    subject.sync()
+    try await subject.reconcile()
+    #expect(cluster.condition("Degraded").message == "nothing has failed; waiting for Pod log-2")
+    #expect(try await subject.settle(.init(podsBecomeReady: false)))
+    #expect(cluster.condition("Degraded").reason == "PodUnschedulable")
+    cluster.edit(.persistentVolumeClaim, "data-log-2") { $0["status"] = ["phase": "Pending"] }
+    cluster.state.withLock { $0.remove(.init(type: .storageClass, key: ObjectKey(namespace: "", name: "standard"))) }
+    #expect(try await subject.settle(.init(podsBecomeReady: false)))
+    #expect(cluster.condition("Degraded").message?.contains("StorageClass standard: it does not exist") == true)
+  }
+
+  @Test func `A backup that fails degrades the log`() async throws {
+    cluster.apply(spec: ["replicas": 3, "archive": ["url": "s3://missing/log"]])
+    #expect(try await subject.settle())
+    var observation = try await subject.assessment.observation
+    for (pod, answer) in observation.answers {
+      var report = try #require(answer.report)
+      report.archiveProblem = "the bucket does not exist"
+      observation.answers[pod] = .report(report)
+    }
+    let status = subject.reconciler.planner.status(subject.reconciler.planner.assess(observation), steps: [], now: "")
+    let conditions = KubernetesObject(["status": status])
+    #expect(conditions.condition("Ready")?["reason"] == "ArchiveFailing")
+    #expect(conditions.condition("Degraded")?["message"]?.string?.hasSuffix("the bucket does not exist") == true)
+  }
+}
+
+extension InMemoryCluster {
+  func addStorageClass(_ name: String, provisioner: String = "disks.example.org") {
+    state.withLock { state in
+      _ = state.store(
+        ["metadata": ["name": .string(name)], "provisioner": .string(provisioner), "allowVolumeExpansion": true],
+        Subject(type: .storageClass, key: ObjectKey(namespace: "", name: name)))
+    }
+  }
+}
