@@ -66,7 +66,7 @@ extension ProgLogClient {
       do { return try await self.topicLayout(topic).partitions } catch ProgLogError.server(let refusal) {
         // `logd --dev` creates the topic with its first record.
         guard let count = refusal.metadata["partitions_on_produce"].flatMap({ Int($0) }), count > 0 else {
-          throw ProgLogError.server(refusal)
+          throw ProgLogError.server(refusal.forProducer)
         }
         return count
       }
@@ -75,5 +75,18 @@ extension ProgLogClient {
       _ = self.spawn { if await (try? self.topicLayout(topic)) == nil { self.catalog.learn(topic, nil) } }
     }
     return known.partitions
+  }
+}
+
+extension ProgLogError.ServerError {
+  /// A server describes a topic to a client with any right to it, and names `consume` when it refuses. A producer needs
+  /// `produce`, which it therefore lacks too.
+  fileprivate var forProducer: Self {
+    guard self.reason == "PERMISSION_DENIED", self.metadata["action"] == "consume",
+      let subject = self.metadata["subject"], let object = self.metadata["object"]
+    else { return self }
+    return Self(
+      code: self.code, message: "\(subject) not permitted to produce to \(object)", reason: self.reason,
+      metadata: self.metadata.merging(["action": "produce"]) { $1 })
   }
 }
