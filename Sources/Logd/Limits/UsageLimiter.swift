@@ -59,7 +59,7 @@ extension UsageLimits {
     }
     for (scope, limit) in limits(on: after.name.rawValue) {
       guard case .topics(let pattern) = scope, limit.partitions != nil || limit.keptBytes != nil else { continue }
-      let others = table.topicsByName.filter { $0.name != after.name && Self.matches($0.name.rawValue, pattern) }
+      let others = table.topicsByName.filter { $0.name != after.name && counts($0.name.rawValue, toward: pattern) }
         .map(Usage.init)
       let old = before.map(Usage.init)
       let partitions = others.reduce(after.partitions) { $0 + $1.partitions }
@@ -77,8 +77,9 @@ extension UsageLimits {
     }
   }
 
-  private static func matches(_ name: String, _ pattern: String) -> Bool {
-    pattern.hasSuffix("*") ? name.utf8.starts(with: pattern.utf8.dropLast()) : name == pattern
+  private func counts(_ name: String, toward pattern: String) -> Bool {
+    // The first test is the cheap one, and rules most topics out.
+    name.utf8.starts(with: pattern.utf8.dropLast()) && limits(on: name).contains { $0.scope == .topics(pattern) }
   }
 
   /// What a topic may come to.

@@ -73,6 +73,8 @@ extension UsageLimits {
   private static func limit(_ node: Node, of part: Part) throws(EditedFileError) -> Limit {
     guard case .mapping(let mapping) = node else { throw EditedFileError(at: node, "this is not a mapping", shape) }
     var limit = Limit()
+    // A tag and no key: earlier releases ignore a tag, and refuse the whole file for a key that they do not know.
+    limit.isSeparate = mapping.tag.rawValue == "!separate"
     for (name, value) in mapping {
       let text = name.scalar?.string ?? ""
       let keys = Key.allCases.filter { part == .topics || $0 == .produceRate || $0 == .consumeRate }

@@ -9,6 +9,8 @@ package struct UsageLimits: Sendable, Hashable {
     package var partitions: Int?
     /// What all topics together may be set to keep, in bytes.
     package var keptBytes: UInt64?
+    /// Whether these topics are outside the entries with shorter prefixes, because they are another team's. `*` still applies.
+    package var isSeparate = false
   }
 
   /// What a limit is about.
@@ -42,8 +44,11 @@ package struct UsageLimits: Sendable, Hashable {
     var patterns = [topic]
     let length = topic.utf8.count
     for beginning in beginnings where beginning <= length {
-      patterns.append(String(decoding: topic.utf8.prefix(beginning), as: UTF8.self) + "*")
+      let pattern = String(decoding: topic.utf8.prefix(beginning), as: UTF8.self) + "*"
+      if topics[pattern]?.isSeparate == true { patterns.removeAll { $0 != topic && $0 != "*" } }
+      patterns.append(pattern)
     }
+    if topics[topic]?.isSeparate == true { patterns.removeAll { $0 != topic && $0 != "*" } }
     return patterns.compactMap { pattern in topics[pattern].map { (.topics(pattern), $0) } }
   }
 

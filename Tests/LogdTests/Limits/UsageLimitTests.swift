@@ -91,6 +91,22 @@ struct UsageLimitTests {
       settings: TopicSettings(retentionBytes: keeps))
   }
 
+  @Test("topics of a separate entry neither have nor use the limits of shorter prefixes")
+  func separate() throws {
+    let limits = try limits(
+      "topics:\n  shop*: {partitions: 5}\n  shopfloor.*: !separate {}\n  shopfloor.a*: {}\n  \"*\": {partitions: 99}")
+    #expect(
+      limits.limits(on: "shopfloor.a").map { "\($0.scope)" } == [
+        "topics *", "topics shopfloor.*", "topics shopfloor.a*",
+      ])
+    var table = TopicTable()
+    let foreign = try create("shopfloor.wages", 50, keeps: nil)
+    try limits.check(foreign, in: table)
+    table.apply(foreign)
+    try limits.check(try create("shop.a", 5, keeps: nil), in: table)
+    #expect(throws: UsageRefusal.self) { try limits.check(try create("shop.a", 6, keeps: nil), in: table) }
+  }
+
   @Test("topics of a pattern may have so many partitions and be set to keep so many bytes together")
   func topics() throws {
     let limits = try limits()
