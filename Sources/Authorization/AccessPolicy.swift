@@ -9,6 +9,7 @@ package struct AccessPolicy: Sendable {
     let modelName: String
     let policyName: String
     let warnings: [PolicyWarning]
+    let hasNarrowActions: Bool
 
     init(
       model: AccessModel, modelName: String, policy: SourceFile, checksEffects: Bool
@@ -16,6 +17,7 @@ package struct AccessPolicy: Sendable {
       let file = try PolicyFile(policy, model: model)
       rules = file.rules
       links = file.links
+      hasNarrowActions = file.rules.contains { $0.fields.contains { Action.narrow.contains(Action($0)) } }
       let effects = EffectCheck(model: model, policyName: policy.name, rules: file.rules, links: file.links)
       warnings = model.warnings.all + file.warnings.all + (checksEffects ? try effects.warnings() : [])
       compiled = try CompiledPolicy(model, file, file: policy.name)
@@ -43,9 +45,28 @@ package struct AccessPolicy: Sendable {
   /// Whether the subject may do the action to the object. What no line and no part of the model allows is denied.
   /// Takes less than a microsecond where the matcher compares by `==` or `g`, and no memory.
   package func decide(subject: Subject, object: Object, action: Action) -> Decision {
-    let (isAllowed, place) = storage.compiled.decide(subject, object, action)
-    return Decision(isAllowed: isAllowed, reason: place.map { .line(storage.rules[$0].line) } ?? .noLine)
+    decision(storage.compiled.decide(subject, object, action))
   }
+
+  /// The same for one kind of object: lines with the action and lines with its narrower one count alike. A policy without
+  /// narrower actions is asked about the action alone, so it means what it means to casbin.
+  package func decide(subject: Subject, object: Object, action: Action, kind: ObjectKind) -> Decision {
+    let broad = storage.compiled.decide(subject, object, action)
+    guard storage.hasNarrowActions, let narrowAction = action.narrowed(to: kind) else { return decision(broad) }
+    let narrow = storage.compiled.decide(subject, object, narrowAction)
+    guard let narrowLine = narrow.place else { return decision(broad) }
+    guard let broadLine = broad.place else { return decision(narrow) }
+    if broad.isAllowed == narrow.isAllowed { return decision(broadLine <= narrowLine ? broad : narrow) }
+    let (allow, deny) = broad.isAllowed ? (broadLine, narrowLine) : (narrowLine, broadLine)
+    return decision(storage.model.effect.decide(firstAllow: allow, firstDeny: deny))
+  }
+
+  private func decision(_ outcome: (isAllowed: Bool, place: Int?)) -> Decision {
+    Decision(isAllowed: outcome.isAllowed, reason: outcome.place.map { .line(storage.rules[$0].line) } ?? .noLine)
+  }
+
+  /// Whether a line has one of ``Action/narrow``.
+  package var hasNarrowActions: Bool { storage.hasNarrowActions }
 
   /// The names that were given with the texts.
   package var modelName: String { storage.modelName }

@@ -158,8 +158,15 @@ package struct Explanation: Sendable, Equatable {
 }
 
 extension AccessPolicy {
-  /// Decides as `decide` does, but looks at every line, and says why.
+  /// Decides as `decide` does, but looks at every line, and says why. A narrow action is decided as the server decides it:
+  /// together with the action that includes it.
   package func explain(subject: Subject, object: Object, action: Action) -> Explanation {
+    if let (broad, kind) = action.broadened {
+      let decision = decide(subject: subject, object: object, action: broad, kind: kind)
+      let isByBroad = decision == decide(subject: subject, object: object, action: broad)
+      let asked = isByBroad && (decision.reason != .noLine || !hasNarrowActions) ? broad : action
+      return Explainer(policy: self, subject: subject, object: object, action: asked).explain(decision)
+    }
     let explainer = Explainer(policy: self, subject: subject, object: object, action: action)
     return explainer.explain(decide(subject: subject, object: object, action: action))
   }

@@ -22,7 +22,7 @@ struct RuleReach {
     case text(String)
 
     static var log: Value { .text(Object.log.text) }
-    static var knownActions: [Value] { Action.known.map { .text($0.text) } }
+    static var knownActions: [Value] { (Action.known + Action.narrow).map { .text($0.text) } }
   }
 
   private let model: AccessModel
@@ -49,7 +49,7 @@ struct RuleReach {
   }
 
   /// Whether a client's call about `*` can match the line.
-  func reachesLog(_ rule: PolicyRule, by actions: [Action] = Action.known) -> Bool {
+  func reachesLog(_ rule: PolicyRule, by actions: [Action] = Action.known + Action.narrow) -> Bool {
     mayMatch(rule, .client, .log, actions.map { .text($0.text) })
   }
 
@@ -60,7 +60,7 @@ struct RuleReach {
   func namesLog(_ rule: PolicyRule) -> Bool { mayMatch(rule, .anything, .log, [.anything]) }
 
   private func mayMatchOtherObjects(_ rule: PolicyRule, _ subject: Value) -> Bool {
-    let readAndWrite: [Value] = [.text(Action.produce.text), .text(Action.consume.text)]
+    let readAndWrite: [Value] = ([Action.produce, .consume] + Action.narrow).map { .text($0.text) }
     return mayMatch(rule, subject, .object(canBeCalled: Object.isPlainName), readAndWrite)
       || mayMatch(rule, subject, .object(canBeCalled: Object.isTopicName), [.text(Action.admin.text)])
   }

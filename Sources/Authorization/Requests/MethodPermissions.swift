@@ -80,7 +80,7 @@ extension RequestKind {
   ///
   /// - Parameter object: what the request is about; nil: the log as a whole.
   package func verdict(
-    on identity: Identity?, by policy: AccessPolicy?, object: Object? = nil
+    on identity: Identity?, by policy: AccessPolicy?, object: Object? = nil, as kind: ObjectKind = .topic
   ) -> MethodPermissions.Verdict {
     guard let identity else { return .unauthenticated }
     switch object.map(requirement(on:)) ?? requirement {
@@ -89,7 +89,7 @@ extension RequestKind {
       return .permitted(nil)
     case .nodeOrPermission where identity.profile == .node: return .permitted(nil)
     case .permission(let object, let action), .nodeOrPermission(let object, let action):
-      let decision = policy?.decide(subject: identity.subject, object: object, action: action)
+      let decision = policy?.decide(subject: identity.subject, object: object, action: action, kind: kind)
       if let decision, decision.isAllowed { return .permitted(decision) }
       return .denied(PermissionDenied(subject: identity.subject, object: object, action: action), decision)
     }

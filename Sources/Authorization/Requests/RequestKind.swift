@@ -119,6 +119,8 @@ package struct Identity: Sendable, Hashable {
 
   package let subject: Subject
   package let profile: Profile
+  /// The `notBefore` of its certificate, in seconds since 1970; nil if it has shown none to this node.
+  package var certifiedFrom: Int64?
 
   /// Nil for a name that no line of a policy can hold: empty, longer than a field may be, or with control characters,
   /// which would forge lines of a log.

@@ -29,7 +29,8 @@ struct ACLCheckCommand: ParsableCommand {
       topic, a consumer group or a transactional ID. The object '*' is the topic log, and with admin the cluster; \
       quote it for the shell.
 
-      The action is produce, consume or admin. A group needs consume, and a transactional ID needs produce.
+      The action is produce, consume or admin. A group needs consume, and a transactional ID needs produce. \
+      If the policy has narrower actions, check produce-topic, consume-topic, consume-group or produce-transaction.
 
       Lines that probably do not do what they seem to are reported as warnings on standard error.
 
@@ -89,6 +90,8 @@ struct ACLCheck {
   private let policyName: String
   /// Whether the object was given as `log`.
   private let isRenamed: Bool
+  /// Actions of the policy that the server considers beside the one that was checked.
+  private let narrower: [Action]
 
   init(subject: Subject, object: Object, action: Action, policy: AccessPolicy) {
     self.subject = subject
@@ -98,6 +101,7 @@ struct ACLCheck {
     self.action = action
     explanation = policy.explain(subject: subject, object: self.object, action: action)
     policyName = policy.policyName
+    narrower = policy.hasNarrowActions ? ObjectKind.allCases.compactMap(action.narrowed) : []
   }
 
   var text: String { lines.map { "\($0)\n" }.joined() }
@@ -111,7 +115,11 @@ struct ACLCheck {
     }
     for line in explanation.nearest { lines += text(of: line, prefix: "nearest: ") }
     if isRenamed { lines.append("note: the topic \(Object.logTopic) is called \(Object.log) in rules") }
-    if !Action.known.contains(action) {
+    if !narrower.isEmpty {
+      let actions = narrower.map(\.text).joined(separator: " or ")
+      lines.append("note: the policy has narrower actions; check \(actions) for the server's decision")
+    }
+    if !(Action.known + Action.narrow).contains(action) {
       let known = Action.known.map(\.text).joined(separator: ", ")
       lines.append("note: the server asks for no action '\(action)'; it asks for \(known)")
     }

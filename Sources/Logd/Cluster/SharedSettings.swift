@@ -34,6 +34,8 @@ package struct SharedSettings: Hashable, Sendable {
       })
     // For `logctl cluster status` only: the digest stays as earlier releases have it.
     values[SettingKey.eraseWithin.rawValue] = text(configuration.files.erasure?.deadline ?? .zero)
+    // No setting: it tells the operator that this release knows narrow actions, valid certificates and separate limits.
+    values["acl-version"] = "2"
     self.values = values
   }
 

@@ -1,4 +1,5 @@
 import Basics
+import Glibc
 import Synchronization
 import Yams
 
@@ -34,7 +35,7 @@ extension EditedYAML {
 
 /// What a file says that may change while the node runs.
 ///
-/// One that is broken or gone changes nothing: the last good one stays in force.
+/// One that is broken or gone changes nothing: the last good one stays in force. Only an optional file may be removed.
 package final class EditedFile<Contents: Sendable & Hashable>: Sendable {
   /// What came of a look at it.
   package enum Outcome: Sendable, Hashable {
@@ -54,18 +55,22 @@ package final class EditedFile<Contents: Sendable & Hashable>: Sendable {
 
   private let path: String?
   private let maximumBytes: Int
+  /// What is in force while an optional file does not exist; nil if it must exist.
+  private let contentsIfAbsent: Contents?
   private let decode: @Sendable ([UInt8]) throws(EditedFileError) -> Contents
   private let state: Mutex<State>
 
   /// - Parameters:
   ///   - path: nil: there is none, and `contents` stay.
   ///   - contents: until there was a good file.
+  ///   - isOptional: whether `contents` are also in force whenever the file does not exist.
   package init(
-    path: String?, maximumBytes: Int, otherwise contents: Contents,
+    path: String?, maximumBytes: Int, otherwise contents: Contents, isOptional: Bool = false,
     decode: @escaping @Sendable ([UInt8]) throws(EditedFileError) -> Contents
   ) {
     self.path = path
     self.maximumBytes = maximumBytes
+    contentsIfAbsent = isOptional ? contents : nil
     self.decode = decode
     state = Mutex(State(contents: contents))
   }
@@ -82,6 +87,13 @@ package final class EditedFile<Contents: Sendable & Hashable>: Sendable {
     do {
       text = try SmallFile.read(path, limit: maximumBytes)
     } catch {
+      // Asked anew: a read can miss a file in the moment in which the kubelet swaps its directory.
+      if let contentsIfAbsent, access(path, F_OK) != 0, errno == ENOENT {
+        return state.withLock { state in
+          defer { state = State(contents: contentsIfAbsent) }
+          return state.contents == contentsIfAbsent ? .unchanged : .replaced(contentsIfAbsent)
+        }
+      }
       return failed(EditedFileError(description: "\(error)"), text: nil, isAsked: isAsked)
     }
     let (isSeen, failure) = state.withLock { ($0.text == text, $0.failure) }

@@ -2,7 +2,7 @@ import Authorization
 import CommitLog
 import KafkaProtocol
 
-/// Requests of transactional producers; ``TransactionPlanner`` decides. Whoever may produce to what has the name of a transactional ID may use it.
+/// Requests of transactional producers; ``TransactionPlanner`` decides. A transactional ID needs `produce` or `produce-transaction`.
 extension KafkaHandlers {
   func initProducer(_ request: InitProducerIDRequest, _ call: KafkaCall) {
     // Nobody has to remember it: two producers with one number are less likely than a broken disk.
@@ -50,7 +50,9 @@ extension KafkaHandlers {
 
   func addOffsets(_ request: AddOffsetsToTxnRequest, _ call: KafkaCall) {
     func answer(_ error: KafkaErrorCode) { call.answer(AddOffsetsToTxnRequest.self, .with { $0.error = error }) }
-    guard access.permits(.consume, on: request.group, call) else { return answer(.groupAuthorizationFailed) }
+    guard access.permits(.consume, on: request.group, as: .group, call) else {
+      return answer(.groupAuthorizationFailed)
+    }
     let producer = ProducerEpoch(id: request.producerID, epoch: request.epoch)
     transact(.add(producer, []), of: request.transactionalID, call) { error, _ in answer(error) }
   }
@@ -87,7 +89,9 @@ extension KafkaHandlers {
     _ answer: @escaping (KafkaErrorCode, ProducerEpoch?) -> Void
   ) {
     guard !name.isEmpty else { return answer(.invalidRequest, nil) }
-    guard access.permits(.produce, on: name, call) else { return answer(.transactionalIDAuthorizationFailed, nil) }
+    guard access.permits(.produce, on: name, as: .transactionalID, call) else {
+      return answer(.transactionalIDAuthorizationFailed, nil)
+    }
     directory.topics.transact(request, of: name) { result in
       if case .failure(.transaction(let refusal)) = result {
         self.report("\(name.prefix(100).debugDescription): \(refusal)", "transaction", call.address)
@@ -112,7 +116,7 @@ extension KafkaHandlers {
       let producers = Set(request.producerIDs.map(\.value))
       for (name, session) in error == .none ? directory.topics.transactions?.sessions ?? [:] : [:]
       where phases.contains(session.phase) && (producers.isEmpty || producers.contains(session.producer.id))
-        && access.shows(name, to: call)
+        && access.shows(name, as: .transactionalID, to: call)
       {
         response.transactions.append(
           .with { ($0.transactionalID, $0.producerID, $0.state) = (name, session.producer.id, session.phase.kafkaName) }
@@ -127,7 +131,8 @@ extension KafkaHandlers {
       let transactions = request.transactionalIDs.map(\.value).distinct(by: \.self).map { name in
         DescribeTransactionsRequest.Transaction.with { result in
           result.transactionalID = name
-          result.error = access.shows(name, to: call) ? error : .transactionalIDAuthorizationFailed
+          result.error =
+            access.shows(name, as: .transactionalID, to: call) ? error : .transactionalIDAuthorizationFailed
           guard result.error == .none else { return }
           guard !name.isEmpty else { return result.error = .invalidRequest }
           guard let session = directory.topics.transactions?.sessions[name] else {

@@ -277,9 +277,12 @@ struct KafkaAccess: Sendable {
   /// nil: everybody may do everything.
   let control: AccessControl?
 
-  func check(_ kind: RequestKind, on topic: String, _ call: KafkaCall) throws(KafkaFailure) {
+  func check(
+    _ kind: RequestKind, on name: String, as objectKind: ObjectKind = .topic, _ call: KafkaCall
+  ) throws(KafkaFailure) {
     guard let control else { return }
-    switch control.answer(kind, on: Object(topic: topic), of: call.caller?.identity, from: call.address) {
+    switch control.answer(kind, on: Object(topic: name), as: objectKind, of: call.caller?.identity, from: call.address)
+    {
     case .permitted: return
     case .denied(let refusal): throw KafkaFailure(.topicAuthorizationFailed, "\(refusal)")
     case .unauthenticated(let reason): throw KafkaFailure(.topicAuthorizationFailed, reason)
@@ -287,16 +290,16 @@ struct KafkaAccess: Sendable {
     }
   }
 
-  func permits(_ kind: RequestKind, on name: String, _ call: KafkaCall) -> Bool {
-    (try? check(kind, on: name, call)) != nil
+  func permits(_ kind: RequestKind, on name: String, as objectKind: ObjectKind = .topic, _ call: KafkaCall) -> Bool {
+    (try? check(kind, on: name, as: objectKind, call)) != nil
   }
 
-  /// Whether the caller is to know that there is such a topic. Without a line in the server's log when not.
-  func shows(_ topic: String, to call: KafkaCall) -> Bool {
-    control?.shows(topic, to: call.caller?.identity) ?? true
+  /// Whether the caller is to know that there is such an object. Without a line in the server's log when not.
+  func shows(_ name: String, as kind: ObjectKind = .topic, to call: KafkaCall) -> Bool {
+    control?.shows(name, as: kind, to: call.caller?.identity) ?? true
   }
 
-  /// As ``permits(_:on:_:)``, for what the caller has not tried to do: nothing is counted or logged.
+  /// As ``permits(_:on:as:_:)``, for what the caller has not tried to do: nothing is counted or logged.
   func allows(_ kind: RequestKind, on name: String, _ call: KafkaCall) -> Bool {
     control?.permits(kind, on: Object(topic: name), to: call.caller?.identity) ?? true
   }

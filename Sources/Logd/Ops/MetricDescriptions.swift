@@ -110,6 +110,8 @@ enum MetricDescriptions {
       "proglog_client_addresses_failed_reloads_total",
       "Times the file of clients' addresses was found invalid or missing."),
     .init("proglog_limits_failed_reloads_total", "Times the file of limits was found invalid or missing."),
+    .init("proglog_valid_certificates_failed_reloads_total", "Times valid-certificates.yaml could not be used."),
+    .init("proglog_access_revoked_total", "Requests that were refused because their certificate is revoked."),
     .init("proglog_groups_bytes", "Bytes of a team's consumer groups, in the log or in memory; on the leader."),
     .init("proglog_groups_share_bytes", "Bytes that a team's consumer groups may have; on the leader."),
     .init("proglog_groups_refused", "1 for a team whose consumer groups were refused in the last 2 minutes."),

@@ -2,6 +2,7 @@ package import Authorization
 import Basics
 package import Certificates
 import CoreMetrics
+import FoundationEssentials
 import Gossip
 package import Logging
 package import NIOCore
@@ -24,15 +25,19 @@ package final class AccessControl: Sendable {
 
   /// nil: there are no rules, so that none permits anything.
   package let policy: ReloadablePolicy?
+  /// nil: every certificate of the CA is accepted.
+  let validCertificates: EditedFile<ValidCertificates>?
   private let subjectSource: SubjectSource
   private let logger: Logger
   private let throttle = Mutex(LogThrottle(interval: AccessControl.interval))
   private let permitted: [RequestKind: Counter]
   private let denied: [RequestKind: Counter]
   private let unauthenticated = Counter(label: "proglog_access_unauthenticated_total")
+  private let revoked = Counter(label: "proglog_access_revoked_total")
 
   package init(policy: ReloadablePolicy?, subject: SubjectSource, logger: Logger) {
     self.policy = policy
+    validCertificates = policy.map { ValidCertificates.file(besidePolicy: $0.files.policyPath) }
     subjectSource = subject
     self.logger = logger
     permitted = Self.counters("permitted")
@@ -58,24 +63,45 @@ package final class AccessControl: Sendable {
       return Identity(subject: Subject(subject ?? "an administrator without a name"), profile: .admin)
         .map { Caller(identity: $0) }
     case .client, .server:
-      return subject.flatMap { Identity(subject: Subject($0), profile: .client) }.map { Caller(identity: $0) }
+      var identity = subject.flatMap { Identity(subject: Subject($0), profile: .client) }
+      identity?.certifiedFrom = Int64(certificate.notBefore.timeIntervalSince1970)
+      return identity.map { Caller(identity: $0) }
     }
   }
 
   /// Nothing is counted or logged.
-  package func permits(_ kind: RequestKind, on object: Object, to identity: Identity?) -> Bool {
-    if case .permitted = kind.verdict(on: identity, by: policy?.current, object: object) { true } else { false }
+  package func permits(
+    _ kind: RequestKind, on object: Object, as objectKind: ObjectKind = .topic, to identity: Identity?
+  ) -> Bool {
+    guard let identity, validCertificates?.contents.refusal(of: identity) == nil,
+      case .permitted = kind.verdict(on: identity, by: policy?.current, object: object, as: objectKind)
+    else { return false }
+    return true
+  }
+
+  /// Why the certificate of a caller is no longer accepted, which is counted; nil if it is.
+  func revocation(of identity: Identity) -> String? {
+    guard let reason = validCertificates?.contents.refusal(of: identity) else { return nil }
+    revoked.increment()
+    return reason
   }
 
   /// - Parameters:
   ///   - kind: nil: no table knows the request.
   ///   - object: what the request is about; nil: the log as a whole.
   package func answer(
-    _ kind: RequestKind?, on object: Object? = nil, of identity: Identity?, from address: SocketAddress?
+    _ kind: RequestKind?, on object: Object? = nil, as objectKind: ObjectKind = .topic, of identity: Identity?,
+    from address: SocketAddress?
   ) -> Answer {
     guard let identity else { return .unauthenticated(refuseNameless()) }
+    if let reason = revocation(of: identity) {
+      if throttle.withLock({ $0.admit(at: .now()) }) != nil {
+        logger.notice("\(reason)", metadata: ["peer": "\(address.map { "\($0)" } ?? "unknown")"])
+      }
+      return .unauthenticated(reason)
+    }
     guard let kind else { return .unknown }
-    switch kind.verdict(on: identity, by: policy?.current, object: object) {
+    switch kind.verdict(on: identity, by: policy?.current, object: object, as: objectKind) {
     case .permitted:
       permitted[kind]?.increment()
       return .permitted

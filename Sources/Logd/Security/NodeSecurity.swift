@@ -29,7 +29,14 @@ package struct NodeSecurity: Sendable {
         metadata: ["what_to_do": "set --acl-model-file and --acl-policy-file"])
     }
     let subject: SubjectSource = configuration.accessSubject == .uri ? .uri : .commonName
-    return NodeSecurity(tls: tls, access: AccessControl(policy: policy, subject: subject, logger: logger))
+    let access = AccessControl(policy: policy, subject: subject, logger: logger)
+    switch access.validCertificates?.reload() {
+    case .failed(let error, _): throw error
+    case .replaced(let valid):
+      logger.info("valid certificates are restricted", metadata: ["subjects": "\(valid.count)"])
+    case .unchanged, nil: break
+    }
+    return NodeSecurity(tls: tls, access: access)
   }
 }
 

@@ -12,11 +12,18 @@ struct SecurityReloader {
   private let readers: NIOThreadPool
   private let logger: Logger
   private var sets: [(files: ReloadableTLS, use: String, metrics: ExpiryMetrics)]
+  private let validCertificates: EditedFileReloader?
 
   init(security: NodeSecurity, readers: NIOThreadPool, logger: Logger) {
     self.security = security
     self.readers = readers
     self.logger = logger
+    validCertificates = security.access.validCertificates.map { file in
+      EditedFileReloader(
+        file, "valid certificates", failures: "proglog_valid_certificates_failed_reloads_total", readers: readers,
+        logger: logger
+      ) { ["subjects": "\($0.count)"] }
+    }
     sets = [
       (files: security.tls.server, use: "server", metrics: ExpiryMetrics(use: "server")),
       (files: security.tls.peer, use: "peer", metrics: ExpiryMetrics(use: "peer")),
@@ -30,6 +37,8 @@ struct SecurityReloader {
       if case .replaced(let contexts) = outcome { sets[place].metrics.record(contexts.material.expiry) }
       report(outcome, sets[place].use, trigger)
     }
+    // First, so that a revoked certificate never has the rules of a new user of the same name.
+    await validCertificates?.reloadIfChanged(trigger)
     await reloadRules(trigger)
   }
 

@@ -8,10 +8,13 @@ struct TopicAccess: Sendable {
   let control: AccessControl?
 
   /// nil when the caller may do it.
-  func refusal(of kind: RequestKind, on topic: String, to call: RPCCall) -> RPCStatus? {
+  func refusal(
+    of kind: RequestKind, on name: String, as objectKind: ObjectKind = .topic, to call: RPCCall
+  ) -> RPCStatus? {
     guard let control else { return nil }
     let identity = (call.peer.identity as? Caller)?.identity
-    let answer = control.answer(kind, on: Object(topic: topic), of: identity, from: call.peer.remoteAddress)
+    let answer = control.answer(
+      kind, on: Object(topic: name), as: objectKind, of: identity, from: call.peer.remoteAddress)
     return RPCStatus(answer, path: call.method.path)
   }
 
@@ -32,17 +35,17 @@ struct TopicAccess: Sendable {
   }
 
   /// Without a line in the server's log when not: for what is left out of a list.
-  func permits(_ kinds: [RequestKind], on topic: String, to call: RPCCall) -> Bool {
+  func permits(_ kinds: [RequestKind], on name: String, as objectKind: ObjectKind = .topic, to call: RPCCall) -> Bool {
     guard let control else { return true }
     let identity = (call.peer.identity as? Caller)?.identity
-    return kinds.contains { control.permits($0, on: Object(topic: topic), to: identity) }
+    return kinds.contains { control.permits($0, on: Object(topic: name), as: objectKind, to: identity) }
   }
 }
 
 extension AccessControl {
-  /// Whether the caller is to know that there is such a topic, which any right to it allows. Nothing is counted or logged.
-  func shows(_ topic: String, to identity: Identity?) -> Bool {
-    [RequestKind.consume, .produce, .admin].contains { permits($0, on: Object(topic: topic), to: identity) }
+  /// Whether the caller is to know that there is such an object, which any right to it allows. Nothing is counted or logged.
+  func shows(_ name: String, as kind: ObjectKind = .topic, to identity: Identity?) -> Bool {
+    [RequestKind.consume, .produce, .admin].contains { permits($0, on: Object(topic: name), as: kind, to: identity) }
   }
 }
 

@@ -1,6 +1,7 @@
 """A node with TLS, rules, passwords and limits. The environment names its files, which these tests write while it runs."""
 
 import asyncio
+import http.client
 import json
 import os
 import pathlib
@@ -58,7 +59,8 @@ def setUpModule():
     run(os.environ["LOGCTL"], "certs", "issue", "--profile", "client", "--name", "ann", "--dir", FOLDER)
     for topic in ("mine", "slow"):
         logctl("topics", "create", topic, *ADMIN)
-    replace("POLICY", "".join(f"p, ann, {topic}, {action}\n" for topic in ("mine", "slow", "brief") for action in ("produce", "consume", "admin")))
+    replace("POLICY", "".join(f"p, ann, {topic}, {action}\n" for topic in ("mine", "slow", "brief") for action in ("produce", "consume", "admin"))
+            + "p, ann, apart, consume-group\np, ann, apart, produce-transaction\np, ann, readable, consume-topic\n")
     replace("LOGD_LIMITS_FILE", "topics: {slow: {produce-rate: 1KiB}}")
     replace("LOGD_KAFKA_USERS_FILE", "users: {ann: sesame, bob: sesame, admin: sesame}")
     ann = eventually("the users are read", lambda: log_in("ann"))
@@ -148,6 +150,42 @@ class Security(unittest.TestCase):
         for group, topic in [("g", "mine"), ("mine", "orders")]:
             self.assertRaisesRegex(AssertionError, "not permitted", logctl, "groups", "reset", group, "--topic", topic, "--to", "0", *flags)
         self.assertRaisesRegex(KafkaException, "TRANSACTIONAL_ID_AUTH", Producer(settings(transactional_id="t", **login())).init_transactions)
+
+    def test_a_narrow_action_applies_to_one_kind_of_name(self):
+        ann = log_in("ann")
+        for name, is_group in [("apart", True), ("readable", False)]:
+            self.assertEqual(ann.ask("DescribeGroups", 0, groups=[name]).groups[0].error_code, 0 if is_group else 30)
+            self.assertEqual(ann.ask("Metadata", 1, name=name).topics[0].error_code, 29 if is_group else 3)
+        Producer(settings(transactional_id="apart", **login())).init_transactions()
+        flags = [flag.replace("/admin", "/ann") for flag in ADMIN]
+        logctl("groups", "reset", "apart", "--topic", "mine", "--to", "0", *flags)
+        self.assertIn("apart", logctl("groups", "list", *flags))
+        self.assertIn("apart", repr(ann.ask("ListGroups", 0)))
+        self.assertRaisesRegex(AssertionError, "ann not permitted to produce to apart", logctl, "produce", "--topic", "apart", "x", *flags)
+
+    def test_a_revoked_certificate_is_refused_on_open_connections_of_every_protocol(self):
+        run(os.environ["LOGCTL"], "certs", "issue", "--profile", "client", "--name", "gone", "--dir", FOLDER)
+        context = ssl.create_default_context(cafile=AUTHORITY)
+        context.load_cert_chain(f"{FOLDER}/gone.pem", f"{FOLDER}/gone-key.pem")
+        credentials = grpc.ssl_channel_credentials(*(pathlib.Path(FOLDER, name).read_bytes() for name in ("ca.pem", "gone-key.pem", "gone.pem")))
+        path = pathlib.Path(os.environ["POLICY"]).with_name("valid-certificates.yaml")
+        web, broker = http.client.HTTPSConnection(HOSTS[0], 8080, context=context), connect(context)
+
+        def status():
+            web.request("POST", "/", '{"record":{"value":"eA=="}}')
+            with web.getresponse() as response:
+                response.read()
+                return response.status
+
+        with grpc.secure_channel(f"{HOSTS[0]}:8400", credentials) as channel:
+            servers = channel.unary_unary("/log.v1.Log/GetServers")
+            self.assertTrue(servers(b"") and is_served(broker) and status() == 403)
+            path.with_suffix(".new").write_text("subjects: {gone: 2200-01-01T00:00:00Z}")
+            path.with_suffix(".new").replace(path)
+            eventually("the file is read", lambda: status() == 401)
+            self.assertRaisesRegex(grpc.RpcError, "(?s)UNAUTHENTICATED.*the certificate of gone is revoked", servers, b"")
+            self.assertFalse(is_served(broker))
+        path.unlink()
 
     def test_the_id_of_a_foreign_topic_deletes_nothing(self):
         foreign = json.loads(logctl("topics", "describe", "orders", "--format", "json", *ADMIN))["id"]

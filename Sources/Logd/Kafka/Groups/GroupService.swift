@@ -44,7 +44,8 @@ struct GroupService: Sendable {
   @Sendable private func list(_ request: Proglog_Admin_V1_ListGroupsRequest, _ call: RPCCall) throws(RPCStatus) {
     if request.hasName { try authorize(request.name, call) }
     let names =
-      request.hasName ? [request.name] : coordinator.value.names.filter { access.permits([.consume], on: $0, to: call) }
+      request.hasName
+      ? [request.name] : coordinator.value.names.filter { access.permits([.consume], on: $0, as: .group, to: call) }
     call.respond(with: Proglog_Admin_V1_ListGroupsResponse.with { $0.groups = names.compactMap { describe($0, call) } })
   }
 
@@ -114,7 +115,7 @@ struct GroupService: Sendable {
     guard 1...Int(Int16.max) ~= group.utf8.count else {
       throw RPCStatus(.invalidArgument, "the group's name has \(group.utf8.count) bytes; use 1 to \(Int16.max)")
     }
-    if let refusal = access.refusal(of: .consume, on: group, to: call) { throw refusal }
+    if let refusal = access.refusal(of: .consume, on: group, as: .group, to: call) { throw refusal }
   }
 
   private func authorizeChange(of group: String, _ call: RPCCall) throws(RPCStatus) {

@@ -3,7 +3,7 @@ import CommitLog
 import KafkaProtocol
 import NIOCore
 
-/// Requests of members. Whoever may consume what has the name of the group may use the group.
+/// Requests of members. A group needs `consume` or `consume-group`.
 extension KafkaHandlers {
   var coordinator: GroupCoordinator { groups.value }
 
@@ -36,7 +36,7 @@ extension KafkaHandlers {
   func withCoordinator(of group: String, _ call: KafkaCall, _ next: @escaping (KafkaErrorCode) -> Void) {
     // Java before 2.2 commits under the empty name if its program assigns partitions itself and sets no group.id.
     guard !group.isEmpty || call.header.api == KafkaAPI.offsetCommit.rawValue else { return next(.invalidGroupID) }
-    guard access.permits(.consume, on: group, call) else { return next(.groupAuthorizationFailed) }
+    guard access.permits(.consume, on: group, as: .group, call) else { return next(.groupAuthorizationFailed) }
     coordinator.prepare { error in if !call.isEnded { next(error) } }
   }
 
@@ -163,7 +163,7 @@ extension KafkaHandlers {
       let groups = request.groups.distinct(by: \.name).map { group in
         OffsetFetchRequest.GroupResult.with {
           $0.name = group.name
-          $0.error = access.permits(.consume, on: group.name, call) ? error : .groupAuthorizationFailed
+          $0.error = access.permits(.consume, on: group.name, as: .group, call) ? error : .groupAuthorizationFailed
           $0.topics = places(of: group, $0.error, call, requiresStable: request.requiresStable)
         }
       }
@@ -213,7 +213,7 @@ extension KafkaHandlers {
       // Clients ask every server, and put the lists together.
       response.error = error == .notCoordinator ? .none : error
       if error == .none, request.types.admits("classic") {
-        response.groups = coordinator.names.filter { access.shows($0, to: call) }.compactMap { name in
+        response.groups = coordinator.names.filter { access.shows($0, as: .group, to: call) }.compactMap { name in
           guard let group = coordinator.group(named: name) else { return nil }
           var listed = ListGroupsRequest.Group()
           (listed.name, listed.protocolType, listed.state) = (name, group.protocolType, group.state)
@@ -230,7 +230,7 @@ extension KafkaHandlers {
       response.groups = request.groups.distinct(by: \.value).map { name in
         var result = DescribeGroupsRequest.Group()
         result.name = name.value
-        result.error = !access.permits(.consume, on: name.value, call) ? .groupAuthorizationFailed : error
+        result.error = !access.permits(.consume, on: name.value, as: .group, call) ? .groupAuthorizationFailed : error
         if request.includesOperations, result.error == .none { result.operations = .onGroup }
         guard result.error == .none, let group = coordinator.group(named: name.value) else {
           result.state = result.error == .none ? "Dead" : ""
@@ -263,7 +263,7 @@ extension KafkaHandlers {
         result.group = name.value
         let group = error == .none ? coordinator.group(named: name.value) : nil
         result.error =
-          !access.permits(.consume, on: name.value, call)
+          !access.permits(.consume, on: name.value, as: .group, call)
           ? .groupAuthorizationFailed
           : error != .none ? error : group == nil ? .groupNotFound : group?.isEmpty == true ? .none : .groupNotEmpty
         return result

@@ -22,6 +22,10 @@ extension KafkaHandlers {
     case (.saslHandshake, _), (.saslAuthenticate, _), (_, .underWay):
       throw Refusal(reason: "\(api.name) is not allowed at this stage of a login", label: "login")
     default:
+      // Here and not by each request's rights: some need none, and the leader does not see the certificate of a forwarded one.
+      if let identity = session.caller?.identity, let reason = access.control?.revocation(of: identity) {
+        throw Refusal(reason: reason, label: "login")
+      }
       if knows(session) { return }
       throw Refusal(reason: "\(api.name) needs a login by SASL, or a certificate that names its owner", label: "login")
     }
