@@ -33,6 +33,8 @@ final class InMemoryServers: MemberClient {
     var disks: [String: Disk] = [:]
     /// By the name of the log.
     var groups: [String: Group] = [:]
+    /// What every server reports as its settings.
+    var settings = ["acl-version": "2"]
     /// Pods that do not answer though they run.
     var mute: Set<String> = []
     /// What each pod has read of its certificates, and from which version of the Secret.
@@ -98,6 +100,7 @@ final class InMemoryServers: MemberClient {
       state.disks[uid] = disk
       var report = NodeReport(
         identity: NodeIdentity(name: pod, incarnation: disk.incarnation), address: "\(pod).log-headless:8400")
+      report.settings = state.settings
       report.tls = state.readings[pod]?.tls
       report.clusterID = disk.clusterID
       report.supportedVersion = state.supportedVersion
