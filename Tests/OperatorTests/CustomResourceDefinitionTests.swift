@@ -223,6 +223,8 @@ import Yams
     ("priorityClassName", ["high", "system.high"], ["High"]),
     ("grants[].namespace", ["shop", "a-1"], ["Shop", "a.b"]),
     ("grants[].prefix", ["shop.", "A_-"], ["shop*", "a b", ""]),
+    ("grants[].limits.produceRate", ["10MiB", "10Mi", "1.5G", "500 KB", "1024"], ["10m", "10mb", "MiB", "-1", "1iB"]),
+    ("grants[].limits.consumeRate", ["10MiB", "100k"], ["10MiB/s"]), ("grants[].limits.keptBytes", ["1Pi"], ["1Ei"]),
     ("kafka.usersSecret", ["users", "a.b-1"], ["Users", "a/b"]),
     ("archive.url", ["s3://b", "s3://b/f/g/"], ["b", "s3://", "s3://b/..", "s3://b/$(X)"]),
     ("archive.endpoint", ["https://a.b", "http://[::1]:9000/"], ["a.b", "http://a/b"]),
@@ -283,7 +285,7 @@ import Yams
     let version = try #require(definition[path: "spec", "versions"]?.array?.first)
     let schema = try #require(version[path: "schema", "openAPIV3Schema", "properties", "spec"])
     let rule = try #require(schema[path: "properties", "rules"]?["items"])
-    #expect(Set(try #require(rule["properties"]?.object).keys) == ["topics", "actions"])
+    #expect(Set(try #require(rule["properties"]?.object).keys) == ["topics", "actions", "groups", "transactionalIDs"])
     let pattern = try Regex(#require(rule[path: "properties", "topics", "items"]?["pattern"]?.string))
     for (text, isAllowed) in [("a", true), ("shop.*", true), ("*", true), ("a*b", false), ("a b", false)] {
       #expect((text.wholeMatch(of: pattern) != nil) == isAllowed, "\(text)")

@@ -56,7 +56,7 @@ extension ObjectBuilderTests {
       #expect(settings["allow-plaintext-on-network"] == (isOpen ? "true" : nil))
       #expect((settings["acl-policy-file"] == nil) == isOpen)
       let files = try #require(builder.configMap().object.content["data"]?.object)
-      let rules: Set = ["acl-model.conf", "acl-policy.csv"]
+      let rules = ["acl-model.conf", "acl-policy.csv"] + (mode == .managed ? ["valid-certificates.yaml"] : [])
       #expect(
         Set(files.keys)
           == Set(["logd.yaml", "addresses.yaml", "kafka-addresses.yaml", "limits.yaml"]).union(isOpen ? [] : rules))

@@ -293,10 +293,10 @@ extension ProgLogSpec.Grant.Limits {
   fileprivate init(_ reader: SpecReader) throws(InvalidSpec) {
     // Up to 1 PiB, which is there to catch a wrong unit.
     let bytes: ClosedRange<Int64> = 1...(1 << 50)
-    produceRate = try reader.integer("produceRate", in: bytes)
-    consumeRate = try reader.integer("consumeRate", in: bytes)
+    produceRate = try reader.byteCount("produceRate", in: bytes)
+    consumeRate = try reader.byteCount("consumeRate", in: bytes)
     partitions = try reader.integer("partitions", in: 0...65_536)
-    keptBytes = try reader.integer("keptBytes", in: bytes)
+    keptBytes = try reader.byteCount("keptBytes", in: bytes)
   }
 }
 

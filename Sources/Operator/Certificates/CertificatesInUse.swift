@@ -36,7 +36,7 @@ struct CertificatesInUse {
     }
   }
 
-  /// Users that are no more. Their certificates are believed until they end, but nobody should find them lying about.
+  /// Users that are no more. The servers refuse their certificates, and nobody should find them lying about.
   private var surplusUsers: [Step] {
     let wanted = Set(builder.spec.users.map { Names.userSecret(builder.name, $0.name) })
     return observation.all(.secret).compactMap { secret in

@@ -49,19 +49,29 @@ extension AccessRules {
     rules: [ProgLogSpec.AccessControlList.Rule], users: [ProgLogSpec.User], teamUsers: [TeamUser] = [],
     header: String
   ) {
-    let ofUsers =
-      users.map { ProgLogSpec.AccessControlList.Rule(subject: $0.name, actions: $0.actions) }
-      + teamUsers.flatMap(\.accessRules)
+    let hasExclusions = teamUsers.contains { $0.permissions.contains(where: \.isExclusion) }
+    // Where the first matching line decides, the spec's denials come first so that they still win.
+    let ordered = hasExclusions ? rules.filter(\.isDenied) + rules.filter { !$0.isDenied } : rules
+    let ofUsers = users.map { ProgLogSpec.AccessControlList.Rule(subject: $0.name, actions: $0.actions) }
+    let ofTeams = teamUsers.flatMap { user in
+      user.permissions.compactMap { Self.line(user.subject, $0.object, $0.action.text, isDenied: $0.isExclusion) }
+    }
     // A line that is there twice is an error to logd. Told apart by bytes, as logd compares: to Swift two spellings of
     // one letter are equal.
     var seen: Set<[UInt8]> = []
-    let lines = (rules + ofUsers).flatMap(Self.lines).filter { seen.insert(Array($0.utf8)).inserted }
-    self.init(model: Self.model, policy: header + lines.joined())
+    let lines = ((ordered + ofUsers).flatMap(Self.lines) + ofTeams).filter { seen.insert(Array($0.utf8)).inserted }
+    self.init(
+      model: Self.model(effect: hasExclusions ? Self.firstLineWins : Self.denialWins), policy: header + lines.joined())
   }
 
-  /// A line of the spec grants or denies by the same texts; a denial wins. A subject is no pattern. An object that ends with `*`
+  private static let denialWins = "some(where (p.eft == allow)) && !some(where (p.eft == deny))"
+  /// An exclusion must yield to the spec's own rules, and to a still longer prefix of the user's namespace.
+  private static let firstLineWins = "priority(p.eft) || deny"
+
+  /// A line of the spec grants or denies by the same texts. A subject is no pattern. An object that ends with `*`
   /// stands for all topics whose names begin so, but `*` alone is topic `log`.
-  private static let model = """
+  private static func model(effect: String) -> String {
+    """
     [request_definition]
     r = sub, obj, act
 
@@ -69,19 +79,23 @@ extension AccessRules {
     p = sub, obj, act, eft
 
     [policy_effect]
-    e = some(where (p.eft == allow)) && !some(where (p.eft == deny))
+    e = \(effect)
 
     [matchers]
     m = r.sub == p.sub && (r.obj == p.obj || p.obj != "*" && keyMatch(r.obj, p.obj)) && r.act == p.act
 
     """
+  }
 
   /// One for each action. A rule with a text that no line can hold has none, be it a grant or a denial: what it denies
   /// could only be granted by a rule with that same text.
   private static func lines(of rule: ProgLogSpec.AccessControlList.Rule) -> [String] {
-    guard let subject = field(rule.subject), let object = field(rule.object) else { return [] }
-    let effect = rule.isDenied ? "deny" : "allow"
-    return rule.actions.map { "p, \(subject), \(object), \($0.rawValue), \(effect)\n" }
+    rule.actions.compactMap { line(rule.subject, rule.object, $0.rawValue, isDenied: rule.isDenied) }
+  }
+
+  private static func line(_ subject: String, _ object: String, _ action: String, isDenied: Bool) -> String? {
+    guard let subject = field(subject), let object = field(object) else { return nil }
+    return "p, \(subject), \(object), \(action), \(isDenied ? "deny" : "allow")\n"
   }
 
   /// A text as a field of a line, in quotes unless it is as plain as most names; nil for what no field can hold: nothing,

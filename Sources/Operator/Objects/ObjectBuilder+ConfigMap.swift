@@ -15,6 +15,7 @@ extension ObjectBuilder {
       files[Names.aclModelFile] = access.model
       files[Names.aclPolicyFile] = access.policy
     }
+    if inputs.tlsMode == .managed { files[CertificateValidity.file] = header + inputs.validity.text }
     let version: String? =
       if let inForce = inputs.settingsInForce { inForce.version } else { "\(inputs.settingsVersion.rawValue)" }
     return object(
@@ -29,13 +30,15 @@ extension ObjectBuilder {
   /// By the beginnings of topics' names. Of two grants of one, the limits of the last are in force.
   private var limitsText: String {
     var lines: [String: String] = [:]
+    let grants = Grants(spec.grants, of: identity)
     for grant in spec.grants {
       let limits = [
         ("produce-rate", grant.limits.produceRate), ("consume-rate", grant.limits.consumeRate),
         ("partitions", grant.limits.partitions), ("kept-bytes", grant.limits.keptBytes),
       ].compactMap { key, value in value.map { "\(key): \($0)" } }
-      if !limits.isEmpty {
-        lines[grant.prefix] = "  \("\(grant.prefix)*".quotedForYAML): {\(limits.joined(separator: ", "))}\n"
+      let tag = grants.isSeparate(grant.prefix) ? "!separate " : ""
+      if !limits.isEmpty || !tag.isEmpty && lines[grant.prefix] == nil {
+        lines[grant.prefix] = "  \("\(grant.prefix)*".quotedForYAML): \(tag){\(limits.joined(separator: ", "))}\n"
       }
     }
     return header + "topics:\n" + lines.sorted { $0.key < $1.key }.map(\.value).joined()

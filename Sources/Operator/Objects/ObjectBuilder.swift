@@ -75,6 +75,8 @@ extension ObjectBuilder {
     var accessFiles: AccessRules?
     /// ProgLogUsers that name the log.
     var teams = TeamUsers()
+    /// Which of the users' certificates the servers accept.
+    var validity = CertificateValidity()
 
     /// Whether what is applied to the StatefulSet had its turn among the logs, and is marked so.
     var isInTurn = false

@@ -56,7 +56,8 @@ enum TeamStatus {
       condition = Condition("Ready", false, refusal.reason.rawValue, refusal.message)
     } else {
       status["subject"] = .string("\(key)")
-      condition = self.condition(ofUser: resource, situation, steps)
+      let own = self.condition(ofUser: resource, situation, steps)
+      condition = own.isTrue ? situation.condition(ofUser: resource, otherwise: own) : own
       status["secret"] = situation.builder.inputs.tlsMode == .managed ? .string(resource.name) : nil
     }
     return finish(&status, condition, resource, now: now)

@@ -5,6 +5,8 @@ struct TeamUser: Sendable, Hashable {
   var key: ObjectKey
   var uid: String
   var rules: [TopicRule]
+  /// What its rules come to under the log's grants.
+  var permissions: [Permission] = []
 
   /// In rules and as the common name of its certificate. No other user has a `/` in its name, so that nobody can take the name of another
   /// namespace's user.
@@ -17,23 +19,6 @@ struct TeamUser: Sendable, Hashable {
       "name": .string(key.name), "uid": .string(uid), "controller": true,
     ]
   }
-
-  var accessRules: [ProgLogSpec.AccessControlList.Rule] {
-    rules.flatMap { rule in
-      rule.topics.flatMap { topic in
-        Self.objects(topic).map { .init(subject: subject, object: $0, actions: rule.actions) }
-      }
-    }
-  }
-
-  /// In the policy `*` is topic `log`, and what ends with `*` stands for many.
-  private static func objects(_ topic: String) -> [String] {
-    switch topic {
-    case TopicRule.log: ["*"]
-    case "*": ["*", "**"]
-    default: [topic]
-    }
-  }
 }
 
 /// What somebody may do with some topics.
@@ -41,27 +26,32 @@ struct TopicRule: Sendable, Hashable {
   /// Names, or their beginnings with a `*` behind.
   var topics: [String]
   var actions: [ProgLogSpec.Action] = [.produce, .consume]
+  /// In the same form. Nil in all of a user's rules: those under the prefixes that its topics belong to.
+  var groups: [String]?
+  var transactionalIDs: [String]?
 
   /// The topic that every log has; it belongs to the log's own namespace.
   static let log = "log"
-
-  /// In bytes, about what its lines take in the policy.
-  func policyBytes(_ subject: String) -> Int {
-    topics.reduce(0) { $0 + $1.utf8.count + subject.utf8.count + 24 } * actions.count
-  }
 }
 
 extension TopicRule {
   init(_ reader: SpecReader) throws(InvalidSpec) {
-    topics = try reader.texts(
-      "topics", most: 64, longest: Syntax.longestTopicName + 1,
-      allowed: "a topic's name, or a prefix followed by *, such as shop.*"
+    topics = try Self.names("topics", of: "a topic's name", reader) ?? []
+    guard !topics.isEmpty else { throw reader.invalid("topics", "must have at least one entry") }
+    actions = try reader.choices("actions") ?? actions
+    groups = try Self.names("groups", of: "a group's name", reader)
+    transactionalIDs = try Self.names("transactionalIDs", of: "a transactional ID", reader)
+  }
+
+  private static func names(_ field: String, of kind: String, _ reader: SpecReader) throws(InvalidSpec) -> [String]? {
+    guard reader.member(field) != nil else { return nil }
+    return try reader.texts(
+      field, most: 64, longest: Syntax.longestTopicName + 1,
+      allowed: "\(kind), or a prefix followed by *, such as shop.*"
     ) { text in
       let isPattern = text.hasSuffix("*")
       return isPattern ? Syntax.isPartOfTopicName(String(text.dropLast())) : Syntax.isTopicName(text)
     }
-    guard !topics.isEmpty else { throw reader.invalid("topics", "must have at least one entry") }
-    actions = try reader.choices("actions") ?? actions
   }
 }
 
@@ -72,36 +62,29 @@ struct TeamUsers {
 
   /// The common name of a certificate has so many characters (RFC 5280).
   private static let longestSubject = 64
-  /// What their rules take in the servers' ConfigMap, which can hold 1 MiB in all. One team's rules are not to keep others' from being applied.
-  private static let policyBytes = 512 * 1024
 
   init() {}
 
   init(_ observation: Observation, grants: [ProgLogSpec.Grant]) {
-    var room = Self.policyBytes
+    let grants = Grants(grants, of: observation.identity)
     for resource in observation.ofTeams(.progLogUser) where !resource.isBeingDeleted {
       let key = resource.key
       do throws(TeamRefusal) {
         let rules = try Self.rules(of: resource)
-        for topic in rules.flatMap(\.topics) {
-          try Grants(grants, of: observation.identity).check(topic, for: key.namespace)
-        }
+        try grants.check(rules, for: key.namespace)
         guard "\(key)".count <= Self.longestSubject else {
           throw TeamRefusal(
             .invalidSpec,
             "certificates would have the name \(key), which is longer than \(Self.longestSubject) characters: choose a shorter "
               + "metadata.name")
         }
-        let bytes = rules.reduce(0) { $0 + $1.policyBytes("\(key)") }
-        guard bytes <= room else {
-          throw TeamRefusal(
-            .tooManyRules,
-            "the rules of all users of this log would take more than \(Self.policyBytes) bytes: use patterns")
-        }
-        room -= bytes
         accepted.append(TeamUser(key: key, uid: resource.uid, rules: rules))
       } catch { refused[key] = error }
     }
+    for index in accepted.indices { accepted[index].permissions = Permission.all(of: accepted[index], under: grants) }
+    let excess = RuleBudget(grants).refusals(among: accepted)
+    accepted.removeAll { excess[$0.key] != nil }
+    refused.merge(excess) { $1 }
   }
 
   private static func rules(of resource: KubernetesObject) throws(TeamRefusal) -> [TopicRule] {
@@ -112,30 +95,6 @@ struct TeamUsers {
       }
       return rules
     } catch { throw TeamRefusal(.invalidSpec, error.description) }
-  }
-}
-
-/// Which topics a namespace may name.
-struct Grants {
-  private let grants: [ProgLogSpec.Grant]
-  private let log: Identity
-
-  init(_ grants: [ProgLogSpec.Grant], of log: Identity) {
-    self.grants = grants
-    self.log = log
-  }
-
-  /// - Parameter topic: a name, or a beginning with a `*` behind.
-  func check(_ topic: String, for namespace: String) throws(TeamRefusal) {
-    if namespace == log.namespace { return }
-    let prefixes = grants.filter { $0.namespace == namespace }.map(\.prefix)
-    // `log` is every log's own, whatever it begins with.
-    if topic != TopicRule.log, prefixes.contains(where: topic.hasPrefix) { return }
-    let granted = prefixes.isEmpty ? "none" : "those that begin with \(prefixes.joined(separator: " or "))"
-    throw TeamRefusal(
-      .notGranted,
-      "ProgLog \(log.namespace)/\(log.name) grants topic '\(topic)' to no resource of namespace \(namespace); of its topics it grants "
-        + "\(granted): see its spec.grants")
   }
 }
 

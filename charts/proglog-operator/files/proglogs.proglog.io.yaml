@@ -949,6 +949,7 @@ spec:
                 grants:
                   description: >-
                     Which topics the ProgLogTopics and ProgLogUsers of other namespaces may name. Those in the log's own namespace may name all.
+                    Where prefixes overlap, a name belongs to the longest. A namespace without a grant gets no credentials.
                   type: array
                   maxItems: 256
                   x-kubernetes-list-type: atomic
@@ -964,7 +965,7 @@ spec:
                         maxLength: 63
                         pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?$'
                       prefix:
-                        description: How the names of its topics begin, such as `shop.`.
+                        description: How the names of its topics, consumer groups and transactional IDs begin, such as `shop.`.
                         type: string
                         minLength: 1
                         maxLength: 249
@@ -975,15 +976,17 @@ spec:
                         default: {}
                         properties:
                           produceRate:
-                            description: Bytes a second that may be appended. Absent means no limit.
-                            type: integer
-                            format: int64
+                            description: Bytes a second that may be appended, as a number or a size such as 10Mi or 10MiB. Absent means no limit.
+                            x-kubernetes-int-or-string: true
+                            maxLength: 24
+                            pattern: '^[0-9]{1,16}(\.[0-9]{1,3})? ?([kKMGTP]i?)?B?$'
                             minimum: 1
                             maximum: 1125899906842624
                           consumeRate:
-                            description: Bytes a second that may be read from each server. Absent means no limit.
-                            type: integer
-                            format: int64
+                            description: Bytes a second that may be read from each server, as a number or a size such as 50Mi. Absent means no limit.
+                            x-kubernetes-int-or-string: true
+                            maxLength: 24
+                            pattern: '^[0-9]{1,16}(\.[0-9]{1,3})? ?([kKMGTP]i?)?B?$'
                             minimum: 1
                             maximum: 1125899906842624
                           partitions:
@@ -994,9 +997,11 @@ spec:
                             maximum: 65536
                           keptBytes:
                             description: >-
-                              How many bytes the topics may be set to keep in all, which is retentionBytes times the partitions of each. Absent means no limit.
-                            type: integer
-                            format: int64
+                              How many bytes the topics may be set to keep in all, which is retentionBytes times the partitions of each: a number, or a size
+                              such as 20Gi. Absent means no limit.
+                            x-kubernetes-int-or-string: true
+                            maxLength: 24
+                            pattern: '^[0-9]{1,16}(\.[0-9]{1,3})? ?([kKMGTP]i?)?B?$'
                             minimum: 1
                             maximum: 1125899906842624
                 versionDelay:
@@ -1167,6 +1172,10 @@ spec:
                 leader:
                   description: The name of the leader. Absent while there is none.
                   type: string
+                leaderlessSince:
+                  description: Since when servers have been running without a leader. Present only if the log has ProgLogUsers, which say so after 30 seconds.
+                  type: string
+                  format: date-time
                 members:
                   description: The state of each server.
                   type: array
@@ -1368,6 +1377,7 @@ spec:
                     Ready (everything in the spec is in place and working), Progressing (steps are in progress or
                     waiting) and Degraded (a person has to act). Reconciling is present only while a ready log does not match a
                     changed spec yet. Held (retention and merges are paused) is present once the log has had a hold.
+                    GrantsOverlap is present while a prefix of spec.grants takes names from another namespace, or is shared.
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]

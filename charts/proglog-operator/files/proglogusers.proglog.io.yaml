@@ -97,6 +97,32 @@ spec:
                           minLength: 1
                           maxLength: 250
                           pattern: '^[A-Za-z0-9._-]*[*]?$'
+                      groups:
+                        description: >-
+                          Consumer groups that the client may use: names, or a prefix followed by *. If no rule has this field, a consumer may use
+                          all groups under the granted prefixes of its topics. A right to a group gives none to a topic of that name.
+                        type: array
+                        maxItems: 64
+                        x-kubernetes-list-type: set
+                        items:
+                          description: One name or prefix.
+                          type: string
+                          minLength: 1
+                          maxLength: 250
+                          pattern: '^[A-Za-z0-9._-]*[*]?$'
+                      transactionalIDs:
+                        description: >-
+                          Transactional IDs that the client may use: names, or a prefix followed by *. If no rule has this field, a producer may use
+                          all IDs under the granted prefixes of its topics.
+                        type: array
+                        maxItems: 64
+                        x-kubernetes-list-type: set
+                        items:
+                          description: One name or prefix.
+                          type: string
+                          minLength: 1
+                          maxLength: 250
+                          pattern: '^[A-Za-z0-9._-]*[*]?$'
                       actions:
                         description: >-
                           One or more of produce, consume and admin, which creates, changes and deletes topics.

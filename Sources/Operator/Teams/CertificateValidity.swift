@@ -1,0 +1,91 @@
+import Certificates
+import FoundationEssentials
+import KubernetesClient
+import X509
+
+/// Which of the users' certificates the servers accept: those that were issued to the present user of each name.
+///
+/// ProgLogUsers need no memory of deleted ones: every name with a `/` that is not listed is refused. Names of `spec.users`
+/// cannot be told from those of certificates that were issued by hand, so removed ones stay listed.
+struct CertificateValidity: Sendable, Hashable {
+  private struct Entry: Sendable, Hashable {
+    /// The earliest `notBefore` that is accepted, in seconds since 1970; nil: any.
+    var from: Int64?
+    /// The UID of the ProgLogUser, `listed` or `removed`. A comment to the servers, which the next pass reads back.
+    var owner: String
+  }
+
+  /// logd looks for it beside its policy; earlier releases do not.
+  static let file = "valid-certificates.yaml"
+  private static let listed = "spec.users"
+  private static let removed = "removed"
+  /// How many names that have left `spec.users` are remembered: at most 100 KiB of the ConfigMap.
+  static let mostRemoved = 1024
+  private static let backdating = Lifetime.backdating.components.seconds
+
+  /// By subject.
+  private var entries: [String: Entry] = [:]
+
+  init() {}
+
+  init(_ builder: ObjectBuilder, _ observation: Observation) {
+    guard builder.inputs.tlsMode == .managed else { return }
+    let text = observation[.configMap, Names.configMap(builder.name)]?.content[path: "data", Self.file]?.string
+    let before = Self.entries(in: text ?? "")
+    let users = observation.ofTeams(.progLogUser)
+    let created = Dictionary(users.map { ($0.uid, $0.creationTime ?? "") }) { one, _ in one }
+    for user in builder.certifiedUsers {
+      // Whatever the clocks say, the certificate in a user's own Secret is accepted.
+      let issued = Self.start(of: observation.objects[user.secret], ownedBy: user.owner?.uid ?? builder.identity.uid)
+      let known = before[user.name]
+      guard let uid = user.owner?.uid else {
+        entries[user.name] = Entry(from: known?.from.map { min($0, issued ?? $0) }, owner: Self.listed)
+        continue
+      }
+      let creation = created[uid].flatMap(OperatorClock.seconds(of:)).map { $0 - Self.backdating }
+      // It never rises for one user, so that a renewal leaves the previous certificate valid.
+      let candidates: [Int64?] = [creation, issued, known?.owner == uid ? known?.from : nil]
+      entries[user.name] = Entry(from: candidates.compactMap(\.self).min(), owner: uid)
+    }
+    rememberRemoved(before, time: observation.time)
+  }
+
+  private mutating func rememberRemoved(_ before: [String: Entry], time: Int64) {
+    let afterNow = time - Self.backdating + 1
+    let gone = before.filter { entries[$0.key] == nil && Syntax.isUserName($0.key) }.map { name, entry in
+      (from: entry.owner == Self.removed ? entry.from ?? afterNow : afterNow, name: name)
+    }
+    for (from, name) in gone.sorted(by: >).prefix(Self.mostRemoved) {
+      entries[name] = Entry(from: from, owner: Self.removed)
+    }
+  }
+
+  private static func start(of secret: KubernetesObject?, ownedBy uid: String) -> Int64? {
+    guard secret?.controllerUID == uid, let text = SecretContents(secret)[Names.certificateKey],
+      let leaf = try? PEM.certificates(in: text).first
+    else { return nil }
+    // A team can write its Secret, and one time that the servers cannot read would void the whole file.
+    return max(0, Int64(leaf.notValidBefore.timeIntervalSince1970))
+  }
+
+  // MARK: The file
+
+  var text: String {
+    let lines = entries.sorted { $0.key < $1.key }.map { subject, entry in
+      let from = entry.from.map { DateText.text(Date(seconds: $0)) } ?? "all"
+      return "  \(subject.quotedForYAML): \(from) # \(entry.owner)\n"
+    }
+    return "subjects:\n" + lines.joined() + "  \"*/*\": none\n"
+  }
+
+  private static func entries(in text: String) -> [String: Entry] {
+    var entries: [String: Entry] = [:]
+    for line in text.split(separator: "\n") {
+      let words = line.split(separator: " ")
+      guard words.count == 4, words[0].hasPrefix("\""), words[0].hasSuffix("\":"), words[2] == "#" else { continue }
+      entries[String(words[0].dropFirst().dropLast(2))] = Entry(
+        from: OperatorClock.seconds(of: String(words[1])), owner: String(words[3]))
+    }
+    return entries
+  }
+}

@@ -1,0 +1,72 @@
+import KubernetesClient
+import ProgLogClient
+
+/// What the state of the servers means for the teams of a log.
+extension Situation {
+  /// How long a log may have no leader before its users say so, in seconds. An election takes a few.
+  static let leaderlessGrace: Int64 = 30
+  private static let serversTooOld = "ServersTooOld"
+
+  /// Whether a server ignores narrow actions, the file of valid certificates and separate limits.
+  private var hasOlderServers: Bool { cluster.reports.values.contains { $0.settings["acl-version"] == nil } }
+
+  /// Since when pods have been running without a leader; nil if there is one, or no pod runs. In seconds since 1970.
+  private var leaderlessSince: Int64? {
+    guard cluster.leader == nil, !observation.answers.isEmpty else { return nil }
+    return observation.resource.status["leaderlessSince"]?.string.flatMap(OperatorClock.seconds(of:))
+      ?? observation.time
+  }
+
+  /// The ProgLog's status remembers the time for its users, so that an election does not write each of theirs.
+  func describeTeams(in status: inout JSONValue) {
+    let since = builder.inputs.teams.accepted.isEmpty ? nil : leaderlessSince
+    status["leaderlessSince"] = since.map { time in .string(OperatorClock { time }.text()) }
+  }
+
+  /// Of a user whose credentials and rules are in place, which is of no use to it unless the servers work.
+  /// - Parameter ready: what to say if they do.
+  func condition(ofUser resource: KubernetesObject, otherwise ready: Condition) -> Condition {
+    guard cluster.leader != nil else { return conditionWithoutLeader(resource) }
+    guard hasOlderServers else { return ready }
+    let rules = builder.inputs.teams.accepted.first { $0.key == resource.key }?.rules ?? []
+    if spec.acl.configMap == nil, rules.contains(where: { $0.groups != nil || $0.transactionalIDs != nil }) {
+      return Condition(
+        "Ready", false, Self.serversTooOld,
+        "servers of an earlier release refuse a user whose rules name groups or transactionalIDs: upgrade the log's image, or "
+          + "remove these fields")
+    }
+    var ready = ready
+    ready.message +=
+      "; servers of an earlier release are running, which allow only groups and transactional IDs that its topics' names match, "
+      + "and accept certificates of deleted users"
+    return ready
+  }
+
+  private func conditionWithoutLeader(_ resource: KubernetesObject) -> Condition {
+    let since = leaderlessSince
+    if let since, observation.time - since < Self.leaderlessGrace, let previous = resource.condition("Ready"),
+      let reason = previous["reason"]?.string, previous["status"] == "True" || reason == Self.serversTooOld
+    {
+      return Condition("Ready", previous["status"] == "True", reason, previous["message"]?.string ?? "")
+    }
+    let problem = spec.isHibernated ? "is hibernated" : since == nil ? "has no running server" : "has no leader"
+    return Condition(
+      "Ready", false, TeamRefusal.Reason.logNotReady.rawValue,
+      "ProgLog \(observation.resource.key) \(problem): see its status")
+  }
+
+  /// Present only while grants overlap. The log works, so it is not `Degraded`.
+  var grantsOverlap: Condition? {
+    let overlaps = Grants(spec.grants, of: builder.identity).overlaps
+    guard !overlaps.isEmpty else { return nil }
+    let more = overlaps.count > Self.overlapsNamed ? ["\(overlaps.count - Self.overlapsNamed) more"] : []
+    let older = hasOlderServers ? ["servers of an earlier release still apply the limits of shorter prefixes too"] : []
+    return Condition(
+      "GrantsOverlap", true, "LongestPrefixWins",
+      (Array(overlaps.prefix(Self.overlapsNamed)) + more + older).joined(separator: "; ")
+        + ". If that is not intended, change the prefixes in spec.grants")
+  }
+
+  /// More would make the message unreadable.
+  private static let overlapsNamed = 8
+}
