@@ -23,6 +23,7 @@ extension Planner {
     let findings = steps + [archiveFailure(in: status, of: resource)].compactMap(\.self)
     let ready = ready(findings, resource, assessment.valid?.situation.spec)
     var conditions = [ready, progressing(steps), degraded(findings)] + [held(assessment)].compactMap(\.self)
+    if let overlap = assessment.valid?.situation.grantsOverlap { conditions.append(overlap) }
     let underWay = ready.isTrue ? steps.first(where: \.isUnderWay) : nil
     let readyGeneration = underWay == nil ? nil : generationServed(before: resource)
     // Helm 4 and Flux (kstatus) do not read the generation of a condition, and wait for as long as there is one of this name.
@@ -100,6 +101,7 @@ extension Planner {
     describeHold(situation, in: &status)
     describeClusterVersion(situation, in: &status)
     describeRecovery(situation, in: &status)
+    situation.describeTeams(in: &status)
   }
 
   private func ready(_ steps: [Step], _ resource: KubernetesObject, _ spec: ProgLogSpec?) -> Condition {

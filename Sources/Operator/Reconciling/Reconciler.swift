@@ -355,7 +355,7 @@ extension Reconciler {
       let level: Logger.Level = step.isRefused ? .warning : .info
       logger.log(level: level, "\(step.pendingTitle)", metadata: step.logMetadata)
     }
-    for type in ["Ready", "Degraded", Planner.heldCondition] {
+    for type in ["Ready", "Degraded", Planner.heldCondition, "GrantsOverlap"] {
       guard let condition = new.condition(type), let reason = condition["reason"]?.string else { continue }
       let (before, after) = (old.condition(type)?["status"]?.string ?? "False", condition["status"]?.string)
       let isSameReason = old.condition(type)?["reason"]?.string == reason
