@@ -5,6 +5,7 @@ struct TeamUser: Sendable, Hashable {
   var key: ObjectKey
   var uid: String
   var rules: [TopicRule]
+  var settings = UserSettings()
   /// What its rules come to under the log's grants.
   var permissions: [Permission] = []
 
@@ -78,7 +79,7 @@ struct TeamUsers {
             "certificates would have the name \(key), which is longer than \(Self.longestSubject) characters: choose a shorter "
               + "metadata.name")
         }
-        accepted.append(TeamUser(key: key, uid: resource.uid, rules: rules))
+        accepted.append(TeamUser(key: key, uid: resource.uid, rules: rules, settings: UserSettings(of: resource)))
       } catch { refused[key] = error }
     }
     for index in accepted.indices { accepted[index].permissions = Permission.all(of: accepted[index], under: grants) }
