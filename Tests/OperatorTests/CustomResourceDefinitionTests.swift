@@ -74,6 +74,7 @@ import Yams
     "acl.rules": [["subject": "a", "actions": ["admin"]]], "acl.rules[].subject": "bob", "acl.rules[].object": "orders",
     "acl.rules[].actions": ["admin"], "acl.rules[].effect": "Deny", "acl.configMap": "rules",
     "users": [["name": "a"]], "users[].name": "bob", "users[].actions": ["admin"],
+    "users[].secret.labels": ["a": "b"], "users[].secret.annotations": ["a": "b"], "kafka.userPasswords": true,
     "resources.requests": ["cpu": 1], "resources.limits": ["memory": "1Gi"], "podAnnotations": ["a": "b"],
     "podLabels": ["a": "b"], "nodeSelector": ["zone": "b"], "affinity": ["nodeAffinity": [:]],
     "tolerations": [["operator": "Exists"]], "topologySpreadConstraints": [], "priorityClassName": "high",

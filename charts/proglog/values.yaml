@@ -139,7 +139,7 @@ monitoring:
 grants: []
 # How long after an upgrade the servers can still be rolled back, before the cluster's version is raised. Empty: 24h.
 versionDelay: ""
-# For Kafka's clients: usersSecret, autoCreatePartitions; see docs/kafka.md.
+# For Kafka's clients: usersSecret, userPasswords, autoCreatePartitions; see docs/kafka.md.
 kafka: {}
 # Continuous backup, such as {url: s3://backups/logs, credentialsSecret: s3}; see docs/backup.md.
 archive: {}

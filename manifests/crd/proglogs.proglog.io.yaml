@@ -606,7 +606,7 @@ spec:
                 users:
                   description: >-
                     Clients. In mode Managed, each gets a Secret of type kubernetes.io/tls with its certificate, key and
-                    ca.crt, the servers' addresses (addrs, http-addrs) and a configuration for logctl (logctl.yaml). The
+                    ca.crt, the servers' addresses (addrs, http-addrs) and configurations for logctl and Kafka's clients. The
                     operator keeps the Secret up to date and deletes it with the user; status.users has its name. In
                     mode Secrets, a user only grants the actions to certificates with that common name.
                   type: array
@@ -637,6 +637,27 @@ spec:
                           description: One action.
                           type: string
                           enum: [produce, consume, admin]
+                      secret:
+                        description: Labels and annotations of the client's Secret. The prefixes app.kubernetes.io/ and proglog.io/ are reserved for the operator.
+                        type: object
+                        properties:
+                          labels:
+                            description: Labels of the Secret, in addition to the log's commonLabels.
+                            type: object
+                            nullable: true
+                            maxProperties: 64
+                            additionalProperties:
+                              type: string
+                              maxLength: 63
+                              pattern: '^(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])?$'
+                          annotations:
+                            description: Annotations of the Secret, such as those for a tool that restarts pods when it changes.
+                            type: object
+                            nullable: true
+                            maxProperties: 64
+                            additionalProperties:
+                              type: string
+                              maxLength: 8192
                 resources:
                   description: Resource requests and limits of each server. Changing them restarts the servers.
                   type: object
@@ -1025,6 +1046,11 @@ spec:
                       minLength: 1
                       maxLength: 253
                       pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'
+                    userPasswords:
+                      description: >-
+                        Whether ProgLogUsers can have generated passwords (their spec.authentication). It needs spec.tls.mode Managed. Changing it
+                        restarts the servers. Absent means false.
+                      type: boolean
                     autoCreatePartitions:
                       description: How many partitions a topic gets that a client names first. Absent means that such a topic is an error.
                       type: integer

@@ -40,6 +40,7 @@ extension ProgLogSpec {
       ?? versionDelay
     let kafka = try reader.object("kafka")
     self.kafka.usersSecret = try kafka.string("usersSecret", allowed: "a Secret's name", where: Syntax.isObjectName)
+    self.kafka.hasUserPasswords = try kafka.bool("userPasswords") ?? false
     self.kafka.autoCreatePartitions = try kafka.integer("autoCreatePartitions", in: 1...10_000)
     archive = try Archive(reader.object("archive"))
     restore = try Restore(reader.object("restore"))
@@ -258,6 +259,7 @@ extension ProgLogSpec.User {
       where: Syntax.isUserName)
     self.name = try reader.required("name", name)
     actions = try reader.choices("actions") ?? actions
+    secret = try ProgLogSpec.Metadata(ofSecret: reader.object("secret"))
   }
 }
 

@@ -42,6 +42,8 @@ struct ProgLogSpec: Sendable, Hashable {
   struct Kafka: Sendable, Hashable {
     /// The Secret with those who log in with a password.
     var usersSecret: String?
+    /// Whether ProgLogUsers can have generated passwords.
+    var hasUserPasswords = false
     /// Of topics that are created when a client first names them; nil: they are not.
     var autoCreatePartitions: Int64?
   }
@@ -189,6 +191,8 @@ struct ProgLogSpec: Sendable, Hashable {
     /// The common name of its certificate; see ``Names/userSecret(_:_:)``.
     var name: String
     var actions: [Action] = [.produce, .consume]
+    /// Labels and annotations of its Secret.
+    var secret = Metadata()
   }
 
   struct PodSettings: Sendable, Hashable {

@@ -30,17 +30,18 @@ struct CertificateIssuer {
     case .issueForServers(let requests, let keep): try serverSecret(requests, keep)
     case .issueForUser(let user, let request): try userSecret(user, request)
     case .copySecrets(let digest): try copiedSecret(digest)
+    case .writeLogins: secret(Names.loginSecret(builder.name), .certificates, Logins(builder, observation).data)
     }
   }
 
   private func secret(
-    _ name: String, _ component: Names.Component, type: String = Names.opaqueSecret,
+    _ name: String, _ component: Names.Component, type: String = Names.opaqueSecret, labels: [String: String] = [:],
     annotations: [String: String] = [:], _ data: [String: String], owner: TeamUser? = nil
   ) -> DesiredObject {
     var annotations = annotations
     annotations[Names.writtenAnnotation] = DateText.text(now)
     return builder.certificateSecret(
-      name, component, type: type, annotations: annotations, data: data, owner: owner)
+      name, component, type: type, labels: labels, annotations: annotations, data: data, owner: owner)
   }
 
   private func attempt<Value>(
@@ -158,8 +159,12 @@ extension CertificateIssuer {
       let kept = CertificateWork.LeafRequest(use: .user, commonName: user, names: [], lifetime: 0)
       try keepLeaf(kept, of: state.users[user], name, in: &data)
     }
-    data.merge(builder.contact { data[$0] }) { $1 }
-    return secret(name, .user, type: Names.tlsSecret, data, owner: known.owner)
+    let kept = state.users[user].flatMap { GeneratedPassword.kept(in: $0.contents) }
+    let password = known.hasPassword ? kept ?? GeneratedPassword.random() : nil
+    let files = builder.clientFiles(of: known, password: password) { data[$0] }
+    return secret(
+      name, .user, type: Names.tlsSecret, labels: known.metadata.labels, annotations: builder.annotations(of: known),
+      data.merging(files) { $1 }, owner: known.owner)
   }
 
   private func copiedSecret(_ digest: String) throws(CertificateIssuerError) -> DesiredObject {

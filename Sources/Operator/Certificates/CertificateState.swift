@@ -39,7 +39,10 @@ struct CertificateState: Sendable {
       let request = builder.userRequest(user.name)
       let secret = CertificateSecret(observation.objects[user.secret], time: time)
       (users[user.name], userRequests[user.name]) = (secret, request)
-      found[request] = Self.pair(request, in: secret)
+      // The expiry of somebody else's certificate is not the log's concern.
+      if secret.object?.controllerUID == user.owner?.uid ?? builder.identity.uid {
+        found[request] = Self.pair(request, in: secret)
+      }
     }
     (self.server, self.users, self.userRequests, self.found) = (server, users, userRequests, found)
   }

@@ -15,10 +15,12 @@ enum CertificateWork: Sendable, Hashable {
   case finishRoll
   /// The server Secret: these leaves anew, the other ones as they are, and no other.
   case issueForServers([LeafRequest], keep: [LeafRequest])
-  /// A user's Secret: its leaf anew, or, when it is nil, just what is trusted.
+  /// A user's Secret: with a new leaf, or, when it is nil, with the one that it has.
   case issueForUser(name: String, LeafRequest?)
   /// The server Secret from the Secrets that somebody else writes; `digest` tells which contents.
   case copySecrets(digest: String)
+  /// The Secret with all passwords; they are not in the step, which is logged.
+  case writeLogins
 
   /// A certificate that is to be, and for whom.
   struct LeafRequest: Sendable, Hashable {
@@ -45,6 +47,7 @@ enum CertificateWork: Sendable, Hashable {
     case .startRoll: "add the next authority to"
     case .switchRoll: "let the next authority sign in"
     case .finishRoll: "drop the old authority from"
+    case .issueForUser(_, nil), .writeLogins: "update"
     case .issueForServers, .issueForUser: "issue certificates into"
     case .copySecrets: "copy certificates into"
     }

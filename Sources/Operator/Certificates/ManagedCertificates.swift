@@ -25,7 +25,11 @@ struct ManagedCertificates {
     let refused = refusals
     if let step = authorityStep {
       // Made with the authority of now, they would be made again.
-      return [step] + secretSteps.map { $0.held(by: "\(step.object) must be up to date first") } + refused
+      let obstacle = "\(step.object) must be up to date first"
+      let waiting = secretSteps.map { other -> Step in
+        if case .certify = other.action { other.held(by: obstacle) } else { other }
+      }
+      return [step] + waiting + refused
     }
     let steps = secretSteps
     // A user's Secret that cannot be written must not block a change of the key.
@@ -33,7 +37,7 @@ struct ManagedCertificates {
   }
 
   private func isBlockedByTeam(_ step: Step) -> Bool {
-    step.object.namespace != nil && (step.heldBackBy != nil || observation.refusals[step.action] != nil)
+    !step.isOfLog && (!step.isExecutable || observation.refusals[step.action] != nil)
   }
 
   var authorityReference: ObjectReference {
@@ -125,19 +129,39 @@ extension ManagedCertificates {
   }
 
   private func userStep(_ user: CertifiedUser) -> Step? {
+    var step = ownershipStep(user) ?? contentsStep(user)
+    step?.user = user.owner?.key
+    return step
+  }
+
+  private func ownershipStep(_ user: CertifiedUser) -> Step? {
+    let object = observation.objects[user.secret]
+    if let owner = user.owner, object?.controllerUID != owner.uid, builder.needsSecret(user.secret) {
+      return Step(
+        action: .refuse, object: user.secret, reason: .notOwned,
+        because: "the name is taken by ProgLog \(builder.name); give the ProgLogUser another name")
+    }
+    return object.flatMap { Ownership(observation, user: user.owner).step(for: $0, user.secret, subject: user.name) }
+  }
+
+  private func contentsStep(_ user: CertifiedUser) -> Step? {
     guard let secret = state.users[user.name], let request = state.userRequests[user.name] else { return nil }
     func step(_ request: CertificateWork.LeafRequest?, _ reason: Step.Reason, _ because: String) -> Step {
       Step(
         action: .certify(.issueForUser(name: user.name, request)), object: user.secret, reason: reason,
         because: because, heldBackBy: secret.obstacle(builder, owner: user.owner))
     }
-    guard secret.object != nil else { return step(request, .certificateMissing, "it does not exist") }
+    guard let object = secret.object else { return step(request, .certificateMissing, "it does not exist") }
     guard state.authority.stage != .lost else { return nil }
     if let problem = state.problem(request) { return step(request, problem.reason, problem.text) }
-    let flaw =
-      trustFlaw(secret) ?? contactFlaw(secret)
-      ?? drift(secret, user.secret.name, .user, type: Names.tlsSecret, owner: user.owner)
-    return flaw.map { step(nil, $0.reason, $0.text) }
+    if let flaw = trustFlaw(secret) ?? filesFlaw(secret, user) { return step(nil, flaw.reason, flaw.text) }
+    guard builder.hasMetadata(of: user, object) else {
+      return step(nil, .specChanged, "its labels or annotations differ from those that the user asks for")
+    }
+    let frame = builder.certificateSecret(
+      user.secret.name, .user, type: Names.tlsSecret, labels: user.metadata.labels, annotations: [:], data: nil,
+      owner: user.owner)
+    return secret.drift(frame).map { step(nil, $0.reason, $0.text) }
   }
 
   private typealias Flaw = (reason: Step.Reason, text: String)
@@ -160,9 +184,16 @@ extension ManagedCertificates {
     return nil
   }
 
-  private func contactFlaw(_ secret: CertificateSecret) -> Flaw? {
-    let other = builder.contact { secret.contents[$0] }.sorted { $0.key < $1.key }.first { secret.contents[$0] != $1 }
-    return other.map { (.addressChanged, "\($0.key) is out of date") }
+  private func filesFlaw(_ secret: CertificateSecret, _ user: CertifiedUser) -> Flaw? {
+    let contents = secret.contents
+    let password = user.hasPassword ? GeneratedPassword.kept(in: contents) : nil
+    if user.hasPassword, password == nil { return (.passwordsChanged, "it has no generated password") }
+    if !user.hasPassword, Names.loginKeys.contains(where: contents.has) {
+      return (.passwordsChanged, "the user no longer logs in with a password")
+    }
+    let files = builder.clientFiles(of: user, password: password) { contents[$0] }
+    guard let key = files.keys.sorted().first(where: { contents[$0] != files[$0] }) else { return nil }
+    return contents.has(key) ? (.addressChanged, "\(key) is out of date") : (.missing, "it has no \(key)")
   }
 
   private func podsFlaw(_ secret: CertificateSecret) -> Flaw? {
@@ -170,11 +201,8 @@ extension ManagedCertificates {
     return (.surplus, "the pods are now \(builder.podsText)")
   }
 
-  private func drift(
-    _ secret: CertificateSecret, _ name: String, _ component: Names.Component = .certificates,
-    type: String = Names.opaqueSecret, owner: TeamUser? = nil
-  ) -> Flaw? {
-    let frame = builder.certificateSecret(name, component, type: type, annotations: [:], data: nil, owner: owner)
+  private func drift(_ secret: CertificateSecret, _ name: String) -> Flaw? {
+    let frame = builder.certificateSecret(name, .certificates, type: Names.opaqueSecret, annotations: [:], data: nil)
     return secret.drift(frame)
   }
 }
@@ -194,8 +222,8 @@ extension ObjectBuilder {
 
   /// - Parameter data: nil for the frame alone, to compare one with.
   func certificateSecret(
-    _ name: String, _ component: Names.Component, type: String, annotations: [String: String],
-    data: [String: String]?, owner: TeamUser? = nil
+    _ name: String, _ component: Names.Component, type: String, labels: [String: String] = [:],
+    annotations: [String: String], data: [String: String]?, owner: TeamUser? = nil
   ) -> DesiredObject {
     var annotations = annotations
     annotations[Names.commonMetadataAnnotation] = commonFingerprint
@@ -203,7 +231,8 @@ extension ObjectBuilder {
     body["data"] = data.map(SecretContents.encoded)
     // No fingerprint of keys, not even a bad one.
     return object(
-      .secret, name, component, annotations: annotations, body: body, fingerprinted: ["type": .string(type)],
+      .secret, name, component, labels: labels, annotations: annotations, body: body,
+      fingerprinted: ["type": .string(type)],
       owner: owner)
   }
 }

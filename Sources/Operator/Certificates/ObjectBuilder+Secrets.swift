@@ -3,26 +3,37 @@ import KubernetesClient
 extension ObjectBuilder {
   /// The Secrets that must be looked up before a plan is made: their absence would make us write others in their place.
   var certificateSecrets: [ObjectReference] {
-    func secret(_ name: String) -> ObjectReference { ObjectReference(type: .secret, name: name) }
-    return switch inputs.tlsMode {
-    case .managed:
-      [secret(Names.authoritySecret(name)), secret(Names.serverSecret(name))] + certifiedUsers.map(\.secret)
-    case .secrets: [secret(Names.serverSecret(name))]
-    case .disabled: []
-    }
+    serverSecrets + (inputs.tlsMode == .managed ? certifiedUsers.map(\.secret) : [])
+  }
+
+  /// The Secrets that the operator writes for the log itself.
+  var serverSecrets: [ObjectReference] {
+    let names: [String] =
+      switch inputs.tlsMode {
+      case .managed: [Names.authoritySecret(name), Names.serverSecret(name)]
+      case .secrets: [Names.serverSecret(name)]
+      case .disabled: []
+      }
+    return (names + (hasLoginSecret ? [Names.loginSecret(name)] : [])).map { ObjectReference(type: .secret, name: $0) }
+  }
+
+  /// Whether the log needs a Secret of that name, so that a ProgLogUser in its namespace cannot have it.
+  func needsSecret(_ reference: ObjectReference) -> Bool {
+    guard reference.namespace == nil else { return false }
+    return serverSecrets.contains(reference) || spec.kafka.usersSecret == reference.name
+      || spec.users.contains { Names.userSecret(name, $0.name) == reference.name }
   }
 
   /// Whoever gets a certificate.
   var certifiedUsers: [CertifiedUser] {
     spec.users.map { user in
       CertifiedUser(
-        name: user.name, secret: ObjectReference(type: .secret, name: Names.userSecret(name, user.name)), owner: nil)
+        name: user.name, secret: ObjectReference(type: .secret, name: Names.userSecret(name, user.name)), owner: nil,
+        metadata: user.secret)
     }
       + inputs.teams.accepted.map { user in
-        let namespace = user.key.namespace == identity.namespace ? nil : user.key.namespace
-        return CertifiedUser(
-          name: user.subject, secret: ObjectReference(type: .secret, name: user.key.name, namespace: namespace),
-          owner: user)
+        CertifiedUser(
+          name: user.subject, secret: reference(.secret, of: user), owner: user, metadata: user.settings.secret)
       }
   }
 
@@ -42,6 +53,10 @@ struct CertifiedUser: Sendable, Hashable {
   var secret: ObjectReference
   /// To whom its Secret belongs; nil: to the ProgLog.
   var owner: TeamUser?
+  /// The user's own labels and annotations for its Secret.
+  var metadata = ProgLogSpec.Metadata()
+
+  var hasPassword: Bool { owner?.settings.authentication == .password }
 }
 
 extension ObjectBuilder {

@@ -8,7 +8,7 @@ extension Planner {
   ///   - now: the time as RFC 3339, for conditions that change.
   func status(_ assessment: Assessment, steps: [Step], now: String) -> JSONValue {
     // What stands in the way of a team is told to the team.
-    let steps = steps.filter { $0.object.namespace == nil }
+    let steps = steps.filter(\.isOfLog)
     let resource = assessment.observation.resource
     var status = resource.status
     // Without a valid spec what was seen last stays.
@@ -169,7 +169,7 @@ extension Step.Reason {
   /// Obstacles beside which the log serves as the spec asks.
   static let harmless: Set<Step.Reason> = [
     .storageImmutable, .serviceImmutable, .templatePending, .tlsModeImmutable, .unknownMember, .trustSpreading,
-    .userRemoved, .claimDeleted, .holdInvalid,
+    .userRemoved, .claimDeleted, .holdInvalid, .usersSecretMissing, .usersSecretInvalid,
     .volumeTrial, .storageUnavailable, .archiveFailing,
   ]
 }

@@ -24,8 +24,7 @@ struct Planner: Sendable {
     }
     // Either all names that we need are ours or free, or nothing is touched: half a log helps nobody.
     let strangers = foreignObjects(contents)
-    guard strangers.isEmpty else { return strangers }
-    let steps = heldBackByRefusals(converge(contents), assessment.observation)
+    let steps = heldBackByRefusals(strangers.isEmpty ? converge(contents) : strangers, assessment.observation)
     guard assessment.observation.resource.isPaused else { return steps }
     return steps.map(paused)
   }
@@ -34,7 +33,7 @@ struct Planner: Sendable {
     let situation = contents.situation
     // Pods cannot start before the Secrets and the ConfigMap that they mount.
     var steps = contents.certificates.steps
-    steps += foreignObjects(contents, ofUsers: true)
+    steps += userSettings(situation)
     steps += supportingObjects(contents)
     steps += surplusObjects(contents)
     steps += hold(situation)
@@ -168,31 +167,6 @@ struct Planner: Sendable {
     Step(
       action: .refuse, object: ObjectReference(type: .progLog, name: observation.resource.name), reason: .invalidSpec,
       because: error.description)
-  }
-
-  /// - Parameter ofUsers: true checks only the users' Secrets, which the log can run without; false checks all other objects.
-  private func foreignObjects(_ contents: Assessment.Contents, ofUsers: Bool = false) -> [Step] {
-    let (builder, observation) = (contents.situation.builder, contents.situation.observation)
-    let ofTeams = Set(builder.certifiedUsers.filter { $0.owner != nil }.map(\.secret))
-    return needed(contents).filter { isOfUser($0, builder) == ofUsers }.compactMap { reference in
-      // Whether a Secret is that of a user of a team is for its certificate's step to say.
-      guard let object = observation.objects[reference], !ofTeams.contains(reference),
-        object.controllerUID != builder.identity.uid
-      else { return nil }
-      if let owner = predecessor(of: object, builder.identity) {
-        return Step(
-          action: .await, object: reference, reason: .deletionPending,
-          because: "it still belongs to the deleted ProgLog of the same name (uid \(owner))")
-      }
-      return Step(
-        action: .refuse, object: reference, reason: .notOwned,
-        because: "it exists and is not controlled by this ProgLog; delete or rename it, or choose another name")
-    }
-  }
-
-  private func isOfUser(_ reference: ObjectReference, _ builder: ObjectBuilder) -> Bool {
-    reference.type == .secret
-      && ![Names.serverSecret(builder.name), Names.authoritySecret(builder.name)].contains(reference.name)
   }
 
   /// The uid of an earlier ProgLog of our name that owns the object, which the garbage collector will remove.

@@ -12,6 +12,8 @@ struct Step: Sendable, Hashable {
   var heldBackBy: String?
   /// In whose words it was refused, if it was tried.
   var refusal: String?
+  /// The ProgLogUser that it is for, whose status reports it instead of the log's.
+  var user: ObjectKey?
 
   enum Action: Sendable, Hashable {
     case create(DesiredObject)
@@ -24,6 +26,8 @@ struct Step: Sendable, Hashable {
     case restart(onlyIf: DeletePreconditions)
     /// Asks a member of the cluster for a change of it.
     case administer(MembershipChange)
+    /// Replaces the owner references of that very version of an object, and nothing else.
+    case adopt(owners: [JSONValue], resourceVersion: String)
     /// Keys and certificates, which the shell makes, for keys are random.
     case certify(CertificateWork)
     /// Others have to do something first: the StatefulSet controller, a node, a load balancer.
@@ -93,6 +97,8 @@ struct Step: Sendable, Hashable {
     case authorityRoll = "AuthorityRoll"
     case addressChanged = "AddressChanged"
     case userRemoved = "UserRemoved"
+    case passwordsChanged = "PasswordsChanged"
+    case adopted = "Adopted"
     /// Its server is to get another one; refused where nobody else has the records.
     case claimDeleted = "ClaimDeleted"
 
@@ -106,6 +112,7 @@ struct Step: Sendable, Hashable {
     case changeInFlight = "ChangeInFlight"
     case trustSpreading = "TrustSpreading"
     case secretMissing = "SecretMissing"
+    case passwordPending = "PasswordPending"
 
     case invalidSpec = "InvalidSpec"
     case notOwned = "NotOwned"
@@ -122,6 +129,10 @@ struct Step: Sendable, Hashable {
     case clustersDiffer = "ClustersDiffer"
     case quorumLost = "QuorumLost"
     case unknownMember = "UnknownMember"
+    case usersSecretMissing = "UsersSecretMissing"
+    case usersSecretInvalid = "UsersSecretInvalid"
+    case passwordsDisabled = "PasswordsDisabled"
+    case tooManyUsers = "TooManyUsers"
     case accessListMissing = "AccessListMissing"
     case accessListInvalid = "AccessListInvalid"
     case staleClaims = "StaleClaims"
@@ -156,6 +167,7 @@ extension Step {
     case .restart: "restart"
     case .administer(let change): change.verb
     case .certify(let work): work.verb
+    case .adopt: "adopt"
     case .await: "wait for"
     case .refuse: "refuse"
     }

@@ -82,7 +82,7 @@ struct Reconciler: Sendable {
     }
     if !executable.isEmpty { (assessment, steps) = try await plan(resource) }
     let status = planner.status(assessment, steps: steps, now: now())
-    measure(assessment, steps, status)
+    measure(assessment, steps.filter(\.isOfLog), status)
     try await write(status, of: resource, steps, logger: logger)
     if case .kubernetes(let error) = failure { throw error }
     let teamsPause = try await serveTeams(assessment, steps, logger: logger)
@@ -125,6 +125,9 @@ struct Reconciler: Sendable {
     case .restart(let preconditions): try await delete(type, key, onlyIf: preconditions, .background)
     case .orphan(let uid): try await delete(type, key, onlyIf: .uid(uid), .orphan)
     case .certify(let work): try await write(work, situation)
+    case .adopt(let owners, let version):
+      try await patch(
+        type, key, ["metadata": ["resourceVersion": .string(version), "ownerReferences": .array(owners)]])
     case .administer(let change):
       do {
         try await observer.members.carryOut(change, at: observer.endpoint(ofPod: change.pod, situation))
@@ -149,15 +152,32 @@ struct Reconciler: Sendable {
     } catch {
       throw .certificates("\(error)")
     }
+    var observed = observation.objects[desired.reference]
+    if let found = observed, let leftovers = desired.leftovers(in: found) {
+      observed = try await patch(desired.type, found.key, leftovers)
+    }
     do {
       let stored: KubernetesObject
-      if let observed = observation.objects[desired.reference] {
+      if let observed {
         stored = try await api.apply(
           desired.replacing(observed), as: desired.type, fieldManager: Names.fieldManager)
       } else {
         stored = try await api.create(desired.replacing(nil), as: desired.type)
       }
       view.expectations.wrote(stored, as: desired.type)
+    } catch {
+      throw .kubernetes(error)
+    }
+  }
+
+  @discardableResult
+  private func patch(
+    _ type: ResourceType, _ key: ObjectKey, _ patch: JSONValue
+  ) async throws(StepError) -> KubernetesObject {
+    do {
+      let stored = try await api.mergePatch(type, key, patch)
+      view.expectations.wrote(stored, as: type)
+      return stored
     } catch {
       throw .kubernetes(error)
     }
@@ -261,6 +281,7 @@ extension Step.Reason {
   /// What others change that no cache shows.
   fileprivate static let unwatched: Set<Step.Reason> = [
     .notOwned, .deletionPending, .secretMissing, .claimDeleted, .storageUnavailable,
+    .usersSecretMissing, .usersSecretInvalid,
   ]
 }
 

@@ -29,7 +29,7 @@ import X509
     #expect(
       lab.transcript == [
         "issue certificates into Secret log-tls (AuthorityRoll)",
-        "issue certificates into Secret log-user-alice (AuthorityRoll)",
+        "update Secret log-user-alice (AuthorityRoll)",
       ])
     let leaves = lab.serverLeaves
     try lab.act()

@@ -124,7 +124,7 @@ import Yams
       #expect(
         lab.transcript == [
           "issue certificates into Secret log-tls (CertificateNamesChanged)",
-          "issue certificates into Secret log-user-alice (AddressChanged)",
+          "update Secret log-user-alice (AddressChanged)",
         ])
       try lab.act()
       #expect(lab.text("log-user-alice", "tls.crt") == certificate)

@@ -171,7 +171,7 @@ import Testing
     make(.progLogUser, "till", ["rules": [["topics": ["shop.*"]]]])
     #expect(try await subject.settle())
     #expect(cluster[.secret, "till", in: "shop"]?.content["data"] == ["precious": "eA=="])
-    #expect(ready(.progLogUser, "till") == "CertificateMissing")
+    #expect(ready(.progLogUser, "till") == "NotOwned")
     let message = cluster[.progLogUser, "till", in: "shop"]?.condition("Ready")?["message"]?.string
     #expect(message?.contains("not controlled by this ProgLogUser") == true, "\(message ?? "")")
     #expect(cluster.condition("Ready").reason == "Serving")

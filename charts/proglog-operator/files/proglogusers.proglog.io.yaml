@@ -41,8 +41,8 @@ spec:
       schema:
         openAPIV3Schema:
           description: >-
-            A ProgLogUser is a client of a ProgLog. It gets a Secret of its name, of type kubernetes.io/tls, with a certificate, the servers' addresses and a
-            configuration for logctl. `kubectl explain progloguser.spec` describes its settings.
+            A ProgLogUser is a client of a ProgLog. It gets a Secret of its name, of type kubernetes.io/tls, with a certificate, the servers' addresses and
+            configurations for logctl and Kafka's clients. `kubectl explain progloguser.spec` describes its settings.
           type: object
           required: [spec]
           properties:
@@ -74,6 +74,52 @@ spec:
                       type: string
                       minLength: 1
                       maxLength: 63
+                authentication:
+                  description: >-
+                    How the Kafka configurations in its Secret identify the client. With Password, the Secret also has a generated password for SCRAM, and the
+                    ProgLog needs spec.kafka.userPasswords. It has a certificate in both cases.
+                  type: string
+                  enum: [Certificate, Password]
+                  default: Certificate
+                quotas:
+                  description: Limits for this client, in addition to those of its namespace's grant. A client that exceeds a rate is slowed down.
+                  type: object
+                  properties:
+                    produceRate:
+                      description: Bytes a second that it may append, such as 1048576 or 10Mi. Absent means no limit of its own.
+                      x-kubernetes-int-or-string: true
+                      minimum: 1
+                      maxLength: 24
+                      maximum: 1125899906842624
+                      pattern: '^[0-9]{1,16}(\.[0-9]{1,3})? ?([kKMGTP]i?)?B?$'
+                    consumeRate:
+                      description: Bytes a second that it may read from each server, such as 1048576 or 10Mi. Absent means no limit of its own.
+                      x-kubernetes-int-or-string: true
+                      minimum: 1
+                      maxLength: 24
+                      maximum: 1125899906842624
+                      pattern: '^[0-9]{1,16}(\.[0-9]{1,3})? ?([kKMGTP]i?)?B?$'
+                secret:
+                  description: Labels and annotations of the client's Secret. The prefixes app.kubernetes.io/ and proglog.io/ are reserved for the operator.
+                  type: object
+                  properties:
+                    labels:
+                      description: Labels of the Secret, in addition to the log's commonLabels.
+                      type: object
+                      nullable: true
+                      maxProperties: 64
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                        pattern: '^(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])?$'
+                    annotations:
+                      description: Annotations of the Secret, such as those for a tool that restarts pods when it changes.
+                      type: object
+                      nullable: true
+                      maxProperties: 64
+                      additionalProperties:
+                        type: string
+                        maxLength: 8192
                 rules:
                   description: What it may do with which topics. What no rule permits is denied.
                   type: array

@@ -1,0 +1,94 @@
+import FoundationEssentials
+
+/// The configurations in a user's Secret that Kafka's clients take as they are.
+///
+/// Keys and certificates are inline wherever the format allows it, so that the Secret can be mounted anywhere.
+struct KafkaClientFiles {
+  var bootstrap: String
+  /// PEM. The key is in PKCS #8, which is the only form that Java reads.
+  var authorities: String
+  var certificate: String
+  var key: String
+  /// nil: clients present the certificate.
+  var login: (name: String, password: String)?
+
+  private typealias Settings = [(name: String, value: String)]
+
+  private static let mechanism = "SCRAM-SHA-512"
+
+  /// By their keys in the Secret.
+  var files: [String: String] {
+    var files = [
+      Names.keyStoreKey: key + certificate,
+      Names.javaKey: Self.properties(common + java),
+      Names.springKey: Self.properties(
+        [("spring.kafka.bootstrap-servers", bootstrap), ("spring.kafka.security.protocol", securityProtocol)]
+          + java.map { ("spring.kafka.properties.\($0.name)", $0.value) }),
+      Names.librdkafkaKey: Self.json(common + librdkafka("pem", authorities, certificate, key)),
+      // A value in this format cannot have several lines, so it names the files beside it.
+      Names.kcatKey: Self.properties(
+        common + librdkafka("location", Names.trustKey, Names.certificateKey, Names.privateKeyKey)),
+    ]
+    (files[Names.usernameKey], files[Names.passwordKey], files[Names.jaasKey]) = (login?.name, login?.password, jaas)
+    return files
+  }
+
+  private var securityProtocol: String { login == nil ? "SSL" : "SASL_SSL" }
+  private var common: Settings { [("bootstrap.servers", bootstrap), ("security.protocol", securityProtocol)] }
+
+  private var jaas: String? {
+    login.map {
+      "org.apache.kafka.common.security.scram.ScramLoginModule required username=\"\($0.name)\" password=\"\($0.password)\";"
+    }
+  }
+
+  private var java: Settings {
+    let trust: Settings = [("ssl.truststore.type", "PEM"), ("ssl.truststore.certificates", authorities)]
+    if let jaas { return trust + [("sasl.mechanism", Self.mechanism), ("sasl.jaas.config", jaas)] }
+    return trust + [
+      ("ssl.keystore.type", "PEM"), ("ssl.keystore.certificate.chain", certificate), ("ssl.keystore.key", key),
+    ]
+  }
+
+  /// - Parameter form: `pem` for contents, `location` for paths.
+  private func librdkafka(_ form: String, _ authorities: String, _ certificate: String, _ key: String) -> Settings {
+    let trust: Settings = [("ssl.ca.\(form)", authorities)]
+    guard let login else { return trust + [("ssl.certificate.\(form)", certificate), ("ssl.key.\(form)", key)] }
+    return trust + [
+      ("sasl.mechanism", Self.mechanism), ("sasl.username", login.name), ("sasl.password", login.password),
+    ]
+  }
+
+  /// As `java.util.Properties` reads them.
+  private static func properties(_ settings: Settings) -> String {
+    settings.map { name, value in
+      let lines = value.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
+      return "\(name)=\(lines.joined(separator: "\\n"))\n"
+    }.joined()
+  }
+
+  private static func json(_ settings: Settings) -> String {
+    let encoder = JSONEncoder()
+    encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
+    do {
+      let bytes = try encoder.encode(Dictionary(uniqueKeysWithValues: settings.map { ($0.name, $0.value) }))
+      return String(decoding: bytes, as: UTF8.self) + "\n"
+    } catch { preconditionFailure("a map of strings cannot be encoded as JSON: \(error)") }
+  }
+}
+
+extension Names {
+  // MARK: Keys of users' Secrets, for Kafka's clients
+
+  static let javaKey = "kafka.properties"
+  /// Spring Boot looks for this name in a directory.
+  static let springKey = "application.properties"
+  static let librdkafkaKey = "librdkafka.json"
+  static let kcatKey = "kcat.conf"
+  static let keyStoreKey = "keystore.pem"
+  static let usernameKey = "username"
+  static let passwordKey = "password"
+  static let jaasKey = "sasl.jaas.config"
+  /// Only for a user with a password.
+  static let loginKeys = [usernameKey, passwordKey, jaasKey]
+}
