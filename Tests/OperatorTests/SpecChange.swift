@@ -86,6 +86,7 @@ struct SpecChange: Sendable, CustomTestStringConvertible {
     SpecChange("archive", restarts: true) { $0.archive = .init(bucket: .init(url: "s3://b")) },
     SpecChange("restore", restarts: true) { $0.restore = .init(bucket: .init(url: "s3://b")) },
     SpecChange("kafka.usersSecret", restarts: true) { $0.kafka.usersSecret = "passwords" },
+    SpecChange("kafka.hasUserPasswords", restarts: true) { $0.kafka.hasUserPasswords = true },
     SpecChange("kafka.autoCreatePartitions", restarts: true) { $0.kafka.autoCreatePartitions = 3 },
   ]
 

@@ -6,7 +6,7 @@ extension ObjectBuilder {
     var files = [
       Names.configurationFile: inputs.settingsInForce?.text ?? configurationText(),
       Names.addressesFile: addressesText(),
-      Names.limitsFile: limitsText,
+      Names.limitsFile: limitsText + quotasText,
       Names.kafkaAddressesFile: header + membersText(\.kafka),
     ]
     files[Names.restoringPodKey] = restoringPod

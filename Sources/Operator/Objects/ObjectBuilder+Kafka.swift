@@ -10,7 +10,7 @@ extension ObjectBuilder {
     let values: [(String, String?)] = [
       ("PORT", "\(Port.kafka.number)"), ("EXTERNAL_PORT", "\(Port.kafkaExternal.number)"),
       ("ADDRESSES_FILE", "\(Names.configurationDirectory)/\(Names.kafkaAddressesFile)"),
-      ("USERS_FILE", spec.kafka.usersSecret.map { _ in "\(Names.kafkaUsersDirectory)/\(Names.kafkaUsersFile)" }),
+      ("USERS_FILE", mountedUsersSecret.map { _ in "\(Names.kafkaUsersDirectory)/\(Names.kafkaUsersFile)" }),
       ("AUTO_CREATE", spec.kafka.autoCreatePartitions.map { "\($0)" }),
     ]
     return values.compactMap { name, value in value.map { Self.variable("PROGLOG_KAFKA_\(name)", $0) } }

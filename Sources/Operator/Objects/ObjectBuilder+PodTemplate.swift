@@ -48,7 +48,7 @@ extension ObjectBuilder {
         "secret": ["secretName": .string(Names.serverSecret(name)), "defaultMode": .integer(Self.secretMode)],
       ])
     }
-    if let secret = spec.kafka.usersSecret {
+    if let secret = mountedUsersSecret {
       // While it is missing nobody can log in, and everybody else is served.
       volumes.append([
         "name": .string(Names.kafkaUsersVolume),
@@ -135,7 +135,7 @@ extension ObjectBuilder {
         "name": .string(Names.certificateVolume), "mountPath": .string(Names.certificateDirectory), "readOnly": true,
       ])
     }
-    if spec.kafka.usersSecret != nil {
+    if mountedUsersSecret != nil {
       mounts.append([
         "name": .string(Names.kafkaUsersVolume), "mountPath": .string(Names.kafkaUsersDirectory), "readOnly": true,
       ])
