@@ -66,7 +66,7 @@ enum TeamStatus {
   private static func condition(
     ofUser resource: KubernetesObject, _ situation: Situation, _ steps: [Step]
   ) -> Condition {
-    let secret = situation.observation.identity.reference(to: resource, .secret)
+    if let condition = steps.condition(ofUser: resource.key) { return condition }
     switch situation.builder.inputs.tlsMode {
     case .disabled:
       return Condition(
@@ -76,9 +76,6 @@ enum TeamStatus {
       return Condition(
         "Ready", true, "Serving", "whoever shows a certificate with the common name \(resource.key) has these rights")
     case .managed: break
-    }
-    if let step = steps.first(where: { $0.object == secret }) {
-      return Condition("Ready", false, step.refusal == nil ? step.reason.rawValue : "StepFailed", step.sentence)
     }
     if situation.spec.acl.configMap != nil {
       return Condition(
