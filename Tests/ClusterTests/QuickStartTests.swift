@@ -30,7 +30,7 @@ struct QuickStartTests {
     return steps
   }
 
-  @Test("the quick start works as it is printed", arguments: ["README.md", "docs/kafka.md"])
+  @Test("the quick start works as it is printed", arguments: ["README.md", "docs/quickstart.md", "docs/kafka.md"])
   func quickStart(page: String) async throws {
     let steps = try Self.steps(of: page)
     let server = try #require(steps.first)

@@ -1,6 +1,6 @@
 import Telemetry
 
-/// What every metric of a node means, as Prometheus shows it; docs/operations.md says what to do about them.
+/// What every metric of a node means, as Prometheus shows it; docs/metrics.md says what to do about them.
 enum MetricDescriptions {
   static let all: [PrometheusRegistry.Description] = [
     .init("proglog_log_appended_records_total", "Records that became durable on a quorum, counted by their leader."),

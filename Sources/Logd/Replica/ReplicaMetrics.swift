@@ -4,7 +4,7 @@ import CoreMetrics
 import NIOCore
 import Raft
 
-/// What the log and the consensus of a node count. Names are Prometheus'; see docs/operations.md.
+/// What the log and the consensus of a node count. Names are Prometheus'; see docs/metrics.md.
 package struct ReplicaMetrics: Sendable {
   let appendedRecords = Counter(label: "proglog_log_appended_records_total")
   let appendedBatches = Counter(label: "proglog_log_appended_batches_total")
