@@ -41,7 +41,7 @@ struct CopiedCertificate: Sendable {
 
 extension AlternativeName {
   /// Whether a client that calls the host takes it; `*` stands for the first label (RFC 6125 §6.4.3).
-  fileprivate func covers(_ host: String) -> Bool {
+  func covers(_ host: String) -> Bool {
     guard case .dns(let text) = self else { return false }
     let (name, host) = (text.lowercased(), host.lowercased())
     guard name.hasPrefix("*."), let dot = host.firstIndex(of: ".") else { return name == host }
