@@ -36,6 +36,7 @@ import Testing
     case .shutdownTimeout, .retentionInterval: "3s"
     case .kafkaPort: "9192"
     case .kafkaExternalPort: "9194"
+    case .kafkaExternalCertificateFile, .kafkaExternalKeyFile: "/nowhere/\(key.rawValue)"
     case .kafkaAutoCreate, .ioThreads: "4"
     case .mergeRate, .scrubRate: "1MiB"
     case .scrubInterval: "2h"

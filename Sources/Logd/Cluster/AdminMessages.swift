@@ -158,6 +158,7 @@ extension Proglog_Admin_V1_GetStatusResponse {
     }
     retention = Proglog_Admin_V1_RetentionStatus(status.retention)
     if let security { tls = Proglog_Admin_V1_TLSStatus(security) }
+    settings["kafka-external-certificate"] = security?.isExternalKafkaLoaded.map { $0 ? "loaded" : "missing" }
   }
 }
 

@@ -105,6 +105,14 @@ extension NodeConfiguration {
 
   private func checkKafka(_ settings: RawSettings) throws(ConfigurationError) {
     try requireTogether([.kafkaExternalPort, .kafkaAddressesFile], settings)
+    try requireTogether([.kafkaExternalCertificateFile, .kafkaExternalKeyFile], settings)
+    if kafka.externalCertificateFile != nil, kafka.externalPort == nil || serverTLS == nil {
+      throw ConfigurationError(
+        origin: settings.origin(of: .kafkaExternalCertificateFile),
+        problem: "this node has no external Kafka port with TLS",
+        allowed: "set --\(SettingKey.kafkaExternalPort.rawValue) and --\(SettingKey.serverCertificateFile.rawValue) too"
+      )
+    }
     if kafka.advertised?.port == 0 {
       throw ConfigurationError(
         origin: settings.origin(of: .kafkaAdvertise), problem: "clients cannot connect to port 0",

@@ -135,6 +135,11 @@ extension SettingKey {
       Setting(
         .path, \.kafka.addressesFile,
         "Where clients of that port reach the members: YAML with \"members\", NAME: HOST:PORT.")
+    case .kafkaExternalCertificateFile:
+      Setting(
+        .path, \.kafka.externalCertificateFile,
+        "A certificate for that port, such as one from a public authority; PEM, the leaf first.")
+    case .kafkaExternalKeyFile: Setting(.path, \.kafka.externalKeyFile, "The key of that certificate; PEM.")
     case .kafkaRack:
       Setting(.rack, \.kafka.rack, "Where the node is, such as its zone. Consumers with that client.rack read from it.")
     case .kafkaAutoCreate:

@@ -44,6 +44,8 @@ package enum SettingKey: String, CaseIterable, Sendable {
   case kafkaAdvertise = "kafka-advertise"
   case kafkaExternalPort = "kafka-external-port"
   case kafkaAddressesFile = "kafka-addresses-file"
+  case kafkaExternalCertificateFile = "kafka-external-tls-cert-file"
+  case kafkaExternalKeyFile = "kafka-external-tls-key-file"
   case kafkaRack = "kafka-rack"
   case kafkaAutoCreate = "kafka-auto-create"
   case kafkaUsersFile = "kafka-users-file"

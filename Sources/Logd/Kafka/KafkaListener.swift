@@ -39,7 +39,9 @@ struct KafkaListener: Service {
     let bound = HostPort(host: host, port: listeners[0].localAddress?.port ?? port)
     let advertised = settings.advertised ?? HostPort(host: advertisedHost, port: bound.port)
     handlers.addresses.listen(at: advertised, rack: settings.rack)
-    logger.info("serving Kafka's clients", metadata: ["kafka_addr": "\(bound)", "advertised": "\(advertised)"])
+    var metadata: Logger.Metadata = ["kafka_addr": "\(bound)", "advertised": "\(advertised)"]
+    metadata["external_port"] = listeners.dropFirst().first?.localAddress?.port.map { "\($0)" }
+    logger.info("serving Kafka's clients", metadata: metadata)
     onListening(bound)
     let sweep = eventLoop.scheduleRepeatedTask(initialDelay: Self.sweepInterval, delay: Self.sweepInterval) { _ in
       connections.value.closeOverdue(at: .now())
@@ -100,7 +102,8 @@ struct KafkaListener: Service {
             handlers.report("\(Self.maximumConnections) are open already", "too_many", channel.remoteAddress)
             throw ChannelError.eof
           }
-          let certificate = try security?.tls.secureKafkaClient(channel, hasPasswords: handlers.users != nil)
+          let certificate = try security?.tls.secureKafkaClient(
+            channel, hasPasswords: handlers.users != nil, isExternal: isExternal)
           let connection = connections.value.add(channel, isExternal: isExternal) {
             certificate?().flatMap { security?.access.caller($0) }
           }

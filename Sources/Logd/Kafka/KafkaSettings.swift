@@ -20,6 +20,9 @@ struct KafkaSettings: Hashable, Sendable {
   var externalPort: Int?
   /// Where those clients reach each member, as a ``ClientAddressBook``.
   var addressesFile: String?
+  /// What the external port presents instead of the server's certificate.
+  var externalCertificateFile: String?
+  var externalKeyFile: String?
 }
 
 extension SettingType<String> {

@@ -8,11 +8,14 @@ struct ExpiryMetrics {
   private let leaf: Gauge
   private var authorities: [String: Gauge] = [:]
 
-  /// - Parameter use: `server` or `peer`.
+  /// - Parameter use: `server`, `peer` or `kafka-external`.
   init(use: String) {
     self.use = use
     leaf = Gauge(label: "proglog_tls_certificate_expiry_timestamp_seconds", dimensions: [("use", use)])
   }
+
+  /// A certificate that is configured but not loaded counts as expired, so that the same alert fires.
+  func recordAbsence() { leaf.record(0) }
 
   mutating func record(_ expiry: TLSExpiry) {
     leaf.record(expiry.leaf.timeIntervalSince1970)

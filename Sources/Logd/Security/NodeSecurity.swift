@@ -18,7 +18,10 @@ package struct NodeSecurity: Sendable {
   /// - Throws: what is wrong with a file: a node does not start half protected.
   static func load(_ configuration: NodeConfiguration, logger: Logger) async throws -> NodeSecurity? {
     guard let server = configuration.serverTLS, let peer = configuration.peerTLS else { return nil }
-    let tls = try await NodeTLS(server: server, peer: peer, reports: HandshakeReports(logger: logger))
+    var tls = try await NodeTLS(server: server, peer: peer, reports: HandshakeReports(logger: logger))
+    if let certificate = configuration.kafka.externalCertificateFile, let key = configuration.kafka.externalKeyFile {
+      tls.externalKafka = await ExternalKafkaTLS(certificate: certificate, key: key, server: tls.server, logger: logger)
+    }
     let policy = try configuration.access.map {
       try ReloadablePolicy(PolicyFiles(modelPath: $0.model, policyPath: $0.policy))
     }
@@ -73,6 +76,8 @@ package struct NodeFingerprints: Sendable, Hashable {
   package var server: Use
   /// To other nodes, and of other nodes.
   package var peer: Use
+  /// Whether Kafka's external port presents its own certificate; nil: none is configured.
+  var isExternalKafkaLoaded: Bool?
 
   package init(server: Use, peer: Use) {
     self.server = server

@@ -6,6 +6,8 @@ package struct NodeTLS: Sendable {
   let server: ReloadableTLS
   let peer: ReloadableTLS
   let reports: HandshakeReports
+  /// nil: Kafka's external port has no certificate of its own.
+  var externalKafka: ExternalKafkaTLS?
 
   /// - Throws: `TLSMaterialError` for files that are wrong.
   init(server: NodeTLSFiles, peer: NodeTLSFiles, reports: HandshakeReports) async throws {
@@ -16,7 +18,9 @@ package struct NodeTLS: Sendable {
 
   /// What new connections go by at the moment.
   package var fingerprints: NodeFingerprints {
-    NodeFingerprints(server: .init(server.current.material), peer: .init(peer.current.material))
+    var fingerprints = NodeFingerprints(server: .init(server.current.material), peer: .init(peer.current.material))
+    fingerprints.isExternalKafkaLoaded = externalKafka.map { $0.current != nil }
+    return fingerprints
   }
 
   /// For one who calls the gRPC API.
@@ -29,8 +33,11 @@ package struct NodeTLS: Sendable {
   /// For a client of Kafka.
   ///
   /// - Returns: who that is, once the handshake is through.
-  func secureKafkaClient(_ channel: any Channel, hasPasswords: Bool) throws -> () -> CertificateIdentity? {
-    try secure(channel, server.current, for: hasPasswords ? .kafkaGuest : .kafkaClient, port: .kafka)
+  func secureKafkaClient(
+    _ channel: any Channel, hasPasswords: Bool, isExternal: Bool
+  ) throws -> () -> CertificateIdentity? {
+    let contexts = (isExternal ? externalKafka?.current : nil) ?? server.current
+    return try secure(channel, contexts, for: hasPasswords ? .kafkaGuest : .kafkaClient, port: .kafka)
   }
 
   /// For one who calls the HTTP API.

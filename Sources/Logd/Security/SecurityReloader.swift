@@ -37,7 +37,8 @@ struct SecurityReloader {
       if case .replaced(let contexts) = outcome { sets[place].metrics.record(contexts.material.expiry) }
       report(outcome, sets[place].use, trigger)
     }
-    // First, so that a revoked certificate never has the rules of a new user of the same name.
+    await security.tls.externalKafka?.reload(trigger)
+    // Before the rules, so that a revoked certificate never has those of a new user of the same name.
     await validCertificates?.reloadIfChanged(trigger)
     await reloadRules(trigger)
   }

@@ -25,6 +25,8 @@ import Testing
     ("PROGLOG_KAFKA_PORT=x", "PROGLOG_KAFKA_PORT: \"x\" is not a valid port"),
     ("LOGD_KAFKA_PORT=8400", "both ask for port 8400"),
     ("LOGD_KAFKA_EXTERNAL_PORT=9094", "--kafka-addresses-file is missing"),
+    ("LOGD_KAFKA_EXTERNAL_TLS_CERT_FILE=a", "--kafka-external-tls-key-file is missing"),
+    ("LOGD_KAFKA_EXTERNAL_TLS_CERT_FILE=a LOGD_KAFKA_EXTERNAL_TLS_KEY_FILE=b", "no external Kafka port with TLS"),
     ("LOGD_KAFKA_ADVERTISE=a:0", "port 0"), ("LOGD_KAFKA_AUTO_CREATE=10001", "use 1 to 10000"),
     ("LOGD_BIND_ADDR=0.0.0.0:8401 LOGD_KAFKA_RACK=a", "set --kafka-port too"),
     ("LOGD_ARCHIVE_URL=backups", "write s3://BUCKET"), ("LOGD_ARCHIVE_INTERVAL=10ms", "use 1s or more"),
