@@ -67,6 +67,14 @@ import Yams
     "access.overrides[].pod": "log-2", "access.overrides[].annotations": ["a": "b"],
     "access.overrides[].loadBalancerIP": "203.0.113.9", "access.overrides[].rpcNodePort": 31_000,
     "access.overrides[].httpNodePort": 31_001, "access.overrides[].advertisedHost": "log-0.example.com",
+    "access.overrides[].kafkaNodePort": 31_002, "leader.preferredZone": "eu-west-1a",
+    "kafka.external.bootstrapHost": "a.example.com", "kafka.external.bootstrapPort": 443,
+    "kafka.external.bootstrapNodePort": 31_003, "kafka.external.brokerHost": "{pod}.example.com",
+    "kafka.external.brokerPort": 443, "kafka.external.firstBrokerPort": 9000,
+    "kafka.external.firstBrokerNodePort": 31_010, "kafka.external.certificateSecret": "public",
+    "kafka.external.gateway.name": "other", "kafka.external.gateway.namespace": "infra",
+    "kafka.external.gateway.sectionName": "tls", "kafka.external.ingressClassName": "nginx",
+    "kafka.external.routeAnnotations": ["a": "b"], "kafka.external.networkPolicyPeers": [["podSelector": [:]]],
     "service.type": "NodePort", "service.annotations": ["a": "b"], "service.labels": ["a": "b"],
     "service.loadBalancerSourceRanges": ["2001:db8::/32"], "service.loadBalancerClass": "internal",
     "tls.mode": "Disabled", "tls.leafLifetime": "24h", "tls.trustGracePeriod": "1h30m", "tls.secretPrefix": "log",
@@ -107,10 +115,16 @@ import Yams
 
   static let buckets: JSONValue = ["archive": ["url": "s3://b"], "restore": ["url": "s3://b"]]
 
+  static let hosts: JSONValue = ["kafka": ["external": ["bootstrapHost": "kafka", "brokerHost": "{pod}"]]]
+  static let gateway = hosts.merging(["kafka": ["external": ["gateway": ["name": "edge"]]]])
+
   /// What a field needs beside it.
   static let beside: [String: JSONValue] = [
     "log.maxRecordBytes": ["log": ["maxStoreBytes": 134_217_728]],
     "tls.mode": ["tls": ["secretPrefix": "log", "adminSecret": "log-admin"]],
+    "kafka.external.bootstrapPort": hosts, "kafka.external.bootstrapNodePort": ["service": ["type": "NodePort"]],
+    "kafka.external.gateway.name": gateway, "kafka.external.gateway.namespace": gateway,
+    "kafka.external.gateway.sectionName": gateway, "kafka.external.ingressClassName": hosts,
     "archive.endpoint": buckets, "archive.region": buckets, "archive.credentialsSecret": buckets,
     "archive.interval": buckets, "archive.retention": buckets, "restore.endpoint": buckets, "restore.region": buckets,
     "restore.credentialsSecret": buckets, "restore.clusterID": buckets, "restore.time": buckets,
@@ -137,7 +151,7 @@ import Yams
 
   @Test("both have the same limits of numbers, and the same choices")
   func limits() throws {
-    #expect(leaves(schema).values.filter { $0["minimum"]?.integer != nil }.count == 14)
+    #expect(leaves(schema).values.filter { $0["minimum"]?.integer != nil }.count == 20)
     #expect(leaves(schema).values.filter { $0["enum"] != nil }.count == 12)
     for (path, leaf) in leaves(schema) {
       let choices = leaf["enum"]?.array ?? []
@@ -159,6 +173,7 @@ import Yams
     "access.loadBalancerSourceRanges": { .array((0..<$0).map { "10.0.\($0).0/24" }) },
     "access.overrides": { .array((0..<$0).map { ["pod": "log-\($0)"] }) },
     "service.loadBalancerSourceRanges": { .array((0..<$0).map { "10.0.\($0).0/24" }) },
+    "kafka.external.networkPolicyPeers": { .array((0..<$0).map { ["podSelector": ["matchLabels": ["a": "\($0)"]]] }) },
     "tls.extraNames": { .array((0..<$0).map { "h\($0)" }) },
     "acl.rules": { .array((0..<$0).map { ["subject": "s\($0)", "actions": ["produce"]] }) },
     "users": { .array((0..<$0).map { ["name": "u\($0)"] }) },
@@ -211,6 +226,11 @@ import Yams
     (
       "access.overrides[].advertisedHost", ["a.example.com", "10.0.0.1", "::1"], ["*.example.com", "a b", "a..b", "-a"]
     ),
+    ("kafka.external.bootstrapHost", ["a.example.com", "10.0.0.1", "::1"], ["*.example.com", "{pod}", "a:9094x"]),
+    (
+      "kafka.external.brokerHost", ["{pod}.example.com", "b-{ordinal}", "10.0.0.1", "::1"], ["*.a", "{nodeId}", "a b"]
+    ),
+    ("leader.preferredZone", ["eu-west-1a", "1"], ["a b", "-a"]),
     ("access.loadBalancerClass", ["internal", "example.com/Internal_1"], ["/a", "a/", "a b", "-a"]),
     ("tls.leafLifetime", ["1h", "1h0m", "90m", "3600s"], ["1", "1d", "1m1h", "h", "100000h", "1.5h"]),
     ("tls.secretPrefix", ["log", "a.b"], ["Log", "log-"]),
@@ -318,7 +338,7 @@ import Yams
   @Test("every rule says what is wrong")
   func rules() {
     let rules = everything(schema).flatMap { $0["x-kubernetes-validations"]?.array ?? [] }
-    #expect(rules.count == 13)
+    #expect(rules.count == 16)
     for rule in rules {
       #expect((rule["message"]?.string?.count ?? 0) > 10)
       // What may follow what is the operator's to say: it can carry out more than a rule can tell.

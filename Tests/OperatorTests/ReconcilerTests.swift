@@ -196,7 +196,11 @@ final class FaultyAPI: KubernetesAPI {
     _ type: ResourceType, namespace: String?, labelSelector: String?
   )
     async throws(KubernetesError) -> ObjectList
-  { try await cluster.list(type, namespace: namespace, labelSelector: labelSelector) }
+  {
+    try await pass("list \(type.kind) in \(type.apiVersion) by \(labelSelector ?? "")") { () throws(KubernetesError) in
+      try await cluster.list(type, namespace: namespace, labelSelector: labelSelector)
+    }
+  }
 
   func create(_ object: KubernetesObject, as type: ResourceType) async throws(KubernetesError) -> KubernetesObject {
     try await pass("create \(type.kind)") { () throws(KubernetesError) in try await cluster.create(object, as: type) }

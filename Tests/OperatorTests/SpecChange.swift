@@ -17,7 +17,7 @@ struct SpecChange: Sendable, CustomTestStringConvertible {
     self.apply = apply
   }
 
-  static let all = whole + log + storage + services + security + pods + additions + surroundings
+  static let all = whole + log + storage + services + outside + security + pods + additions + surroundings
 
   private static let whole = [
     SpecChange("replicas", restarts: false) { $0.replicas = 5 },
@@ -68,6 +68,23 @@ struct SpecChange: Sendable, CustomTestStringConvertible {
     },
     SpecChange("service.loadBalancerClass", restarts: false) { $0.service.loadBalancerClass = "x/y" },
     SpecChange("service.externalTrafficPolicy", restarts: false) { $0.service.externalTrafficPolicy = .local },
+  ]
+
+  private static let outside: [SpecChange] = [
+    SpecChange("externalKafka.bootstrapHost", restarts: false) { $0.externalKafka.bootstrapHost = "kafka" },
+    SpecChange("externalKafka.bootstrapPort", restarts: false) { $0.externalKafka.bootstrapPort = 443 },
+    SpecChange("externalKafka.bootstrapNodePort", restarts: false) { $0.externalKafka.bootstrapNodePort = 30_000 },
+    SpecChange("externalKafka.brokerHost", restarts: false) { $0.externalKafka.brokerHost = "{pod}" },
+    SpecChange("externalKafka.brokerPort", restarts: false) { $0.externalKafka.brokerPort = 443 },
+    SpecChange("externalKafka.firstBrokerPort", restarts: false) { $0.externalKafka.firstBrokerPort = 9000 },
+    SpecChange("externalKafka.firstBrokerNodePort", restarts: false) { $0.externalKafka.firstBrokerNodePort = 30_000 },
+    SpecChange("externalKafka.certificateSecret", restarts: true) { $0.externalKafka.certificateSecret = "public" },
+    SpecChange("externalKafka.route", restarts: false) { $0.externalKafka.route = .ingress(className: "nginx") },
+    SpecChange("externalKafka.routeAnnotations", restarts: false) { $0.externalKafka.routeAnnotations = ["a": "b"] },
+    SpecChange("externalKafka.networkPolicyPeers", restarts: false) {
+      $0.externalKafka.networkPolicyPeers = [["podSelector": [:]]]
+    },
+    SpecChange("preferredLeaderZone", restarts: false) { $0.preferredLeaderZone = "b" },
   ]
 
   private static let security = [

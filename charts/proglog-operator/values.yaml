@@ -44,6 +44,10 @@ rbac:
   create: true
   # Lets the cluster roles view, edit and admin read or edit ProgLogs.
   aggregate: true
+  # Lets the operator create Ingresses or TLSRoutes for spec.kafka.external. Whoever may edit a ProgLog then chooses their host names and
+  # annotations.
+  ingresses: false
+  tlsRoutes: false
 
 serviceAccount:
   create: true

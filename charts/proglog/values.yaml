@@ -55,7 +55,7 @@ access:
   # Cluster, or Local, which preserves the clients' addresses. Empty: the default of Kubernetes, Cluster.
   externalTrafficPolicy: ""
   # Settings for individual pods, such as {pod: mylog-0, advertisedHost: log-0.example.com}. The other fields are
-  # annotations, loadBalancerIP, rpcNodePort and httpNodePort.
+  # annotations, loadBalancerIP, rpcNodePort, httpNodePort and kafkaNodePort.
   overrides: []
 
 service:
@@ -66,6 +66,10 @@ service:
   loadBalancerSourceRanges: []
   loadBalancerClass: ""
   externalTrafficPolicy: ""
+
+leader:
+  # Leadership is moved to a server in this zone, such as eu-west-1a. Empty: it stays where the election put it.
+  preferredZone: ""
 
 tls:
   # Managed: the operator runs a certificate authority for the log. Secrets: certificates come from elsewhere, such as
@@ -139,7 +143,8 @@ monitoring:
 grants: []
 # How long after an upgrade the servers can still be rolled back, before the cluster's version is raised. Empty: 24h.
 versionDelay: ""
-# For Kafka's clients: usersSecret, userPasswords, autoCreatePartitions; see docs/kafka.md.
+# For Kafka's clients: usersSecret, userPasswords, autoCreatePartitions; see docs/kafka.md. For those outside the cluster: external, such as
+# {bootstrapHost: kafka.example.com, brokerHost: "{pod}.kafka.example.com", gateway: {name: edge}}; see docs/external-access.md.
 kafka: {}
 # Continuous backup, such as {url: s3://backups/logs, credentialsSecret: s3}; see docs/backup.md.
 archive: {}

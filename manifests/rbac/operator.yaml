@@ -70,6 +70,10 @@ rules:
   - apiGroups: [proglog.io]
     resources: [proglogtopics/status, proglogusers/status]
     verbs: [patch]
+  # The zones of the servers' nodes, for spec.leader.preferredZone.
+  - apiGroups: [""]
+    resources: [nodes]
+    verbs: [get]
   # Whether a class exists and its volumes may grow; it belongs to no namespace.
   - apiGroups: [storage.k8s.io]
     resources: [storageclasses]

@@ -18,7 +18,8 @@ extension ResourceType {
   }
 
   /// Children that the spec may cease to ask for. Secrets are not among them: who holds keys is CertificateState's.
-  static let optionalChildren: [ResourceType] = [.service, .networkPolicy, .podMonitor]
+  static let optionalChildren: [ResourceType] =
+    [.service, .networkPolicy, .podMonitor] + RouteKind.allCases.flatMap(\.types)
 }
 
 /// Who a ProgLog is: what its children's names and owner references are made of.

@@ -22,6 +22,9 @@ extension ProgLogSpec {
     storage = try Storage(reader.object("storage"))
     access = try Access(reader.object("access"), log: resource.name)
     service = try ServiceSettings(reader.object("service"), otherwise: service.type)
+    externalKafka = try ExternalKafka(reader.object("kafka").object("external"), log: resource.name)
+    preferredLeaderZone = try reader.object("leader").string(
+      "preferredZone", allowed: "a zone's name, such as eu-west-1a", where: Syntax.isLabelValue)
     tls = try TLS(reader.object("tls"))
     acl = try AccessControlList(reader.object("acl"))
     users = try User.list(reader)
@@ -44,6 +47,7 @@ extension ProgLogSpec {
     self.kafka.autoCreatePartitions = try kafka.integer("autoCreatePartitions", in: 1...10_000)
     archive = try Archive(reader.object("archive"))
     restore = try Restore(reader.object("restore"))
+    try checkExternalKafka(reader, log: resource.name)
     try checkNamesAreShown(reader)
     try checkErasure(reader.object("log"))
   }
@@ -194,9 +198,9 @@ extension ProgLogSpec.Access.Override {
     annotations = try reader.annotations("annotations")
     loadBalancerIP = try reader.string(
       "loadBalancerIP", allowed: "an IPv4 or IPv6 address", where: Syntax.isIPAddress)
-    // What Kubernetes' API server gives out unless it was told otherwise.
-    rpcNodePort = try reader.integer("rpcNodePort", in: 30_000...32_767)
-    httpNodePort = try reader.integer("httpNodePort", in: 30_000...32_767)
+    rpcNodePort = try reader.integer("rpcNodePort", in: ProgLogSpec.ExternalKafka.nodePorts)
+    httpNodePort = try reader.integer("httpNodePort", in: ProgLogSpec.ExternalKafka.nodePorts)
+    kafkaNodePort = try reader.integer("kafkaNodePort", in: ProgLogSpec.ExternalKafka.nodePorts)
     advertisedHost = try reader.string("advertisedHost", longest: 253, allowed: "a host name or an IP address") {
       Syntax.isHost($0) || Syntax.isIPAddress($0)
     }

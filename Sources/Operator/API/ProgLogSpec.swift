@@ -17,6 +17,9 @@ struct ProgLogSpec: Sendable, Hashable {
   var storage = Storage()
   var access = Access()
   var service = ServiceSettings(type: .clusterIP)
+  var externalKafka = ExternalKafka()
+  /// `leader.preferredZone`.
+  var preferredLeaderZone: String?
   var tls = TLS()
   var acl = AccessControlList()
   var users: [User] = []
@@ -134,9 +137,10 @@ struct ProgLogSpec: Sendable, Hashable {
       var annotations: [String: String] = [:]
       /// The address that the load balancer is to have (`spec.loadBalancerIP`), where its maker heeds that.
       var loadBalancerIP: String?
-      /// The ports on every node, for gRPC and for HTTP; nil: Kubernetes chooses.
+      /// The ports on every node, for gRPC, HTTP and Kafka; nil: Kubernetes chooses.
       var rpcNodePort: Int64?
       var httpNodePort: Int64?
+      var kafkaNodePort: Int64?
       /// The host that clients are told of in place of the Service's own, such as a DNS name that points at it.
       var advertisedHost: String?
     }

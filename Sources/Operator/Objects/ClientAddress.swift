@@ -10,7 +10,6 @@ struct ClientAddress: Sendable, Hashable {
   /// `HOST:PORT` of the gRPC API.
   var rpc: String { "\(bracketedHost):\(rpcPort)" }
   var http: String { "\(bracketedHost):\(httpPort)" }
-  var kafka: String? { kafkaPort.map { "\(bracketedHost):\($0)" } }
 
   private var bracketedHost: String { host.contains(":") ? "[\(host)]" : host }
 }

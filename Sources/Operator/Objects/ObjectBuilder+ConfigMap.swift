@@ -7,7 +7,7 @@ extension ObjectBuilder {
       Names.configurationFile: inputs.settingsInForce?.text ?? configurationText(),
       Names.addressesFile: addressesText(),
       Names.limitsFile: limitsText + quotasText,
-      Names.kafkaAddressesFile: header + membersText(\.kafka),
+      Names.kafkaAddressesFile: kafkaAddressesText,
     ]
     files[Names.restoringPodKey] = restoringPod
     if inputs.tlsMode != .disabled {

@@ -17,7 +17,8 @@ extension ObjectBuilder {
     // Whoever knows a load balancer's own address goes on being served when another is advertised.
     let outside =
       [inputs.addresses[pod]?.host].compactMap { $0 } + (inputs.podServiceHosts[pod] ?? []) + inputs.serviceHosts
-    return Self.sorted(sharedHosts + ownHosts + Self.loopback + outside + spec.tls.extraNames)
+    let kafka = [spec.kafkaHost(ordinal, log: name), spec.externalKafka.bootstrapHost].compactMap(\.self)
+    return Self.sorted(sharedHosts + ownHosts + Self.loopback + outside + kafka + spec.tls.extraNames)
   }
 
   /// Those of the certificate that a pod shows to other nodes, which know it by one name only.

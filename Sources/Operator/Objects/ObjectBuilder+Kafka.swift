@@ -1,9 +1,13 @@
+import Basics
 import KubernetesClient
 
 /// What Kafka's clients add to a log's objects.
 extension ObjectBuilder {
-  func kafkaServicePorts(_ ports: [Port]) -> [JSONValue] {
-    ports.map { servicePort($0.rawValue, $0, application: application(nil)) }
+  /// - Parameter nodePort: of the external port.
+  func kafkaServicePorts(_ ports: [Port], nodePort: Int64? = nil) -> [JSONValue] {
+    ports.map {
+      servicePort($0.rawValue, $0, application: application(nil), nodePort: $0 == .kafkaExternal ? nodePort : nil)
+    }
   }
 
   var kafkaVariables: [JSONValue] {
@@ -15,14 +19,16 @@ extension ObjectBuilder {
     ]
     return values.compactMap { name, value in value.map { Self.variable("PROGLOG_KAFKA_\(name)", $0) } }
       + [Self.variable("PROGLOG_KAFKA_RACK", from: "metadata.labels['topology.kubernetes.io/zone']")]
+      + externalCertificateVariables
   }
 
   /// `bootstrap.servers` for clients inside the cluster, and for those outside if they can reach a server.
   var kafkaBootstrap: (inside: String, outside: String?) {
-    let outside = outsideAddresses.compactMap(\.address.kafka)
+    let brokers = externalBrokers.map(\.address)
+    let outside = externalBootstrap.map { [$0] } ?? brokers
     return (
       "\(Names.clientService(name)).\(identity.namespace).svc:\(Port.kafka.number)",
-      outside.isEmpty ? nil : outside.joined(separator: ",")
+      brokers.isEmpty ? nil : outside.map(\.description).joined(separator: ",")
     )
   }
 

@@ -56,6 +56,7 @@ extension ObjectBuilder {
       ])
     }
     volumes += [archiveAccess, restoreAccess].flatMap { $0?.volumes ?? [] }
+    volumes += externalCertificateVolumes
     return .array(volumes + spec.additions.volumes)
   }
 
@@ -141,6 +142,7 @@ extension ObjectBuilder {
       ])
     }
     mounts += archiveAccess?.mounts ?? []
+    mounts += externalCertificateMounts
     return .array(mounts + spec.additions.volumeMounts)
   }
 

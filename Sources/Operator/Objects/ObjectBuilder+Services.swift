@@ -5,9 +5,10 @@ extension ObjectBuilder {
   /// What the Services that clients come to have in common.
   /// - Parameters:
   ///   - settings: of which only those are used that the type has: the API server refuses the others.
+  ///   - kafkaNodePort: of the external port.
   ///   - override: what is different for one pod.
   func serviceSpec(
-    _ settings: ProgLogSpec.ServiceSettings, selector: [String: JSONValue], kafka: [Port],
+    _ settings: ProgLogSpec.ServiceSettings, selector: [String: JSONValue], kafka: [Port], kafkaNodePort: Int64?,
     override: ProgLogSpec.Access.Override? = nil
   ) -> JSONValue {
     let hasNodePorts = settings.type != .clusterIP
@@ -22,7 +23,7 @@ extension ObjectBuilder {
     ]
     var service: JSONValue = [
       "type": .string(settings.type.rawValue), "selector": .object(selector),
-      "ports": .array(ports + kafkaServicePorts(kafka)),
+      "ports": .array(ports + kafkaServicePorts(kafka, nodePort: hasNodePorts ? kafkaNodePort : nil)),
     ]
     if hasNodePorts { service["externalTrafficPolicy"] = settings.externalTrafficPolicy.map { .string($0.rawValue) } }
     guard settings.type == .loadBalancer else { return service }
@@ -61,12 +62,13 @@ extension ObjectBuilder {
 extension ObjectBuilder {
   /// Where clients in the cluster start: any ready server tells them of the others.
   func clientService() -> DesiredObject {
-    object(
+    let isReachedFromOutside = spec.service.type != .clusterIP || spec.externalKafka.bootstrapHost != nil
+    return object(
       .service, Names.clientService(name), .client, labels: spec.service.labels, annotations: spec.service.annotations,
       body: [
         "spec": serviceSpec(
-          spec.service, selector: Names.selector(name), kafka: spec.service.type == .clusterIP ? [.kafka] : Port.ofKafka
-        )
+          spec.service, selector: Names.selector(name), kafka: isReachedFromOutside ? Port.ofKafka : [.kafka],
+          kafkaNodePort: spec.externalKafka.bootstrapNodePort)
       ])
   }
 }
@@ -107,7 +109,11 @@ extension ObjectBuilder {
     return object(
       .service, Names.podService(name, ordinal), .access, labels: common.labels,
       annotations: common.annotations.merging(override?.annotations ?? [:]) { $1 },
-      body: ["spec": serviceSpec(common, selector: selector, kafka: [.kafkaExternal], override: override)])
+      body: [
+        "spec": serviceSpec(
+          common, selector: selector, kafka: [.kafkaExternal], kafkaNodePort: spec.kafkaNodePort(ordinal, log: name),
+          override: override)
+      ])
   }
 }
 
@@ -116,13 +122,11 @@ extension ObjectBuilder {
   /// are told names inside, all others the addresses outside, where there are any.
   func addressesText() -> String {
     let hosts = internalNames.map { "  - \($0.quotedForYAML)\n" }.joined()
-    return header + "internal:\n\(hosts)" + membersText(\.rpc)
+    return header + "internal:\n\(hosts)" + Self.membersText(outsideAddresses.map { ($0.pod, $0.address.rpc) })
   }
 
-  func membersText(_ address: (ClientAddress) -> String?) -> String {
-    let members = outsideAddresses.compactMap { pod, outside in
-      address(outside).map { "  \(pod): \($0.quotedForYAML)\n" }
-    }
+  static func membersText(_ addresses: [(pod: String, address: String)]) -> String {
+    let members = addresses.map { "  \($0.pod): \($0.address.quotedForYAML)\n" }
     // `members:` alone would be null.
     return members.isEmpty ? "members: {}\n" : "members:\n\(members.joined())"
   }

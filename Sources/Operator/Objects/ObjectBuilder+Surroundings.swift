@@ -7,21 +7,27 @@ extension ObjectBuilder {
     let own: JSONValue = ["podSelector": ["matchLabels": .object(Names.selector(name))]]
     let clientPorts = ([.rpc, .http] + Port.ofKafka).map { Self.policyPort($0) }
     let gossipPorts = [Self.policyPort(.gossip), Self.policyPort(.gossip, protocol: "UDP")]
-    var clients: JSONValue = ["ports": .array(clientPorts)]
+    let externalPort = Self.policyPort(.kafkaExternal)
+    let externalPeers = spec.externalKafka.networkPolicyPeers?.withoutNulls.array
+    var clients: JSONValue = ["ports": .array(clientPorts.filter { externalPeers == nil || $0 != externalPort })]
     // A rule without peers lets everybody in, and so does one with an empty list of them.
     if let peers { clients["from"] = .array(peers) }
+    var rules: [JSONValue] = [
+      ["from": [own], "ports": .array(clientPorts + gossipPorts)],
+      clients,
+      // The kubelet probes it and Prometheus scrapes it, from who knows where; it has no records.
+      ["ports": [Self.policyPort(.ops)]],
+    ]
+    if let externalPeers, !externalPeers.isEmpty {
+      rules.append(["from": .array(externalPeers), "ports": [externalPort]])
+    }
     return object(
       .networkPolicy, Names.networkPolicy(name), .server,
       body: [
         "spec": [
           "podSelector": ["matchLabels": .object(Names.selector(name))],
           "policyTypes": ["Ingress"],
-          "ingress": [
-            ["from": [own], "ports": .array(clientPorts + gossipPorts)],
-            clients,
-            // The kubelet probes it and Prometheus scrapes it, from who knows where; it has no records.
-            ["ports": [Self.policyPort(.ops)]],
-          ],
+          "ingress": .array(rules),
         ]
       ])
   }

@@ -14,7 +14,7 @@ struct ObjectBuilder {
   /// guards pods, the ways to them. The PodMonitor is last, for its kind is somebody else's: it may be gone by now.
   func supportingObjects() -> [DesiredObject] {
     let guards = [networkPolicy(), disruptionBudget()].compactMap { $0 }
-    let ways = [headlessService(), clientService()] + inputs.ordinals.map(podService)
+    let ways = [headlessService(), clientService()] + inputs.ordinals.map(podService) + routes()
     return [serviceAccount(), configMap()] + guards + ways + [podMonitor()].compactMap { $0 }
   }
 
@@ -65,6 +65,10 @@ extension ObjectBuilder {
     var podServiceHosts: [String: [String]] = [:]
     /// Hosts of the client Service's own load balancer, where it has one: every server answers under them.
     var serviceHosts: [String] = []
+    /// The node port that Kubernetes gave the client Service for Kafka's clients outside.
+    var serviceKafkaNodePort: Int64?
+    /// The version in which the API server has the routes that the spec asks for; nil: it has none, or the spec asks for none.
+    var routeType: ResourceType?
     /// How many pods may be evicted at once; nil: no budget is wanted.
     var disruptionsAllowed: Int?
     /// Whether the log's cluster has ever begun.

@@ -20,19 +20,21 @@ extension ClientAddress {
     guard let service = observation[.service, Names.podService(builder.name, ordinal)] else { return nil }
     switch builder.spec.access.common.type {
     case .loadBalancer:
-      return loadBalancer(of: service).map {
-        ClientAddress(
-          host: $0, rpcPort: Port.rpc.number, httpPort: Port.http.number,
-          kafkaPort: Port.kafkaExternal.number)
-      }
+      return loadBalancer(of: service).map(withUsualPorts)
     case .nodePort:
       guard let rpc = nodePort(.rpc, of: service), let http = nodePort(.http, of: service),
         let host = observation.pod(ordinal)?.status["hostIP"]?.string ?? recordedHost(ordinal, builder, observation)
       else { return nil }
       return ClientAddress(host: host, rpcPort: rpc, httpPort: http, kafkaPort: nodePort(.kafkaExternal, of: service))
-    // Nobody outside reaches it; inside, servers are known by names of their own.
-    case .clusterIP: return nil
+    // Reached from outside only through a proxy, which the spec names.
+    case .clusterIP:
+      return builder.spec.access.overrides[Names.pod(builder.name, ordinal)]?.advertisedHost.map(withUsualPorts)
     }
+  }
+
+  private static func withUsualPorts(_ host: String) -> ClientAddress {
+    ClientAddress(
+      host: host, rpcPort: Port.rpc.number, httpPort: Port.http.number, kafkaPort: Port.kafkaExternal.number)
   }
 
   /// The host that a load balancer gave the Service; a name where there is no IP, as on AWS.
@@ -53,7 +55,7 @@ extension ClientAddress {
     return ["ip", "hostname"].flatMap { field in ingress.compactMap { $0[field]?.string } }
   }
 
-  private static func nodePort(_ port: Port, of service: KubernetesObject) -> Int64? {
+  static func nodePort(_ port: Port, of service: KubernetesObject) -> Int64? {
     service.spec["ports"]?.array?.first { $0["name"]?.string == port.rawValue }?["nodePort"]?.integer
   }
 

@@ -20,6 +20,8 @@ struct Observation: Sendable, Hashable {
   var time: Int64 = 0
   /// What the API server can do.
   var capabilities = Capabilities()
+  /// Of the kinds of routes that were listed.
+  var routeSupport: [RouteKind: RouteSupport] = [:]
 
   var identity: Identity { Identity(resource) }
 

@@ -14,6 +14,7 @@ extension Planner {
     // Without a valid spec what was seen last stays.
     if let valid = assessment.valid {
       describe(valid.situation, in: &status)
+      describeLeaderZone(valid.situation, steps, in: &status)
       let certificates = valid.certificates.status
       // Of a map that has lost all that was applied to it, Kubernetes 1.20 makes `null`, which the schema refuses.
       status["certificates"] = certificates == [:] ? .none : certificates
@@ -97,6 +98,7 @@ extension Planner {
       })
     describeFirstMember(situation, in: &status)
     status["kafka"] = situation.builder.kafkaStatus
+    describeRoutes(situation, in: &status)
     describeArchive(situation, in: &status)
     describeHold(situation, in: &status)
     describeClusterVersion(situation, in: &status)
@@ -111,6 +113,7 @@ extension Planner {
     }
     // What hinders nobody who reads or writes; everything else that is refused or waited for does.
     let obstacles = steps.filter { ($0.isRefused || $0.isWaiting) && !Step.Reason.harmless.contains($0.reason) }
+      .filter { !Step.Reason.harmlessOutside.contains($0.reason) }
     // What was refused is why others are waited for.
     let refused = steps.first { $0.refusal != nil && $0.isCreation }
     if let step = obstacles.first(where: \.isRefused) ?? (refused == nil ? obstacles.first : nil) {

@@ -39,8 +39,10 @@ struct Planner: Sendable {
     steps += hold(situation)
     steps += servers(situation)
     steps += addresses(situation)
+    steps += outside(situation)
     steps += modes(situation) + accessSource(situation) + waitingForTurn(situation)
     steps += clusterVersion(situation, beside: steps)
+    steps += leaderZone(situation, beside: steps)
     return steps
   }
 
@@ -89,6 +91,10 @@ struct Planner: Sendable {
     builder.inputs.podServiceHosts = ClientAddress.loadBalancersOfPods(builder, observation)
     builder.inputs.serviceHosts = ClientAddress.loadBalancers(
       of: observation[.service, Names.clientService(builder.name)])
+    builder.inputs.serviceKafkaNodePort = observation[.service, Names.clientService(builder.name)].flatMap {
+      ClientAddress.nodePort(.kafkaExternal, of: $0)
+    }
+    builder.inputs.routeType = builder.spec.externalKafka.route.flatMap { observation.routeSupport[$0.kind]?.type }
     switch observation.turn {
     case .none: break
     case .granted: builder.inputs.isInTurn = true

@@ -28,6 +28,8 @@ struct Observer: Sendable {
     // As long as nobody was asked, enough to know what is to be asked for.
     guard let outline = try? planner.situation(observation) else { return planner.assess(observation) }
     try await lookUp(planner.foreign(outline) + unwatched(observation), in: &observation)
+    try await lookUp(planner.outsideReferences(outline), in: &observation)
+    try await listRoutes(outline.spec, in: &observation)
     observation.answers = await ask(observation, credentials(outline.builder, observation))
     let assessment = planner.assess(observation)
     guard let valid = assessment.valid, try await lookUp(planner.needed(valid), in: &observation) else {
@@ -96,7 +98,8 @@ struct Observer: Sendable {
         observation.absent.remove(reference)
         observation.objects[reference] = found
         isNew = true
-      } catch  where error.isForbidden && !reference.type.isNamespaced {
+      } catch  where error.isForbidden && (!reference.type.isNamespaced || reference.type == .podMonitor) {
+        // The permission for PodMonitors is optional, also where the cluster has the kind.
         // With rights in single namespaces nothing of the whole cluster can be read; the API server decides then.
       }
     }

@@ -87,6 +87,8 @@ struct Reconciler: Sendable {
     if case .kubernetes(let error) = failure { throw error }
     let teamsPause = try await serveTeams(assessment, steps, logger: logger)
     let outcome = outcome(steps, assessment, hasActed: !executable.isEmpty)
+      .noLater(than: untilLeaderMoves(status, at: assessment.observation.time))
+      .noLater(than: untilOutsideIsPolled(steps))
     return outcome.noLater(than: observer.refusals.pause(for: key, at: assessment.observation.time))
       .noLater(than: teamsPause).noLater(than: untilVersionRises(assessment)).noLater(
         than: untilArchiveIsDue(assessment))
@@ -334,6 +336,7 @@ extension Reconciler {
     for (kind, field) in [("authority", "authorityExpiry"), ("leaf", "earliestExpiry")] {
       expiries[kind] = status[path: "certificates", field]?.string.flatMap(OperatorClock.seconds(of:))
     }
+    expiries["kafka-external"] = situation.externalCertificateExpiry
     let ready = status["conditions"]?.array?.first { $0["type"]?.string == "Ready" }
     metrics.record(
       LogMetrics.Sample(situation, steps: steps, isReady: ready?["status"]?.string == "True", expiries: expiries),

@@ -399,10 +399,19 @@ spec:
                             format: int64
                             minimum: 30000
                             maximum: 32767
+                          kafkaNodePort:
+                            description: >-
+                              The Kafka port on every node, for NodePort and LoadBalancer. It takes precedence over
+                              spec.kafka.external.firstBrokerNodePort.
+                            type: integer
+                            format: int64
+                            minimum: 30000
+                            maximum: 32767
                           advertisedHost:
                             description: >-
                               The host advertised to clients instead of the Service's own, such as a DNS name that
-                              points to it. It is also included in the server's certificate.
+                              points to it. It is also included in the server's certificate. With type ClusterIP, it
+                              names a proxy or a Gateway that forwards the pod's ports.
                             type: string
                             minLength: 1
                             maxLength: 253
@@ -469,6 +478,19 @@ spec:
                         itself. No effect with type ClusterIP.
                       type: string
                       enum: [Cluster, Local]
+                leader:
+                  description: >-
+                    Where the leader should run.
+                  type: object
+                  properties:
+                    preferredZone:
+                      description: >-
+                        Leadership is moved to a healthy voter in this zone when nothing else is in progress. A
+                        server's zone is the label topology.kubernetes.io/zone of its pod, or else of its node.
+                      type: string
+                      minLength: 1
+                      maxLength: 63
+                      pattern: '^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$'
                 tls:
                   description: >-
                     How servers, clients and the operator authenticate each other, and whether traffic is encrypted.
@@ -1038,6 +1060,146 @@ spec:
                   type: object
                   default: {}
                   properties:
+                    external:
+                      description: >-
+                        How clients outside the cluster reach the servers, on port 9094.
+                      type: object
+                      x-kubernetes-validations:
+                        - rule: '!has(self.gateway) || !has(self.ingressClassName)'
+                          message: gateway and ingressClassName cannot be combined
+                        - rule: '!has(self.brokerPort) || !has(self.firstBrokerPort)'
+                          message: brokerPort and firstBrokerPort cannot be combined
+                        - rule: >-
+                            has(self.bootstrapHost) || !(has(self.gateway) || has(self.ingressClassName) ||
+                            has(self.bootstrapPort))
+                          message: gateway, ingressClassName and bootstrapPort need bootstrapHost
+                      properties:
+                        bootstrapHost:
+                          description: >-
+                            The one host that clients start with. It must lead to port 9094 of the Service in front of
+                            all servers. It is published in the status and in users' Secrets, and included in the
+                            servers' certificates. If omitted, the address of that Service's load balancer, or else
+                            the list of all brokers.
+                          type: string
+                          minLength: 1
+                          maxLength: 253
+                          pattern: '^([A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?(\.[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?)*|[0-9A-Fa-f:.]*:[0-9A-Fa-f:.]*)$'
+                        bootstrapPort:
+                          description: >-
+                            The port published with bootstrapHost. If omitted, 443 with gateway or ingressClassName,
+                            the node port if spec.service.type is NodePort, or else 9094.
+                          type: integer
+                          format: int64
+                          minimum: 1
+                          maximum: 65535
+                        bootstrapNodePort:
+                          description: >-
+                            The node port of the Service in front of all servers, for spec.service.type NodePort and
+                            LoadBalancer. If omitted, Kubernetes chooses.
+                          type: integer
+                          format: int64
+                          minimum: 30000
+                          maximum: 32767
+                        brokerHost:
+                          description: >-
+                            The host advertised for each broker, such as {pod}.kafka.example.com. {pod} is replaced by
+                            the pod's name and {ordinal} by its number. It is included in the server's certificate. A
+                            pod's advertisedHost takes precedence. If omitted, the address of the pod's Service.
+                          type: string
+                          minLength: 1
+                          maxLength: 253
+                          pattern: '^(([-A-Za-z0-9_.]|\{pod\}|\{ordinal\})+|[0-9A-Fa-f:.]*:[0-9A-Fa-f:.]*)$'
+                        brokerPort:
+                          description: >-
+                            The port advertised for every broker. If omitted, 443 with gateway or ingressClassName,
+                            the node port if spec.access.type is NodePort, or else 9094.
+                          type: integer
+                          format: int64
+                          minimum: 1
+                          maximum: 65535
+                        firstBrokerPort:
+                          description: >-
+                            Instead of brokerPort, the port advertised for the first broker. Each further broker has
+                            the next port.
+                          type: integer
+                          format: int64
+                          minimum: 1
+                          maximum: 65527
+                        firstBrokerNodePort:
+                          description: >-
+                            The node port of the first broker, for spec.access.type NodePort and LoadBalancer. Each
+                            further broker has the next port. If omitted, Kubernetes chooses.
+                          type: integer
+                          format: int64
+                          minimum: 30000
+                          maximum: 32759
+                        certificateSecret:
+                          description: >-
+                            A Secret whose tls.crt and tls.key port 9094 presents instead of the servers' own
+                            certificates. It must cover the bootstrap host and every broker's host. Clients'
+                            certificates are still verified against the log's authority. Setting or changing the name
+                            restarts the servers; a renewal does not.
+                          type: string
+                          minLength: 1
+                          maxLength: 253
+                          pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'
+                        gateway:
+                          description: >-
+                            Creates TLSRoutes to this Gateway, one for bootstrapHost and one for each broker. The
+                            Gateway needs a TLS listener in mode Passthrough, and the operator's chart needs
+                            rbac.tlsRoutes.
+                          type: object
+                          required: [name]
+                          properties:
+                            name:
+                              description: >-
+                                The name of the Gateway that the routes attach to.
+                              type: string
+                              minLength: 1
+                              maxLength: 253
+                              pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'
+                            namespace:
+                              description: >-
+                                The Gateway's namespace. If omitted, that of the ProgLog.
+                              type: string
+                              minLength: 1
+                              maxLength: 63
+                              pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?$'
+                            sectionName:
+                              description: >-
+                                The name of one of its listeners. If omitted, all that match.
+                              type: string
+                              minLength: 1
+                              maxLength: 253
+                              pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'
+                        ingressClassName:
+                          description: >-
+                            Creates Ingresses of this class with TLS passthrough, one for bootstrapHost and one for
+                            each broker. The operator's chart needs rbac.ingresses.
+                          type: string
+                          minLength: 1
+                          maxLength: 253
+                          pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'
+                        routeAnnotations:
+                          description: >-
+                            Annotations of the TLSRoutes or Ingresses.
+                          type: object
+                          nullable: true
+                          maxProperties: 64
+                          additionalProperties:
+                            type: string
+                            maxLength: 8192
+                        networkPolicyPeers:
+                          description: >-
+                            Who can reach port 9094, as in the `from` of a NetworkPolicy, such as the pods of a
+                            Gateway. It replaces spec.networkPolicy.clients for that port. If empty, nobody.
+                          type: array
+                          maxItems: 64
+                          x-kubernetes-list-type: atomic
+                          items:
+                            description: See the Kubernetes API reference.
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
                     usersSecret:
                       description: >-
                         A Secret whose key `users.yaml` lists the users who log in with a password (SASL). `spec.acl` says what they may do. Absent means that
@@ -1202,6 +1364,45 @@ spec:
                   description: Since when servers have been running without a leader. Present only if the log has ProgLogUsers, which say so after 30 seconds.
                   type: string
                   format: date-time
+                leaderZone:
+                  description: >-
+                    The state of spec.leader.preferredZone.
+                  type: object
+                  properties:
+                    preferred:
+                      description: >-
+                        The zone that the other fields refer to.
+                      type: string
+                    message:
+                      description: >-
+                        Whether the leader is in the zone, and if not, why.
+                      type: string
+                    candidate:
+                      description: >-
+                        The pod that leadership is going to be moved to.
+                      type: string
+                    term:
+                      description: >-
+                        The term of the leader that is going to hand over.
+                      type: integer
+                      format: int64
+                    moveAt:
+                      description: >-
+                        When leadership is moved. Without a candidate, when that was last planned.
+                      type: string
+                      format: date-time
+                    attempts:
+                      description: >-
+                        Recent moves. Each doubles the wait before the next.
+                      type: integer
+                      format: int64
+                routeKinds:
+                  description: >-
+                    The kinds of routes that the operator has created, so that it can delete them again.
+                  type: array
+                  items:
+                    description: TLSRoute or Ingress.
+                    type: string
                 members:
                   description: The state of each server.
                   type: array
@@ -1376,7 +1577,7 @@ spec:
                       description: For clients inside the Kubernetes cluster.
                       type: string
                     externalBootstrapServers:
-                      description: For clients outside, through the Service of each pod.
+                      description: For clients outside. One address in front of all servers if there is one, or else that of each broker.
                       type: string
                 clusterVersion:
                   description: What the cluster can do. Version 2 has topics.

@@ -103,6 +103,16 @@ Roles that somebody else made may allow no other than the one that every release
 - apiGroups: [networking.k8s.io]
   resources: [networkpolicies]
   verbs: [get, list, watch, create, patch, delete]
+{{- if .Values.rbac.ingresses }}
+- apiGroups: [networking.k8s.io]
+  resources: [ingresses]
+  verbs: [get, list, create, patch, delete]
+{{- end }}
+{{- if .Values.rbac.tlsRoutes }}
+- apiGroups: [gateway.networking.k8s.io]
+  resources: [tlsroutes]
+  verbs: [get, list, create, patch, delete]
+{{- end }}
 {{- if not .Values.watchNamespaces }}
 # Whether another operator, which a ProgLog names, is still there.
 - apiGroups: [coordination.k8s.io]

@@ -39,6 +39,10 @@ metadata:
     {{- include "operator.labels" . | nindent 4 }}
 rules:
   {{- include "operator.rules" . | nindent 2 }}
+  # The zones of the servers' nodes, for spec.leader.preferredZone.
+  - apiGroups: [""]
+    resources: [nodes]
+    verbs: [get]
   # Whether a class exists and its volumes may grow; it belongs to no namespace.
   - apiGroups: [storage.k8s.io]
     resources: [storageclasses]

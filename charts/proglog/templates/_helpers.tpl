@@ -44,7 +44,7 @@ Of two lists an empty one means something else than none. */ -}}
 {{- $spec := deepCopy (omit .Values "global" "fullnameOverride" "tests") -}}
 {{- $_ := set $spec "replicas" (include "proglog.replicas" . | int) -}}
 {{- /* Not in every map: "" is a value of a label, and takes a field out of securityContext. */ -}}
-{{- range list "storage" "access" "service" "tls" "acl" "resources" "serviceAccount" "networkPolicy" "monitoring" -}}
+{{- range list "storage" "access" "service" "leader" "tls" "acl" "resources" "serviceAccount" "networkPolicy" "monitoring" -}}
 {{- /* `helm upgrade --reuse-values` from an older chart has none of the newer objects. */ -}}
 {{- include "proglog.withoutEmpty" (get $spec . | default dict) -}}
 {{- end -}}

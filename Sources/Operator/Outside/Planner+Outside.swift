@@ -1,0 +1,68 @@
+import Basics
+import KubernetesClient
+
+extension Planner {
+  /// Obstacles for clients outside the cluster, beyond Services without an address.
+  func outside(_ situation: Situation) -> [Step] {
+    brokerAddresses(situation) + routes(situation) + externalCertificate(situation)
+  }
+
+  /// The objects that these steps and the leader's zone depend on, and that no cache holds.
+  func outsideReferences(_ situation: Situation) -> [ObjectReference] {
+    let secret = situation.builder.externalCertificateSecret.map { ObjectReference(type: .secret, name: $0) }
+    return [secret].compactMap(\.self) + situation.nodesWithZones
+  }
+
+  /// Any server may become the leader, and clients must then reach that one.
+  private func brokerAddresses(_ situation: Situation) -> [Step] {
+    let (spec, builder) = (situation.spec, situation.builder)
+    let (named, unnamed) = (
+      situation.wanted.filter { spec.kafkaHost($0, log: situation.name) != nil },
+      situation.wanted.filter { spec.kafkaHost($0, log: situation.name) == nil }
+    )
+    func pods(_ ordinals: [Int]) -> String { ordinals.map(situation.podName).joined(separator: ", ") }
+    let external = spec.externalKafka
+    let isExposed =
+      !named.isEmpty || external.bootstrapHost != nil || external.brokerPort != nil || external.firstBrokerPort != nil
+    if spec.access.common.type == .clusterIP, isExposed, !unnamed.isEmpty {
+      return [
+        refuse(
+          .addressInvalid, progLog(situation),
+          because: "clients outside the cluster are told no address of \(pods(unnamed)), because spec.access.type is "
+            + "ClusterIP; set spec.kafka.external.brokerHost, or an advertisedHost for each pod")
+      ]
+    }
+    for address in named.compactMap(builder.externalBroker) {
+      let sharing = named.filter { builder.externalBroker($0) == address }
+      guard sharing.count > 1 else { continue }
+      return [
+        refuse(
+          .addressInvalid, progLog(situation),
+          because: "\(pods(sharing)) are all advertised to Kafka's clients as \(address); give each its own host, "
+            + "as with {pod} in spec.kafka.external.brokerHost, or its own port with firstBrokerPort")
+      ]
+    }
+    return []
+  }
+}
+
+extension Step.Reason {
+  /// These concern only some clients, so the log stays ready.
+  static let harmlessOutside: Set<Step.Reason> = [
+    .addressInvalid, .routeUnsupported, .routeNotAccepted, .externalCertificateInvalid, .externalCertificatePending,
+    .zoneUnavailable,
+  ]
+}
+
+extension Reconciler {
+  /// Routes, the certificate's Secret and its arrival in the pods are not watched.
+  func untilOutsideIsPolled(_ steps: [Step]) -> Duration? {
+    steps.compactMap { step -> Duration? in
+      switch step.reason {
+      case .routePending, .externalCertificatePending: Self.trustInterval
+      case .routeUnsupported, .routeNotAccepted, .externalCertificateInvalid: Self.foreignObjectInterval
+      default: nil
+      }
+    }.min()
+  }
+}

@@ -1,0 +1,69 @@
+import KubernetesClient
+
+/// The objects that ask a proxy for TLS passthrough.
+enum RouteKind: String, CaseIterable, Sendable {
+  case tlsRoute = "TLSRoute"
+  case ingress = "Ingress"
+
+  /// The versions of the kind, the newest first. The fields that we use are the same in all.
+  var types: [ResourceType] {
+    switch self {
+    case .tlsRoute:
+      ["v1", "v1alpha3", "v1alpha2"].map {
+        ResourceType(group: "gateway.networking.k8s.io", version: $0, kind: rawValue, plural: "tlsroutes")
+      }
+    case .ingress: [ResourceType(group: "networking.k8s.io", version: "v1", kind: rawValue, plural: "ingresses")]
+    }
+  }
+
+  /// The value of the operator's chart that grants the permissions for it.
+  var chartValue: String { self == .ingress ? "rbac.ingresses" : "rbac.tlsRoutes" }
+
+  /// `status.routeKinds`: kinds of which the log may still have objects. No cache holds routes, so this is how they are found after
+  /// the spec has dropped them.
+  static func recorded(in resource: KubernetesObject) -> [RouteKind] {
+    (resource.status["routeKinds"]?.array ?? []).compactMap { $0.string.flatMap(RouteKind.init(rawValue:)) }
+  }
+}
+
+/// How the API server answered when a kind of route was listed.
+enum RouteSupport: Sendable, Hashable {
+  case served(ResourceType)
+  case absent
+  case forbidden
+
+  var type: ResourceType? { if case .served(let type) = self { type } else { nil } }
+}
+
+extension ProgLogSpec.ExternalKafka.Route {
+  var kind: RouteKind { if case .ingress = self { .ingress } else { .tlsRoute } }
+}
+
+extension Observer {
+  /// Lists the routes of a log that has or wants some. They are not watched: the permission is optional, and Gateway API may be
+  /// installed or upgraded at any time.
+  func listRoutes(_ spec: ProgLogSpec, in observation: inout Observation) async throws(KubernetesError) {
+    let recorded = RouteKind.recorded(in: observation.resource)
+    for kind in RouteKind.allCases where kind == spec.externalKafka.route?.kind || recorded.contains(kind) {
+      let support = try await list(kind, in: &observation)
+      observation.routeSupport[kind] = support
+    }
+  }
+
+  private func list(_ kind: RouteKind, in observation: inout Observation) async throws(KubernetesError) -> RouteSupport
+  {
+    let identity = observation.identity
+    for type in kind.types {
+      do {
+        let routes = try await api.list(
+          type, namespace: identity.namespace, labelSelector: "\(Names.instanceLabel)=\(identity.name)")
+        for route in routes.items { observation[type, route.name] = route }
+        return .served(type)
+      } catch {
+        if error.isForbidden { return .forbidden }
+        guard error.isNotFound else { throw error }
+      }
+    }
+    return .absent
+  }
+}
