@@ -246,13 +246,15 @@ struct TransitionTests {
     .enabled(if: Cluster.auditLog != nil, "needs the API server's audit log"))
   func permissions() async throws {
     try await TeamTests.scenario.value
+    try await ExternalAccessTests.scenario.value
     _ = try await HelmTests.scaling.value
     let granted = try await rules("clusterrole", "proglog-operator")
       .union(rules("role", "proglog-operator-leader-election"))
     let log = try AuditLog(since: Cluster.start)
     let refused = log.requests.filter { $0.lacksRight && $0.objectRef != nil }
     #expect(refused.isEmpty, "\(refused)")
-    let used = log.permissionsUsed
+    // The chart grants those for routes only on request; their test has a Role of its own.
+    let used = log.permissionsUsed.filter { !["ingresses", "tlsroutes"].contains($0.resource) }
     #expect(used.isSubset(of: granted), "used and not granted by the chart: \(used.subtracting(granted).sorted())")
     let unused = granted.subtracting(used).subtracting(Self.unusedPermissions.keys)
     #expect(unused.isEmpty, "granted and never used: \(unused.sorted())")

@@ -1,0 +1,106 @@
+import Foundation
+import TestSupport
+import Testing
+
+/// Kafka's clients outside the cluster, and the leader's zone.
+@Suite(.enabled(if: Cluster.isAvailable, "\(Cluster.reason)"))
+struct ExternalAccessTests {
+  /// Kubernetes allocates the lowest node ports last.
+  private static let bootstrapPort = 30_040
+
+  @Test("a client outside needs one address and a public authority; routes and the leader's zone show in the status")
+  func outside() async throws { try await Self.scenario.value }
+
+  /// Runs once. The test of the operator's rights waits for it too: nothing else reads nodes.
+  static let scenario = Task {
+    try await Cluster.installOperator()
+    try await Cluster.withNamespace("outside") { namespace in
+      let log = try ProgLogResource(namespace: namespace)
+      try await connect(to: log)
+      try await route(log)
+    }
+  }
+
+  private static func connect(to log: ProgLogResource) async throws {
+    let node = try await Cluster.kubectl(
+      "get", "nodes", "-o", #"jsonpath={.items[0].status.addresses[?(@.type=="InternalIP")].address}"#)
+    let external: [String: Any] = [
+      "bootstrapHost": node, "bootstrapNodePort": bootstrapPort, "firstBrokerNodePort": bootstrapPort + 1,
+      "brokerHost": node, "certificateSecret": "public",
+    ]
+    try await log.apply(spec: [
+      "replicas": 3, "versionDelay": "0s", "access": ["type": "NodePort"], "service": ["type": "NodePort"],
+      "kafka": ["external": external], "leader": ["preferredZone": "b"],
+    ])
+    try await log.converges()
+    let message = try await log.hasCondition("Degraded", reason: "ExternalCertificateInvalid")
+    #expect(message.contains("it does not exist") && message.contains("no server is in zone b"), "\(message)")
+    let pods = try await log.pods()
+
+    let certificate = try await PublicCertificate(names: "IP:\(node),DNS:*.example.com")
+    try await Cluster.kubectl(
+      "create", "secret", "tls", "public", "-n", log.namespace, "--cert", certificate.chain, "--key", certificate.key)
+    let follower = try await log.leader() == "log-2" ? "log-1" : "log-2"
+    try await Cluster.kubectl(
+      "label", "pod", follower, "-n", log.namespace, "--overwrite", "topology.kubernetes.io/zone=b")
+    // A change of a pod makes its kubelet update the volumes at once.
+    try await Cluster.kubectl("annotate", "pods", "--all", "-n", log.namespace, "example.org/refresh=1")
+    try await log.produce(["hello"])
+    try await log.hasCondition("Ready", reason: "Serving")
+    try await Cluster.eventually("\(follower) leads") { try await log.leader() == follower ? () : nil }
+
+    let bootstrap = (try await log.status()["kafka"] as? [String: Any])?["externalBootstrapServers"] as? String ?? ""
+    #expect(bootstrap == "\(node):\(bootstrapPort)")
+    let files = try await log.credentials.flags()
+    let settings = [
+      "security.protocol=ssl", "ssl.ca.location=\(certificate.root)", "ssl.certificate.location=\(files[3])",
+      "ssl.key.location=\(files[5])",
+    ]
+    try await Cluster.eventually("kcat reads through the bootstrap address") { () -> Void? in
+      let read = try await run(
+        "/usr/bin/timeout",
+        ["10", "kcat", "-b", bootstrap, "-C", "-t", "log", "-c", "1", "-q"] + settings.flatMap { ["-X", $0] })
+      return read.output == "hello\n" ? () : nil
+    }
+    #expect(try await log.pods() == pods)
+    try await Cluster.eventually("the move is an event") { () -> Void? in
+      let reasons = try await Cluster.kubectl("get", "events", "-n", log.namespace, "-o", "jsonpath={.items[*].reason}")
+      return reasons.contains("LeaderZonePreferred") ? () : nil
+    }
+  }
+
+  /// The cluster has neither an Ingress controller nor Gateway API.
+  private static func route(_ log: ProgLogResource) async throws {
+    try await allowRoutes(in: log.namespace)
+    func patch(_ fields: String) async throws { try await log.patch(#"{"spec":{"kafka":{"external":{\#(fields)}}}}"#) }
+    func hosts() async throws -> String {
+      try await Cluster.kubectl(
+        "get", "ingresses", "-n", log.namespace, "-o", "jsonpath={.items[*].spec.rules[0].host}")
+    }
+    try await patch(#""bootstrapHost":"kafka.example.com","brokerHost":"{pod}.example.com","ingressClassName":"nginx""#)
+    try await log.hasCondition("Ready", reason: "RoutePending")
+    #expect(try await hosts() == "log-0.example.com log-1.example.com log-2.example.com kafka.example.com")
+    try await patch(#""ingressClassName":null,"gateway":{"name":"edge"}"#)
+    let message = try await log.hasCondition("Degraded", reason: "RouteUnsupported")
+    #expect(message.contains("which this cluster does not have"), "\(message)")
+    #expect(try await hosts() == "")
+    try await patch(#""gateway":null"#)
+    try await log.hasCondition("Ready", reason: "Serving")
+  }
+
+  /// What the chart's values `rbac.ingresses` and `rbac.tlsRoutes` grant, for one namespace.
+  private static func allowRoutes(in namespace: String) async throws {
+    let role = """
+      apiVersion: rbac.authorization.k8s.io/v1
+      kind: Role
+      metadata: {name: routes}
+      rules:
+        - apiGroups: [networking.k8s.io, gateway.networking.k8s.io]
+          resources: [ingresses, tlsroutes]
+          verbs: [get, list, create, patch, delete]
+      """
+    try await Cluster.kubectl("apply", "-n", namespace, "-f", "-", input: role)
+    try await Cluster.kubectl(
+      "create", "rolebinding", "routes", "-n", namespace, "--role=routes", "--user=\(Cluster.operatorUser)")
+  }
+}
