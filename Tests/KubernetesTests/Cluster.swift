@@ -14,6 +14,8 @@ enum Cluster {
   static let auditLog = environment["PROGLOG_AUDIT_LOG"]
   /// Servers of an earlier release, as hack/test-upgrade packs them.
   static let earlierImage = environment["PROGLOG_EARLIER_LOGD_IMAGE"]
+  /// The folder with that release's charts.
+  static let earlierCharts = environment["PROGLOG_EARLIER_CHARTS"]
   static let operatorNamespace = "proglog-system"
   static let operatorUser = "system:serviceaccount:\(operatorNamespace):proglog-operator"
 

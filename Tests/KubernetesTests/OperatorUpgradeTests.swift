@@ -5,14 +5,13 @@ import Testing
 /// From an earlier release of the charts, the operator and the servers to this one and back, as `make test-upgrade` runs it.
 @Suite(
   .enabled(if: Cluster.isAvailable, "\(Cluster.reason)"),
-  .enabled(if: OperatorUpgradeTests.earlierCharts != nil, "needs PROGLOG_EARLIER_CHARTS"))
+  .enabled(if: Cluster.earlierCharts != nil, "needs PROGLOG_EARLIER_CHARTS"))
 struct OperatorUpgradeTests {
   private static let environment = ProcessInfo.processInfo.environment
-  private static let earlierCharts = environment["PROGLOG_EARLIER_CHARTS"]
   private static let release = ["proglog-operator", "--namespace", Cluster.operatorNamespace]
 
   @Test func `Helm upgrades the operator and a team's log under Kafka load, and rolls them back`() async throws {
-    let (earlier, current) = (try #require(Self.earlierCharts), "\(Cluster.root)/charts")
+    let (earlier, current) = (try #require(Cluster.earlierCharts), "\(Cluster.root)/charts")
     try await Cluster.release(
       ["upgrade", "--install", "--create-namespace"] + Self.release + ["\(earlier)/proglog-operator"]
         + Cluster.imageValues(prefix: "PROGLOG_EARLIER"))
