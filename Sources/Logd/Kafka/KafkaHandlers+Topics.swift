@@ -183,13 +183,13 @@ extension KafkaHandlers {
         switch IncrementalAlterConfigsRequest.Config.Operation(rawValue: config.operation) {
         case .set: try self.set(config.name, config.value, in: &settings)
         case .delete: try self.set(config.name, nil, in: &settings)
-        case let operation? where config.name == TopicConfigs.cleanup:
+        case let operation? where config.name == TopicConfig.Name.cleanup:
           let (present, named) = (
-            TopicConfigs.list(settings.cleanup.description), TopicConfigs.list(config.value ?? "")
+            TopicConfig.list(settings.cleanup.description), TopicConfig.list(config.value ?? "")
           )
           let wanted = operation == .append ? present.union(named) : present.subtracting(named)
           try self.set(config.name, wanted.joined(separator: ","), in: &settings)
-        case .some where TopicConfigs.isListWithoutEffect(config.name):
+        case .some where TopicConfig.isListWithoutEffect(config.name):
           try self.set(config.name, config.value, in: &settings)
         default:
           throw KafkaFailure(.invalidConfig, "\(config.name) is not a list, so values cannot be appended or subtracted")
@@ -377,7 +377,7 @@ extension KafkaHandlers {
 extension TopicConfigs.Entry {
   /// Kafka's numbers are `long` if they count milliseconds or the bytes of a whole log, and `int` otherwise.
   fileprivate var type: DescribeConfigsRequest.Config.ValueType {
-    if name == TopicConfigs.cleanup || name == "advertised.listeners" { return .list }
+    if name == TopicConfig.Name.cleanup || name == "advertised.listeners" { return .list }
     if Bool(value) != nil { return .boolean }
     guard Int64(value) != nil else { return .string }
     let isLong = name.hasSuffix(".ms") && !name.hasPrefix("transaction.") || name.hasSuffix("retention.bytes")
