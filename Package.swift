@@ -273,7 +273,7 @@ let allTargets: [Target] =
       name: "Operator",
       dependencies: [
         "Basics", "KubernetesClient", "ProgLogClient", "Certificates", "Authorization", "Telemetry", "TraceExport",
-        x509,
+        "KafkaProtocol", x509,
         argumentParser, logging, metrics, tracing, serviceLifecycle, unixSignals, hummingbird, yams,
       ], swiftSettings: swiftSettings),
     .target(name: "CEmptyICUData"),

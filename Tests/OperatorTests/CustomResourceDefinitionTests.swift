@@ -279,7 +279,7 @@ import Yams
   /// A value of every field that is allowed and is not its default.
   static let ofTopics: [String: JSONValue] = [
     "topic": "orders", "partitions": 2, "retentionAge": "7d", "retentionBytes": 5, "whenDeleted": "Delete",
-    "adopt": true, "cleanupPolicy": "compact",
+    "adopt": true, "cleanupPolicy": "compact", "config": ["retention.ms": 5],
   ]
 
   @Test("the definition of topics has the fields that are read, and the same defaults")

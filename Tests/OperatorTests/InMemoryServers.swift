@@ -26,6 +26,8 @@ final class InMemoryServers: MemberClient {
     var retention: RetentionReport? = RetentionReport()
     /// By name.
     var topics: [String: TopicDescription] = [:]
+    /// How many topics were ever created; each gets another ID.
+    var createdTopics = 0
   }
 
   struct State {
@@ -175,15 +177,21 @@ extension InMemoryServers.Group {
     }
     switch change {
     case .create(let spec, let owner):
+      createdTopics += 1
       topics[spec.topic] = TopicDescription(
-        name: spec.topic, id: "id of \(spec.topic)", partitions: partitions(spec.partitions), retention: spec.retention,
-        cleanup: TopicCleanup(policy: spec.cleanupPolicy ?? .delete),
-        owner: owner.text)
-    case .alter(let name, let count, let retention, let owner):
+        name: spec.topic, id: "id-\(createdTopics)", partitions: partitions(spec.partitions), retention: spec.retention,
+        cleanup: spec.cleanup(), owner: owner.text)
+    case .alter(let name, let count, let retention):
       guard let topic = topics[name] else { return }
       topics[name] = TopicDescription(
         name: name, id: topic.id, partitions: count.map(partitions) ?? topic.partitions,
-        retention: retention ?? topic.retention, cleanup: topic.cleanup, owner: owner?.text ?? topic.owner)
+        retention: retention ?? topic.retention, cleanup: topic.cleanup, owner: topic.owner)
+    case .setOwner(let name, let owner), .keep(let name, let owner, _):
+      topics[name] = topics[name].map {
+        TopicDescription(
+          name: name, id: $0.id, partitions: $0.partitions, retention: $0.retention, cleanup: $0.cleanup,
+          owner: owner.text)
+      }
     case .setCleanup(let name, let cleanup):
       topics[name] = topics[name].map {
         TopicDescription(

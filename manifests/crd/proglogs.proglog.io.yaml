@@ -11,7 +11,7 @@ spec:
     plural: proglogs
     singular: proglog
     shortNames: [plog]
-    categories: [all]
+    categories: [all, proglog-all]
   versions:
     - name: v1alpha1
       served: true
@@ -1552,6 +1552,34 @@ spec:
                       description: Records from this offset on that were acknowledged before that time may be lost.
                       type: integer
                       format: int64
+                pendingDeletions:
+                  description: >-
+                    Topics that will be deleted, because their ProgLogTopic had whenDeleted Delete and is gone. To keep one, apply that resource
+                    again, or name the topic in the annotation proglog.io/keep-topics.
+                  type: array
+                  x-kubernetes-list-type: atomic
+                  items:
+                    description: One topic that will be deleted.
+                    type: object
+                    properties:
+                      topic:
+                        description: The topic's name in the log.
+                        type: string
+                      resource:
+                        description: The ProgLogTopic that it belonged to, as NAMESPACE/NAME.
+                        type: string
+                      time:
+                        description: The topic is not deleted before this time.
+                        type: string
+                        format: date-time
+                      message:
+                        description: The same for people, with the command that calls the deletion off.
+                        type: string
+                topicOwnersCheckedFor:
+                  description: >-
+                    The UID and cluster ID of a log that began with another log's topics, once none of them is marked for deletion by that
+                    other log any more.
+                  type: string
                 heldUntil:
                   description: >-
                     Retention and merges are on hold until then. To end the hold, set the annotation proglog.io/resume to this

@@ -89,6 +89,10 @@ enum Names {
   static let holdUntilAnnotation = "proglog.io/hold-until"
   /// The time of `status.heldUntil`: that hold ends now.
   static let resumeAnnotation = "proglog.io/resume"
+  /// Names of topics, with commas between them, whose deletion is called off.
+  static let keepTopicsAnnotation = "proglog.io/keep-topics"
+  /// On a ProgLogTopic: `status.lastLoss.time`, once a person has seen the loss.
+  static let lossSeenAnnotation = "proglog.io/loss-seen"
 
   /// Set by the chart `proglog`: the value `replicas` that it applied last.
   static let chartReplicasAnnotation = "proglog.io/chart-replicas"

@@ -65,10 +65,11 @@ struct AdminMemberClient: MemberClient {
       case .create(let spec, let owner):
         _ = try await client.createTopic(
           spec.topic, partitions: spec.partitions, retention: spec.retention,
-          cleanup: spec.cleanupPolicy.map(TopicCleanup.init), owner: owner.text, at: address)
-      case .alter(let topic, let partitions, let retention, let owner):
-        _ = try await client.alterTopic(
-          topic, partitions: partitions, retention: retention, owner: owner?.text, at: address)
+          cleanup: spec.cleanup(), owner: owner.text, at: address)
+      case .alter(let topic, let partitions, let retention):
+        _ = try await client.alterTopic(topic, partitions: partitions, retention: retention, at: address)
+      case .setOwner(let topic, let owner), .keep(let topic, let owner, _):
+        _ = try await client.alterTopic(topic, owner: owner.text, at: address)
       case .setCleanup(let topic, let cleanup): _ = try await client.alterTopic(topic, cleanup: cleanup, at: address)
       case .delete(let topic, let id, _): try await client.deleteTopic(topic, id: id, at: address)
       }

@@ -17,7 +17,7 @@ struct Reconciler: Sendable {
   var isElected = true
   var neighbours = Neighbours()
   var rollouts = Rollouts()
-  var absences = TopicAbsences()
+  var pendingDeletions = PendingDeletions()
   /// The time as RFC 3339.
   let now: @Sendable () -> String
 
@@ -42,7 +42,7 @@ struct Reconciler: Sendable {
       observer.refusals.forget(key)
       neighbours.forget(key)
       rollouts.forget(key, in: view)
-      absences[key] = [:]
+      pendingDeletions.forget(key)
       try await refuseTeams(of: key, logger: logger)
       return .done
     }
@@ -343,7 +343,7 @@ extension Reconciler {
       of: assessment.observation.resource.key)
   }
 
-  private func write(
+  func write(
     _ status: JSONValue, of resource: KubernetesObject, _ steps: [Step], logger: Logger
   ) async throws(KubernetesError) {
     guard Planner.isNews(status, after: resource.status) else { return }

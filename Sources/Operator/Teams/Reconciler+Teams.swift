@@ -1,17 +1,5 @@
 import KubernetesClient
 import Logging
-@_spi(Topics) import ProgLogClient
-import Synchronization
-
-/// Since when the resources of topics have been gone, by log: in memory, so that a new operator gives them their time again.
-final class TopicAbsences: Sendable {
-  private let logs = Mutex<[ObjectKey: [String: Int64]]>([:])
-
-  subscript(log: ObjectKey) -> [String: Int64] {
-    get { logs.withLock { $0[log] ?? [:] } }
-    set { logs.withLock { $0[log] = newValue.isEmpty ? nil : newValue } }
-  }
-}
 
 /// What people ask of a log from the namespaces of their teams: ProgLogTopics and ProgLogUsers. Their certificates and rules are part of the log's own
 /// plan; topics are not, for the log is well without them.
@@ -24,7 +12,11 @@ extension Reconciler {
     let observation = assessment.observation
     guard observation.capabilities.hasTeams, let situation = assessment.valid?.situation,
       !observation.resource.isPaused
-    else { return nil }
+    else {
+      // Nothing is deleted now, and afterwards people get their time again.
+      try await announce([], for: observation.resource, logger: logger)
+      return nil
+    }
     for user in observation.ofTeams(.progLogUser) where !user.isBeingDeleted {
       try await write(
         TeamStatus.status(ofUser: user, situation, steps, now: now()), of: user, .progLogUser, logger: logger)
@@ -42,67 +34,7 @@ extension Reconciler {
     }
   }
 
-  private func serveTopics(_ situation: Situation, logger: Logger) async throws(KubernetesError) -> Duration? {
-    let observation = situation.observation
-    let (log, time) = (observation.resource.key, observation.time)
-    let resources = observation.ofTeams(.progLogTopic)
-    let (topics, leader) = await topics(situation)
-    let plan = TopicPlan(
-      resources, topics, grants: Grants(situation.spec.grants, of: observation.identity), absences: absences[log],
-      time: time)
-    absences[log] = plan.absences
-    var failures: [TopicPlan.Change: String] = [:]
-    for change in plan.changes {
-      guard let leader, try await isStillWanted(change) else { continue }
-      do throws(MemberError) {
-        try await observer.members.carryOut(change, at: leader)
-        logger.notice("asked the log to \(change)")
-      } catch {
-        failures[change] = error.description
-        logger.warning("cannot \(change)", metadata: ["error": "\(error)"])
-      }
-    }
-    for resource in resources where !resource.isBeingDeleted {
-      guard let verdict = plan.verdicts[resource.key] else { continue }
-      var failure: String?
-      if case .changing(let change) = verdict { failure = failures[change] }
-      let status = TeamStatus.status(of: resource, verdict, failure: failure, time: time, now: now())
-      try await write(status, of: resource, .progLogTopic, logger: logger)
-    }
-    if !failures.isEmpty { return Self.foreignObjectInterval }
-    if !plan.changes.isEmpty { return Self.nextStepInterval }
-    return plan.nextDeletion(after: time).map { .seconds($0) }
-  }
-
-  private func topics(_ situation: Situation) async -> (TopicPlan.Topics, MemberEndpoint?) {
-    func unknown(_ why: String) -> (TopicPlan.Topics, MemberEndpoint?) {
-      (.unknown(TeamRefusal(.logNotReady, why)), nil)
-    }
-    guard let pod = situation.cluster.leaderPod, let report = situation.cluster.leader else {
-      return unknown("the log has no leader at the moment: see its status")
-    }
-    guard report.clusterVersion > 1 else {
-      let due = VersionRise(situation).map { rise in ", which it gets at \(OperatorClock { rise.due }.text())" } ?? ""
-      return unknown("topics need version 2 of the log's cluster\(due): see status.clusterVersion of the ProgLog")
-    }
-    do throws(MemberError) {
-      let leader = try observer.endpoint(ofPod: pod, situation)
-      return (.known(try await observer.members.topics(at: leader)), leader)
-    } catch { return unknown("the log's leader does not answer: \(error)") }
-  }
-
-  /// A topic goes with its records only when the API server itself says that the resource is gone: not when the type is, of which a list is an
-  /// error, nor when a cache lacks it.
-  private func isStillWanted(_ change: TopicPlan.Change) async throws(KubernetesError) -> Bool {
-    guard case .delete(let topic, _, let owner) = change else { return true }
-    let present = try await observer.api.list(
-      .progLogTopic, namespace: owner.resource.namespace, labelSelector: nil)
-    return !present.items.contains { resource in
-      resource.key == owner.resource && ((try? TopicSpec(of: resource))?.topic ?? topic) == topic
-    }
-  }
-
-  private func write(
+  func write(
     _ status: JSONValue, of resource: KubernetesObject, _ type: ResourceType, logger: Logger
   ) async throws(KubernetesError) {
     guard status != resource.status else { return }
@@ -117,11 +49,17 @@ extension Reconciler {
       return  // Deleted meanwhile.
     }
     observer.view.expectations.wrote(stored, as: type)
+    if let loss = stored.status["lastLoss"], loss != resource.status["lastLoss"], let message = loss["message"]?.string
+    {
+      logger.warning("\(type.kind) \(resource.key): \(message)", metadata: ["reason": "TopicLost"])
+      await events.record(.warning, reason: "TopicLost", message, about: stored)
+    }
     guard let ready = stored.condition("Ready"), let reason = ready["reason"]?.string,
       reason != resource.condition("Ready")?["reason"]?.string
     else { return }
-    let (isReady, message) = (ready["status"]?.string == "True", ready["message"]?.string ?? "")
+    let message = ready["message"]?.string ?? ""
     logger.info("\(type.kind) \(resource.key): \(message)", metadata: ["reason": "\(reason)"])
-    await events.record(isReady ? .normal : .warning, reason: reason, message, about: stored)
+    let severity = TeamStatus.severity(of: ready, after: resource.condition("Ready"))
+    await events.record(severity, reason: reason, message, about: stored)
   }
 }

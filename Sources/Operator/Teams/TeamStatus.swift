@@ -8,22 +8,63 @@ enum TeamStatus {
 
   // MARK: Topics
 
+  /// - Parameter isLost: whether the topic that its status describes no longer exists.
   static func status(
-    of resource: KubernetesObject, _ verdict: TopicPlan.Verdict, failure: String?, time: Int64, now: String
+    of resource: KubernetesObject, _ verdict: TopicPlan.Verdict, isLost: Bool, failure: String?, time: Int64,
+    now: String
   ) -> JSONValue {
     var status = resource.status
-    let condition: Condition
+    if isLost { recordLoss(in: &status, now: now) }
+    var condition: Condition
     switch verdict {
     case .refused(let refusal): condition = Condition("Ready", false, refusal.reason.rawValue, refusal.message)
     case .changing(let change):
       condition =
         failure.map { Condition("Ready", false, TeamRefusal.Reason.refused.rawValue, $0) }
-        ?? Condition("Ready", false, "Changing", "the log is being asked to \(change)")
-    case .served(let topic):
+        ?? Condition("Ready", false, changingReason, "the log is being asked to \(change)")
+    case .held(let change):
+      condition = Condition(
+        "Ready", false, pausedReason, "remove the annotation \(Names.pausedAnnotation) to let the operator \(change)")
+    case .served(let topic, let ignored):
       condition = Condition("Ready", true, "Serving", "topic '\(topic.name)' is as the spec asks")
+      if !ignored.isEmpty {
+        condition.message += "; without effect in spec.config: \(ignored.joined(separator: ", "))"
+      }
+      if resource.isPaused {
+        condition.reason = pausedReason
+        condition.message += "; it is neither changed nor deleted while the annotation \(Names.pausedAnnotation) is set"
+      }
+      if !describes(topic: topic.name, resource) || status[path: "lastLoss", "id"]?.string == topic.id {
+        status["lastLoss"] = .none
+      }
+      status["log"] = resource.log.map { .string("\($0)") }
+      status["configWithoutEffect"] = ignored.isEmpty ? JSONValue?.none : JSONValue.array(ignored.map { .string($0) })
       describe(topic, in: &status, time: time, now: now)
     }
+    if let lostAt = status[path: "lastLoss", "time"]?.string, resource.annotations[Names.lossSeenAnnotation] != lostAt {
+      if condition.isTrue { condition.reason = "Recreated" }
+      let loss = status[path: "lastLoss", "message"]?.string ?? ""
+      condition.message += "; \(loss). To acknowledge this, set the annotation \(Names.lossSeenAnnotation)=\(lostAt)"
+    }
     return finish(&status, condition, resource, now: now)
+  }
+
+  static let changingReason = "Changing"
+  static let pausedReason = "Paused"
+
+  /// Whether a resource's status is about this topic of the log that it names now. Earlier releases did not record the log.
+  static func describes(topic: String, _ resource: KubernetesObject) -> Bool {
+    let log = resource.status["log"]?.string
+    return resource.status["topic"]?.string == topic && (log == nil || log == resource.log?.description)
+  }
+
+  private static func recordLoss(in status: inout JSONValue, now: String) {
+    guard let id = status["id"], status[path: "lastLoss", "id"] != id else { return }
+    let (topic, records) = (status["topic"]?.string ?? "", status["records"]?.integer ?? 0)
+    let message =
+      "topic '\(topic)' with ID \(id.string ?? "") was deleted, and its records are lost (\(records) when last counted, at "
+      + "\(status["measuredAt"]?.string ?? now)). A new topic of that name starts at offset 0: restore a backup if you need the records"
+    status["lastLoss"] = ["time": .string(now), "id": id, "records": .integer(records), "message": .string(message)]
   }
 
   private static func describe(_ topic: TopicDescription, in status: inout JSONValue, time: Int64, now: String) {
@@ -108,13 +149,14 @@ extension TopicPlan.Change: CustomStringConvertible {
     switch self {
     case .create(let spec, _):
       "create topic '\(spec.topic)' with \(spec.partitions) partition\(spec.partitions == 1 ? "" : "s")"
-    case .alter(let topic, let partitions, let retention, let owner):
+    case .alter(let topic, let partitions, let retention):
       "change topic '\(topic)': "
-        + [
-          partitions.map { "\($0) partitions" }, retention.map { _ in "what it keeps" }, owner.map { _ in "its owner" },
-        ]
+        + [partitions.map { "\($0) partitions" }, retention.map { _ in "its retention" }]
         .compactMap { $0 }.joined(separator: ", ")
-    case .setCleanup(let topic, let cleanup): "change topic '\(topic)': cleanup policy \(cleanup.policy.rawValue)"
+    case .setCleanup(let topic, let cleanup):
+      "change topic '\(topic)': cleanup policy \(cleanup.policy.rawValue) and its settings"
+    case .setOwner(let topic, _): "change topic '\(topic)': its owner"
+    case .keep(let topic, _, let because): "keep topic '\(topic)', because \(because)"
     case .delete(let topic, _, let owner): "delete topic '\(topic)', whose ProgLogTopic \(owner.resource) is gone"
     }
   }

@@ -6,9 +6,13 @@ struct TopicPlan {
   enum Change: Sendable, Hashable {
     case create(TopicSpec, owner: TopicOwner)
     /// - Parameters:
-    ///   - partitions: nil: as they are; the same of the others.
-    case alter(String, partitions: Int?, retention: TopicRetention?, owner: TopicOwner?)
+    ///   - partitions: nil: as they are; the same of the retention.
+    case alter(String, partitions: Int?, retention: TopicRetention?)
     case setCleanup(String, TopicCleanup)
+    /// A step of its own, so that `whenDeleted` takes effect even if the servers refuse the rest.
+    case setOwner(String, TopicOwner)
+    /// The topic was to go with its resource, and is to stay.
+    case keep(String, TopicOwner, because: String)
     /// Its resource is gone and said that it goes with it.
     case delete(String, id: String, owner: TopicOwner)
   }
@@ -16,79 +20,107 @@ struct TopicPlan {
   /// What a log is found to have.
   enum Topics: Sendable, Hashable {
     case unknown(TeamRefusal)
-    case known([TopicDescription])
+    case known([TopicDescription], clusterID: String)
   }
 
   /// What one ProgLogTopic is told.
   enum Verdict: Sendable, Hashable {
     case refused(TeamRefusal)
     case changing(Change)
-    case served(TopicDescription)
+    /// The resource is paused, or the change would be made.
+    case held(Change)
+    case served(TopicDescription, configWithoutEffect: [String])
   }
 
+  /// All that a plan depends on.
+  struct Input {
+    var log: KubernetesObject
+    var grants: [ProgLogSpec.Grant]
+    /// ProgLogTopics. Those that name another log are known for listed namespaces only.
+    var resources: [KubernetesObject]
+    var topics: Topics
+    /// The deletions that have been announced.
+    var pending: [PendingDeletion] = []
+    /// In seconds since 1970.
+    var time: Int64
+    var grace = TopicPlan.graceOfAbsence
+    /// Namespaces whose resources are from the API server itself rather than a cache; false: it refused to list them.
+    var listed: [String: Bool] = [:]
+
+    /// - Parameter items: the ProgLogTopics that the API server has in the namespace; nil: the operator may not list them.
+    mutating func confirm(_ namespace: String, _ items: [KubernetesObject]?) {
+      listed[namespace] = items != nil
+      guard let items else { return }
+      resources = resources.filter { $0.namespace != namespace } + items.filter { $0.namespace == namespace }
+    }
+  }
+
+  /// Of the resources that name the log.
   private(set) var verdicts: [ObjectKey: Verdict] = [:]
-  /// Of topics whose resource is gone.
-  private(set) var deletions: [Change] = []
-  /// By the ids of topics whose resource is gone: since when, in seconds since 1970.
-  private(set) var absences: [String: Int64] = [:]
+  /// The resources whose status describes a topic that no longer exists.
+  private(set) var losses: Set<ObjectKey> = []
+  /// Changes of topics that were to go with their resources: `keep` and `delete`.
+  var settlements: [Change] = []
+  /// The deletions to announce, in the order of the topics' names.
+  var pending: [PendingDeletion] = []
+  /// Announced deletions whose resource is back.
+  var calledOff: [PendingDeletion] = []
+  /// Namespaces that must be listed, because a cache is not enough to decide a deletion. The plan may be carried out when there are none.
+  var unconfirmed: Set<String> = []
+  /// A new value of `status.topicOwnersCheckedFor`.
+  var checkedFor: String?
 
   /// How long a resource must have been gone until its topic goes too, if it is to. Until then it can be applied again, by whoever restores a
   /// backup or has deleted the resource definition by mistake. In seconds.
   static let graceOfAbsence: Int64 = 600
 
-  /// - Parameters:
-  ///   - resources: the ProgLogTopics that name the log, the oldest first.
-  ///   - absences: those of the plan before.
-  init(
-    _ resources: [KubernetesObject], _ topics: Topics, grants: Grants, absences: [String: Int64], time: Int64
-  ) {
-    guard case .known(let list) = topics else {
-      if case .unknown(let refusal) = topics {
-        for resource in resources { verdicts[resource.key] = .refused(refusal) }
+  init(_ input: Input) {
+    let grants = Grants(input.grants, of: Identity(input.log))
+    let requests = input.resources.filter { $0.log == input.log.key }.sorted(by: KubernetesObject.isOlder)
+      .map { Request($0, grants) }
+    switch input.topics {
+    case .unknown(let refusal):
+      for request in requests { verdicts[request.key] = .refused(refusal) }
+      let names = Dictionary(requests.map { ($0.key, try? $0.spec.get().topic) }) { one, _ in one }
+      calledOff = input.pending.filter { names[$0.resource] == $0.topic }
+      pending = input.pending.filter { names[$0.resource] != $0.topic }
+    case .known(let list, let clusterID):
+      let topics = Dictionary(list.map { ($0.name, $0) }) { one, _ in one }
+      let claims = Self.claims(requests, topics)
+      let present = Set(requests.map(\.key))
+      for request in requests {
+        let verdict: Verdict
+        do throws(TeamRefusal) {
+          verdict = try Self.verdict(on: request, topics, claims, present: present)
+        } catch { verdict = .refused(error) }
+        verdicts[request.key] = verdict
+        if Self.hasLostTopic(request, topics) { losses.insert(request.key) }
+        // A cache may still show a resource that was deleted before this log was restored.
+        if case .changing(.setOwner(_, let owner)) = verdict, owner.whenDeleted == .delete {
+          _ = isConfirmed([request.key.namespace], input)
+        }
       }
-      self.absences = absences
-      return
-    }
-    let topics = Dictionary(list.map { ($0.name, $0) }) { one, _ in one }
-    let requests = resources.map { Request($0, grants) }
-    let claims = Self.claims(requests, topics)
-    let present = Set(resources.map(\.key))
-    for request in requests {
-      do throws(TeamRefusal) {
-        verdicts[request.key] = try Self.verdict(on: request, topics, claims, present: present)
-      } catch { verdicts[request.key] = .refused(error) }
-    }
-    // Whose spec cannot be read keeps what it has.
-    let unreadable = Set(requests.filter(\.isUnreadable).map(\.key))
-    for topic in list {
-      guard let owner = topic.owner.flatMap(TopicOwner.init), owner.whenDeleted == .delete,
-        claims[topic.name] != owner.resource, !unreadable.contains(owner.resource),
-        (try? grants.check(topic.name, for: owner.resource.namespace)) != nil
-      else { continue }
-      let since = absences[topic.id] ?? time
-      self.absences[topic.id] = since
-      if time - since >= Self.graceOfAbsence { deletions.append(.delete(topic.name, id: topic.id, owner: owner)) }
+      planDeletions(list, clusterID: clusterID, requests, claims: claims, grants, input)
     }
   }
 
+  /// Topics are kept first, because that must not wait for anything else.
   var changes: [Change] {
-    verdicts.sorted { "\($0.key)" < "\($1.key)" }.compactMap { _, verdict in
+    let requested = verdicts.sorted { "\($0.key)" < "\($1.key)" }.compactMap { _, verdict in
       if case .changing(let change) = verdict { change } else { nil }
-    } + deletions
-  }
-
-  /// In how many seconds there is more to do, though nothing changes until then.
-  func nextDeletion(after time: Int64) -> Int64? {
-    absences.values.map { $0 + Self.graceOfAbsence - time }.filter { $0 > 0 }.min()
+    }
+    return settlements + requested
   }
 
   /// One ProgLogTopic, read once.
-  private struct Request {
-    let key: ObjectKey
+  struct Request {
+    let resource: KubernetesObject
     let spec: Result<TopicSpec, TeamRefusal>
 
+    var key: ObjectKey { resource.key }
+
     init(_ resource: KubernetesObject, _ grants: Grants) {
-      key = resource.key
+      self.resource = resource
       spec = Result { () throws(TeamRefusal) in
         let spec: TopicSpec
         do throws(InvalidSpec) { spec = try TopicSpec(of: resource) } catch {
@@ -102,8 +134,18 @@ struct TopicPlan {
         return spec
       }
     }
+  }
 
-    var isUnreadable: Bool { if case .failure(let refusal) = spec { refusal.reason == .invalidSpec } else { false } }
+  /// Whether the topic that the resource served in this log is gone. A missing topic is about to be created, and counts when it has its new
+  /// ID, unless the resource is paused.
+  private static func hasLostTopic(_ request: Request, _ topics: [String: TopicDescription]) -> Bool {
+    let (resource, status) = (request.resource, request.resource.status)
+    guard let name = try? request.spec.get().topic, let served = status["id"]?.string,
+      TeamStatus.describes(topic: name, resource)
+    else { return false }
+    guard let id = topics[name]?.id else { return resource.isPaused }
+    // A restore may bring the lost topic back.
+    return id != served && id != status[path: "lastLoss", "id"]?.string
   }
 
   /// Which resource each topic is wanted by: of several, the one that has it, else the oldest.
@@ -130,7 +172,9 @@ struct TopicPlan {
       throw TeamRefusal(
         .invalidSpec, "metadata.name is too long for a topic to remember: choose one with fewer characters")
     }
-    guard let topic = topics[spec.topic] else { return .changing(.create(spec, owner: owner)) }
+    let isPaused = request.resource.isPaused
+    func making(_ change: Change) -> Verdict { isPaused ? .held(change) : .changing(change) }
+    guard let topic = topics[spec.topic] else { return making(.create(spec, owner: owner)) }
     try checkOwner(of: topic, for: spec, owner, present: present)
     guard spec.partitions >= topic.partitions.count else {
       throw TeamRefusal(
@@ -138,18 +182,19 @@ struct TopicPlan {
         "topic '\(spec.topic)' has \(topic.partitions.count) partitions, and spec.partitions is \(spec.partitions): partitions "
           + "cannot be removed")
     }
+    // The topic of a paused resource is marked `Retain`, whatever the spec says.
+    let marked = topic.owner.flatMap(TopicOwner.init)
+    if isPaused ? marked?.resource != owner.resource : marked != owner { return making(.setOwner(spec.topic, owner)) }
     let partitions = spec.partitions == topic.partitions.count ? nil : spec.partitions
     let retention = spec.retention == topic.retention ? nil : spec.retention
-    let newOwner = topic.owner == owner.text ? nil : owner
-    var cleanup = topic.cleanup
-    cleanup.policy = spec.cleanupPolicy ?? cleanup.policy
-    let isRestDone = partitions == nil && retention == nil && newOwner == nil
+    let cleanup = spec.cleanup(from: topic.cleanup)
+    let isRestDone = partitions == nil && retention == nil
     // Of two steps, the one that keeps more records comes first.
     if cleanup != topic.cleanup, isRestDone || cleanup.policy == .compact {
-      return .changing(.setCleanup(spec.topic, cleanup))
+      return making(.setCleanup(spec.topic, cleanup))
     }
-    if isRestDone { return .served(topic) }
-    return .changing(.alter(spec.topic, partitions: partitions, retention: retention, owner: newOwner))
+    if isRestDone { return .served(topic, configWithoutEffect: spec.configWithoutEffect) }
+    return making(.alter(spec.topic, partitions: partitions, retention: retention))
   }
 
   /// As many bytes as the servers keep.

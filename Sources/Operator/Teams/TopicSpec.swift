@@ -9,6 +9,10 @@ struct TopicSpec: Sendable, Hashable {
   var retention = TopicRetention()
   /// Nil: as the topic has it.
   var cleanupPolicy: TopicCleanup.Policy?
+  /// The times of compaction that `spec.config` names; the others stay as the topic has them.
+  var compaction: [CompactionTime: Duration?] = [:]
+  /// The names in `spec.config` that the servers do not apply, in order.
+  var configWithoutEffect: [String] = []
   var whenDeleted = ProgLogSpec.Retention.retain
   /// Whether it may take over a topic that somebody else made.
   var adopts = false
@@ -24,21 +28,58 @@ struct TopicSpec: Sendable, Hashable {
       "retentionAge", longest: 16, allowed: "a number up to 1000000 followed by ms, s, m, h or d, such as 168h",
       where: Syntax.isLogdDuration)
     retention.age = age.flatMap(Syntax.logdDuration)
-    retention.bytes = try reader.integer("retentionBytes", in: 1...(1 << 50)).map { UInt64($0) }
+    retention.bytes = try Self.retentionBytes(reader)
     cleanupPolicy = try reader.choice("cleanupPolicy")
     whenDeleted = try reader.choice("whenDeleted") ?? whenDeleted
     adopts = try reader.bool("adopt") ?? adopts
+    try readConfig(reader)
+  }
+
+  /// What the spec makes of a topic's cleanup.
+  func cleanup(from present: TopicCleanup = TopicCleanup()) -> TopicCleanup {
+    var cleanup = present
+    cleanup.policy = cleanupPolicy ?? present.policy
+    for (setting, time) in compaction {
+      switch setting {
+      case .minimumLag: cleanup.minimumLag = time
+      case .maximumLag: cleanup.maximumLag = time
+      case .tombstone: cleanup.tombstoneAge = time
+      }
+    }
+    return cleanup
+  }
+
+  enum CompactionTime { case minimumLag, maximumLag, tombstone }
+
+  private static func retentionBytes(_ reader: SpecReader) throws(InvalidSpec) -> UInt64? {
+    guard let value = reader.member("retentionBytes") else { return nil }
+    guard let bytes = value.integer ?? value.string.flatMap(size), (1...(1 << 50)).contains(bytes) else {
+      throw reader.invalid(
+        "retentionBytes", "must be 1 to 1Pi bytes, such as 1048576 or 1Gi, but is \(SpecReader.shown(value))")
+    }
+    return UInt64(bytes)
+  }
+
+  /// The bytes of `1Gi`, as Kubernetes writes sizes, or of `1GiB`, as `logctl` does.
+  static func size(_ text: String) -> Int64? {
+    Quantity(text.hasSuffix("iB") ? String(text.dropLast()) : text)?.wholeNumber
   }
 }
 
 /// The resource that a topic belongs to, as the topic itself remembers it: no resource needs a finalizer, and what becomes of the topic is known
 /// when the resource is gone.
+///
+/// The text does not name the log, and cannot: earlier operators refuse a topic with any other text. `TopicPlan` checks the owners of a log
+/// that began with another one's topics instead.
 struct TopicOwner: Sendable, Hashable {
   var resource: ObjectKey
   var whenDeleted: ProgLogSpec.Retention
 
   private static let kind = "\(ResourceType.progLogTopic.kind) "
   private static let policy = ", whenDeleted: "
+
+  /// The same resource, without the wish to delete the topic.
+  var retaining: TopicOwner { TopicOwner(resource, whenDeleted: .retain) }
 
   var text: String { "\(Self.kind)\(resource)\(Self.policy)\(whenDeleted.rawValue)" }
 

@@ -6,9 +6,8 @@ import Testing
 
 /// What is done for the topics of log `team/log`, which grants `shop.` to namespace `shop`.
 @Suite struct TopicPlanTests {
-  private static let log = Identity(
-    KubernetesObject(["metadata": ["name": "log", "namespace": "team", "uid": "u"]]))
-  private static let grants = Grants([.init(namespace: "shop", prefix: "shop.")], of: log)
+  private static let log = KubernetesObject(["metadata": ["name": "log", "namespace": "team", "uid": "u"]])
+  private static let grants = [ProgLogSpec.Grant(namespace: "shop", prefix: "shop.")]
 
   private func resource(_ key: String, age: Int = 0, _ spec: JSONValue = [:]) -> KubernetesObject {
     let names = key.split(separator: "/").map(String.init)
@@ -16,7 +15,7 @@ import Testing
       "metadata": [
         "namespace": .string(names[0]), "name": .string(names[1]),
         "creationTimestamp": .string("2026-01-0\(9 - age)T00:00:00Z"),
-      ], "spec": spec,
+      ], "spec": JSONValue.object(["log": ["name": "log", "namespace": "team"]]).merging(spec),
     ])
   }
 
@@ -28,13 +27,17 @@ import Testing
       retention: retention, owner: owner)
   }
 
+  /// With every namespace listed that the plan asks for.
   private func plan(
-    _ resources: [KubernetesObject], _ topics: [TopicDescription] = [], absences: [String: Int64] = [:],
-    time: Int64 = 1000
+    _ resources: [KubernetesObject], _ topics: [TopicDescription] = [], pending: [PendingDeletion] = [],
+    time: Int64 = 1000, isRestored: Bool = false
   ) -> TopicPlan {
-    TopicPlan(
-      resources.sorted(by: KubernetesObject.isOlder), .known(topics), grants: Self.grants, absences: absences,
-      time: time)
+    let clusterID = isRestored ? "restored" : Planner.clusterID(of: Identity(Self.log))
+    var input = TopicPlan.Input(
+      log: Self.log, grants: Self.grants, resources: resources, topics: .known(topics, clusterID: clusterID),
+      pending: pending, time: time)
+    while let namespace = TopicPlan(input).unconfirmed.first { input.confirm(namespace, resources) }
+    return TopicPlan(input)
   }
 
   /// For people: a line for each resource.
@@ -43,7 +46,8 @@ import Testing
       switch verdict {
       case .refused(let refusal): "\(key): \(refusal.reason.rawValue)"
       case .changing(let change): "\(key): \(change)"
-      case .served(let topic): "\(key): serves \(topic.name)"
+      case .held(let change): "\(key): held back: \(change)"
+      case .served(let topic, _): "\(key): serves \(topic.name)"
       }
     }
   }
@@ -74,7 +78,7 @@ import Testing
       ([:], topic("shop.orders", owner: mine), "serves shop.orders"),
       (["retentionAge": "1m"], topic("shop.orders", retention: age, owner: mine), "serves shop.orders"),
       (["partitions": 3], topic("shop.orders", owner: mine), "change topic 'shop.orders': 3 partitions"),
-      ([:], topic("shop.orders", retention: age, owner: mine), "change topic 'shop.orders': what it keeps"),
+      ([:], topic("shop.orders", retention: age, owner: mine), "change topic 'shop.orders': its retention"),
       (["whenDeleted": "Delete"], topic("shop.orders", owner: mine), "change topic 'shop.orders': its owner"),
       (["partitions": 1], topic("shop.orders", partitions: 2, owner: mine), "FewerPartitions"),
       ([:], topic("shop.orders"), "TopicExists"),
@@ -125,33 +129,88 @@ import Testing
       ])
   }
 
-  @Test("a topic goes with its resource if that said so, and after ten minutes")
-  func deletion() {
-    func owned(_ policy: String) -> TopicDescription {
-      topic("shop.a", owner: "ProgLogTopic shop/orders, whenDeleted: \(policy)")
-    }
-    #expect(plan([], [owned("Retain")], time: 9999).absences == [:])
-    let first = plan([], [owned("Delete")], time: 1000)
-    #expect(first.changes == [] && first.absences == ["id-shop.a": 1000] && first.nextDeletion(after: 1000) == 600)
-    let second = plan([], [owned("Delete")], absences: first.absences, time: 1599)
-    #expect(second.changes == [] && second.nextDeletion(after: 1599) == 1)
-    let third = plan([], [owned("Delete")], absences: second.absences, time: 1600)
-    #expect(third.changes.map(\.description) == ["delete topic 'shop.a', whose ProgLogTopic shop/orders is gone"])
-    // It came back, or cannot be read, or its namespace has lost the right.
-    let back = resource("shop/orders", ["topic": "shop.a", "whenDeleted": "Delete"])
-    #expect(plan([back], [owned("Delete")], absences: second.absences, time: 1600).absences == [:])
-    let unreadable = resource("shop/orders", ["partitions": "many"])
-    #expect(plan([unreadable], [owned("Delete")], absences: second.absences, time: 1600).deletions == [])
-    let foreign = topic("pay.a", owner: "ProgLogTopic shop/orders, whenDeleted: Delete")
-    #expect(plan([], [foreign], absences: ["id-pay.a": 0], time: 1600).deletions == [])
+  private func marked(_ name: String = "shop.a", _ policy: String = "Delete") -> TopicDescription {
+    topic(name, owner: "ProgLogTopic shop/orders, whenDeleted: \(policy)")
   }
 
-  @Test("while nobody can say which topics there are, nothing is done and no time is lost")
+  @Test("a topic goes with its resource if that said so, and after ten minutes")
+  func deletion() {
+    #expect(plan([], [marked("shop.a", "Retain")], time: 9999).pending == [])
+    let first = plan([], [marked()], time: 1000)
+    #expect(first.changes == [] && first.pending.map(\.time) == [1600] && first.nextDeletion(after: 1000) == 600)
+    let second = plan([], [marked()], pending: first.pending, time: 1599)
+    #expect(second.changes == [] && second.nextDeletion(after: 1599) == 1)
+    let third = plan([], [marked()], pending: second.pending, time: 1600)
+    #expect(third.changes.map(\.description) == ["delete topic 'shop.a', whose ProgLogTopic shop/orders is gone"])
+  }
+
+  @Test("a deletion whose time has come yields to whatever the present resources say")
+  func presentSpecs() {
+    let due = plan([], [marked()], time: 0).pending
+    func orders(_ spec: JSONValue = [:]) -> KubernetesObject {
+      resource("shop/orders", JSONValue.object(["topic": "shop.a", "whenDeleted": "Delete"]).merging(spec))
+    }
+    var paused = orders()
+    paused.content["metadata"]?["annotations"] = [Names.pausedAnnotation: "true"]
+    let kept = "keep topic 'shop.a', because ProgLogTopic shop/"
+    let cases: [(KubernetesObject, [String])] = [
+      (orders(), []), (orders(["partitions": "many"]), []),
+      (orders(["whenDeleted": "Retain"]), ["change topic 'shop.a': its owner"]),
+      (orders(["whenDeleted": "Retain", "partitions": "many"]), ["\(kept)orders says whenDeleted: Retain"]),
+      (orders(["log": ["name": "old"]]), ["\(kept)orders names another log"]),
+      (paused, ["\(kept)orders has the annotation proglog.io/paused"]),
+      (resource("shop/new", ["topic": "shop.a"]), ["\(kept)new names it"]),
+      (resource("shop/new", ["topic": "shop.a", "adopt": true]), ["change topic 'shop.a': its owner"]),
+    ]
+    for (resource, expected) in cases {
+      let plan = plan([resource], [marked()], pending: due)
+      #expect(plan.changes.map(\.description) == expected && plan.pending == [], "\(resource.content)")
+    }
+    #expect(
+      plan([], [marked("pay.a")]).changes.map(\.description) == [
+        "keep topic 'pay.a', because spec.grants does not grant it to namespace shop"
+      ])
+  }
+
+  @Test("a restored log keeps the marks that its resources confirm, removes the others, and only then trusts marks")
+  func restored() {
+    let orders = resource("shop/orders", ["topic": "shop.a", "whenDeleted": "Delete"])
+    let first = plan([orders], [marked(), marked("shop.b")], isRestored: true)
+    let because = "it came from another log, and ProgLogTopic shop/orders has not claimed it in this one"
+    #expect(first.changes == [.keep("shop.b", TopicOwner(orders.key, whenDeleted: .retain), because: because)])
+    #expect(first.pending == [] && first.checkedFor == nil)
+    let second = plan([orders], [marked(), marked("shop.b", "Retain")], isRestored: true)
+    #expect(second.changes == [] && second.checkedFor == "u/restored")
+    #expect(plan([orders], [marked()]).checkedFor == nil)
+  }
+
+  @Test("a topic is kept if the operator may not list the namespace of its resource")
+  func forbidden() {
+    var input = TopicPlan.Input(
+      log: Self.log, grants: Self.grants, resources: [],
+      topics: .known([marked()], clusterID: Planner.clusterID(of: Identity(Self.log))), time: 0)
+    #expect(TopicPlan(input).unconfirmed == ["shop"] && TopicPlan(input).pending == [])
+    input.confirm("shop", nil)
+    #expect(TopicPlan(input).changes.first?.description.contains("may not list") == true)
+  }
+
+  @Test("only as many deletions are pending as the status can announce")
+  func manyDeletions() {
+    let topics = (0...TopicPlan.mostPending).map { marked("shop.\($0)") }
+    let first = plan([], topics, time: 0)
+    #expect(first.pending.count == TopicPlan.mostPending)
+    #expect(plan([], topics, pending: first.pending).changes.count == TopicPlan.mostPending)
+    #expect(plan([], topics.suffix(1)).pending.count == 1)
+  }
+
+  @Test("while nobody can say which topics there are, nothing is done, and a deletion can still be called off")
   func unknown() {
-    let refusal = TeamRefusal(.logNotReady, "no leader")
+    let pending = self.plan([], [marked(), marked("shop.b")], time: 0).pending
     let plan = TopicPlan(
-      [resource("shop/orders")], .unknown(refusal), grants: Self.grants, absences: ["a": 5], time: 9999)
-    #expect(plan.changes == [] && plan.absences == ["a": 5])
+      TopicPlan.Input(
+        log: Self.log, grants: Self.grants, resources: [resource("shop/orders", ["topic": "shop.a"])],
+        topics: .unknown(TeamRefusal(.logNotReady, "no leader")), pending: pending, time: 9999))
+    #expect(plan.changes == [] && plan.pending.map(\.topic) == ["shop.b"] && plan.calledOff.map(\.topic) == ["shop.a"])
     #expect(transcript(plan) == ["shop/orders: LogNotReady"])
   }
 

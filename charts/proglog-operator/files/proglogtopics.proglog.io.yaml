@@ -11,6 +11,7 @@ spec:
     plural: proglogtopics
     singular: proglogtopic
     shortNames: [plogtopic]
+    categories: [all, proglog-all]
   versions:
     - name: v1alpha1
       served: true
@@ -99,14 +100,19 @@ spec:
                   maximum: 10000
                   default: 1
                 retentionAge:
-                  description: How long records are kept, such as 7d. Never longer than the log itself keeps them. Absent means as long as the log.
+                  description: >-
+                    How long records are kept at least, such as 7d. It replaces the ProgLog's spec.log.retentionAge, and may be longer or shorter.
+                    Absent means that the log's applies.
                   type: string
                   maxLength: 16
                   pattern: '^[0-9]{1,7}(ms|s|m|h|d)$'
                 retentionBytes:
-                  description: How many bytes each partition keeps. Absent means as many as the log.
-                  type: integer
-                  format: int64
+                  description: >-
+                    How many bytes each partition keeps at least, such as 1048576 or 1Gi. Topics with neither retentionAge nor retentionBytes
+                    share the log's limit in bytes.
+                  x-kubernetes-int-or-string: true
+                  maxLength: 32
+                  pattern: '^[0-9]+(\.[0-9]+)?([KMGTP]iB?|[kMGTP])?$'
                   minimum: 1
                   maximum: 1125899906842624
                 cleanupPolicy:
@@ -114,10 +120,20 @@ spec:
                     With compact, each key keeps its newest record, and retention does not apply. Absent leaves a topic as it is, and means delete for a new one.
                   type: string
                   enum: [delete, compact, "compact,delete"]
+                config:
+                  description: >-
+                    Kafka's settings of a topic, such as retention.ms. Sizes may be quantities, such as 1Gi. Settings that the servers do not apply
+                    are listed in status.configWithoutEffect. An unknown name, a wrong value, or one that contradicts another field makes the spec
+                    invalid. The times of compaction stay as they are when they are removed from here.
+                  type: object
+                  nullable: true
+                  maxProperties: 64
+                  additionalProperties:
+                    x-kubernetes-preserve-unknown-fields: true
                 whenDeleted:
                   description: >-
                     What happens to the topic when this resource is deleted. Retain keeps it with its records, and a resource of the same name takes it over.
-                    Delete deletes it ten minutes later.
+                    Delete deletes it ten minutes later; status.pendingDeletions of the ProgLog says when, and how to call that off.
                   type: string
                   enum: [Retain, Delete]
                   default: Retain
@@ -138,6 +154,34 @@ spec:
                 topic:
                   description: The topic's name in the log.
                   type: string
+                log:
+                  description: The ProgLog in which the topic was last served, as NAMESPACE/NAME.
+                  type: string
+                configWithoutEffect:
+                  description: The settings in spec.config that are accepted, but that the servers do not apply.
+                  type: array
+                  x-kubernetes-list-type: atomic
+                  items:
+                    description: The name of one setting.
+                    type: string
+                lastLoss:
+                  description: The topic that this resource served before, if it was deleted by other means.
+                  type: object
+                  properties:
+                    time:
+                      description: When the operator noticed it. Ready reports the loss until the annotation proglog.io/loss-seen has this value.
+                      type: string
+                      format: date-time
+                    id:
+                      description: The ID of the topic that was lost.
+                      type: string
+                    records:
+                      description: How many records it had when they were last counted.
+                      type: integer
+                      format: int64
+                    message:
+                      description: A sentence for people.
+                      type: string
                 id:
                   description: The topic's ID. A topic that is created later under the same name has another one.
                   type: string

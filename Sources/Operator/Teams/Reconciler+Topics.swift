@@ -1,0 +1,155 @@
+import KubernetesClient
+import Logging
+@_spi(Topics) import ProgLogClient
+import Synchronization
+
+/// The deletions that were announced, by log: in memory, so that a new operator gives people their time again.
+final class PendingDeletions: Sendable {
+  private let logs = Mutex<[ObjectKey: (uid: String, deletions: [PendingDeletion])]>([:])
+
+  /// Another ProgLog of the same name has none of them.
+  subscript(log: KubernetesObject) -> [PendingDeletion] {
+    get { logs.withLock { $0[log.key].flatMap { $0.uid == log.uid ? $0.deletions : nil } } ?? [] }
+    set { logs.withLock { $0[log.key] = newValue.isEmpty ? nil : (log.uid, newValue) } }
+  }
+
+  func forget(_ log: ObjectKey) { logs.withLock { $0[log] = nil } }
+}
+
+/// Carries out a `TopicPlan`.
+extension Reconciler {
+  /// - Returns: when to look again, though nothing changes; nil: there is no need.
+  func serveTopics(_ situation: Situation, logger: Logger) async throws(KubernetesError) -> Duration? {
+    let observation = situation.observation
+    let (log, time) = (observation.resource, observation.time)
+    let (topics, leader) = await topics(situation)
+    var input = TopicPlan.Input(
+      log: log, grants: situation.spec.grants, resources: observation.ofTeams(.progLogTopic), topics: topics,
+      pending: pendingDeletions[log], time: time)
+    let plan: TopicPlan
+    do throws(KubernetesError) { plan = try await confirmedPlan(&input) } catch {
+      // The resource definition is missing, and took all resources with it.
+      if error.isNotFound { try await announce([], for: log, logger: logger) }
+      throw error
+    }
+    if plan.deletesTopics {
+      // Somebody may have called it off a moment ago. The cache will show that, and start another pass.
+      let present = try await observer.api.list(.progLog, namespace: log.namespace, labelSelector: nil)
+      guard TopicPlan.isCurrent(log, among: present.items) else { return Self.foreignObjectInterval }
+    }
+    try await announce(plan.pending, checkedFor: plan.checkedFor, for: log, logger: logger)
+    for deletion in plan.calledOff {
+      let message = "topic '\(deletion.topic)' will not be deleted, because a ProgLogTopic names it again"
+      await report(.normal, "TopicKept", message, of: deletion.resource, log, logger: logger)
+    }
+    var failures: [TopicPlan.Change: String] = [:]
+    if let leader { failures = await carryOut(plan.changes, at: leader, log, logger: logger) }
+    for resource in input.resources where !resource.isBeingDeleted {
+      guard let verdict = plan.verdicts[resource.key] else { continue }
+      var failure: String?
+      if case .changing(let change) = verdict { failure = failures[change] }
+      let status = TeamStatus.status(
+        of: resource, verdict, isLost: plan.losses.contains(resource.key), failure: failure, time: time, now: now())
+      try await write(status, of: resource, .progLogTopic, logger: logger)
+    }
+    if !failures.isEmpty { return Self.foreignObjectInterval }
+    if !plan.changes.isEmpty { return Self.nextStepInterval }
+    return plan.nextDeletion(after: time).map { .seconds($0) }
+  }
+
+  /// Writes the pending deletions into the log's status, and reports the new ones. Their time counts only once that has succeeded.
+  func announce(
+    _ deletions: [PendingDeletion], checkedFor: String? = nil, for log: KubernetesObject, logger: Logger
+  ) async throws(KubernetesError) {
+    // This pass may have written the rest of the status.
+    guard let latest = observer.view.object(.progLog, log.key), latest.uid == log.uid,
+      Installation(serving: latest) == Installation(serving: log)
+    else { return pendingDeletions.forget(log.key) }
+    let status = TopicPlan.status(of: latest, pending: deletions, checkedFor: checkedFor)
+    try await write(status, of: latest, [], logger: logger)
+    let known = Set(pendingDeletions[log])
+    pendingDeletions[log] = deletions
+    for deletion in deletions where !known.contains(deletion) {
+      await report(
+        .warning, "TopicDeletionPending", deletion.message(of: log.key), of: deletion.resource, log, logger: logger)
+    }
+  }
+
+  /// A topic goes with its records only when the API server itself says that the resource is gone: not when the type is, of which a list is an
+  /// error, nor when a cache lacks it. Each namespace is listed once at most.
+  private func confirmedPlan(_ input: inout TopicPlan.Input) async throws(KubernetesError) -> TopicPlan {
+    var plan = TopicPlan(input)
+    while !plan.unconfirmed.isEmpty {
+      for namespace in plan.unconfirmed.sorted() {
+        do throws(KubernetesError) {
+          let list = try await observer.api.list(.progLogTopic, namespace: namespace, labelSelector: nil)
+          input.confirm(namespace, list.items)
+        } catch {
+          guard error.isForbidden else { throw error }
+          input.confirm(namespace, nil)
+        }
+      }
+      plan = TopicPlan(input)
+    }
+    return plan
+  }
+
+  /// - Returns: why changes were not made.
+  private func carryOut(
+    _ changes: [TopicPlan.Change], at leader: MemberEndpoint, _ log: KubernetesObject, logger: Logger
+  ) async -> [TopicPlan.Change: String] {
+    var failures: [TopicPlan.Change: String] = [:]
+    for change in changes {
+      do throws(MemberError) { try await observer.members.carryOut(change, at: leader) } catch {
+        failures[change] = error.description
+        logger.warning("cannot \(change)", metadata: ["error": "\(error)"])
+        continue
+      }
+      switch change {
+      case .keep(let topic, let owner, let because):
+        let message = "topic '\(topic)' will not be deleted, because \(because)"
+        await report(.normal, "TopicKept", message, of: owner.resource, log, logger: logger)
+      case .delete(let topic, _, let owner):
+        let message = "deleted topic '\(topic)' and its records, as ProgLogTopic \(owner.resource) had asked"
+        await report(.normal, "TopicDeleted", message, of: owner.resource, log, logger: logger)
+      default: logger.notice("asked the log to \(change)")
+      }
+    }
+    return failures
+  }
+
+  /// Tells the log's people, and the team in its own namespace, where it can read events although the resource is gone.
+  private func report(
+    _ severity: EventRecorder.Severity, _ reason: String, _ message: String, of resource: ObjectKey,
+    _ log: KubernetesObject, logger: Logger
+  ) async {
+    logger.log(level: severity == .warning ? .warning : .notice, "\(message)", metadata: ["reason": "\(reason)"])
+    await events.record(severity, reason: reason, message, about: log)
+    guard resource.namespace != log.namespace else { return }
+    let type = ResourceType.progLogTopic
+    let absent = KubernetesObject([
+      "apiVersion": .string(type.apiVersion), "kind": .string(type.kind),
+      "metadata": ["name": .string(resource.name), "namespace": .string(resource.namespace)],
+    ])
+    await events.record(severity, reason: reason, message, about: observer.view.object(type, resource) ?? absent)
+  }
+
+  private func topics(_ situation: Situation) async -> (TopicPlan.Topics, MemberEndpoint?) {
+    func unknown(_ why: String) -> (TopicPlan.Topics, MemberEndpoint?) {
+      (.unknown(TeamRefusal(.logNotReady, why)), nil)
+    }
+    guard let pod = situation.cluster.leaderPod, let report = situation.cluster.leader,
+      let clusterID = report.clusterID
+    else {
+      return unknown("the log has no leader at the moment: see its status")
+    }
+    guard report.clusterVersion > 1 else {
+      let due = VersionRise(situation).map { rise in ", which it gets at \(OperatorClock { rise.due }.text())" } ?? ""
+      return unknown("topics need version 2 of the log's cluster\(due): see status.clusterVersion of the ProgLog")
+    }
+    do throws(MemberError) {
+      let leader = try observer.endpoint(ofPod: pod, situation)
+      return (.known(try await observer.members.topics(at: leader), clusterID: clusterID), leader)
+    } catch { return unknown("the log's leader does not answer: \(error)") }
+  }
+}

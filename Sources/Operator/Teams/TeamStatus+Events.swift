@@ -1,0 +1,22 @@
+import KubernetesClient
+
+extension TeamStatus {
+  /// Reasons for which a resource is not ready that need nobody's attention: the operator is at work, or was asked not to be.
+  private static let ordinaryReasons: Set<String> = {
+    let steps: [Step.Reason] = [
+      .missing, .specChanged, .certificateMissing, .certificateExpiring, .certificateNamesChanged,
+      .certificateAuthorityChanged, .authorityRoll, .addressChanged, .addressPending, .trustSpreading,
+    ]
+    return Set(steps.map(\.rawValue) + [changingReason, pausedReason])
+  }()
+
+  /// Of the event that tells of a new reason of `Ready`.
+  /// - Parameter previous: the condition before; nil: the resource is new.
+  static func severity(of ready: JSONValue, after previous: JSONValue?) -> EventRecorder.Severity {
+    let reason = ready["reason"]?.string ?? ""
+    if ready["status"]?.string == "True" || ordinaryReasons.contains(reason) { return .normal }
+    // A resource that is applied together with its log waits for it. One that was served has lost something.
+    let isWaiting = reason == TeamRefusal.Reason.logNotReady.rawValue && previous?["status"]?.string != "True"
+    return isWaiting ? .normal : .warning
+  }
+}

@@ -1,0 +1,215 @@
+import KubernetesClient
+@_spi(Topics) import ProgLogClient
+import Synchronization
+import Testing
+
+@testable import Operator
+
+/// What becomes of topic `shop.orders`, and what people are told, when its resource or its log changes.
+@Suite struct TopicLifeTests {
+  let cluster = InMemoryCluster()
+  let subject: OperatorUnderTest
+
+  private static let log: JSONValue = ["grants": [["namespace": "shop", "prefix": "shop."]], "versionDelay": "0s"]
+
+  init() async throws {
+    var capabilities = Capabilities()
+    capabilities.hasTeams = true
+    subject = OperatorUnderTest(cluster, capabilities: capabilities)
+    cluster.serverState.withLock { $0.supportedVersion = 2 }
+    cluster.apply(spec: Self.log)
+    apply()
+    #expect(try await subject.settle())
+  }
+
+  private func apply(_ spec: JSONValue = [:]) {
+    let base: JSONValue = [
+      "log": ["name": "log", "namespace": "default"], "topic": "shop.orders", "whenDeleted": "Delete",
+    ]
+    cluster.edit(.progLogTopic, "orders", in: "shop") { $0["spec"] = base.merging(spec) }
+  }
+
+  private func annotate(_ annotations: JSONValue) {
+    cluster.edit(.progLogTopic, "orders", in: "shop") { $0["metadata"]?["annotations"] = annotations }
+  }
+
+  private func deleteResource() { cluster.remove(.progLogTopic, "orders", in: "shop") }
+
+  /// Two passes after so many seconds: one to act, and one to report.
+  private func pass(after seconds: Int64 = 0) async throws {
+    cluster.time.withLock { $0 += seconds }
+    for _ in 0..<2 {
+      subject.sync()
+      try await subject.reconcile()
+    }
+  }
+
+  /// As after a restore under the same name: the same topics in another cluster.
+  private func restore() {
+    cluster.serverState.withLock { state in
+      for uid in state.disks.keys { state.disks[uid]?.clusterID = "restored" }
+    }
+  }
+
+  private var topic: TopicDescription? { subject.servers.group?.topics["shop.orders"] }
+  private var resource: KubernetesObject? { cluster[.progLogTopic, "orders", in: "shop"] }
+  private var reason: String? { resource?.condition("Ready")?["reason"]?.string }
+  private var message: String { resource?.condition("Ready")?["message"]?.string ?? "" }
+  private var pending: [JSONValue] { cluster[.progLog, "log"]?.status["pendingDeletions"]?.array ?? [] }
+
+  /// As `TYPE MESSAGE`.
+  private func events(_ reason: String, in namespace: String = "default") -> [String] {
+    cluster.all(.event).filter { $0.namespace == namespace && $0.content["reason"]?.string == reason }
+      .map { "\($0.content["type"]?.string ?? "") \($0.content["message"]?.string ?? "")" }
+  }
+
+  @Test("a deletion is announced with its time and how to call it off, happens then, and is reported")
+  func announced() async throws {
+    deleteResource()
+    try await pass()
+    let time = OperatorClock { [cluster] in cluster.time.withLock { $0 } + TopicPlan.graceOfAbsence }.text()
+    let text = try #require(pending.first?["message"]?.string)
+    #expect(pending.first?["time"]?.string == time && text.contains(time))
+    #expect(text.contains("kubectl annotate --overwrite proglog log -n default proglog.io/keep-topics=shop.orders"))
+    for namespace in ["default", "shop"] {
+      #expect(events("TopicDeletionPending", in: namespace) == ["Warning \(text)"])
+    }
+    cluster.forgetWrites()
+    try await pass(after: TopicPlan.graceOfAbsence - 1)
+    #expect(topic != nil && cluster.writes == [])
+    try await pass(after: 1)
+    #expect(topic == nil && pending == [] && events("TopicDeleted").count == 1)
+  }
+
+  @Test(
+    "a deletion is called off by the resource or by an annotation, even if no cache shows that yet",
+    arguments: [true, false])
+  func calledOff(byResource: Bool) async throws {
+    deleteResource()
+    try await pass()
+    if byResource { apply() } else { cluster.annotate(Names.keepTopicsAnnotation, "shop.other, shop.orders") }
+    cluster.time.withLock { $0 += TopicPlan.graceOfAbsence }
+    try await subject.reconcile()
+    try await pass()
+    #expect(topic != nil && pending == [] && events("TopicKept").count == 1)
+    cluster.annotate(Names.keepTopicsAnnotation, "")
+    #expect(try await subject.settle())
+    #expect(topic != nil && pending == [])
+  }
+
+  @Test("a log that was paused announces its deletions anew")
+  func pausedLog() async throws {
+    deleteResource()
+    try await pass()
+    cluster.annotate(Names.pausedAnnotation, "true")
+    try await pass(after: 9999)
+    #expect(topic != nil && pending == [])
+    cluster.annotate(Names.pausedAnnotation, "false")
+    try await pass()
+    #expect(topic != nil && pending.count == 1)
+  }
+
+  @Test("a restored topic stays, whether its resource is gone or names the old log", arguments: [true, false])
+  func restored(isGone: Bool) async throws {
+    if isGone { deleteResource() } else { apply(["log": ["name": "old"]]) }
+    restore()
+    #expect(try await subject.settle())
+    // Earlier operators read this text, and keep the topic too.
+    #expect(topic?.owner == "ProgLogTopic shop/orders, whenDeleted: Retain" && events("TopicKept").count == 1)
+    #expect(try await subject.reconcile() == .again(after: Reconciler.restInterval))
+    deleteResource()
+    try await pass()
+    try await pass(after: 9999)
+    #expect(topic != nil && events("TopicDeletionPending") == [])
+  }
+
+  @Test("a restored topic that a resource has claimed in the new log goes with it")
+  func claimed() async throws {
+    restore()
+    #expect(try await subject.settle())
+    #expect(reason == "Serving")
+    deleteResource()
+    try await pass()
+    try await pass(after: TopicPlan.graceOfAbsence)
+    #expect(topic == nil)
+  }
+
+  @Test("a topic that was deleted by hand is created again, and the loss is named until somebody acknowledges it")
+  func loss() async throws {
+    let id = try #require(topic?.id)
+    cluster.serverState.withLock { $0.group?.topics = [:] }
+    #expect(try await subject.settle())
+    #expect(topic != nil && reason == "Recreated" && message.contains("with ID \(id) was deleted"))
+    #expect(events("TopicLost", in: "shop").map { $0.hasPrefix("Warning topic 'shop.orders'") } == [true])
+    annotate([Names.lossSeenAnnotation: try #require(resource?.status[path: "lastLoss", "time"])])
+    try await pass()
+    #expect(reason == "Serving" && resource?.status[path: "lastLoss", "id"]?.string == id)
+    cluster.serverState.withLock { $0.group?.topics = [:] }
+    try await pass(after: 1)
+    #expect(reason == "Recreated" && events("TopicLost", in: "shop").count == 2)
+  }
+
+  @Test("another topic, or the same name in another log, is no loss")
+  func noLoss() async throws {
+    cluster.apply(spec: Self.log, name: "second")
+    apply(["topic": "shop.other"])
+    #expect(try await subject.settle())
+    apply(["topic": "shop.other", "log": ["name": "second"]])
+    #expect(try await subject.settle())
+    #expect(reason == "Serving" && resource?.status["log"] == "default/second" && events("TopicLost", in: "shop") == [])
+  }
+
+  @Test("the topic of a paused resource is neither changed, created nor deleted")
+  func paused() async throws {
+    annotate([Names.pausedAnnotation: "true"])
+    try await pass()
+    #expect(reason == "Paused" && resource?.isReady == true)
+    apply(["partitions": 3])
+    try await pass()
+    #expect(reason == "Paused" && message.contains("3 partitions") && topic?.partitions.count == 1)
+    let topics = subject.servers.group?.topics ?? [:]
+    cluster.serverState.withLock { $0.group?.topics = [:] }
+    try await pass()
+    #expect(topic == nil && message.contains("was deleted"))
+    cluster.serverState.withLock { $0.group?.topics = topics }
+    deleteResource()
+    try await pass()
+    try await pass(after: 9999)
+    #expect(topic != nil && pending == [])
+  }
+
+  @Test("a topic is changed, and goes with its resource again, once the pause has ended")
+  func resumed() async throws {
+    annotate([Names.pausedAnnotation: "true"])
+    apply(["partitions": 3])
+    try await pass()
+    annotate([:])
+    #expect(try await subject.settle())
+    #expect(topic?.partitions.count == 3 && topic?.owner == "ProgLogTopic shop/orders, whenDeleted: Delete")
+  }
+
+  @Test("Kafka's settings reach the topic, and those without effect are named")
+  func config() async throws {
+    apply(["config": ["retention.ms": 5000, "delete.retention.ms": 7000, "segment.ms": 1000]])
+    #expect(try await subject.settle())
+    #expect(topic?.retention.age == .seconds(5) && topic?.cleanup.tombstoneAge == .seconds(7))
+    #expect(reason == "Serving" && resource?.status["configWithoutEffect"] == ["segment.ms"])
+    #expect(message.hasSuffix("without effect in spec.config: segment.ms"))
+  }
+
+  @Test("a topic and a user that come with their log cause no warning, and a topic that is refused does")
+  func warnings() async throws {
+    func warnings() -> [String] {
+      cluster.all(.event).filter { $0.namespace == "shop" && $0.content["type"] == "Warning" }
+        .compactMap { $0.content["reason"]?.string }
+    }
+    #expect(events("Changing", in: "shop").count == 1 && warnings() == [])
+    cluster.apply(spec: Self.log.merging(["tls": ["mode": "Managed"]]), name: "second")
+    cluster.edit(.progLogUser, "till", in: "shop") {
+      $0["spec"] = ["log": ["name": "second", "namespace": "default"], "rules": [["topics": ["shop.*"]]]]
+    }
+    cluster.edit(.progLogTopic, "pay", in: "shop") { $0["spec"] = ["log": ["name": "log", "namespace": "default"]] }
+    #expect(try await subject.settle())
+    #expect(cluster[.progLogUser, "till", in: "shop"]?.isReady == true && warnings() == ["NotGranted"])
+  }
+}
