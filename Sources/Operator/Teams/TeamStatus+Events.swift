@@ -4,7 +4,7 @@ extension TeamStatus {
   /// Reasons for which a resource is not ready that need nobody's attention: the operator is at work, or was asked not to be.
   private static let ordinaryReasons: Set<String> = {
     let steps: [Step.Reason] = [
-      .missing, .specChanged, .certificateMissing, .certificateExpiring, .certificateNamesChanged,
+      .missing, .specChanged, .outdated, .certificateMissing, .certificateExpiring, .certificateNamesChanged,
       .certificateAuthorityChanged, .authorityRoll, .addressChanged, .addressPending, .trustSpreading,
     ]
     return Set(steps.map(\.rawValue) + [changingReason, pausedReason])
