@@ -22,10 +22,25 @@ struct Trace {
     return ["one", "two"].map { Installation(lease: ObjectKey(namespace: $0, name: "proglog-operator")) }
   }
 
+  /// In one seed of three the log has teams.
+  var hasTeams: Bool { seed % 3 == 1 }
+
+  /// In one seed of five somebody names a storage class that gives no volumes.
+  var hasBadClass: Bool { seed % 5 == 2 }
+
+  private func misnameClass(at second: Int, _ world: inout TraceWorld) {
+    guard hasBadClass, second == Int(seed % 53) else { return }
+    let name = TraceWorld.badClasses[Int(seed % 2)]
+    world.edit(.progLog, TraceWorld.name) { $0["spec"]?["storage"]?["storageClassName"] = .string(name) }
+    world.disturbances += 1
+    world.tell("the class is \(name)")
+  }
+
   func run() -> TraceWorld {
     var world = TraceWorld(seed: seed, isVerbose: isVerbose)
     world.installations = Set(installations.compactMap(\.self))
     if isWide { world.makeWide() }
+    if hasTeams { world.addTeams(seed: seed) }
     var history = TraceHistory()
     let faults = TraceFaults(&world)
     var subjects = installations.map { TraceOperator(world, mistake: mistake, installation: $0) }
@@ -34,6 +49,8 @@ struct Trace {
       tick(&world, &history)
       // It comes to life first, or does not.
       if second > 15 || second % 3 == 2, world.chance(faults.percent) { faults.strike(&world) }
+      misnameClass(at: second, &world)
+      world.runTeams()
       for index in subjects.indices { run(&subjects[index], &world, history, faults) }
     }
     if world.violations.isEmpty { converge(&world, &history, &subjects) }
@@ -76,6 +93,7 @@ struct Trace {
       subjects.removeAll { $0.installation == holder }
     }
     var left: [Step] = []
+    var teams = TraceOperator.TeamsState.unknown
     var quiet = 0
     for _ in 0..<Self.healed where world.violations.isEmpty {
       for _ in 0..<3 { tick(&world, &history) }
@@ -84,13 +102,18 @@ struct Trace {
         _ = subjects[index].pass(&world, nil)
       }
       guard let subject = subjects.first(where: \.isServing) else { continue }
-      left = subject.left
+      (left, teams) = (subject.left, subject.teams)
       let isStuck = left.contains(where: \.isRefused) && !left.contains { $0.isExecutable || $0.isWaiting }
-      quiet = left.isEmpty || isStuck || world.isBeyondHelp ? quiet + 1 : 0
+      quiet = (left.isEmpty || isStuck || world.isBeyondHelp) && teams != .busy ? quiet + 1 : 0
       if quiet == 3 { break }
     }
     guard world.violations.isEmpty else { return }
     for problem in world.unfinished(left) { world.violate(problem) }
+    switch teams {
+    case .unknown: break
+    case .busy: world.violate("the operator never stops changing or listing topics")
+    case .done(let users): for problem in world.unfinishedForTeams(users: users) { world.violate(problem) }
+    }
   }
 }
 

@@ -126,7 +126,9 @@ struct TraceFaults {
     for uid in world.disks.keys { world.disks[uid]?.rate = nil }
     for pod in world.pods { world.processes[pod.uid]?.failsProbe = false }
     let isBad = !["logd:1", "logd:2"].contains(world.spec.image)
+    let hasBadClass = !TraceWorld.givesVolumes(world.progLog.spec["storage"])
     world.edit(.progLog, "log") { content in
+      if hasBadClass { content["spec"]?["storage"]?["storageClassName"] = "fast" }
       if isBad { content["spec"]?["image"] = "logd:2" }
       content["metadata"]?["annotations"] = nil
     }

@@ -32,10 +32,21 @@ enum TraceMistake: String, CaseIterable, Sendable {
   case restartsDuringElection
   /// Whom a ProgLog names as the installation that serves it is no matter.
   case servesWhatIsAnothers
+  /// A topic that another log was to delete with its resource is deleted by the log that restored it.
+  case trustsRestoredOwners
+  /// A cache is believed that a topic's resource is gone.
+  case deletesTopicsByCache
+  /// A volume is given up for one of a class that nobody has tried.
+  case trustsStorageClass
 
   func mislead(_ observation: inout Observation) {
     switch self {
     case .restartsDuringElection: observation.time += 1000
+    case .trustsStorageClass:
+      let name = observation.resource.spec[path: "storage", "storageClassName"]
+      let annotations = observation.resource.metadata["annotations"] ?? [:]
+      observation.resource.content["metadata"]?["annotations"] = annotations.setting(
+        Names.volumesAvailableAnnotation, name)
     case .triesNoPod: observation.podRefusal = nil
     case .ignoresDeletedClaims:
       for claim in observation.all(.persistentVolumeClaim) {
@@ -119,7 +130,7 @@ enum TraceMistake: String, CaseIterable, Sendable {
         return asking(.promote(step.object.name, at: leader), step.object.name)
       }
     case .ignoresChangeInFlight, .bootstrapsBesideSilence, .restartsDuringElection, .ignoresDeletedClaims, .triesNoPod,
-      .leavesForeignKeys, .servesWhatIsAnothers:
+      .leavesForeignKeys, .servesWhatIsAnothers, .trustsRestoredOwners, .deletesTopicsByCache, .trustsStorageClass:
       return steps
     }
   }

@@ -5,6 +5,7 @@ import KubernetesClient
 /// The operator's own half of a trace: caches that lag, what it has done since, and passes as `Reconciler` makes them.
 struct TraceOperator {
   static let types: [ResourceType] = [.progLog, .statefulSet, .pod, .persistentVolumeClaim]
+  static let teamTypes: [ResourceType] = [.progLogTopic, .progLogUser]
 
   let planner = Planner(defaults: OperatorDefaults(image: "logd:1"))
   let view: ObjectCache
@@ -18,14 +19,17 @@ struct TraceOperator {
   private var shown: [ResourceType: (moment: Int64, version: Int64)] = [:]
   /// What the last pass left to do.
   var left: [Step] = []
+  private(set) var teams = TeamsState.unknown
+  let pendingDeletions = PendingDeletions()
 
   /// It lists everything as it is.
   init(_ world: TraceWorld, mistake: TraceMistake?, installation: Installation? = nil) {
-    let stores = Self.types.map { ($0, [ObjectStore(indexers: ObjectCache.indexers)]) }
+    let types = Self.types + (world.teams == nil ? [] : Self.teamTypes)
+    let stores = types.map { ($0, [ObjectStore(indexers: ObjectCache.indexers)]) }
     view = ObjectCache(stores: Dictionary(uniqueKeysWithValues: stores), expectations: Expectations())
     self.mistake = mistake
     self.installation = installation
-    for type in Self.types { show(TraceHistory.Moment(world), type, at: world.time) }
+    for type in types { show(TraceHistory.Moment(world), type, at: world.time) }
   }
 
   private mutating func show(_ then: TraceHistory.Moment, _ type: ResourceType, at moment: Int64) {
@@ -33,7 +37,7 @@ struct TraceOperator {
     defer { shown[type] = (moment, version) }
     guard shown[type]?.version != version else { return }
     let selected = (then.objects[type] ?? [:]).values.filter {
-      type == .progLog || $0.labels[Names.managedByLabel] == Names.fieldManager
+      type == .progLog || Self.teamTypes.contains(type) || $0.labels[Names.managedByLabel] == Names.fieldManager
     }
     for change in view.stores[type]?.first?.replace(with: selected) ?? [] { view.expectations.saw(change, of: type) }
   }
@@ -45,9 +49,19 @@ struct TraceOperator {
       if let faults, faults.has(.staleCaches), world.chance(70) {
         age = Int64.random(in: 0...faults.staleness, using: &world.random)
       }
-      let moment = max(shown[type]?.moment ?? 0, world.time - age)
-      show(history[moment] ?? TraceHistory.Moment(world), type, at: moment)
+      show(type, age: age, history, world)
     }
+    guard world.teams != nil else { return }
+    for type in Self.teamTypes {
+      var age: Int64 = 0
+      if let faults, faults.has(.staleCaches) { age = world.teams?.pick([0, 2, 60, 60, 60, 60, 60, 60]) ?? 0 }
+      show(type, age: age, history, world)
+    }
+  }
+
+  private mutating func show(_ type: ResourceType, age: Int64, _ history: TraceHistory, _ world: TraceWorld) {
+    let moment = max(shown[type]?.moment ?? 0, world.time - age)
+    show(history[moment] ?? TraceHistory.Moment(world), type, at: moment)
   }
 
   // MARK: A pass
@@ -82,6 +96,7 @@ struct TraceOperator {
     left = steps
     if let faults, faults.has(.restartedOperator), world.chance(2) { return false }
     writeStatus(resource, situation, &world, faults)
+    teams = serveTopics(situation, &world, faults)
     return true
   }
 
@@ -155,6 +170,17 @@ struct TraceOperator {
     observation.refusals = refusals.standing(for: resource.key, at: world.time)
     for type in Self.types where type != .progLog {
       for child in view.children(type, of: observation.identity) { observation[type, child.name] = child }
+    }
+    for user in world.teams == nil ? [] : view.children(.progLogUser, of: resource.key) {
+      observation.objects[observation.identity.reference(to: user, .progLogUser)] = user
+    }
+    if let name = resource.spec[path: "storage", "storageClassName"]?.string {
+      let reference = ObjectReference(type: .storageClass, name: name)
+      if name == TraceWorld.missingClass {
+        observation.absent.insert(reference)
+      } else {
+        observation.objects[reference] = KubernetesObject(["allowVolumeExpansion": true])
+      }
     }
     for pod in observation.pods where !pod.isBeingDeleted && pod.status["phase"]?.string == "Running" {
       observation.answers[pod.name] = world.answer(of: pod)

@@ -98,6 +98,7 @@ extension TraceWorld {
       for field in ["annotations", "ownerReferences"] { metadata[field] = desired.object.metadata[field] }
     }
     content["metadata"] = metadata
+    if desired.type == .persistentVolumeClaim, existing == nil { content["status"] = ["phase": "Pending"] }
     for field in ["apiVersion", "kind"] { content[field] = desired.object.content[field] }
     for (field, value) in desired.object.spec.object ?? [:] {
       content["spec"] = (content["spec"] ?? [:]).setting(field, value)
@@ -140,8 +141,25 @@ extension TraceWorld {
     if let raft, isMember(pod, of: raft), !isSpared, !isExcused(request) {
       violate("the claim of \(pod), a member, is deleted")
     }
+    if let objection = objection(toDeleting: claim, of: pod, request) {
+      violate("the claim of \(pod) is deleted, but \(objection)")
+    }
     markDeleted(object.type, object.name)
     return .deleted(object.type, key(object), uid: uid)
+  }
+
+  /// A volume with records goes only if the spec has no use for its server, or asks for another kind that can be had.
+  private func objection(toDeleting claim: KubernetesObject, of pod: String, _ request: TraceRequest) -> String? {
+    guard disks[claim.uid]?.clusterID != nil, !claim.isBeingDeleted, let asked = try? ProgLogSpec(of: request.resource),
+      let ordinal = Names.ordinal(pod, of: Self.name)
+    else { return nil }
+    let storage = asked.storage
+    guard ordinal < asked.replicas else { return storage.whenScaled == .delete ? nil : "whenScaled is Retain" }
+    let isSameClass = storage.storageClassName.map { $0 == claim.spec["storageClassName"]?.string } ?? true
+    if isSameClass, claim.spec[path: "resources", "requests", "storage"]?.string == storage.size {
+      return "it is as the spec asks"
+    }
+    return Self.badClasses.first { $0 == storage.storageClassName }.map { "class \($0) gives no volumes" }
   }
 
   private func key(_ object: ObjectReference) -> ObjectKey { ObjectKey(namespace: "default", name: object.name) }

@@ -1,3 +1,4 @@
+import Foundation
 import TestSupport
 import Testing
 
@@ -5,8 +6,12 @@ import Testing
 
 /// Random traces of the planner: see docs/testing.md. `make simulate WHAT=operator` runs as many as one likes.
 @Suite struct TraceTests {
-  private func run(_ count: UInt64, isWide: Bool = false) {
-    for seed in 0..<count {
+  private static func number(_ variable: String) -> UInt64? {
+    ProcessInfo.processInfo.environment[variable].flatMap { UInt64($0) }
+  }
+
+  private func run(_ count: UInt64, from first: UInt64 = 0, isWide: Bool = false) {
+    for seed in first..<first + count {
       let world = Trace(seed: seed, isWide: isWide).run()
       #expect(
         world.violations == [],
@@ -18,7 +23,7 @@ import Testing
   }
 
   @Test("whatever happens, the plan costs the log nothing, and comes to its end once all is well")
-  func traces() { run(40) }
+  func traces() { run(Self.number("PROGLOG_TRACE_SEEDS") ?? 40, from: Self.number("PROGLOG_TRACE_FIRST") ?? 0) }
 
   @Test("the same with names of two digits")
   func wide() { run(4, isWide: true) }
@@ -37,6 +42,21 @@ import Testing
   func planted(mistake: TraceMistake) {
     let isWide = Self.wideMistakes.contains(mistake)
     let found = (0..<60).first { !Trace(seed: $0, mistake: mistake, isWide: isWide).run().violations.isEmpty }
+    #expect(found != nil)
+  }
+
+  @Test(
+    "a topic or a volume that goes although nobody asked for it is found",
+    arguments: [
+      (TraceMistake.trustsRestoredOwners, "no resource has asked this log"), (.deletesTopicsByCache, "topic shop."),
+      (.trustsStorageClass, "gives no volumes"),
+    ])
+  func plantedLoss(mistake: TraceMistake, violation: String) {
+    let traces = (0..<600).lazy.map { Trace(seed: $0, mistake: mistake) }
+    let found = traces.first { trace in
+      (mistake == .trustsStorageClass ? trace.hasBadClass : trace.hasTeams)
+        && trace.run().violations.contains { $0.contains(violation) }
+    }
     #expect(found != nil)
   }
 }

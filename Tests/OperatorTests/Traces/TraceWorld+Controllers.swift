@@ -8,13 +8,25 @@ extension TraceWorld {
   mutating func runControllers() {
     if let set = statefulSet, chance(80) { runStatefulSet(set) }
     for pod in pods { runNode(pod) }
-    for (name, claim) in objects[.persistentVolumeClaim] ?? [:] where claim.isBeingDeleted {
+    for (name, claim) in objects[.persistentVolumeClaim] ?? [:] {
+      if claim.isPending, Self.givesVolumes(claim.spec) {
+        edit(.persistentVolumeClaim, name) { $0["status"] = ["phase": "Bound"] }
+      }
+      guard claim.isBeingDeleted else { continue }
+      // No pod has started on a claim without a volume, or on a trial.
+      if claim.isPending || disks[claim.uid] == nil {
+        remove(.persistentVolumeClaim, name)
+        continue
+      }
       // A claim in use is protected.
       guard self[.pod, String(name.dropFirst(Names.dataVolume.utf8.count + 1))] == nil else { continue }
       if raft.map({ isMember(disks[claim.uid], of: $0) }) ?? true { hasLostVolumes = true }
       remove(.persistentVolumeClaim, name)
     }
   }
+
+  /// - Parameter spec: of a claim.
+  static func givesVolumes(_ spec: JSONValue?) -> Bool { !badClasses.contains(spec?["storageClassName"]?.string ?? "") }
 
   private mutating func runStatefulSet(_ set: KubernetesObject) {
     let template = set.spec["template"] ?? [:]
@@ -43,7 +55,8 @@ extension TraceWorld {
     guard self[.pod, name] == nil else { return }
     let claim = Names.claim(set.name, ordinal)
     if self[.persistentVolumeClaim, claim] == nil, let first = set.spec["volumeClaimTemplates"]?.array?.first {
-      let stored = put(.persistentVolumeClaim, claim, first)
+      let pending = first.setting("status", ["phase": "Pending"])
+      let stored = put(.persistentVolumeClaim, claim, Self.givesVolumes(first["spec"]) ? first : pending)
       disks[stored.uid] = Disk(incarnation: "life of \(name) on \(stored.uid)")
     }
     guard self[.persistentVolumeClaim, claim]?.isBeingDeleted == false else { return }
@@ -52,15 +65,15 @@ extension TraceWorld {
     let image = template[path: "spec", "containers"]?.array?.first?["image"] ?? ""
     // By a quota, say, or Pod Security.
     if image.string?.hasSuffix("refused") == true { return }
+    let hasVolume = self[.persistentVolumeClaim, claim]?.isPending == false
+    var status: JSONValue = ["phase": "Pending"]
+    if !hasVolume { status["conditions"] = [["type": "PodScheduled", "status": "False", "reason": "Unschedulable"]] }
     let pod = put(
       .pod, name,
-      [
-        "metadata": ["labels": labels, "ownerReferences": owner], "spec": ["image": image],
-        "status": ["phase": "Pending"],
-      ])
+      ["metadata": ["labels": labels, "ownerReferences": owner], "spec": ["image": image], "status": status])
     // No node has the label that somebody has added.
     let isBad = image.string?.hasSuffix("bad") ?? false || template[path: "spec", "nodeSelector", "foreign"] != nil
-    processes[pod.uid] = Process(startsAt: isBad ? nil : time + Int64.random(in: 1...3, using: &random))
+    processes[pod.uid] = Process(startsAt: isBad || !hasVolume ? nil : time + Int64.random(in: 1...3, using: &random))
   }
 
   private mutating func runNode(_ pod: KubernetesObject) {
@@ -97,6 +110,11 @@ extension TraceWorld {
       ]
     }
   }
+}
+
+extension KubernetesObject {
+  /// Of a claim: it has no volume.
+  var isPending: Bool { status["phase"]?.string == "Pending" }
 }
 
 extension JSONValue {

@@ -61,6 +61,9 @@ struct TraceWorld {
 
   static let name = "log"
   static let identity = ObjectKey(namespace: "default", name: name)
+  /// Storage classes that give no volumes: one is misspelled, and the other's provisioner does not run.
+  static let missingClass = "standrad"
+  static let badClasses = [missingClass, "unprovisioned"]
 
   var random: SeededGenerator
   var time: Int64 = 0
@@ -87,6 +90,8 @@ struct TraceWorld {
   var lastToAct: Installation?
   /// Volumes were lost, so entries may be.
   var hasLostVolumes = false
+  /// Nil: the log has no grants, topics or users.
+  var teams: TraceTeams?
 
   var violations: [String] = []
   var transcript: [String] = []
@@ -126,6 +131,7 @@ struct TraceWorld {
   var pods: [KubernetesObject] { (objects[.pod] ?? [:]).values.sorted { $0.name < $1.name } }
   var spec: ProgLogSpec { (try? ProgLogSpec(of: progLog)) ?? ProgLogSpec() }
 
+  /// - Parameter name: `NAMESPACE/NAME` for the resources of teams.
   @discardableResult
   mutating func put(_ type: ResourceType, _ name: String, _ content: JSONValue) -> KubernetesObject {
     let old = self[type, name]
@@ -133,8 +139,9 @@ struct TraceWorld {
     revision += 1
     var object = KubernetesObject(content)
     var metadata = object.metadata
-    metadata["name"] = .string(name)
-    metadata["namespace"] = .string(Self.identity.namespace)
+    let slash = name.utf8.firstIndex(of: UInt8(ascii: "/"))
+    metadata["name"] = .string(slash.map { String(name[$0...].dropFirst()) } ?? name)
+    metadata["namespace"] = .string(slash.map { String(name[..<$0]) } ?? Self.identity.namespace)
     metadata["uid"] = .string(old?.uid ?? "uid-\(revision)")
     metadata["resourceVersion"] = .string("\(revision)")
     metadata["generation"] = .integer(old.map { $0.spec == object.spec ? $0.generation : $0.generation + 1 } ?? 1)

@@ -1,0 +1,186 @@
+import KubernetesClient
+import TestSupport
+
+@testable import Operator
+
+/// The topics of a trace's log. Teams draw from a generator of their own, so a seed has the same trouble with servers with or without them.
+struct TraceTeams {
+  struct Topic {
+    var id: String
+    var owner: String?
+  }
+
+  /// Instead of ten minutes, so that several deletions fit into a trace. In seconds.
+  static let grace: Int64 = 8
+  static let grant: JSONValue = ["namespace": "shop", "prefix": "shop."]
+  static let names = ["shop.a", "shop.b", "shop.c"]
+  /// Of a team that may have a grant, of one that never has, and of the log's own namespace.
+  static let keys = [("shop", "a"), ("shop", "b"), ("shop", "c"), ("other", "a"), ("default", "b")].map {
+    ObjectKey(namespace: $0, name: $1)
+  }
+
+  var random: SeededGenerator
+  /// By name.
+  var topics: [String: Topic] = [:]
+  /// What the archive has of earlier moments.
+  var backups: [[String: Topic]] = []
+  /// Of the cluster that the last restore began.
+  var restoredClusterID: String?
+  /// The IDs of topics that a resource which names this very log has asked to have deleted with it.
+  var claimed: Set<String> = []
+
+  mutating func chance(_ percent: Int) -> Bool { Int.random(in: 0..<100, using: &random) < percent }
+
+  mutating func pick<Value>(_ values: [Value]) -> Value { values[Int.random(in: values.indices, using: &random)] }
+
+  /// The ProgLog as its topics see it. A restore gives it another UID and leaves the model's servers running, to stand for the new log's.
+  static func log(_ resource: KubernetesObject) -> KubernetesObject {
+    var resource = resource
+    if let uid = resource.metadata["restoredUID"] { resource.content["metadata"]?["uid"] = uid }
+    return resource
+  }
+}
+
+// MARK: - What people do
+
+extension TraceWorld {
+  private enum Deed: CaseIterable {
+    case apply, applyToRetain, delete, deleteAnother, move, pause, rename, grant, keep, deleteByHand, restore, user
+  }
+
+  mutating func addTeams(seed: UInt64) {
+    var teams = TraceTeams(random: SeededGenerator(seed: ~seed))
+    for type in TraceOperator.teamTypes { objects[type] = [:] }
+    edit(.progLog, Self.name) { $0["spec"]?["grants"] = [TraceTeams.grant] }
+    for key in TraceTeams.keys where teams.chance(70) { applyTopic(key, whenDeleted: "Delete") }
+    self.teams = teams
+  }
+
+  /// One second of the troubled time.
+  mutating func runTeams() {
+    guard var teams else { return }
+    if time % 5 == 0, !teams.topics.isEmpty { teams.backups.append(teams.topics) }
+    if teams.chance(30) { perform(teams.pick(Deed.allCases), &teams) }
+    self.teams = teams
+    noteClaims()
+  }
+
+  private mutating func perform(_ deed: Deed, _ teams: inout TraceTeams) {
+    let (key, name) = (teams.pick(TraceTeams.keys), teams.pick(TraceTeams.names))
+    tell("teams: \(deed) \(key) \(name)")
+    switch deed {
+    case .apply: applyTopic(key, whenDeleted: "Delete")
+    case .applyToRetain: applyTopic(key, whenDeleted: "Retain")
+    case .delete, .deleteAnother: remove(.progLogTopic, "\(key)")
+    case .move: edit(.progLogTopic, "\(key)") { $0["spec"]?["log"]?["name"] = "another" }
+    case .pause: edit(.progLogTopic, "\(key)") { $0["metadata"]?["annotations"] = [Names.pausedAnnotation: "true"] }
+    case .rename: edit(.progLogTopic, "\(key)") { $0["spec"]?["topic"] = .string(name) }
+    case .grant:
+      let grants: JSONValue = teams.chance(70) ? [TraceTeams.grant] : []
+      edit(.progLog, Self.name) { $0["spec"]?["grants"] = grants }
+    case .keep:
+      let annotations = (progLog.metadata["annotations"] ?? [:]).setting(Names.keepTopicsAnnotation, .string(name))
+      edit(.progLog, Self.name) { $0["metadata"]?["annotations"] = annotations }
+    case .deleteByHand: teams.topics[name] = nil
+    case .restore:
+      guard !teams.backups.isEmpty else { return }
+      (teams.topics, teams.claimed) = (teams.pick(teams.backups), [])
+      teams.restoredClusterID = "restored at \(time)"
+      // The status stays, as with a backup of Kubernetes that includes it.
+      let uid = JSONValue.string("uid of the restore at \(time)")
+      edit(.progLog, Self.name) { $0["metadata"]?["restoredUID"] = uid }
+    case .user:
+      guard self[.progLogUser, "\(key)"] == nil else { return remove(.progLogUser, "\(key)") }
+      put(.progLogUser, "\(key)", ["spec": ["log": Self.reference, "rules": [["topics": [.string(name)]]]]])
+    }
+  }
+
+  private static let reference: JSONValue = ["name": .string(name), "namespace": .string(identity.namespace)]
+
+  private mutating func applyTopic(_ key: ObjectKey, whenDeleted: JSONValue) {
+    let spec: JSONValue = [
+      "log": Self.reference, "topic": .string("shop.\(key.name)"), "whenDeleted": whenDeleted, "adopt": true,
+    ]
+    put(.progLogTopic, "\(key)", ["spec": spec])
+  }
+}
+
+// MARK: - What the operator does
+
+/// The checks read the true objects, and share no code with the plan.
+extension TraceWorld {
+  var topicResources: [KubernetesObject] { Array((objects[.progLogTopic] ?? [:]).values) }
+
+  private func isGranted(_ namespace: String) -> Bool {
+    namespace == Self.identity.namespace || namespace == "shop" && progLog.spec["grants"] == [TraceTeams.grant]
+  }
+
+  private func names(_ topic: String, _ resource: KubernetesObject) -> Bool {
+    resource.log == Self.identity && resource.spec["topic"]?.string == topic
+  }
+
+  private func asksForDeletion(_ resource: KubernetesObject) -> Bool {
+    resource.log == Self.identity && resource.spec["whenDeleted"] == "Delete" && !resource.isPaused
+  }
+
+  private mutating func noteClaims() {
+    for resource in topicResources where asksForDeletion(resource) {
+      guard let id = teams?.topics[resource.spec["topic"]?.string ?? ""]?.id else { continue }
+      teams?.claimed.insert(id)
+    }
+  }
+
+  mutating func carryOut(_ change: TopicPlan.Change) {
+    tell("\(change)")
+    switch change {
+    case .create(let spec, let owner):
+      guard teams?.topics[spec.topic] == nil else { return }
+      let id = "\(spec.topic) of \(time)"
+      teams?.topics[spec.topic] = TraceTeams.Topic(id: id, owner: owner.text)
+      // It is this log's own, even if the resource has gone since the cache showed it.
+      if owner.whenDeleted == .delete { teams?.claimed.insert(id) }
+    case .setOwner(let name, let owner), .keep(let name, let owner, _): teams?.topics[name]?.owner = owner.text
+    case .alter, .setCleanup: violate("no spec asks to \(change)")
+    case .delete(let name, let id, let owner):
+      guard teams?.topics[name]?.id == id else { return }
+      if let objection = objection(toDeleting: name, id: id, of: owner.resource) {
+        violate("topic \(name) is deleted, but \(objection)")
+      }
+      teams?.topics[name] = nil
+    }
+    noteClaims()
+  }
+
+  private func objection(toDeleting topic: String, id: String, of owner: ObjectKey) -> String? {
+    if teams?.claimed.contains(id) != true { return "no resource has asked this log for it" }
+    if let other = topicResources.first(where: { names(topic, $0) && isGranted($0.namespace) }) {
+      return "\(other.key) names it"
+    }
+    if let resource = self[.progLogTopic, "\(owner)"], !asksForDeletion(resource) { return "\(owner) keeps it" }
+    if !isGranted(owner.namespace) { return "\(owner) has no grant" }
+    if progLog.isPaused || progLog.annotations[Names.keepTopicsAnnotation] == topic { return "the ProgLog keeps it" }
+    let entry = progLog.status["pendingDeletions"]?.array?.first { $0["topic"]?.string == topic }
+    let announced = entry?["time"]?.string.flatMap(OperatorClock.seconds(of:))
+    return announced.map { $0 <= time } == true ? nil : "the status did not announce it for now"
+  }
+
+  /// What should have come about for teams once the operator has nothing more to do.
+  /// - Parameter users: those that it lets in.
+  func unfinishedForTeams(users: Set<ObjectKey>) -> [String] {
+    var problems: [String] = []
+    for (name, topic) in teams?.topics ?? [:] {
+      guard let owner = topic.owner.flatMap(TopicOwner.init), owner.whenDeleted == .delete else { continue }
+      let resource = self[.progLogTopic, "\(owner.resource)"]
+      if resource.map({ names(name, $0) && asksForDeletion($0) }) != true {
+        problems.append("topic \(name) is neither deleted nor kept")
+      }
+    }
+    for name in TraceTeams.names where teams?.topics[name] == nil {
+      let wanting = topicResources.filter { names(name, $0) && isGranted($0.namespace) }
+      if !wanting.isEmpty, !wanting.contains(where: \.isPaused) { problems.append("topic \(name) is missing") }
+    }
+    let granted = Set((objects[.progLogUser] ?? [:]).values.filter { isGranted($0.namespace) }.map(\.key))
+    if users != granted { problems.append("users \(users) are let in, and \(granted) have a grant") }
+    return problems
+  }
+}
