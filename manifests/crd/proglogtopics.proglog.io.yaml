@@ -111,8 +111,8 @@ spec:
                     How many bytes each partition keeps at least, such as 1048576 or 1Gi. Topics with neither retentionAge nor retentionBytes
                     share the log's limit in bytes.
                   x-kubernetes-int-or-string: true
-                  maxLength: 32
-                  pattern: '^[0-9]+(\.[0-9]+)?([KMGTP]iB?|[kMGTP])?$'
+                  maxLength: 24
+                  pattern: '^[0-9]{1,16}(\.[0-9]{1,3})? ?([kKMGTP]i?)?B?$'
                   minimum: 1
                   maximum: 1125899906842624
                 cleanupPolicy:

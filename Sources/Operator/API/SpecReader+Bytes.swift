@@ -15,7 +15,7 @@ extension SpecReader {
 
   /// A fraction of a byte is dropped. The CRD has the same pattern. `m` is refused: it is a thousandth to Kubernetes, and
   /// a megabyte to most people.
-  private static func byteCount(of text: String) -> Int64? {
+  static func byteCount(of text: String) -> Int64? {
     guard let match = text.wholeMatch(of: /([0-9]{1,16})(?:\.([0-9]{1,3}))? ?(?:([kKMGTP])(i)?)?B?/) else { return nil }
     let (_, whole, fraction, prefix, binary) = match.output
     let digits = fraction ?? ""

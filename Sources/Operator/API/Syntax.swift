@@ -159,9 +159,6 @@ struct Quantity: Sendable, Hashable, Comparable {
 
   private init(thousandths: Int64) { self.thousandths = thousandths }
 
-  /// Nil when it has a fraction.
-  var wholeNumber: Int64? { isWhole ? thousandths / 1000 : nil }
-
   static func < (left: Quantity, right: Quantity) -> Bool { left.thousandths < right.thousandths }
 
   /// In thousandths, by suffix.

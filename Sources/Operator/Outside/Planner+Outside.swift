@@ -46,14 +46,6 @@ extension Planner {
   }
 }
 
-extension Step.Reason {
-  /// These concern only some clients, so the log stays ready.
-  static let harmlessOutside: Set<Step.Reason> = [
-    .addressInvalid, .routeUnsupported, .routeNotAccepted, .externalCertificateInvalid, .externalCertificatePending,
-    .zoneUnavailable,
-  ]
-}
-
 extension Reconciler {
   /// Routes, the certificate's Secret and its arrival in the pods are not watched.
   func untilOutsideIsPolled(_ steps: [Step]) -> Duration? {

@@ -60,7 +60,7 @@ extension Planner {
 
 extension Step {
   fileprivate var leavesServersAlone: Bool {
-    isRefused || isWaitingForTurn || object.namespace != nil
+    isRefused || isWaitingForTurn || !isOfLog
       || [.trustSpreading, .routePending, .externalCertificatePending].contains(reason)
   }
 }

@@ -113,7 +113,6 @@ extension Planner {
     }
     // What hinders nobody who reads or writes; everything else that is refused or waited for does.
     let obstacles = steps.filter { ($0.isRefused || $0.isWaiting) && !Step.Reason.harmless.contains($0.reason) }
-      .filter { !Step.Reason.harmlessOutside.contains($0.reason) }
     // What was refused is why others are waited for.
     let refused = steps.first { $0.refusal != nil && $0.isCreation }
     if let step = obstacles.first(where: \.isRefused) ?? (refused == nil ? obstacles.first : nil) {
@@ -173,7 +172,8 @@ extension Step.Reason {
   static let harmless: Set<Step.Reason> = [
     .storageImmutable, .serviceImmutable, .templatePending, .tlsModeImmutable, .unknownMember, .trustSpreading,
     .userRemoved, .claimDeleted, .holdInvalid, .usersSecretMissing, .usersSecretInvalid,
-    .volumeTrial, .storageUnavailable, .archiveFailing,
+    .volumeTrial, .storageUnavailable, .archiveFailing, .addressInvalid, .routeUnsupported, .routeNotAccepted,
+    .externalCertificateInvalid, .externalCertificatePending, .zoneUnavailable,
   ]
 }
 

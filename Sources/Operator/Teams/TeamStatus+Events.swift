@@ -6,6 +6,7 @@ extension TeamStatus {
     let steps: [Step.Reason] = [
       .missing, .specChanged, .outdated, .certificateMissing, .certificateExpiring, .certificateNamesChanged,
       .certificateAuthorityChanged, .authorityRoll, .addressChanged, .addressPending, .trustSpreading,
+      .passwordsChanged, .passwordPending, .adopted,
     ]
     return Set(steps.map(\.rawValue) + [changingReason, pausedReason])
   }()

@@ -57,7 +57,8 @@ extension TopicSpec {
   private static func text(of value: JSONValue, for name: String) -> String? {
     if let number = value.integer { return "\(number)" }
     switch value {
-    case .string(let text): return (name.hasSuffix(".bytes") ? size(text) : nil).map { "\($0)" } ?? text
+    case .string(let text):
+      return (name.hasSuffix(".bytes") ? SpecReader.byteCount(of: text) : nil).map { "\($0)" } ?? text
     case .number(let number): return "\(number)"
     case .bool(let flag): return "\(flag)"
     default: return nil

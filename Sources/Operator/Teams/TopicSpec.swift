@@ -28,7 +28,7 @@ struct TopicSpec: Sendable, Hashable {
       "retentionAge", longest: 16, allowed: "a number up to 1000000 followed by ms, s, m, h or d, such as 168h",
       where: Syntax.isLogdDuration)
     retention.age = age.flatMap(Syntax.logdDuration)
-    retention.bytes = try Self.retentionBytes(reader)
+    retention.bytes = try reader.byteCount("retentionBytes", in: 1...(1 << 50)).map { UInt64($0) }
     cleanupPolicy = try reader.choice("cleanupPolicy")
     whenDeleted = try reader.choice("whenDeleted") ?? whenDeleted
     adopts = try reader.bool("adopt") ?? adopts
@@ -50,20 +50,6 @@ struct TopicSpec: Sendable, Hashable {
   }
 
   enum CompactionTime { case minimumLag, maximumLag, tombstone }
-
-  private static func retentionBytes(_ reader: SpecReader) throws(InvalidSpec) -> UInt64? {
-    guard let value = reader.member("retentionBytes") else { return nil }
-    guard let bytes = value.integer ?? value.string.flatMap(size), (1...(1 << 50)).contains(bytes) else {
-      throw reader.invalid(
-        "retentionBytes", "must be 1 to 1Pi bytes, such as 1048576 or 1Gi, but is \(SpecReader.shown(value))")
-    }
-    return UInt64(bytes)
-  }
-
-  /// The bytes of `1Gi`, as Kubernetes writes sizes, or of `1GiB`, as `logctl` does.
-  static func size(_ text: String) -> Int64? {
-    Quantity(text.hasSuffix("iB") ? String(text.dropLast()) : text)?.wholeNumber
-  }
 }
 
 /// The resource that a topic belongs to, as the topic itself remembers it: no resource needs a finalizer, and what becomes of the topic is known
