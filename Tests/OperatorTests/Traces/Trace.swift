@@ -25,12 +25,12 @@ struct Trace {
   /// In one seed of three the log has teams.
   var hasTeams: Bool { seed % 3 == 1 }
 
-  /// In one seed of five somebody names a storage class that gives no volumes.
-  var hasBadClass: Bool { seed % 5 == 2 }
+  /// In one seed of ten somebody names a storage class that gives no volumes. These are the longest: all volumes are replaced in the end.
+  var hasBadClass: Bool { seed % 10 == 2 }
 
   private func misnameClass(at second: Int, _ world: inout TraceWorld) {
     guard hasBadClass, second == Int(seed % 53) else { return }
-    let name = TraceWorld.badClasses[Int(seed % 2)]
+    let name = TraceWorld.badClasses[Int(seed / 10 % 2)]
     world.edit(.progLog, TraceWorld.name) { $0["spec"]?["storage"]?["storageClassName"] = .string(name) }
     world.disturbances += 1
     world.tell("the class is \(name)")

@@ -41,7 +41,7 @@ import Testing
   @Test("each planted mistake is found", arguments: TestLength.sample(wideMistakes + narrowMistakes, oneOf: 3))
   func planted(mistake: TraceMistake) {
     let isWide = Self.wideMistakes.contains(mistake)
-    let found = (0..<60).first { !Trace(seed: $0, mistake: mistake, isWide: isWide).run().violations.isEmpty }
+    let found = (0..<300).first { !Trace(seed: $0, mistake: mistake, isWide: isWide).run().violations.isEmpty }
     #expect(found != nil)
   }
 
