@@ -11,7 +11,7 @@ spec:
     plural: proglogtopics
     singular: proglogtopic
     shortNames: [plogtopic]
-    categories: [all, proglog-all]
+    categories: [proglog-all]
   versions:
     - name: v1alpha1
       served: true

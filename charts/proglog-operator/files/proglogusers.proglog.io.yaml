@@ -11,7 +11,7 @@ spec:
     plural: proglogusers
     singular: progloguser
     shortNames: [ploguser]
-    categories: [all, proglog-all]
+    categories: [proglog-all]
   versions:
     - name: v1alpha1
       served: true
