@@ -138,7 +138,8 @@ extension TraceWorld {
     guard claim.uid == uid else { return .refused }
     let pod = String(object.name.dropFirst(Names.dataVolume.utf8.count + 1))
     let isSpared = claim.isToBeReplaced && caughtUp(without: pod) >= raft?.quorum ?? 0
-    if let raft, isMember(pod, of: raft), !isSpared, !isExcused(request) {
+    // A claim without a volume holds nothing of a member whose earlier volume was lost.
+    if let raft, isMember(pod, of: raft), !claim.isPending, !isSpared, !isExcused(request) {
       violate("the claim of \(pod), a member, is deleted")
     }
     if let objection = objection(toDeleting: claim, of: pod, request) {
