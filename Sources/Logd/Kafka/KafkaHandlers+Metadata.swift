@@ -42,9 +42,15 @@ extension KafkaHandlers {
     confirmEnd { doubt in
       let wanted = doubt == nil && request.createsTopics ? request.topics?.compactMap(\.name) : nil
       self.createMissing(wanted ?? [], call) {
-        self.whenLed(call) { self.answer(request, call, isSure: doubt == nil) }
+        self.whenLed(call) { self.afterMetadataDelay(call) { self.answer(request, call, isSure: doubt == nil) } }
       }
     }
+  }
+
+  private func afterMetadataDelay(_ call: KafkaCall, _ next: @escaping () -> Void) {
+    guard !call.session.takesLiveBrokers, leaderWatch.value.delaysMetadata() else { return next() }
+    // Another election may begin meanwhile.
+    call.eventLoop.assumeIsolated().scheduleTask(in: MetadataDelay.delay) { self.whenLed(call, next) }
   }
 
   private func createMissing(_ names: [String], _ call: KafkaCall, _ next: @escaping () -> Void) {

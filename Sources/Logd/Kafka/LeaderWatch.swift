@@ -39,6 +39,7 @@ final class LeaderWatch {
   private var awaitsLeader = false
   /// At the last ``check(hasClients:)``.
   private var wasLost = false
+  private var metadataDelay = MetadataDelay()
 
   init(_ replica: Replica, electionTimeout: TimeAmount) {
     self.replica = replica
@@ -55,6 +56,13 @@ final class LeaderWatch {
       leaderless: replica.state.cluster.leaderlessSince.map { NIODeadline.now() - $0 },
       unconfirmed: replica.state.readers.unconfirmedSince.map { NIODeadline.now() - $0 } ?? .zero,
       knowsMembers: replica.state.cluster.members != nil, electionTimeout: electionTimeout)
+  }
+
+  /// See ``MetadataDelay``.
+  func delaysMetadata() -> Bool {
+    let now = NIODeadline.now()
+    metadataDelay.observe(term: term, at: now)
+    return metadataDelay.applies(at: now)
   }
 
   /// Runs `next` when the election is over, one way or the other, unless the client has left.
@@ -79,6 +87,7 @@ final class LeaderWatch {
   ///
   /// - Returns: true once each time that the leader is lost.
   func check(hasClients: Bool) -> Bool {
+    metadataDelay.observe(term: term, at: .now())
     if hasClients || replica.state.readers.unconfirmedSince != nil {
       // A read now, or as soon as there is a leader to ask.
       awaitLeader()
