@@ -14,10 +14,12 @@ TOPIC, GROUP = sys.argv[1:3]
 SETTINGS = dict(setting.split("=", 1) for setting in sys.argv[3:])
 KEYS = 8
 # Seconds.
-PACE, TIMEOUT = 0.1, 120
+PACE, TIMEOUT = 0.1, 40
 
 stop = threading.Event()
 signal.signal(signal.SIGTERM, lambda *_: stop.set())
+# The thread that starts this program blocks signals, and that is inherited.
+signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGTERM})
 producer = Producer(SETTINGS | {"enable.idempotence": True})
 consumer = Consumer(SETTINGS | {"group.id": GROUP, "auto.offset.reset": "earliest"})
 consumer.subscribe([TOPIC])
