@@ -153,6 +153,11 @@ extension InMemoryCluster {
       if let members { content["status"]?["members"] = .array(members) }
       content["status"]?["clusterID"] = nil
       content["status"]?["certificates"] = nil
+      // A removed user's certificates are refused from when the operator learns of it, which a crash delays.
+      if let validity = content[path: "data", CertificateValidity.file]?.string {
+        content["data"]?[CertificateValidity.file] = .string(validity.replacing(/\S+ # removed/, with: "# removed"))
+        content["metadata"]?["annotations"]?[Names.appliedAnnotation] = nil
+      }
       if subject.type == .secret {
         for annotation in [Names.writtenAnnotation, Names.appliedAnnotation] {
           content["metadata"]?["annotations"]?[annotation] = nil
