@@ -94,14 +94,14 @@ extension FuzzTarget {
     "coordinator-state", maximumBytes: 256,
     seeds: {
       let (producer, places) = (
-        ProducerEpoch(id: 1, epoch: 2), [PartitionNumber(1): GroupTable.Place(offset: 3, metadata: "m")]
+        ProducerEpoch(id: 1, epoch: 2), [PartitionNumber(1): CommittedOffset(offset: 3, metadata: "m")]
       )
       let ofGroups = GroupChanges([
-        ("g", .places(places)), ("g", .generation(ByteBuffer(string: "x"))), ("h", .forget([.log])),
+        ("g", .offsets(places)), ("g", .generation(ByteBuffer(string: "x"))), ("h", .forget([.log])),
       ])
       let changes: [TransactionChange] = [
         .start(name: "a", producer, previous: nil, timeoutMilliseconds: 1),
-        .add(name: "a", partitions: [PartitionNumber(1)], places: ["g": places]),
+        .add(name: "a", partitions: [PartitionNumber(1)], offsets: ["g": places]),
       ]
       var (groups, transactions) = (GroupTable(), TransactionTable())
       groups.apply(ofGroups, at: Samples.time)

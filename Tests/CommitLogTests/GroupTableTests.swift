@@ -25,17 +25,17 @@ import Testing
     let (orders, audits) = (PartitionNumber(1), PartitionNumber(2))
     try apply(
       [
-        ("a", .places([orders: .init(offset: 5, leaderEpoch: 2, metadata: "ü"), audits: .init(offset: 1)])),
-        ("b", .generation(ByteBuffer(string: "members"))), ("a", .places([orders: .init(offset: 6)])),
+        ("a", .offsets([orders: .init(offset: 5, leaderEpoch: 2, metadata: "ü"), audits: .init(offset: 1)])),
+        ("b", .generation(ByteBuffer(string: "members"))), ("a", .offsets([orders: .init(offset: 6)])),
       ], to: &table)
-    #expect(table.groups["a"]?.places == [orders: .init(offset: 6), audits: .init(offset: 1)])
+    #expect(table.groups["a"]?.offsets == [orders: .init(offset: 6), audits: .init(offset: 1)])
     #expect(table.groups["b"]?.generation == ByteBuffer(string: "members") && table.groups["b"]?.changedAt == time)
     #expect(try decoded(table) == table)
     try apply([("a", .forget([audits])), ("b", .delete)], to: &table)
-    #expect(table.groups["a"]?.places == [orders: .init(offset: 6)] && table.groups["b"] == nil)
+    #expect(table.groups["a"]?.offsets == [orders: .init(offset: 6)] && table.groups["b"] == nil)
     #expect(try decoded(table) == table)
     table.removeDeleted(from: TopicTable())
-    #expect(table.groups["a"]?.places == [:])
+    #expect(table.groups["a"]?.offsets == [:])
     try apply([("a", .delete)], to: &table)
     #expect(table == GroupTable())
   }
@@ -45,7 +45,7 @@ import Testing
     let large = GroupChange.generation(ByteBuffer(repeating: 1, count: GroupTable.maximumBytes / 2))
     try apply([("a", large)], to: &table)
     #expect(!table.hasRoom(for: GroupChanges([("b", large)])) && table.hasRoom(for: GroupChanges([("a", large)])))
-    let small = GroupChanges([("b", .places([:]))])
+    let small = GroupChanges([("b", .offsets([:]))])
     #expect(table.hasRoom(for: small) && !table.hasRoom(for: small, reserved: GroupTable.maximumBytes))
     try apply([("b", large)], to: &table)
     #expect(table.groups["b"] == nil)
@@ -54,7 +54,7 @@ import Testing
   }
 
   @Test func `Damaged changes are refused`() {
-    let bytes = GroupChanges([("a", .places([.log: .init(offset: 1, metadata: "m")]))]).encoded()
+    let bytes = GroupChanges([("a", .offsets([.log: .init(offset: 1, metadata: "m")]))]).encoded()
     for length in 0..<bytes.readableBytes {
       let piece = bytes.getSlice(at: 0, length: length) ?? ByteBuffer()
       #expect(throws: TopicFormatError.self) { try GroupChanges(decoding: piece) }

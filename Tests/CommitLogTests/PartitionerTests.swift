@@ -28,6 +28,6 @@ struct PartitionerTests {
     // As keys are in a batch: at any address.
     buffer.moveReaderIndex(forwardBy: 1)
     #expect(Partitioner.murmur2(buffer.readableBytesView) == hash)
-    #expect([3, 12, 1000].map { Partitioner.place(of: buffer, among: $0) } == places)
+    #expect([3, 12, 1000].map { Partitioner.index(of: buffer, among: $0) } == places)
   }
 }

@@ -70,7 +70,7 @@ import Testing
       }.flatMap { try $0.records.compactMap { $0.record.value.map(String.init(buffer:)) } }
     }
 
-    var place: Int64? { state.groups.groups["g"]?.places[first]?.offset }
+    var place: Int64? { state.groups.groups["g"]?.offsets[first]?.offset }
   }
 
   private let world = World()
@@ -82,10 +82,10 @@ import Testing
     try world.write("y", to: Self.second, by: producer)
     try world.ask(.move(producer, group: "g", [Self.first: .init(offset: 7)]))
     #expect(try world.read(Self.first) == [] && world.place == nil)
-    #expect(world.state.transactions.pendingPlaces(of: "g") == [Self.first])
+    #expect(world.state.transactions.pendingOffsets(of: "g") == [Self.first])
     try world.ask(.end(producer, commits: commits), surviving: 1)
     #expect(try world.read(Self.first) + world.read(Self.second) == (commits ? ["x", "y"] : []))
-    #expect(world.place == (commits ? 7 : nil) && world.state.transactions.pendingPlaces(of: "g").isEmpty)
+    #expect(world.place == (commits ? 7 : nil) && world.state.transactions.pendingOffsets(of: "g").isEmpty)
     // A retry writes no second marker, and the opposite is refused.
     try world.ask(.end(producer, commits: commits))
     #expect(throws: TransactionRefusal.notOpen) { try world.ask(.end(producer, commits: !commits)) }

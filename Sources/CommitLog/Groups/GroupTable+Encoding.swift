@@ -1,19 +1,19 @@
 package import NIOCore
 
-/// Equal values have equal bytes: groups by their names, places by their partitions.
+/// Equal values have equal bytes: groups by their names, offsets by their partitions.
 extension GroupTable {
   private static let headerBytes = 4
   package static let maximumEncodedBytes = headerBytes + maximumBytes
 
   static func encodedBytes(of group: Group, named name: String) -> Int {
-    2 + name.utf8.count + 8 + 4 + group.generation.readableBytes + encodedBytes(of: group.places)
+    2 + name.utf8.count + 8 + 4 + group.generation.readableBytes + encodedBytes(of: group.offsets)
   }
 
-  static func encodedBytes(of places: [PartitionNumber: Place]) -> Int {
-    places.values.reduce(4) { $0 + placeBytes + $1.metadata.utf8.count }
+  static func encodedBytes(of offsets: [PartitionNumber: CommittedOffset]) -> Int {
+    offsets.values.reduce(4) { $0 + offsetBytes + $1.metadata.utf8.count }
   }
 
-  private static let placeBytes = 4 + 8 + 4 + 2
+  private static let offsetBytes = 4 + 8 + 4 + 2
 
   package func encode(into buffer: inout ByteBuffer) {
     buffer.writeInteger(UInt32(groups.count), endianness: .little)
@@ -21,7 +21,7 @@ extension GroupTable {
       buffer.writeText(name)
       buffer.writeInteger(group.changedAt.microseconds, endianness: .little)
       buffer.writeBytes32(group.generation)
-      buffer.writePlaces(group.places)
+      buffer.writeOffsets(group.offsets)
     }
   }
 
@@ -35,7 +35,8 @@ extension GroupTable {
       last = name
       guard let time = buffer.readInteger(endianness: .little, as: Int64.self) else { throw .incomplete }
       let group = Group(
-        generation: try buffer.readBytes32(), places: try buffer.readPlaces(), changedAt: Timestamp(microseconds: time))
+        generation: try buffer.readBytes32(), offsets: try buffer.readOffsets(),
+        changedAt: Timestamp(microseconds: time))
       insert(group, named: name)
     }
     guard byteCount <= Self.maximumBytes else { throw .invalid("the groups have \(byteCount) bytes") }
@@ -47,7 +48,7 @@ extension GroupChanges {
 
   private enum Kind: UInt8 {
     case generation = 1
-    case places = 2
+    case offsets = 2
     case forget = 3
     case delete = 4
   }
@@ -63,9 +64,9 @@ extension GroupChanges {
       case .generation(let bytes):
         buffer.writeInteger(Kind.generation.rawValue)
         buffer.writeBytes32(bytes)
-      case .places(let places):
-        buffer.writeInteger(Kind.places.rawValue)
-        buffer.writePlaces(places)
+      case .offsets(let offsets):
+        buffer.writeInteger(Kind.offsets.rawValue)
+        buffer.writeOffsets(offsets)
       case .forget(let partitions):
         buffer.writeInteger(Kind.forget.rawValue)
         buffer.writeInteger(UInt32(partitions.count), endianness: .little)
@@ -94,7 +95,7 @@ extension GroupChanges {
   private static func decode(_ kind: Kind, from buffer: inout ByteBuffer) throws(TopicFormatError) -> GroupChange {
     switch kind {
     case .generation: return .generation(try buffer.readBytes32())
-    case .places: return .places(try buffer.readPlaces())
+    case .offsets: return .offsets(try buffer.readOffsets())
     case .forget:
       guard let count = buffer.readInteger(endianness: .little, as: UInt32.self) else { throw .incomplete }
       var partitions: [PartitionNumber] = []

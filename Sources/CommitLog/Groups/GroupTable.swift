@@ -4,31 +4,15 @@ package import NIOCore
 ///
 /// It follows from the entries of the log alone, so every replica has the same, and another leader goes on with the groups as they are.
 package struct GroupTable: Hashable, Sendable {
-  /// How far a group has read a partition.
-  package struct Place: Hashable, Sendable {
-    /// Of the next record that the group wants.
-    package var offset: Int64
-    /// Of the record before it, as its client knows it; -1: it does not.
-    package var leaderEpoch: Int32
-    /// A text that clients keep with it.
-    package var metadata: String
-
-    package init(offset: Int64, leaderEpoch: Int32 = -1, metadata: String = "") {
-      self.offset = offset
-      self.leaderEpoch = leaderEpoch
-      self.metadata = metadata
-    }
-  }
-
   package struct Group: Hashable, Sendable {
     /// Its members and what they agreed on, in bytes that only its coordinator reads; empty when it has none.
     package var generation = ByteBuffer()
-    package var places: [PartitionNumber: Place] = [:]
+    package var offsets: [PartitionNumber: CommittedOffset] = [:]
     /// When any of it last changed, by the leaders' clocks.
     package var changedAt = Timestamp(microseconds: .min)
   }
 
-  /// Each segment begins with all groups. So many bytes are 100,000 places without metadata, or 10,000 members of usual size.
+  /// Each segment begins with all groups. So many bytes are 100,000 offsets without metadata, or 10,000 members of usual size.
   package static let maximumBytes = 4 << 20
 
   package private(set) var groups: [String: Group] = [:]
@@ -88,14 +72,14 @@ package struct GroupTable: Hashable, Sendable {
     groups[name] = group
   }
 
-  /// Forgets places in partitions that `table` no longer has. Call it after the deletion of a topic.
+  /// Forgets offsets in partitions that `table` no longer has. Call it after the deletion of a topic.
   mutating func removeDeleted(from table: TopicTable) {
     for (name, group) in groups {
-      let deleted = group.places.keys.filter { !table.contains($0) }
+      let deleted = group.offsets.keys.filter { !table.contains($0) }
       guard !deleted.isEmpty else { continue }
       byteCount -= Self.encodedBytes(of: group, named: name)
       var group = group
-      for partition in deleted { group.places[partition] = nil }
+      for partition in deleted { group.offsets[partition] = nil }
       insert(group, named: name)
     }
   }
@@ -105,8 +89,8 @@ extension GroupTable.Group {
   fileprivate mutating func apply(_ change: GroupChange) {
     switch change {
     case .generation(let bytes): generation = bytes
-    case .places(let places): self.places.merge(places) { $1 }
-    case .forget(let partitions): for partition in partitions { places[partition] = nil }
+    case .offsets(let offsets): self.offsets.merge(offsets) { $1 }
+    case .forget(let partitions): for partition in partitions { offsets[partition] = nil }
     case .delete: self = Self()
     }
   }
@@ -117,7 +101,7 @@ package enum GroupChange: Hashable, Sendable {
   /// Its members, in the coordinator's bytes.
   case generation(ByteBuffer)
   /// How far it has read.
-  case places([PartitionNumber: GroupTable.Place])
+  case offsets([PartitionNumber: CommittedOffset])
   case forget([PartitionNumber])
   case delete
 }

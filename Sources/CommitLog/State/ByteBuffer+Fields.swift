@@ -12,7 +12,7 @@ extension ByteBuffer {
     for element in list { write(&self, element) }
   }
 
-  /// The places of a list's elements, which follow.
+  /// The offsets of a list's elements, which follow.
   mutating func readCount() throws(TopicFormatError) -> Range<UInt32> { 0..<(try readNumber()) }
 
   mutating func writeText(_ text: String) {
@@ -42,26 +42,26 @@ extension ByteBuffer {
     return ByteBuffer(bytes: bytes.readableBytesView)
   }
 
-  mutating func writePlaces(_ places: [PartitionNumber: GroupTable.Place]) {
-    writeInteger(UInt32(places.count), endianness: .little)
-    for (partition, place) in places.sorted(by: { $0.key < $1.key }) {
-      writeMultipleIntegers(partition.rawValue, place.offset, place.leaderEpoch, endianness: .little)
-      writeText(place.metadata)
+  mutating func writeOffsets(_ offsets: [PartitionNumber: CommittedOffset]) {
+    writeInteger(UInt32(offsets.count), endianness: .little)
+    for (partition, committed) in offsets.sorted(by: { $0.key < $1.key }) {
+      writeMultipleIntegers(partition.rawValue, committed.offset, committed.leaderEpoch, endianness: .little)
+      writeText(committed.metadata)
     }
   }
 
-  mutating func readPlaces() throws(TopicFormatError) -> [PartitionNumber: GroupTable.Place] {
+  mutating func readOffsets() throws(TopicFormatError) -> [PartitionNumber: CommittedOffset] {
     guard let count = readInteger(endianness: .little, as: UInt32.self) else { throw .incomplete }
-    var places: [PartitionNumber: GroupTable.Place] = [:]
+    var offsets: [PartitionNumber: CommittedOffset] = [:]
     var last: PartitionNumber?
     for _ in 0..<count {
       guard let (number, offset, epoch) = readMultipleIntegers(endianness: .little, as: (UInt32, Int64, Int32).self)
       else { throw .incomplete }
       let partition = PartitionNumber(number)
-      guard last.map({ $0 < partition }) ?? true else { throw .invalid("the places of a group are not in order") }
+      guard last.map({ $0 < partition }) ?? true else { throw .invalid("the offsets of a group are not in order") }
       last = partition
-      places[partition] = .init(offset: offset, leaderEpoch: epoch, metadata: try readText())
+      offsets[partition] = .init(offset: offset, leaderEpoch: epoch, metadata: try readText())
     }
-    return places
+    return offsets
   }
 }

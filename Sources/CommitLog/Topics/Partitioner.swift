@@ -2,8 +2,8 @@ package import NIOCore
 
 /// Which partition records with a key go to. It is what Kafka's clients do, so that all programs send a key to the same partition.
 package enum Partitioner {
-  /// - Returns: a place in the topic, from 0 up to but not including `count`.
-  package static func place(of key: ByteBuffer, among count: Int) -> Int {
+  /// - Returns: an index in the topic, from 0 up to but not including `count`.
+  package static func index(of key: ByteBuffer, among count: Int) -> Int {
     Int(murmur2(key.readableBytesView) & 0x7FFF_FFFF) % count
   }
 

@@ -11,15 +11,15 @@ package struct Aborts: Hashable, Sendable {
 
   func contains(_ offset: Offset, of producer: Int64) -> Bool {
     guard let ranges = ranges[producer] else { return false }
-    let place = ranges.sortedIndex { $0.upperBound <= offset }
-    return place < ranges.count && ranges[place].contains(offset)
+    let index = ranges.sortedIndex { $0.upperBound <= offset }
+    return index < ranges.count && ranges[index].contains(offset)
   }
 }
 
 /// Finds out which of some batches were aborted. A value: where ``Aborts`` has forgotten, it asks its caller to read on until the markers.
 package struct AbortSearch: Sendable {
   package private(set) var batches: [(batch: TopicBatch, isAborted: Bool)] = []
-  /// Places in `batches`, by the producer whose next marker decides.
+  /// Indexes in `batches`, by the producer whose next marker decides.
   private var undecided: [Int64: [Int]] = [:]
   private var end = Offset(0)
   private let horizon: Offset
@@ -45,6 +45,6 @@ package struct AbortSearch: Sendable {
   package mutating func pass(_ batch: TopicBatch) {
     end = batch.nextOffset
     guard !undecided.isEmpty, let marker = batch.marker else { return }
-    for place in undecided.removeValue(forKey: marker.producer.id) ?? [] { batches[place].isAborted = !marker.commits }
+    for index in undecided.removeValue(forKey: marker.producer.id) ?? [] { batches[index].isAborted = !marker.commits }
   }
 }

@@ -8,8 +8,8 @@ package enum TransactionRequest: Hashable, Sendable {
   case start(current: ProducerEpoch?, timeoutMilliseconds: Int32, unusedID: Int64)
   /// Opens a transaction if none is open, and lets it write to these partitions.
   case add(ProducerEpoch, Set<PartitionNumber>)
-  /// Moves a group's places when the open transaction commits.
-  case move(ProducerEpoch, group: String, TransactionTable.Places)
+  /// Moves a group's offsets when the open transaction commits.
+  case move(ProducerEpoch, group: String, TransactionTable.Offsets)
   case end(ProducerEpoch, commits: Bool)
   /// The leader's own request, for a name in ``TransactionTable/overdue(at:)``.
   case expire
@@ -75,10 +75,10 @@ package struct TransactionPlanner {
     case .start(let current, let timeout, let unusedID): return try start(name, current, timeout, unusedID)
     case .add(let producer, let partitions):
       return (try add(partitions.filter(state.topics.contains), [:], to: table.session(name, of: producer)), producer)
-    case .move(let producer, let group, let places):
+    case .move(let producer, let group, let offsets):
       let session = try table.session(name, of: producer)
       guard session.phase == .open else { throw .notOpen }
-      return (try add([], [group: places.filter { state.topics.contains($0.key) }], to: session), producer)
+      return (try add([], [group: offsets.filter { state.topics.contains($0.key) }], to: session), producer)
     case .end(let producer, let commits):
       let session = try table.session(name, of: producer)
       if session.phase == (commits ? .committed : .aborted) { return ([], producer) }
@@ -113,10 +113,10 @@ package struct TransactionPlanner {
   }
 
   private func add(
-    _ partitions: Set<PartitionNumber>, _ places: [String: TransactionTable.Places], to session: Session
+    _ partitions: Set<PartitionNumber>, _ offsets: [String: TransactionTable.Offsets], to session: Session
   ) throws(TransactionRefusal) -> [RecordBatch] {
-    let grown = session.adding(partitions, places, at: now)
-    let change = entry(.add(name: session.name, partitions: partitions, places: places))
+    let grown = session.adding(partitions, offsets, at: now)
+    let change = entry(.add(name: session.name, partitions: partitions, offsets: offsets))
     let endBytes = BatchLayout.topicsPayload + grown.partitions.count * Self.markerBytes
     guard max(change.byteCount, endBytes) <= maximumEntryBytes else { throw .tooLarge }
     return try makeRoom(for: grown.encodedBytes - session.encodedBytes, sparing: session.name) + [change]

@@ -18,7 +18,7 @@ extension TransactionTable {
         let first = firstOffset(of: session.producer.id, in: partition)
         buffer.writeMultipleIntegers(partition.rawValue, first?.rawValue ?? Self.unwritten, endianness: .little)
       }
-      buffer.writeGroupPlaces(session.places)
+      buffer.writeGroupOffsets(session.offsets)
     }
     buffer.writeList(aborts.sorted { $0.key < $1.key }) { buffer, aborts in
       buffer.writeMultipleIntegers(aborts.key.rawValue, aborts.value.horizon.rawValue, endianness: .little)
@@ -57,7 +57,7 @@ extension TransactionTable {
       session.partitions.insert(PartitionNumber(partition))
       if first != Self.unwritten { firstOffsets[PartitionNumber(partition), default: [:]][producer.id] = Offset(first) }
     }
-    session.places = try buffer.readGroupPlaces()
+    session.offsets = try buffer.readGroupOffsets()
     store(session)
   }
 
@@ -88,7 +88,7 @@ extension TransactionTable.Session {
   private static let partitionBytes = 4 + 8
 
   var encodedBytes: Int {
-    places.reduce(Self.fixedBytes + name.utf8.count + Self.partitionBytes * partitions.count) {
+    offsets.reduce(Self.fixedBytes + name.utf8.count + Self.partitionBytes * partitions.count) {
       $0 + 2 + $1.key.utf8.count + GroupTable.encodedBytes(of: $1.value)
     }
   }
@@ -116,11 +116,11 @@ extension TransactionChange {
       buffer.write(producer)
       buffer.write(previous)
       buffer.writeInteger(timeout, endianness: .little)
-    case .add(let name, let partitions, let places):
+    case .add(let name, let partitions, let offsets):
       buffer.writeInteger(Kind.add.rawValue)
       buffer.writeText(name)
       buffer.writeList(partitions.sorted()) { $0.writeInteger($1.rawValue, endianness: .little) }
-      buffer.writeGroupPlaces(places)
+      buffer.writeGroupOffsets(offsets)
     case .end(let marker):
       buffer.writeInteger((marker.commits ? Kind.commit : .abort).rawValue)
       buffer.write(marker.producer)
@@ -146,7 +146,7 @@ extension TransactionChange {
       let name = try buffer.readText()
       var partitions: Set<PartitionNumber> = []
       for _ in try buffer.readCount() { partitions.insert(PartitionNumber(try buffer.readNumber())) }
-      self = .add(name: name, partitions: partitions, places: try buffer.readGroupPlaces())
+      self = .add(name: name, partitions: partitions, offsets: try buffer.readGroupOffsets())
     case .commit, .abort: self = .end(TransactionMarker(producer: try buffer.readProducer(), commits: kind == .commit))
     case .forget: self = .forget(name: try buffer.readText())
     }
@@ -180,18 +180,18 @@ extension ByteBuffer {
     return producer
   }
 
-  fileprivate mutating func writeGroupPlaces(_ groups: [String: TransactionTable.Places]) {
+  fileprivate mutating func writeGroupOffsets(_ groups: [String: TransactionTable.Offsets]) {
     writeList(groups.sorted { $0.key < $1.key }) { buffer, group in
       buffer.writeText(group.key)
-      buffer.writePlaces(group.value)
+      buffer.writeOffsets(group.value)
     }
   }
 
-  fileprivate mutating func readGroupPlaces() throws(TopicFormatError) -> [String: TransactionTable.Places] {
-    var groups: [String: TransactionTable.Places] = [:]
+  fileprivate mutating func readGroupOffsets() throws(TopicFormatError) -> [String: TransactionTable.Offsets] {
+    var groups: [String: TransactionTable.Offsets] = [:]
     for _ in try readCount() {
       let name = try readText()
-      groups[name] = try readPlaces()
+      groups[name] = try readOffsets()
     }
     return groups
   }

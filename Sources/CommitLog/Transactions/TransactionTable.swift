@@ -3,7 +3,7 @@
 /// It follows from the entries of the log alone, so a new leader carries on with transactions that are open. The markers of all partitions share
 /// one entry: a transaction is open or it has ended, and there is no prepared state in between.
 package struct TransactionTable: Hashable, Sendable {
-  package typealias Places = [PartitionNumber: GroupTable.Place]
+  package typealias Offsets = [PartitionNumber: CommittedOffset]
 
   package enum Phase: UInt8, Sendable, CaseIterable {
     /// This epoch has had no transaction.
@@ -26,7 +26,7 @@ package struct TransactionTable: Hashable, Sendable {
     /// Where the open transaction may write.
     package var partitions: Set<PartitionNumber> = []
     /// What the open transaction commits for consumer groups, by their names.
-    var places: [String: Places] = [:]
+    var offsets: [String: Offsets] = [:]
   }
 
   /// Each segment begins with all sessions. This is room for about 40,000 with names of usual length.
@@ -59,9 +59,9 @@ package struct TransactionTable: Hashable, Sendable {
     firstOffsets[partition]?[producer]
   }
 
-  /// The partitions in which an open transaction is about to move the group's place.
-  package func pendingPlaces(of group: String) -> Set<PartitionNumber> {
-    Set(sessions.values.lazy.compactMap { $0.places[group]?.keys }.joined())
+  /// The partitions in which an open transaction is about to move the group's offset.
+  package func pendingOffsets(of group: String) -> Set<PartitionNumber> {
+    Set(sessions.values.lazy.compactMap { $0.offsets[group]?.keys }.joined())
   }
 
   func session(of producer: Int64) -> Session? { names[producer].flatMap { sessions[$0] } }
@@ -74,8 +74,8 @@ package struct TransactionTable: Hashable, Sendable {
     case .none: break
     case .start(let name, let producer, let previous, let timeout):
       store(Session(name: name, producer: producer, previous: previous, timeoutMilliseconds: timeout, since: time))
-    case .add(let name, let partitions, let places):
-      if let session = sessions[name] { store(session.adding(partitions, places, at: time)) }
+    case .add(let name, let partitions, let offsets):
+      if let session = sessions[name] { store(session.adding(partitions, offsets, at: time)) }
     case .end(let marker): return end(marker, at: time)
     case .forget(let name): remove(name)
     }
@@ -109,7 +109,7 @@ package struct TransactionTable: Hashable, Sendable {
       (session.previous, session.producer) = (session.producer, marker.producer)
     }
     (session.phase, session.since) = (marker.commits ? .committed : .aborted, time)
-    (session.partitions, session.places) = ([], [:])
+    (session.partitions, session.offsets) = ([], [:])
     store(session)
     return changes
   }
@@ -130,7 +130,7 @@ package struct TransactionTable: Hashable, Sendable {
     abortCount = aborts.values.reduce(0) { $0 + $1.count }
     for var session in sessions.values where session.phase == .open {
       session.partitions = session.partitions.filter(table.contains)
-      session.places = session.places.mapValues { $0.filter { table.contains($0.key) } }
+      session.offsets = session.offsets.mapValues { $0.filter { table.contains($0.key) } }
       store(session)
     }
   }
@@ -152,16 +152,16 @@ package struct TransactionTable: Hashable, Sendable {
 extension TransactionTable.Session {
   /// With a transaction that is open and includes these, too.
   func adding(
-    _ partitions: Set<PartitionNumber>, _ places: [String: TransactionTable.Places], at time: Timestamp
+    _ partitions: Set<PartitionNumber>, _ offsets: [String: TransactionTable.Offsets], at time: Timestamp
   ) -> Self {
     var session = self
     if phase != .open { (session.phase, session.since, session.previous) = (.open, time, nil) }
     session.partitions.formUnion(partitions)
-    session.places.merge(places) { $0.merging($1) { $1 } }
+    session.offsets.merge(offsets) { $0.merging($1) { $1 } }
     return session
   }
 
-  var groupChanges: GroupChanges { GroupChanges(places.sorted { $0.key < $1.key }.map { ($0, .places($1)) }) }
+  var groupChanges: GroupChanges { GroupChanges(offsets.sorted { $0.key < $1.key }.map { ($0, .offsets($1)) }) }
 }
 
 /// A change of a transactional ID, as an entry of the log has it.
@@ -170,7 +170,7 @@ package enum TransactionChange: Hashable, Sendable {
   case none
   case start(name: String, ProducerEpoch, previous: ProducerEpoch?, timeoutMilliseconds: Int32)
   /// Opens a transaction if none is open.
-  case add(name: String, partitions: Set<PartitionNumber>, places: [String: TransactionTable.Places])
+  case add(name: String, partitions: Set<PartitionNumber>, offsets: [String: TransactionTable.Offsets])
   /// Ends a transaction that has no partition to write a marker to.
   case end(TransactionMarker)
   case forget(name: String)

@@ -23,7 +23,7 @@ package struct OffsetCommitRequest: KafkaRequest, Hashable {
 
   package typealias Topic = TopicPartitions<Partition>
 
-  package struct Partition: Fields, Hashable, CommittedOffset {
+  package struct Partition: Fields, Hashable, OffsetToCommit {
     package var index: Int32 = 0
     package var offset: Int64 = 0
     package var leaderEpoch: Int32 = -1
@@ -57,7 +57,7 @@ package struct OffsetCommitRequest: KafkaRequest, Hashable {
 }
 
 /// What a commit says of one partition, in a transaction or outside.
-package protocol CommittedOffset: Fields, Hashable {
+package protocol OffsetToCommit: Fields, Hashable {
   var index: Int32 { get }
   var offset: Int64 { get }
   var leaderEpoch: Int32 { get }

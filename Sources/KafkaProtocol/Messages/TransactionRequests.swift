@@ -87,7 +87,7 @@ package struct TxnOffsetCommitRequest: KafkaRequest, Hashable {
     try coder.code(&topics)
   }
 
-  package struct Partition: Fields, Hashable, CommittedOffset {
+  package struct Partition: Fields, Hashable, OffsetToCommit {
     package var index: Int32 = 0
     package var offset: Int64 = 0
     package var leaderEpoch: Int32 = -1

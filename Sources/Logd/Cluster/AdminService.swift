@@ -185,18 +185,18 @@ package struct AdminService: Sendable {
   }
 
   private func finish(
-    _ call: RPCCall, _ deed: String, _ result: Result<Void, ChangeRefusal>,
+    _ call: RPCCall, _ operation: String, _ result: Result<Void, ChangeRefusal>,
     _ response: (NodeStatus) -> some SwiftProtobuf.Message
   ) {
     let status = control.nodeStatus
     finish(
-      call, deed,
+      call, operation,
       result.map { _ in response(status) }.mapError { RPCStatus($0, status, leaderAddress(for: call)) })
   }
 
   private func finish(
-    _ call: RPCCall, _ deed: String, _ result: Result<some SwiftProtobuf.Message, RPCStatus>
+    _ call: RPCCall, _ operation: String, _ result: Result<some SwiftProtobuf.Message, RPCStatus>
   ) {
-    AdministrationLog(logger: logger).finish(call, deed, result)
+    AdministrationLog(logger: logger).finish(call, operation, result)
   }
 }

@@ -54,47 +54,49 @@ struct RetentionService: Service {
     guard until > now, until <= now + RetentionHold.maximumSeconds else {
       throw .invalidField("end", "a hold must end in the future, and within 365 days")
     }
-    let deed = "hold retention and merges until \(RetentionHold(.requested, until: until).end.rfc3339)"
-    if let refusal = refusal(of: call) { return finish(call, deed, .failure(refusal)) }
-    answer(call, deed, onceShared: replica.changeHold(to: .requested, until: until))
+    let operation = "hold retention and merges until \(RetentionHold(.requested, until: until).end.rfc3339)"
+    if let refusal = refusal(of: call) { return finish(call, operation, .failure(refusal)) }
+    answer(call, operation, onceShared: replica.changeHold(to: .requested, until: until))
   }
 
   @Sendable private func endHold(_ request: Proglog_Admin_V1_EndHoldRequest, _ call: RPCCall) {
-    let (deed, status) = ("end the hold on retention and merges", replica.retentionStatus)
-    if let refusal = refusal(of: call) { return finish(call, deed, .failure(refusal)) }
+    let (operation, status) = ("end the hold on retention and merges", replica.retentionStatus)
+    if let refusal = refusal(of: call) { return finish(call, operation, .failure(refusal)) }
     guard let hold = status.note.hold, request.until == 0 || request.until == hold.until else {
-      return finish(call, deed, .success(.with { $0.retention = .init(status) }))
+      return finish(call, operation, .success(.with { $0.retention = .init(status) }))
     }
     // An earlier call may have ended it on this node alone.
-    answer(call, deed, onceShared: status.isHeld ? replica.changeHold(to: .resumed, until: hold.until) : hold)
+    answer(call, operation, onceShared: status.isHeld ? replica.changeHold(to: .resumed, until: hold.until) : hold)
   }
 
   private func answer(
-    _ call: RPCCall, _ deed: String, onceShared hold: RetentionHold, by deadline: NIODeadline = .now() + sharingTimeout
+    _ call: RPCCall, _ operation: String, onceShared hold: RetentionHold,
+    by deadline: NIODeadline = .now() + sharingTimeout
   ) {
     let status = replica.nodeStatus
     let current = status.retention.note.hold
     if current == hold, let shared = status.retention.shared, shared.hold == hold {
       return finish(
-        call, deed,
+        call, operation,
         .success(.with { ($0.retention, $0.uninformedMembers) = (.init(status.retention), shared.uninformed) }))
     }
     if current != hold, current?.state == .outOfSpace {
       let message = "the disks need the space that a hold would keep; see 'logctl log status', and enlarge them first"
-      return finish(call, deed, .failure(.admin(.failedPrecondition, .noSpace, message)))
+      return finish(call, operation, .failure(.admin(.failedPrecondition, .noSpace, message)))
     }
     guard current == hold, status.knowsHold, .now() < deadline else {
       let message =
         "a quorum has not stored the change: members are down, have a full disk, or run a release without holds"
-      return finish(call, deed, .failure(.admin(.aborted, .lostLeadership, message)))
+      return finish(call, operation, .failure(.admin(.aborted, .lostLeadership, message)))
     }
     replica.eventLoop.assumeIsolated().scheduleTask(in: Self.pollInterval) {
-      answer(call, deed, onceShared: hold, by: deadline)
+      answer(call, operation, onceShared: hold, by: deadline)
     }
   }
 
-  private func finish(_ call: RPCCall, _ deed: String, _ result: Result<Proglog_Admin_V1_HoldResponse, RPCStatus>) {
-    AdministrationLog(logger: files.logger).finish(call, deed, result)
+  private func finish(_ call: RPCCall, _ operation: String, _ result: Result<Proglog_Admin_V1_HoldResponse, RPCStatus>)
+  {
+    AdministrationLog(logger: files.logger).finish(call, operation, result)
   }
 
   /// nil on a leader that knows the hold.
@@ -141,10 +143,10 @@ struct RetentionService: Service {
 
   @Sendable private func merge(_ request: Proglog_Admin_V1_MergeRequest, _ call: RPCCall) throws(RPCStatus) {
     let (status, log) = (replica.nodeStatus, AdministrationLog(logger: files.logger))
-    let (deed, end) = ("erase removed records now", status.raft.commitIndex.advanced(by: 1))
+    let (operation, end) = ("erase removed records now", status.raft.commitIndex.advanced(by: 1))
     let index = request.index == 0 ? end : LogIndex(request.index)
     if let refusal = refusal(of: call) ?? obstacle(toMergingBy: status) {
-      return log.finish(call, deed, Result<Proglog_Admin_V1_MergeResponse, _>.failure(refusal))
+      return log.finish(call, operation, Result<Proglog_Admin_V1_MergeResponse, _>.failure(refusal))
     }
     guard index <= end else { throw .invalidField("index", "entry \(index) is beyond the log; send 0 first") }
     let response = Proglog_Admin_V1_MergeResponse.with {
@@ -156,7 +158,7 @@ struct RetentionService: Service {
     // The calls that only ask how far it is are not logged.
     guard request.index == 0 || index > status.retention.requestedIndex else { return call.respond(with: response) }
     replica.state.files.retention.requestedIndex = max(index, status.retention.requestedIndex)
-    log.finish(call, deed, .success(response))
+    log.finish(call, operation, .success(response))
   }
 
   private func obstacle(toMergingBy status: NodeStatus) -> RPCStatus? {

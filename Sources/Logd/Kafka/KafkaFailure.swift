@@ -112,7 +112,7 @@ extension KafkaErrorCode {
   }
 
   /// Whether a producer sends its batch again.
-  var isPassing: Bool {
+  var isRetriable: Bool {
     [.corruptMessage, .unknownTopicOrPartition, .notLeaderOrFollower, .requestTimedOut, .storageError].contains(self)
   }
 }

@@ -13,17 +13,17 @@ extension KafkaHandlers {
     guard !request.continuesSession else {
       return call.answer(FetchRequest.self, .with { $0.error = .fetchSessionNotFound })
     }
-    awaitTopics(request.topics.map(\.name)) { self.start(request, call, doubt: $0) }
+    awaitTopics(request.topics.map(\.name)) { self.start(request, call, unconfirmed: $0) }
   }
 
-  private func start(_ request: FetchRequest, _ call: KafkaCall, doubt: KafkaFailure?) {
+  private func start(_ request: FetchRequest, _ call: KafkaCall, unconfirmed: KafkaFailure?) {
     guard !call.isEnded else { return }
     let sources = request.topics.flatMap { topic in
       topic.partitions.map { wanted in
         var source = FetchCall.Source(
           offset: Offset(UInt64(max(0, wanted.offset))), maximumBytes: Int(max(1, wanted.maximumBytes)))
         do throws(KafkaFailure) {
-          source.number = try partition(wanted.index, of: topic.name, for: .consume, call, doubt: doubt)
+          source.number = try partition(wanted.index, of: topic.name, for: .consume, call, unconfirmed: unconfirmed)
           guard wanted.offset >= 0 else { throw KafkaFailure(.offsetOutOfRange, "the offset is negative") }
           // A pause holds for one connection; whoever is deep in debt gets nothing on another.
           source.isThrottled = (try? call.charge(limiter, .consume, bytes: 0, on: topic.name)) == nil

@@ -34,7 +34,7 @@ extension KafkaHandlers {
   /// librdkafka uses a sequence again after an abort. If the aborted batch was still on its way, it arrives in the next transaction and
   /// takes the sequence of that transaction's own batch. Clients abort after INVALID_RECORD, so the stray batch is never committed.
   func confirmRetry(
-    _ batch: TopicBatch, at place: TopicPlace, _ completion: @escaping (Result<Offset, KafkaFailure>) -> Void
+    _ batch: TopicBatch, at place: AppendResult, _ completion: @escaping (Result<Offset, KafkaFailure>) -> Void
   ) {
     let read = directory.topics.read(place.partition, from: place.offset, maximumBytes: 1)
     read.assumeIsolated().whenComplete { result in

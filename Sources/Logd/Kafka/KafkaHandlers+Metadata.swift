@@ -39,10 +39,10 @@ extension KafkaHandlers {
   func describeTopics(_ request: MetadataRequest, _ call: KafkaCall) {
     guard request.topics?.isEmpty != true else { return answer(request, call, isSure: false) }
     // Topics and partitions may have been added or deleted a moment ago.
-    confirmEnd { doubt in
-      let wanted = doubt == nil && request.createsTopics ? request.topics?.compactMap(\.name) : nil
+    confirmEnd { unconfirmed in
+      let wanted = unconfirmed == nil && request.createsTopics ? request.topics?.compactMap(\.name) : nil
       self.createMissing(wanted ?? [], call) {
-        self.whenLed(call) { self.afterMetadataDelay(call) { self.answer(request, call, isSure: doubt == nil) } }
+        self.whenLed(call) { self.afterMetadataDelay(call) { self.answer(request, call, isSure: unconfirmed == nil) } }
       }
     }
   }

@@ -6,12 +6,12 @@ import NIOCore
 extension KafkaHandlers {
   func listOffsets(_ request: ListOffsetsRequest, _ call: KafkaCall) {
     // What was acknowledged before is there, in all partitions.
-    confirmEnd { [self] doubt in
+    confirmEnd { [self] unconfirmed in
       let epoch = cluster(for: call).term
       call.inTurn(request.topics.flatMap { topic in topic.partitions.map { (topic.name, $0) } }) {
         [self] wanted, done in
         do throws(KafkaFailure) {
-          if let doubt { throw doubt }
+          if let unconfirmed { throw unconfirmed }
           let number = try partition(wanted.1.index, of: wanted.0, for: .consume, call)
           find(wanted.1.time, in: reader(of: number, readsCommitted: request.readsCommitted), call, done)
         } catch { done(.failure(error)) }
@@ -50,12 +50,12 @@ extension KafkaHandlers {
 
   /// No leader takes back what consumers have read, but a restore from a backup does. They notice when their epoch ends before their position.
   func findEpochEnds(_ request: OffsetForLeaderEpochRequest, _ call: KafkaCall) {
-    confirmEnd { [self] doubt in
+    confirmEnd { [self] unconfirmed in
       let term = cluster(for: call).term
       call.inTurn(request.topics.flatMap { topic in topic.partitions.map { (topic.name, $0) } }) {
         [self] wanted, done in
         do throws(KafkaFailure) {
-          if let doubt { throw doubt }
+          if let unconfirmed { throw unconfirmed }
           let reader = reader(
             of: try partition(wanted.1.index, of: wanted.0, for: .consume, call), readsCommitted: false)
           guard let extent = reader.extent, 0...term ~= wanted.1.leaderEpoch else { return done(.success(nil)) }

@@ -57,10 +57,10 @@ extension KafkaHandlers {
   }
 
   func produce(_ request: ProduceRequest, _ call: KafkaCall) {
-    awaitTopics(request.topics.map(\.name)) { self.take(request, call, doubt: $0) }
+    awaitTopics(request.topics.map(\.name)) { self.take(request, call, unconfirmed: $0) }
   }
 
-  private func take(_ request: ProduceRequest, _ call: KafkaCall, doubt: KafkaFailure?) {
+  private func take(_ request: ProduceRequest, _ call: KafkaCall, unconfirmed: KafkaFailure?) {
     let progress = Progress(request, call.session)
     var (writes, position): ([Write], Int) = ([], 0)
     for (topicPlace, topic) in request.topics.enumerated() {
@@ -73,7 +73,8 @@ extension KafkaHandlers {
           if let producer = origin.producer {
             try call.session.refusedBatches.admit(producer, topic: topic.name, partition: partition.index)
           }
-          let number = try self.partition(partition.index, of: topic.name, for: .produce, call, doubt: doubt)
+          let number = try self.partition(
+            partition.index, of: topic.name, for: .produce, call, unconfirmed: unconfirmed)
           if let bytes = call.omittedBatches[position] { throw refusal(ofOmittedBatch: bytes) }
           progress.pause = max(
             progress.pause, try call.charge(limiter, .produce, bytes: partition.records.byteCount, on: topic.name))

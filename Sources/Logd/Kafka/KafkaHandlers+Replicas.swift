@@ -9,13 +9,13 @@ extension KafkaHandlers {
   /// A valid assignment is accepted without effect, as a replication factor is. Terraform's provider deletes a topic and creates it again
   /// if it finds another replication factor and the broker lacks this request.
   func alterReassignments(_ request: AlterPartitionReassignmentsRequest, _ call: KafkaCall) {
-    awaitTopics(request.topics.map(\.name)) { [self] doubt in
+    awaitTopics(request.topics.map(\.name)) { [self] unconfirmed in
       let cluster = cluster(for: call)
       var response = AlterPartitionReassignmentsRequest.Response()
       response.allowsReplicationFactorChange = request.allowsReplicationFactorChange
       response.topics = request.topics.map { topic in
         topic.map { wanted in
-          administer(wanted.index, of: topic.name, call, doubt: doubt) {
+          administer(wanted.index, of: topic.name, call, unconfirmed: unconfirmed) {
             cluster.refusal(
               ofReplicas: wanted.replicas?.map(\.value), keepingCount: !request.allowsReplicationFactorChange)
           }
@@ -33,9 +33,9 @@ extension KafkaHandlers {
   func electLeaders(_ request: ElectLeadersRequest, _ call: KafkaCall) {
     let notNeeded = KafkaFailure(
       .electionNotNeeded, "one member leads all partitions: 'logctl cluster transfer' chooses another")
-    awaitTopics(request.topics?.map(\.name) ?? []) { [self] doubt in
+    awaitTopics(request.topics?.map(\.name) ?? []) { [self] unconfirmed in
       let topics = (request.topics ?? []).map { topic in
-        topic.map { index in administer(index.value, of: topic.name, call, doubt: doubt) { notNeeded } }
+        topic.map { index in administer(index.value, of: topic.name, call, unconfirmed: unconfirmed) { notNeeded } }
       }
       call.answer(ElectLeadersRequest.self, .with { $0.topics = topics })
     }
@@ -43,11 +43,11 @@ extension KafkaHandlers {
 
   /// - Parameter refusal: asked if the partition exists and the caller administers it.
   private func administer(
-    _ index: Int32, of topic: String, _ call: KafkaCall, doubt: KafkaFailure?, refusal: () -> KafkaFailure?
+    _ index: Int32, of topic: String, _ call: KafkaCall, unconfirmed: KafkaFailure?, refusal: () -> KafkaFailure?
   ) -> ExplainedPartition {
     var result = ExplainedPartition.with { $0.index = index }
     do throws(KafkaFailure) {
-      _ = try partition(index, of: topic, for: .admin, call, doubt: doubt)
+      _ = try partition(index, of: topic, for: .admin, call, unconfirmed: unconfirmed)
       if let refusal = refusal() { throw refusal }
     } catch { result.refuse(error) }
     return result
@@ -95,10 +95,10 @@ extension KafkaHandlers {
 
   /// The Raft log stands in for Kafka's metadata log, and its indexes for offsets.
   func describeQuorum(_ request: DescribeQuorumRequest, _ call: KafkaCall) {
-    confirmEnd { [self] doubt in
+    confirmEnd { [self] unconfirmed in
       let (status, cluster) = (control.nodeStatus, cluster(for: call))
       var quorum = DescribeQuorumRequest.PartitionResult()
-      if doubt == nil, status.raft.role.role == .leader {
+      if unconfirmed == nil, status.raft.role.role == .leader {
         quorum = cluster.quorum(status)
       } else {
         quorum.refuse(KafkaFailure(.notLeaderOrFollower, "only the leader knows how far the members are"))

@@ -128,13 +128,13 @@ extension KafkaHandlers {
   }
 
   func deleteRecords(_ request: DeleteRecordsRequest, _ call: KafkaCall) {
-    confirmEnd { [self] doubt in
+    confirmEnd { [self] unconfirmed in
       var starts: [PartitionNumber: Offset] = [:]
       var topics = request.topics.map { topic in
         topic.map { wanted in
           var result = DeleteRecordsRequest.PartitionResult.with { $0.index = wanted.index }
           do throws(KafkaFailure) {
-            if let doubt { throw doubt }
+            if let unconfirmed { throw unconfirmed }
             let number = try partition(wanted.index, of: topic.name, for: .admin, call)
             let start = try start(of: number, at: wanted.offset)
             starts[number] = max(start, starts[number] ?? start)
@@ -337,19 +337,21 @@ extension KafkaHandlers {
   /// Does one thing after the other, so that each is judged by what came of those before it, and notes who has asked.
   private func carryOut<Wanted>(
     _ wanted: [Wanted], _ call: KafkaCall, onlyChecks: Bool,
-    change: @escaping (Wanted) throws(KafkaFailure) -> (TopicChange, deed: String),
+    change: @escaping (Wanted) throws(KafkaFailure) -> (TopicChange, operation: String),
     completion: @escaping ([Outcome]) -> Void
   ) {
     // What was created a moment ago is there.
-    confirmEnd { doubt in
-      if let doubt { return completion(wanted.map { _ in .failure(KafkaFailure(.notController, doubt.message)) }) }
+    confirmEnd { unconfirmed in
+      if let unconfirmed {
+        return completion(wanted.map { _ in .failure(KafkaFailure(.notController, unconfirmed.message)) })
+      }
       call.inTurn(
         wanted,
         { wanted, done in
           do throws(KafkaFailure) {
-            let (change, deed) = try change(wanted)
+            let (change, operation) = try change(wanted)
             try self.check(change)
-            if onlyChecks { done(.success(())) } else { self.carryOut(change, deed, call, done) }
+            if onlyChecks { done(.success(())) } else { self.carryOut(change, operation, call, done) }
           } catch { done(.failure(error)) }
         }, then: completion)
     }
@@ -363,12 +365,14 @@ extension KafkaHandlers {
     }
   }
 
-  private func carryOut(_ change: TopicChange, _ deed: String, _ call: KafkaCall, _ done: @escaping (Outcome) -> Void) {
+  private func carryOut(
+    _ change: TopicChange, _ operation: String, _ call: KafkaCall, _ done: @escaping (Outcome) -> Void
+  ) {
     directory.topics.change(change) { result in
       let outcome = result.mapError { KafkaFailure($0) }
       var refusal: String?
       if case .failure(let failure) = outcome { refusal = failure.message }
-      self.administration.note(deed, of: call.caller, at: call.address, refusal: refusal)
+      self.administration.note(operation, of: call.caller, at: call.address, refusal: refusal)
       done(outcome)
     }
   }

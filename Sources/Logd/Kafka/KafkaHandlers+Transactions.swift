@@ -66,7 +66,7 @@ extension KafkaHandlers {
           coordinator.group(named: request.group)?.check(
             request.member, instance: request.instance, generation: request.generation) ?? .unknownMemberID
       }
-      let (places, outcomes) = places(in: request.topics, of: request.group, call, refusal: refusal)
+      let (places, outcomes) = offsets(in: request.topics, of: request.group, call, refusal: refusal)
       guard !places.isEmpty else { return call.answer(TxnOffsetCommitRequest.self, .with { $0.topics = outcomes }) }
       let producer = ProducerEpoch(id: request.producerID, epoch: request.epoch)
       transact(.move(producer, group: request.group, places), of: request.transactionalID, call, saysFencedFrom: .max) {
@@ -149,13 +149,13 @@ extension KafkaHandlers {
   }
 
   func describeProducers(_ request: DescribeProducersRequest, _ call: KafkaCall) {
-    confirmEnd { [self] doubt in
+    confirmEnd { [self] unconfirmed in
       var producers = directory.topics.producers?.byPartition ?? [:]
       let topics = request.topics.map { topic in
         topic.map { index in
           var result = DescribeProducersRequest.PartitionResult.with { $0.index = index.value }
           do throws(KafkaFailure) {
-            if let doubt { throw doubt }
+            if let unconfirmed { throw unconfirmed }
             _ = try Self.validName(topic.name)
             let number = try partition(index.value, of: topic.name, for: .consume, call)
             result.producers = (producers.removeValue(forKey: number) ?? []).map { producer in

@@ -242,13 +242,14 @@ final class KafkaHandlers: Sendable {
 
   /// A partition that the caller may use in that way.
   ///
-  /// - Parameter doubt: thrown for one that is missing.
+  /// - Parameter unconfirmed: thrown for one that is missing.
   func partition(
-    _ index: Int32, of topic: String, for kind: RequestKind, _ call: KafkaCall, doubt: KafkaFailure? = nil
+    _ index: Int32, of topic: String, for kind: RequestKind, _ call: KafkaCall, unconfirmed: KafkaFailure? = nil
   ) throws(KafkaFailure) -> PartitionNumber {
     try access.check(kind, on: topic, call)
     guard let number = (directory.topics.topics ?? TopicTable()).number(of: Int(index), in: topic) else {
-      throw doubt ?? KafkaFailure(.unknownTopicOrPartition, "there is no such topic, or it has no partition \(index)")
+      throw unconfirmed
+        ?? KafkaFailure(.unknownTopicOrPartition, "there is no such topic, or it has no partition \(index)")
     }
     return number
   }

@@ -38,7 +38,7 @@ struct RefusedBatches {
   /// - Returns: false if that cannot be remembered. No further request of the connection may begin then.
   mutating func note(_ code: KafkaErrorCode, for producer: TopicProducer, topic: String, partition: Int32) -> Bool {
     // Java splits a batch that is too large, and sends the parts under its sequences.
-    guard code.isPassing || code == .messageTooLarge else { return true }
+    guard code.isRetriable || code == .messageTooLarge else { return true }
     let key = Self.key(producer, topic, partition)
     guard refusals[key] == nil else { return true }
     guard refusals.count < Self.maximumPartitions else { return false }

@@ -97,7 +97,7 @@ struct OpenTopics<Completion> {
   /// The entry, and whom to tell of which places.
   struct Closed {
     var entry: RecordBatch
-    var calls: [(completion: Completion, places: [TopicPlace])]
+    var calls: [(completion: Completion, places: [AppendResult])]
     var records: Int
   }
 
@@ -118,7 +118,7 @@ struct OpenTopics<Completion> {
     let parts = batches.indices.map { (partition: batches[$0].partition, batch: batches[$0].finish()) }
     let calls = calls.map { call in
       let places = call.parts.map { part in
-        TopicPlace(
+        AppendResult(
           partition: parts[part.batch].partition, offset: bases[part.batch].advanced(by: part.first), count: part.count)
       }
       return (completion: call.completion, places: places)

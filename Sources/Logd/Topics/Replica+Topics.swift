@@ -8,7 +8,7 @@ package import Telemetry
 
 /// What a replica holds for its topics, on its event loop.
 struct TopicState {
-  typealias Completion = (Result<[TopicPlace], ProduceError>) -> Void
+  typealias Completion = (Result<[AppendResult], ProduceError>) -> Void
 
   /// What calls of this turn of the loop append.
   var open = OpenTopics<Completion>()
@@ -27,7 +27,7 @@ struct TopicState {
   }
 
   struct Retry {
-    var place: TopicPlace
+    var place: AppendResult
     var completion: Completion
   }
 }
@@ -51,7 +51,7 @@ extension Replica: TopicLog {
 
   package func produce(
     _ writes: [TopicWrite], trace: TraceContext?,
-    completion: @escaping (Result<[TopicPlace], ProduceError>) -> Void
+    completion: @escaping (Result<[AppendResult], ProduceError>) -> Void
   ) {
     let bytes: Int
     do throws(ProduceError) {
@@ -136,7 +136,7 @@ extension Replica: TopicLog {
       append([write], trace, completion)
     case .duplicate(let offset):
       metrics.duplicates.increment()
-      let place = TopicPlace(partition: write.partition, offset: offset, count: count, isDuplicate: true)
+      let place = AppendResult(partition: write.partition, offset: offset, count: count, isDuplicate: true)
       if isReadable(place) { return completion(.success([place])) }
       state.topics.retries.append(.init(place: place, completion: completion))
     case .fenced(let epoch): refuseAsLeader(.producerFenced(epoch: UInt16(epoch)))
@@ -161,7 +161,7 @@ extension Replica: TopicLog {
     }
   }
 
-  private func isReadable(_ place: TopicPlace) -> Bool {
+  private func isReadable(_ place: AppendResult) -> Bool {
     guard let partition = topics?.partition(place.partition) else { return false }
     return place.offset < partition.nextOffset
   }

@@ -95,8 +95,8 @@ struct TopicAdminService: Sendable {
     let change = TopicChange.create(
       id: .random(), name: name, partitions: partitions,
       settings: try TopicSettings(request.settings, request.cleanup, owner: request.owner))
-    let deed = "create topic \(name) with \(partitions) partition\(partitions == 1 ? "" : "s")"
-    carryOut(change, deed, call) { () throws(RPCStatus) in
+    let operation = "create topic \(name) with \(partitions) partition\(partitions == 1 ? "" : "s")"
+    carryOut(change, operation, call) { () throws(RPCStatus) in
       var response = Proglog_Admin_V1_CreateTopicResponse()
       response.topic = try message(for: name, to: call)
       return response
@@ -138,15 +138,15 @@ struct TopicAdminService: Sendable {
         .invalidArgument,
         "id: \"\(request.id.prefix(64))\" is not a topic's id; use the 32 hexadecimal digits that ListTopics shows")
     }
-    let deed = "delete topic \(name)"
+    let operation = "delete topic \(name)"
     topics.confirmEnd { confirmed in
       var result = confirmed.map { Proglog_Admin_V1_DeleteTopicResponse() }.mapError { RPCStatus($0) }
       if topics.topics == nil { result = .failure(RPCStatus(EndUnconfirmed.noLeader)) }
       // The caller's right is to the name, so the id may only narrow it. Repeating a deletion succeeds.
       guard case .success(let response) = result, let topic = topics.topics?.topic(named: name),
         id ?? topic.id == topic.id
-      else { return finish(call, deed, result) }
-      carryOut(.delete(id: topic.id), deed, call) { () throws(RPCStatus) in response }
+      else { return finish(call, operation, result) }
+      carryOut(.delete(id: topic.id), operation, call) { () throws(RPCStatus) in response }
     }
   }
 
@@ -160,27 +160,28 @@ struct TopicAdminService: Sendable {
   }
 
   private func carryOut(
-    _ change: TopicChange, _ deed: String, _ call: RPCCall,
+    _ change: TopicChange, _ operation: String, _ call: RPCCall,
     _ response: @escaping () throws(RPCStatus) -> some SwiftProtobuf.Message
   ) {
     if let limiter, let table = topics.latestTopics {
       do throws(UsageRefusal) { try limiter.check(change, in: table) } catch {
-        return finish(call, deed, Result<Proglog_Admin_V1_DeleteTopicResponse, RPCStatus>.failure(RPCStatus(error)))
+        return finish(
+          call, operation, Result<Proglog_Admin_V1_DeleteTopicResponse, RPCStatus>.failure(RPCStatus(error)))
       }
     }
     topics.change(change) { result in
       do throws(RPCStatus) {
         if case .failure(let error) = result { throw RPCStatus(error, addresses, for: call) }
-        finish(call, deed, .success(try response()))
+        finish(call, operation, .success(try response()))
       } catch {
-        finish(call, deed, Result<Proglog_Admin_V1_DeleteTopicResponse, RPCStatus>.failure(error))
+        finish(call, operation, Result<Proglog_Admin_V1_DeleteTopicResponse, RPCStatus>.failure(error))
       }
     }
   }
 
   /// Notes what somebody has asked for, and answers.
-  private func finish(_ call: RPCCall, _ deed: String, _ result: Result<some SwiftProtobuf.Message, RPCStatus>) {
-    AdministrationLog(logger: logger).finish(call, deed, result)
+  private func finish(_ call: RPCCall, _ operation: String, _ result: Result<some SwiftProtobuf.Message, RPCStatus>) {
+    AdministrationLog(logger: logger).finish(call, operation, result)
   }
 }
 

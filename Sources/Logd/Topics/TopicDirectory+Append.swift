@@ -95,7 +95,7 @@ extension TopicDirectory {
 }
 
 extension AppendedToTopic {
-  fileprivate init(_ places: [TopicPlace], in topic: Topic) {
+  fileprivate init(_ places: [AppendResult], in topic: Topic) {
     let numbered = places.map { place in
       // The topic had the partition when the records were written, and partitions are never taken away.
       (
@@ -123,7 +123,7 @@ extension TopicWrite {
     if count == 1 { return [TopicWrite(partition: topic.partitions[0], records: request.records)] }
     let withoutKey = Int.random(in: 0..<count)
     let groups = Dictionary(grouping: request.records) { record in
-      record.key.map { Partitioner.place(of: $0, among: count) } ?? withoutKey
+      record.key.map { Partitioner.index(of: $0, among: count) } ?? withoutKey
     }
     return groups.map { TopicWrite(partition: topic.partitions[$0], records: $1) }
   }

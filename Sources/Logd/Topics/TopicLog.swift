@@ -37,7 +37,7 @@ package protocol TopicLog: AnyObject, Sendable {
   /// why they are not.
   func produce(
     _ writes: [TopicWrite], trace: TraceContext?,
-    completion: @escaping (Result<[TopicPlace], ProduceError>) -> Void)
+    completion: @escaping (Result<[AppendResult], ProduceError>) -> Void)
 
   /// Batches of a partition from the one that holds `offset` on: about `maximumBytes` of them, at least one. nil when they are not in
   /// memory.
@@ -126,7 +126,7 @@ package struct TopicWrite: Sendable {
 }
 
 /// Where the records of a write went: consecutive offsets.
-package struct TopicPlace: Hashable, Sendable {
+package struct AppendResult: Hashable, Sendable {
   package var partition: PartitionNumber
   package var offset: Offset
   package var count: UInt32

@@ -121,13 +121,13 @@ struct BatchGenerator: Sendable {
   private func groupChanges(_ partitions: [PartitionNumber], _ random: inout SeededGenerator) -> GroupChanges {
     GroupChanges(
       (0..<Int.random(in: 1...3, using: &random)).map { _ in
-        let place = GroupTable.Place(offset: Int64(number), metadata: "read by \(number)")
+        let place = CommittedOffset(offset: Int64(number), metadata: "read by \(number)")
         let change: GroupChange =
           switch Int.random(in: 0..<6, using: &random) {
           case 0: .delete
           case 1: .forget(partitions.suffix(2))
           case 2: .generation(ByteBuffer(string: "generation \(number)"))
-          default: .places([partitions.randomElement(using: &random) ?? .log: place])
+          default: .offsets([partitions.randomElement(using: &random) ?? .log: place])
           }
         return ("group\(Int.random(in: 0..<4, using: &random))", change)
       })

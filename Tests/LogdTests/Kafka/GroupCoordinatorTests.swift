@@ -61,7 +61,7 @@ import Testing
       in transaction: ProducerEpoch? = nil
     ) async throws -> GroupRefusal? {
       try await ask { coordinator, answer in
-        var places: [PartitionNumber: GroupTable.Place] = [:]
+        var places: [PartitionNumber: CommittedOffset] = [:]
         for number in (0..<partitions).compactMap({ replica.topics?.number(of: $0, in: topic) }) {
           places[number] = .init(offset: 1, metadata: String(repeating: "m", count: 4096))
         }
@@ -70,7 +70,7 @@ import Testing
           if case .failure(let error) = result { Issue.record(error) }
           replica.confirmEnd { _ in answer(nil) }
         }
-        guard let transaction else { return replica.change(.places(places), of: group) { finish($0) } }
+        guard let transaction else { return replica.change(.offsets(places), of: group) { finish($0) } }
         replica.transact(.move(transaction, group: group, places), of: "t") { finish($0) }
       }
     }
@@ -117,7 +117,7 @@ import Testing
         replica.commit([.transactionChange(.none, timestamp: .now)]) { _ in replica.confirmEnd { _ in answer(true) } }
       }
       return try await ask { _, answer in
-        let places = replica.groups?.groups[group]?.places ?? [:]
+        let places = replica.groups?.groups[group]?.offsets ?? [:]
         answer(replica.topics?.names(of: places.keys).map(\.topic.rawValue) ?? [])
       }
     }

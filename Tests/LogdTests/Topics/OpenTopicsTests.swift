@@ -26,12 +26,12 @@ import Testing
     #expect(closed.calls.map { $0.completion } == ["first", "second", "third"])
     #expect(
       closed.calls.map { $0.places } == [
-        [TopicPlace(partition: orders, offset: Offset(10), count: 2)],
+        [AppendResult(partition: orders, offset: Offset(10), count: 2)],
         [
-          TopicPlace(partition: audits, offset: Offset(0), count: 1),
-          TopicPlace(partition: orders, offset: Offset(12), count: 1),
+          AppendResult(partition: audits, offset: Offset(0), count: 1),
+          AppendResult(partition: orders, offset: Offset(12), count: 1),
         ],
-        [TopicPlace(partition: orders, offset: Offset(13), count: 1)],
+        [AppendResult(partition: orders, offset: Offset(13), count: 1)],
       ])
     let parts = Array(closed.entry.topicParts)
     #expect(parts.map(\.partition) == [orders, audits, orders])

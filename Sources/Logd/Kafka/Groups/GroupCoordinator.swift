@@ -181,9 +181,9 @@ final class GroupCoordinator {
   /// Call it before offsets are written, on their own or in a transaction.
   ///
   /// - Returns: why they may not be.
-  func admit(_ places: [PartitionNumber: GroupTable.Place], of name: String, by client: GroupClient) -> GroupRefusal? {
+  func admit(_ places: [PartitionNumber: CommittedOffset], of name: String, by client: GroupClient) -> GroupRefusal? {
     let growth: Int
-    do throws(GroupRefusal) { growth = try quota.admit(.places(places), of: name, by: client) } catch { return error }
+    do throws(GroupRefusal) { growth = try quota.admit(.offsets(places), of: name, by: client) } catch { return error }
     if growth > 0, quota[ownerOf: name] == nil, let user = client.user {
       quota[ownerOf: name] = user
       storeNotes(of: name)
@@ -300,7 +300,7 @@ final class GroupCoordinator {
     topics.proposeTurn()
     for (name, stored) in topics.proposedGroups?.groups ?? [:] {
       if groups[name]?.isEmpty == false {
-        expireOffsets(in: stored.places.keys, of: name, at: now)
+        expireOffsets(in: stored.offsets.keys, of: name, at: now)
       } else if stored.changedAt.advanced(by: Self.retention) < now {
         delete(name) { _ in }
       }
@@ -315,7 +315,7 @@ final class GroupCoordinator {
     let expired = group.leftTopics.expire(left, now: now, retention: Self.retention)
     groups[name] = group
     if group.leftTopics != before { storeNotes(of: name) }
-    let pending = expired.isEmpty ? [] : topics.proposedTransactions?.pendingPlaces(of: name) ?? []
+    let pending = expired.isEmpty ? [] : topics.proposedTransactions?.pendingOffsets(of: name) ?? []
     let numbers = known.filter { expired.contains($0.topic.rawValue) }.flatMap(\.partitions).map(\.number)
       .filter { !pending.contains($0) }
     if !numbers.isEmpty { topics.change(.forget(numbers), of: name) { _ in } }

@@ -56,7 +56,7 @@ struct GroupService: Sendable {
     message.members = group.members.map { member in
       .with { ($0.id, $0.client, $0.host) = (member.id, member.client, String(member.host.trimmingPrefix("/"))) }
     }
-    let places = replica.groups?.groups[name]?.places ?? [:]
+    let places = replica.groups?.groups[name]?.offsets ?? [:]
     for (topic, partitions) in replica.topics?.names(of: places.keys) ?? []
     where access.permits([.consume], on: topic.rawValue, to: call) {
       for (index, number) in partitions {
@@ -76,7 +76,7 @@ struct GroupService: Sendable {
   @Sendable private func commit(_ request: Proglog_Admin_V1_CommitOffsetsRequest, _ call: RPCCall) throws(RPCStatus) {
     try authorizeChange(of: request.group, call)
     if let refusal = access.refusal(of: .consume, on: request.topic, to: call) { throw refusal }
-    var places: [PartitionNumber: GroupTable.Place] = [:]
+    var places: [PartitionNumber: CommittedOffset] = [:]
     for (index, offset) in request.offsets {
       guard let number = replica.topics?.number(of: Int(index), in: request.topic) else {
         throw RPCStatus(
@@ -85,14 +85,14 @@ struct GroupService: Sendable {
       guard let offset = Int64(exactly: offset) else {
         throw RPCStatus(.invalidArgument, "offset \(offset) is beyond 2^63 - 1")
       }
-      places[number] = GroupTable.Place(offset: offset)
+      places[number] = CommittedOffset(offset: offset)
     }
     let client = GroupClient(
       user: (call.peer.identity as? Caller)?.identity.subject.text, host: call.peer.remoteAddress?.ipAddress ?? "")
     if let refusal = coordinator.value.admit(places, of: request.group, by: client) {
       throw RPCStatus(.resourceExhausted, refusal.description, details: [RPCStatus.errorInfo("GROUPS_FULL")])
     }
-    replica.change(.places(places), of: request.group) { result in
+    replica.change(.offsets(places), of: request.group) { result in
       guard !call.isEnded else { return }
       switch result {
       case .success: call.respond(with: Proglog_Admin_V1_CommitOffsetsResponse())

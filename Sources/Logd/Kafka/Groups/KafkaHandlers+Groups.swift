@@ -100,7 +100,7 @@ extension KafkaHandlers {
       let (places, outcomes) = places(
         in: request.topics, of: request.group, call, refusal: error == .none ? coordinator.checkCommit(request) : error)
       guard !places.isEmpty else { return call.answer(OffsetCommitRequest.self, .with { $0.topics = outcomes }) }
-      directory.topics.change(.places(places), of: request.group) { result in
+      directory.topics.change(.offsets(places), of: request.group) { result in
         call.answer(
           OffsetCommitRequest.self, .with { $0.topics = outcomes.failing(with: KafkaErrorCode(ofCoordinator: result)) })
       }
@@ -108,10 +108,10 @@ extension KafkaHandlers {
   }
 
   /// Those of a commit that can be kept, and what is wrong with the others.
-  func places(
-    in topics: [TopicPartitions<some CommittedOffset>], of group: String, _ call: KafkaCall, refusal: KafkaErrorCode
-  ) -> (places: [PartitionNumber: GroupTable.Place], outcomes: [TopicPartitions<PartitionOutcome>]) {
-    var places: [PartitionNumber: GroupTable.Place] = [:]
+  func offsets(
+    in topics: [TopicPartitions<some OffsetToCommit>], of group: String, _ call: KafkaCall, refusal: KafkaErrorCode
+  ) -> (places: [PartitionNumber: CommittedOffset], outcomes: [TopicPartitions<PartitionOutcome>]) {
+    var places: [PartitionNumber: CommittedOffset] = [:]
     let outcomes = topics.map { topic in
       topic.map { wanted in
         let metadata = wanted.metadata ?? ""
@@ -172,11 +172,11 @@ extension KafkaHandlers {
   }
 
   /// Of version 1 the answer has no error of its own, so each partition has it.
-  private func places(
+  private func offsets(
     of group: OffsetFetchRequest.Group, _ error: KafkaErrorCode, _ call: KafkaCall, requiresStable: Bool
   ) -> [OffsetFetchRequest.TopicResult] {
-    let known = error == .none ? directory.topics.groups?.groups[group.name]?.places ?? [:] : [:]
-    let pending = requiresStable ? directory.topics.transactions?.pendingPlaces(of: group.name) ?? [] : []
+    let known = error == .none ? directory.topics.groups?.groups[group.name]?.offsets ?? [:] : [:]
+    let pending = requiresStable ? directory.topics.transactions?.pendingOffsets(of: group.name) ?? [] : []
     return (group.topics ?? visible(known.keys, call)).distinct(by: \.name).map { topic in
       TopicPartitions(name: topic.name, partitions: topic.partitions.distinct(by: \.value)).map { index in
         var result = OffsetFetchRequest.PartitionResult.with { ($0.index, $0.error) = (index.value, error) }
