@@ -71,7 +71,7 @@ package final class Archiver: Sendable {
     let folder = ArchiveFolder(newestOf: cluster, in: listing)
     state = Mutex(State(index: ArchiveIndex(cluster: folder.name, listing: listing)))
     if let hole = index.holeAfterNewestBase { report(.hole(hole)) }
-    try await compareHistory(before: committedEnd())
+    if !PlantedNodeFault.archiveHistoryUnchecked.isPlanted { try await compareHistory(before: committedEnd()) }
     try await checkNewestBase()
   }
 

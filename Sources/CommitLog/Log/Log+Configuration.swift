@@ -21,6 +21,8 @@ extension Log {
     package var tailCacheBytes: Int
     /// The offset of the first record of a new log. A log that exists keeps its own.
     package var initialOffset: Offset
+    /// Of a new log, for simulations that replay; nil: a random one.
+    package var initialIncarnation: LogIncarnation?
 
     package init(
       maximumStoreBytes: Int = 64 << 20, maximumIndexBytes: Int = 1 << 20, preallocationBytes: Int = 8 << 20,

@@ -91,7 +91,7 @@ extension LogState {
       try directory.remove(Store.name(base))
     }
     try directory.syncAncestors()
-    let metadata = LogMetadata(incarnation: .random(), clusterID: nil)
+    let metadata = LogMetadata(incarnation: configuration.initialIncarnation ?? .random(), clusterID: nil)
     try VoteFile.create(in: directory, incarnation: metadata.incarnation)
     let base = LogEnd(nextIndex: LogIndex(1), nextOffset: configuration.initialOffset, lastTerm: Term(0))
     _ = try createSegment(

@@ -5,7 +5,7 @@ extension TopicProducers {
   private static let headerBytes = 4 + 8 + 8
   private static let stateBytes = 8 + 4 + 2 + 1 + 8
   private static let entryBytes = 4 + 4 + 8
-  package static let maximumEncodedBytes = headerBytes + maximumPairs * (stateBytes + batchesKept * entryBytes)
+  package static let maximumEncodedBytes = headerBytes + formatMaximumPairs * (stateBytes + batchesKept * entryBytes)
 
   package func encode(into buffer: inout ByteBuffer) {
     buffer.writeMultipleIntegers(
@@ -28,7 +28,7 @@ extension TopicProducers {
         endianness: .little, as: (UInt32, UInt64, Int64).self)
     else { throw .incomplete }
     // Time for 290,000 years, and no sum of two times overflows.
-    guard count <= Self.maximumPairs, elapsed <= .max / 2 else {
+    guard count <= Self.formatMaximumPairs, elapsed <= .max / 2 else {
       throw .invalid("\(count) pairs of producer and partition after \(elapsed) µs")
     }
     self.init()

@@ -32,7 +32,13 @@ package struct TopicProducers: Hashable, Sendable {
   /// As many batches as a client of Kafka has in flight at most.
   package static let batchesKept = 5
   /// Pairs of producer and partition that are remembered, 7 MB encoded.
-  package static let maximumPairs = 65_536
+  static let formatMaximumPairs = 65_536
+  #if DEBUG
+  /// Simulations lower it, to reach it with a few producers.
+  @TaskLocal package static var maximumPairs = formatMaximumPairs
+  #else
+  package static var maximumPairs: Int { formatMaximumPairs }
+  #endif
   /// A pair is remembered for so long after its last batch: a client gives up retrying before (Kafka's `delivery.timeout.ms` is
   /// two minutes).
   package static let protection = Duration.seconds(300)

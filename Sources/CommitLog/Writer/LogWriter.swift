@@ -41,6 +41,8 @@ package final class LogWriter: Sendable {
   private let onEvent: @Sendable (LogWriterEvent) -> Void
   private let queue = Mutex(Queue())
   private let wakeUp = Semaphore()
+  /// Of a writer without a thread.
+  private let onWork: (@Sendable () -> Void)?
 
   /// Starts the thread. Nothing else may write to the log from now on.
   package init(
@@ -50,8 +52,22 @@ package final class LogWriter: Sendable {
     self.log = log
     self.maximumQueuedBytes = maximumQueuedBytes
     self.onEvent = onEvent
+    onWork = nil
     let thread = StorageThread(name: threadName) { self.run() }
     queue.withLock { $0.thread = thread }
+  }
+
+  /// A writer without a thread, for a simulation that decides when the disk works.
+  ///
+  /// - Parameter onWork: runs when the queue is no longer empty. ``writeQueued()`` is to be called some time later.
+  package init(
+    log: Log, maximumQueuedBytes: Int, onWork: @escaping @Sendable () -> Void,
+    onEvent: @escaping @Sendable (LogWriterEvent) -> Void
+  ) {
+    self.log = log
+    self.maximumQueuedBytes = maximumQueuedBytes
+    self.onEvent = onEvent
+    self.onWork = onWork
   }
 
   /// Bytes that wait for the disk.
@@ -126,7 +142,8 @@ package final class LogWriter: Sendable {
       queue.bytes += bytes
       return wasEmpty
     }
-    if wasEmpty { wakeUp.post() }
+    guard wasEmpty else { return }
+    if let onWork { onWork() } else { wakeUp.post() }
   }
 
   /// Takes batches again after a refusal. The next one must continue what the log has accepted.
@@ -144,7 +161,7 @@ package final class LogWriter: Sendable {
       defer { queue.thread = nil }
       return queue.thread
     }
-    guard let thread else { return }
+    guard let thread else { return onWork == nil ? () : writeQueued() }
     wakeUp.post()
     thread.join()
   }
@@ -153,13 +170,7 @@ package final class LogWriter: Sendable {
 
   private func run() {
     while true {
-      let (work, isLast) = queue.withLock { queue in
-        defer {
-          queue.work = []
-          queue.bytes = 0
-        }
-        return (queue.work, queue.isStopping)
-      }
+      let (work, isLast) = takeWork()
       if !work.isEmpty {
         drain(work)
       } else if isLast {
@@ -168,6 +179,23 @@ package final class LogWriter: Sendable {
         log.mark()
         wakeUp.wait()
       }
+    }
+  }
+
+  /// One round of the storage thread, for a writer that has none.
+  package func writeQueued() {
+    precondition(onWork != nil, "the storage thread writes what is queued")
+    drain(takeWork().work)
+    if queue.withLock({ $0.work.isEmpty }) { log.mark() }
+  }
+
+  private func takeWork() -> (work: [Work], isLast: Bool) {
+    queue.withLock { queue in
+      defer {
+        queue.work = []
+        queue.bytes = 0
+      }
+      return (queue.work, queue.isStopping)
     }
   }
 

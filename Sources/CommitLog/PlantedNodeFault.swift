@@ -1,0 +1,35 @@
+/// Mistakes that a node has made or could make, to show that the simulation of whole nodes finds them.
+///
+/// Only debug builds can switch one on.
+package enum PlantedNodeFault: String, CaseIterable, Sendable {
+  /// A batch of a transaction is taken for a retry of an aborted one with the same sequence.
+  case retryOfAbortedBatch
+  /// A batch is accepted though the table of producers is too full to remember it.
+  case producerNotRemembered
+  /// A change of a topic's settings starts from the committed ones, and undoes a change that is in flight.
+  case staleSettings
+  /// Metadata shows a leader epoch before its leader is known.
+  case epochWithoutLeader
+  /// The archive is continued by a log that has another history.
+  case archiveHistoryUnchecked
+  /// A full disk merges no sooner than an empty one, so deleting a topic frees nothing.
+  case fullDiskFreesNothing
+  /// Next offsets leave out records that are not committed.
+  case offsetsOfCommittedRecords
+  /// A topic is written to while its deletion is not committed.
+  case writesToDeletedTopics
+  /// A retry of a batch that is not committed counts as new.
+  case retriesOfCommittedBatchesOnly
+  /// A new leader forgets what its log has and nobody committed.
+  case leaderKnowsCommittedOnly
+  /// A log that is replaced by a snapshot begins without topics.
+  case startWithoutState
+
+  #if DEBUG
+  @TaskLocal package static var planted: PlantedNodeFault?
+
+  package var isPlanted: Bool { Self.planted == self }
+  #else
+  @inline(__always) package var isPlanted: Bool { false }
+  #endif
+}
