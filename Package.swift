@@ -296,8 +296,16 @@ let allTargets: [Target] =
       name: "Simulation",
       dependencies: ["Archive", "Basics", "CommitLog", "Raft", "Gossip", "TestSupport", nioCore, collections],
       swiftSettings: swiftSettings + plantedBugs),
+    // The code of whole nodes in that world, with Kafka's clients.
+    .target(
+      name: "NodeSimulation",
+      dependencies: [
+        "Archive", "Basics", "CommitLog", "KafkaProtocol", "Logd", "Raft", "Simulation", "TestSupport", nioCore,
+        collections, logging,
+      ], swiftSettings: swiftSettings + plantedBugs),
     .executableTarget(
-      name: "Simulate", dependencies: ["Simulation", "Raft", "Gossip", "TestSupport", argumentParser],
+      name: "Simulate",
+      dependencies: ["NodeSimulation", "Simulation", "Raft", "Gossip", "TestSupport", argumentParser],
       swiftSettings: swiftSettings + plantedBugs),
     // What tests share: processes, directories, seeds.
     .target(name: "TestSupport", path: "Tests/TestSupport", swiftSettings: swiftSettings),

@@ -171,7 +171,8 @@ import Testing
       configuration.raft.electionTimeout = .milliseconds(50)
       configuration.raft.heartbeatInterval = .milliseconds(10)
       let replica = try Replica.start(
-        name: NodeID("a"), log: log, configuration: configuration, eventLoop: loop, readers: readers,
+        name: NodeID("a"), log: log, configuration: configuration,
+        environment: SystemEnvironment(eventLoop: loop, readers: readers),
         metrics: ReplicaMetrics(), health: ClusterHealth(), logger: Logger(label: "test"))
       let transport = SilentTransport()
       replica.begin(address: "a:1", transport: transport)

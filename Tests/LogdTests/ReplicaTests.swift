@@ -22,7 +22,8 @@ import Testing
     let loop = loops.next()
     let replica = try await loop.submit {
       try Replica.start(
-        name: NodeID("a"), log: log, configuration: configuration, eventLoop: loop, readers: readers,
+        name: NodeID("a"), log: log, configuration: configuration,
+        environment: SystemEnvironment(eventLoop: loop, readers: readers),
         metrics: ReplicaMetrics(), health: ClusterHealth(), logger: Logger(label: "test"))
     }.get()
     try await loop.flatSubmit {

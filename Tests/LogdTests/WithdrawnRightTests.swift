@@ -50,7 +50,7 @@ struct WithdrawnRightTests {
       let server = RPCServer(
         configuration: limits, router: RPCRouter(log.methods + topics.methods), interceptors: control.interceptors,
         eventLoopGroup: replica.eventLoop, logger: .silent)
-      let address = try await server.start { try $0.attach(to: $1) { Caller(identity: identity) } }.first
+      let address = try await server.start { try $0.attach(to: $1) { Principal(identity: identity) } }.first
       let transport = try HTTP2ClientTransport.Posix(
         target: .ipv4(address: "127.0.0.1", port: try #require(address?.port)), transportSecurity: .plaintext)
       let code = try await withGRPCClient(transport: transport) { client -> RPCError.Code? in

@@ -12,7 +12,7 @@ extension ByteBuffer {
     for element in list { write(&self, element) }
   }
 
-  /// The offsets of a list's elements, which follow.
+  /// The indexes of a list's elements, which follow.
   mutating func readCount() throws(TopicFormatError) -> Range<UInt32> { 0..<(try readNumber()) }
 
   mutating func writeText(_ text: String) {

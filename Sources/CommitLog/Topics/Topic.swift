@@ -4,12 +4,15 @@ package struct Topic: Hashable, Sendable {
   package internal(set) var partitions: Partitions
   package internal(set) var settings: TopicSettings
 
-  /// The numbers of a topic's partitions, each at its place: "partition 3 of orders" is `partitions[3]`.
+  /// The numbers of a topic's partitions, by their indexes: "partition 3 of orders" is `partitions[3]`.
   package struct Partitions: RandomAccessCollection, Hashable, Sendable {
     /// By itself, because most topics of a cluster that has thousands of them have no other partition: an array would
     /// cost more than all the rest.
     private let first: PartitionNumber
     private var others: [PartitionNumber]
+
+    /// Of topic `log`.
+    package static let log = Partitions([.log])
 
     /// - Parameter numbers: one at least.
     init(_ numbers: some Collection<PartitionNumber>) {
@@ -24,6 +27,6 @@ package struct Topic: Hashable, Sendable {
 
     package var startIndex: Int { 0 }
     package var endIndex: Int { others.count + 1 }
-    package subscript(place: Int) -> PartitionNumber { place == 0 ? first : others[place - 1] }
+    package subscript(index: Int) -> PartitionNumber { index == 0 ? first : others[index - 1] }
   }
 }

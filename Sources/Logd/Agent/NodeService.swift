@@ -61,8 +61,9 @@ struct NodeService: Service {
     let name = try findName(in: log)
     let replica = try await loop.submit {
       let replica = try Replica.start(
-        name: NodeID(name), log: log, configuration: configuration.replica, eventLoop: loop,
-        readers: readers, metrics: ReplicaMetrics(), health: health.cluster, spanBuffer: tracer?.buffer,
+        name: NodeID(name), log: log, configuration: configuration.replica,
+        environment: SystemEnvironment(eventLoop: loop, readers: readers), metrics: ReplicaMetrics(),
+        health: health.cluster, spanBuffer: tracer?.buffer,
         logger: logger)
       replica.tell(settings: SharedSettings(configuration))
       return replica
@@ -89,8 +90,12 @@ struct NodeService: Service {
       ownHost: (configuration.advertiseRPCAddress ?? configuration.bindAddress).host)
     let limiter = configuration.limitsFile.map { UsageLimiter(path: $0) }
     try await loop.submit { replica.state.topics.producers.limiter = limiter }.get()
+    let gate = Gate(
+      access: security?.access, limiter: limiter, addresses: addresses, environment: replica.environment, logger: logger
+    )
+    let broker = try await loop.submit { Broker(log: replica, cluster: replica, gate: gate, logger: logger) }.get()
     let kafkaAddresses = KafkaAddresses()
-    let kafka = try await makeKafkaListener(replica, security, limiter, addresses: kafkaAddresses)
+    let kafka = try await makeKafkaListener(broker, replica, security, limiter, addresses: kafkaAddresses)
     let files = reloaders(addresses, limiter, kafka.handlers, readers: readers)
     for file in files { await file.reloadIfChanged(.poll) }
     let answers = HTTPAnswers(
@@ -118,6 +123,7 @@ struct NodeService: Service {
     let holds = RetentionService(files: nodeFiles, file: noteFile, addresses: addresses)
     let rpc = RPCService(
       configuration: configuration, security: security, limiter: limiter, addresses: addresses, replica: replica,
+      broker: broker,
       directory: directory, kafka: kafka.handlers, files: nodeFiles, holds: holds, peers: peers, ioLoops: ioLoops,
       board: board,
       tracer: tracer,
@@ -182,7 +188,7 @@ struct NodeService: Service {
   }
 
   private func makeKafkaListener(
-    _ replica: Replica, _ security: NodeSecurity?, _ limiter: UsageLimiter?, addresses: KafkaAddresses
+    _ broker: Broker, _ replica: Replica, _ security: NodeSecurity?, _ limiter: UsageLimiter?, addresses: KafkaAddresses
   ) async throws -> KafkaListener {
     let (settings, eventLoop) = (configuration.kafka, replica.eventLoop)
     if settings.usersFile != nil, security == nil {
@@ -192,7 +198,8 @@ struct NodeService: Service {
     }
     let handlers = try await eventLoop.submit {
       KafkaHandlers(
-        replica: replica, addresses: addresses, access: KafkaAccess(control: security?.access), limiter: limiter,
+        broker: broker, replica: replica, addresses: addresses, access: KafkaAccess(control: security?.access),
+        limiter: limiter,
         settings: settings, configuration: configuration, tracer: tracer, logger: logger)
     }.get()
     return KafkaListener(

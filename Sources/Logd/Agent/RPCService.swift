@@ -22,6 +22,7 @@ struct RPCService: Service {
   let limiter: UsageLimiter?
   let addresses: ClientAddresses
   let replica: Replica
+  let broker: Broker
   let directory: TopicDirectory
   let kafka: KafkaHandlers
   let files: NodeFiles

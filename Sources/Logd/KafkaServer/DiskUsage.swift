@@ -1,6 +1,5 @@
 import CommitLog
 import NIOCore
-import NIOPosix
 
 /// Measures how much disk space each partition uses on this node. It runs on the replica's event loop.
 final class DiskUsage {
@@ -26,7 +25,7 @@ final class DiskUsage {
     waiting.append(completion)
     guard waiting.count == 1 else { return }
     let (log, end, known) = (replica.log, replica.state.readable.end, survey)
-    replica.readers.runIfActive(eventLoop: replica.eventLoop) { () -> (LogSurvey, Measurement) in
+    replica.environment.runBlocking { () -> (LogSurvey, Measurement) in
       var survey = known
       try survey.update(log, committed, end: end, now: .now)
       return (survey, Measurement(partitions: survey.partitionBytes, volume: log.volume))

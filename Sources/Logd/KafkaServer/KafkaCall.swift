@@ -23,19 +23,19 @@ final class KafkaSession {
   var refusedBatches = RefusedBatches()
   /// Whether the client is one that copes when a broker that is down leaves the list.
   var takesLiveBrokers = false
-  private let identify: () -> Caller?
-  private var certified: Caller?
+  private let identify: () -> Principal?
+  private var certified: Principal?
 
   /// - Parameter identify: says whose certificate the client has, once it has shown one.
-  init(number: Int, isExternal: Bool, identify: @escaping () -> Caller?) {
+  init(number: Int, isExternal: Bool, identify: @escaping () -> Principal?) {
     self.number = number
     self.isExternal = isExternal
     self.identify = identify
   }
 
   /// nil: nobody knows who calls.
-  var caller: Caller? {
-    if case .done(let user) = login { return Caller(identity: user.identity) }
+  var principal: Principal? {
+    if case .done(let user) = login { return Principal(identity: user.identity) }
     if certified == nil { certified = identify() }
     return certified
   }
@@ -55,7 +55,7 @@ final class KafkaCall {
   let header: RequestHeader
   let session: KafkaSession
   /// nil: nobody knows who calls.
-  let caller: Caller?
+  let principal: Principal?
   let address: SocketAddress?
   let eventLoop: any EventLoop
   let began = NIODeadline.now()
@@ -78,12 +78,14 @@ final class KafkaCall {
   ) {
     self.header = header
     self.session = session
-    caller = session.caller
+    principal = session.principal
     self.address = address
     self.eventLoop = eventLoop
     self.onHandOver = onHandOver
     self.onAnswer = onAnswer
   }
+
+  var caller: Caller { Caller(identity: principal?.identity, address: address) }
 
   var trace: TraceContext? { span?.context.traceContext }
 

@@ -38,9 +38,9 @@ final class KafkaConnection: ChannelDuplexHandler {
   private var isInputClosed = false
   private var isClosing = false
   private var isAdvancing = false
-  private let opened = NIODeadline.now()
+  private let opened: NIODeadline
   /// When a request last began to arrive, or the socket took an answer.
-  private var lastActive = NIODeadline.now()
+  private var lastActive: NIODeadline
   /// Of `frames`, and of answers that the socket has not taken.
   private var queuedBytes = 0
 
@@ -49,6 +49,8 @@ final class KafkaConnection: ChannelDuplexHandler {
     self.handlers = handlers
     self.session = session
     self.onHold = onHold
+    opened = handlers.environment.now
+    lastActive = opened
     assembler = FrameAssembler(maximumFrameBytes: Self.maximumLoginBytes, endianness: .big)
     session.firstTermAsLeader = handlers.directory.topics.termAsLeader
   }
@@ -76,7 +78,7 @@ final class KafkaConnection: ChannelDuplexHandler {
   }
 
   private func account(madeProgress: Bool) {
-    if madeProgress { lastActive = .now() }
+    if madeProgress { lastActive = handlers.environment.now }
     guard context != nil else { return }
     onHold(assembler.partialCapacity + (oversized?.heldBytes ?? 0) + queuedBytes + order.bytes, madeProgress)
   }
@@ -93,7 +95,7 @@ final class KafkaConnection: ChannelDuplexHandler {
 
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {
     guard !isClosing else { return }
-    if !hasPartialRequest { lastActive = .now() }
+    if !hasPartialRequest { lastActive = handlers.environment.now }
     if handlers.knows(session) { assembler.maximumFrameBytes = handlers.maximumRequestBytes }
     let before = frames.count
     do throws(KafkaHandlers.Refusal) { try assemble(unwrapInboundIn(data)) } catch {
@@ -216,7 +218,7 @@ final class KafkaConnection: ChannelDuplexHandler {
   }
 
   private func pause(for time: TimeAmount, _ context: ChannelHandlerContext) {
-    let end = NIODeadline.now() + time
+    let end = handlers.environment.now + time
     if let pausedUntil, pausedUntil >= end { return }
     pausedUntil = end
     context.eventLoop.assumeIsolated().scheduleTask(deadline: end) {

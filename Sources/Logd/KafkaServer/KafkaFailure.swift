@@ -21,6 +21,29 @@ extension ExplainedResult {
 }
 
 extension KafkaFailure {
+  init(_ error: BrokerError) {
+    let code: KafkaErrorCode =
+      switch error {
+      case .unauthenticated, .denied, .noAccessRule: .topicAuthorizationFailed
+      case .overLimit(.rate): .requestTimedOut
+      case .overLimit, .version: .policyViolation
+      case .invalidName: .invalidTopic
+      case .topic(.unknownName), .topic(.unknownID), .topic(.unknownPartition), .unknownPartition, .unsupported,
+        .partitionDeleted:
+        .unknownTopicOrPartition
+      case .topic(.exists), .topic(.idTaken): .topicAlreadyExists
+      case .topic(.partitionsOfTopic), .topic(.partitionsOfCluster), .topic(.fewerPartitions), .topic(.numbersUsedUp):
+        .invalidPartitions
+      case .topic(.reserved), .topic(.startPastEnd): .invalidRequest
+      case .unconfirmed: .notLeaderOrFollower
+      case .valuesOnly: .invalidRecord
+      case .notWritten(let error): KafkaFailure(error).code
+      case .outOfRange: .offsetOutOfRange
+      case .unreadable, .timeNotFound: .storageError
+      }
+    self.init(code, error.description)
+  }
+
   init(_ error: TopicLookupError) {
     let code: KafkaErrorCode =
       switch error {

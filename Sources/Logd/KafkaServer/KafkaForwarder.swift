@@ -64,7 +64,7 @@ extension KafkaHandlers {
   }
 
   @Sendable private func serveForwarded(_ request: ForwardedRequest, _ rpc: RPCCall) throws(RPCStatus) {
-    guard access.control == nil || (rpc.peer.identity as? Caller)?.identity.profile == .node else {
+    guard access.control == nil || (rpc.peer.identity as? Principal)?.identity.profile == .node else {
       throw RPCStatus(.permissionDenied, "only members forward requests, because a request names its own caller")
     }
     guard let api = Int16(exactly: request.apiKey).flatMap(KafkaAPI.init), KafkaRoute(api) == .leader,
@@ -74,7 +74,7 @@ extension KafkaHandlers {
         .invalidArgument, "version \(request.apiVersion) of Kafka's API \(request.apiKey) cannot be forwarded")
     }
     let caller = Identity(subject: Subject(request.subject), profile: request.isAdmin ? .admin : .client)
-      .map { Caller(identity: $0) }
+      .map { Principal(identity: $0) }
     let call = KafkaCall(
       header: RequestHeader(api: api, version: version, correlation: request.correlationID),
       session: KafkaSession(number: 0, isExternal: request.isExternal) { caller },
@@ -98,8 +98,8 @@ extension ForwardedRequest {
     self.init()
     (apiKey, apiVersion, correlationID) = (Int32(call.header.api), Int32(call.header.version), call.header.correlation)
     self.body = Data(body.readableBytesView)
-    subject = call.caller?.identity.subject.text ?? ""
-    isAdmin = call.caller?.identity.profile == .admin
+    subject = call.principal?.identity.subject.text ?? ""
+    isAdmin = call.principal?.identity.profile == .admin
     clientIp = call.address?.ipAddress ?? ""
     clientPort = UInt32(clamping: call.address?.port ?? 0)
     isExternal = call.session.isExternal

@@ -2,7 +2,6 @@ import Authorization
 import CommitLog
 import KafkaProtocol
 import NIOCore
-import NIOPosix
 
 extension KafkaHandlers {
   /// What one answer has at most, whatever its client would take: it is held until the client has read it.
@@ -293,7 +292,7 @@ private final class FetchCall {
     let jobs = sources.indices.filter { (isOld || sources[$0].number == .log) && !plan.partitions[$0].batches.isEmpty }
       .map { (place: $0, batches: plan.partitions[$0].batches, offset: sources[$0].offset) }
     guard !jobs.isEmpty else { return next() }
-    handlers.workers.runIfActive(eventLoop: call.eventLoop) {
+    handlers.environment.runBlocking {
       var room = KafkaHandlers.maximumFetchBytes
       return try jobs.map { ($0.place, try $0.batches.converted(from: $0.offset, toMessages: isOld, room: &room)) }
     }.assumeIsolated().whenComplete { [self] result in

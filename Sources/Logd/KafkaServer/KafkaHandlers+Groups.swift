@@ -97,7 +97,7 @@ extension KafkaHandlers {
 
   func commitOffsets(_ request: OffsetCommitRequest, _ call: KafkaCall) {
     withCoordinator(of: request.group, call) { [self] error in
-      let (places, outcomes) = places(
+      let (places, outcomes) = self.offsets(
         in: request.topics, of: request.group, call, refusal: error == .none ? coordinator.checkCommit(request) : error)
       guard !places.isEmpty else { return call.answer(OffsetCommitRequest.self, .with { $0.topics = outcomes }) }
       directory.topics.change(.offsets(places), of: request.group) { result in
@@ -164,7 +164,7 @@ extension KafkaHandlers {
         OffsetFetchRequest.GroupResult.with {
           $0.name = group.name
           $0.error = access.permits(.consume, on: group.name, as: .group, call) ? error : .groupAuthorizationFailed
-          $0.topics = places(of: group, $0.error, call, requiresStable: request.requiresStable)
+          $0.topics = offsets(of: group, $0.error, call, requiresStable: request.requiresStable)
         }
       }
       call.answer(OffsetFetchRequest.self, .with { $0.groups = groups })
@@ -284,7 +284,7 @@ extension KafkaHandlers {
 extension GroupClient {
   fileprivate init(_ call: KafkaCall) {
     self.init(
-      user: call.caller?.identity.subject.text, id: call.header.client ?? "",
+      user: call.principal?.identity.subject.text, id: call.header.client ?? "",
       host: call.address?.ipAddress.map { "/\($0)" } ?? "")
   }
 }

@@ -15,7 +15,7 @@ extension KafkaHandlers {
     let firstTerm = call.session.firstTermAsLeader ?? term
     call.session.firstTermAsLeader = firstTerm
     guard let sender = (request as? any OrderedRequest)?.sender else { return false }
-    let (user, number) = (call.caller?.identity.subject.text, call.session.number)
+    let (user, number) = (call.principal?.identity.subject.text, call.session.number)
     // The client may have gone on with a leader in between, of which this node has seen nothing.
     if firstTerm != term {
       report(

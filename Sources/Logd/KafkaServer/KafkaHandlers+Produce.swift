@@ -2,7 +2,6 @@ import Authorization
 import CommitLog
 import KafkaProtocol
 import NIOCore
-import NIOPosix
 
 extension KafkaHandlers {
   /// Where a batch is in the request, and which producer it claims to be from.
@@ -139,7 +138,7 @@ extension KafkaHandlers {
       }
     }
     guard isOld || writes.contains(where: { TopicBatch.isCompressed($0.records) }) else { return next(work()) }
-    workers.runIfActive(eventLoop: call.eventLoop, work).assumeIsolated().whenComplete { result in
+    environment.runBlocking(work).assumeIsolated().whenComplete { result in
       next((try? result.get()) ?? writes.map { _ in .failure(KafkaFailure(ProduceError.shuttingDown)) })
     }
   }
@@ -162,7 +161,7 @@ extension KafkaHandlers {
     } catch { return finish(.failure(error)) }
     guard write.number != .log else { return appendToLog(batch, call, finish) }
     let name = batch.isTransactional ? request.transactionalID : nil
-    let user = origin.producer == nil ? nil : call.caller?.identity.subject.text
+    let user = origin.producer == nil ? nil : call.principal?.identity.subject.text
     directory.topics.produce(
       [TopicWrite(partition: write.number, batch: batch, transactionalID: name, user: user)], trace: call.trace
     ) { result in

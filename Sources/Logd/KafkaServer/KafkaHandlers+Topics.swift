@@ -29,7 +29,7 @@ extension KafkaHandlers {
         }
         let (settings, partitions) = (try self.settings(of: topic), self.partitions(of: topic))
         return (
-          .create(id: .random(), name: name, partitions: partitions, settings: settings),
+          .create(id: self.environment.randomTopicID(), name: name, partitions: partitions, settings: settings),
           "create topic \(name) with \(partitions) partition\(partitions == 1 ? "" : "s")"
         )
       },
@@ -156,7 +156,7 @@ extension KafkaHandlers {
         }
         let names = self.directory.topics.topics?.names(of: starts.keys).map(\.topic.rawValue) ?? []
         self.administration.note(
-          "delete records of \(names.joined(separator: ", "))", of: call.caller, at: call.address, refusal: refusal)
+          "delete records of \(names.joined(separator: ", "))", of: call.principal, at: call.address, refusal: refusal)
         call.answer(DeleteRecordsRequest.self, .with { $0.topics = topics })
       }
     }
@@ -330,7 +330,7 @@ extension KafkaHandlers {
     }
     do throws(TopicRefusal) { return try table.existingTopic(named: name) } catch {
       throw KafkaFailure(
-        .unknownTopicOrPartition, error.shown(to: call.caller?.identity, by: access.control).description)
+        .unknownTopicOrPartition, error.shown(to: call.principal?.identity, by: access.control).description)
     }
   }
 
@@ -372,7 +372,7 @@ extension KafkaHandlers {
       let outcome = result.mapError { KafkaFailure($0) }
       var refusal: String?
       if case .failure(let failure) = outcome { refusal = failure.message }
-      self.administration.note(operation, of: call.caller, at: call.address, refusal: refusal)
+      self.administration.note(operation, of: call.principal, at: call.address, refusal: refusal)
       done(outcome)
     }
   }

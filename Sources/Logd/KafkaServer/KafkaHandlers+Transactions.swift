@@ -6,7 +6,7 @@ import KafkaProtocol
 extension KafkaHandlers {
   func initProducer(_ request: InitProducerIDRequest, _ call: KafkaCall) {
     // Nobody has to remember it: two producers with one number are less likely than a broken disk.
-    let unused = Int64.random(in: 1 ... .max)
+    let unused = max(1, Int64(environment.random() >> 1))
     guard let name = request.transactionalID else {
       return call.answer(InitProducerIDRequest.self, .with { ($0.producerID, $0.epoch) = (unused, 0) })
     }

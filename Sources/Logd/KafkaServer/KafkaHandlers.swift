@@ -5,7 +5,6 @@ import CoreMetrics
 import KafkaProtocol
 import Logging
 import NIOCore
-import NIOPosix
 import Raft
 import Synchronization
 import Telemetry
@@ -41,8 +40,8 @@ final class KafkaHandlers: Sendable {
   let users: EditedFile<PasswordUsers>?
   /// What clients of the external port are told.
   let externalAddresses: EditedFile<ClientAddressBook>?
-  /// For work that takes as long as the records need.
-  let workers: NIOThreadPool
+  let broker: Broker
+  let environment: any NodeEnvironment
   let metrics = KafkaMetrics()
   let newestConnections = Mutex(NewestConnections())
   private let tracer: SpanTracer?
@@ -52,12 +51,14 @@ final class KafkaHandlers: Sendable {
 
   /// Call it on the replica's event loop.
   init(
-    replica: Replica, addresses: KafkaAddresses, access: KafkaAccess, limiter: UsageLimiter?, settings: KafkaSettings,
+    broker: Broker, replica: Replica, addresses: KafkaAddresses, access: KafkaAccess, limiter: UsageLimiter?,
+    settings: KafkaSettings,
     configuration: NodeConfiguration, tracer: SpanTracer?, logger: Logger
   ) {
     directory = TopicDirectory(log: replica, topics: replica)
     control = replica
-    workers = replica.readers
+    self.broker = broker
+    environment = broker.environment
     self.addresses = addresses
     self.access = access
     self.limiter = limiter
@@ -194,7 +195,7 @@ final class KafkaHandlers: Sendable {
       "topic": "\(topic)", "peer": "\(call.address.map { "\($0)" } ?? "unknown")", "what_to_do": "\(remedy())",
     ]
     metadata["client_id"] = Self.clientID(call.header).map { "\($0)" }
-    metadata["subject"] = call.caller.map { "\($0.identity.subject)" }
+    metadata["subject"] = call.principal.map { "\($0.identity.subject)" }
     logger.notice("a Kafka client asked for a topic that does not exist", metadata: metadata)
   }
 
@@ -268,7 +269,7 @@ extension KafkaCall {
   ) throws(KafkaFailure) -> TimeAmount {
     guard let limiter else { return .zero }
     do throws(UsageRefusal) {
-      return try limiter.charge(direction, bytes: bytes, on: topic, by: caller?.identity.subject.text)
+      return try limiter.charge(direction, bytes: bytes, on: topic, by: principal?.identity.subject.text)
     } catch { throw KafkaFailure(.requestTimedOut, error.description) }
   }
 }
@@ -282,7 +283,8 @@ struct KafkaAccess: Sendable {
     _ kind: RequestKind, on name: String, as objectKind: ObjectKind = .topic, _ call: KafkaCall
   ) throws(KafkaFailure) {
     guard let control else { return }
-    switch control.answer(kind, on: Object(topic: name), as: objectKind, of: call.caller?.identity, from: call.address)
+    switch control.answer(
+      kind, on: Object(topic: name), as: objectKind, of: call.principal?.identity, from: call.address)
     {
     case .permitted: return
     case .denied(let refusal): throw KafkaFailure(.topicAuthorizationFailed, "\(refusal)")
@@ -297,12 +299,12 @@ struct KafkaAccess: Sendable {
 
   /// Whether the caller is to know that there is such an object. Without a line in the server's log when not.
   func shows(_ name: String, as kind: ObjectKind = .topic, to call: KafkaCall) -> Bool {
-    control?.shows(name, as: kind, to: call.caller?.identity) ?? true
+    control?.shows(name, as: kind, to: call.principal?.identity) ?? true
   }
 
   /// As ``permits(_:on:as:_:)``, for what the caller has not tried to do: nothing is counted or logged.
   func allows(_ kind: RequestKind, on name: String, _ call: KafkaCall) -> Bool {
-    control?.permits(kind, on: Object(topic: name), to: call.caller?.identity) ?? true
+    control?.permits(kind, on: Object(topic: name), to: call.principal?.identity) ?? true
   }
 }
 

@@ -134,7 +134,7 @@ final class KafkaConnections {
 
   var count: Int { open.count }
 
-  func add(_ channel: any Channel, isExternal: Bool, identify: @escaping () -> Caller?) -> KafkaConnection {
+  func add(_ channel: any Channel, isExternal: Bool, identify: @escaping () -> Principal?) -> KafkaConnection {
     lastNumber += 1
     let number = lastNumber
     let session = KafkaSession(number: number, isExternal: isExternal, identify: identify)

@@ -53,14 +53,14 @@ final class LeaderWatch {
 
   var contact: LeaderContact {
     LeaderContact(
-      leaderless: replica.state.cluster.leaderlessSince.map { NIODeadline.now() - $0 },
-      unconfirmed: replica.state.readers.unconfirmedSince.map { NIODeadline.now() - $0 } ?? .zero,
+      leaderless: replica.state.cluster.leaderlessSince.map { replica.environment.now - $0 },
+      unconfirmed: replica.state.readers.unconfirmedSince.map { replica.environment.now - $0 } ?? .zero,
       knowsMembers: replica.state.cluster.members != nil, electionTimeout: electionTimeout)
   }
 
   /// See ``MetadataDelay``.
   func delaysMetadata() -> Bool {
-    let now = NIODeadline.now()
+    let now = replica.environment.now
     metadataDelay.observe(term: term, at: now)
     return metadataDelay.applies(at: now)
   }
@@ -87,7 +87,7 @@ final class LeaderWatch {
   ///
   /// - Returns: true once each time that the leader is lost.
   func check(hasClients: Bool) -> Bool {
-    metadataDelay.observe(term: term, at: .now())
+    metadataDelay.observe(term: term, at: replica.environment.now)
     if hasClients || replica.state.readers.unconfirmedSince != nil {
       // A read now, or as soon as there is a leader to ask.
       awaitLeader()

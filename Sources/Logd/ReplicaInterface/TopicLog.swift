@@ -7,6 +7,7 @@ package import Telemetry
 /// One event loop owns the state: call everything on `eventLoop`; completions run there.
 package protocol TopicLog: AnyObject, Sendable {
   var eventLoop: any EventLoop { get }
+  var environment: any NodeEnvironment { get }
 
   /// The topics that are committed, with the offsets that can be read here. nil while this node does not know: it has just started, and
   /// heard of no leader yet.
@@ -20,6 +21,7 @@ package protocol TopicLog: AnyObject, Sendable {
   var groups: GroupTable? { get }
   var transactions: TransactionTable? { get }
   var producers: TopicProducers? { get }
+  func extent(of partition: PartitionNumber, _ isolation: Isolation) -> LogExtent?
   /// What the cluster can do. Before ``ClusterVersion/topics`` there are none, and none can be created.
   var clusterVersion: ClusterVersion { get }
 
@@ -72,15 +74,6 @@ package enum Isolation: Sendable {
   case readUncommitted
   /// Nothing from the first open transaction on, and nothing that was aborted.
   case readCommitted
-}
-
-extension TopicLog {
-  /// What can be read of a partition; nil: it is gone, or this node does not know.
-  func extent(of number: PartitionNumber, _ isolation: Isolation) -> LogExtent? {
-    guard let partition = topics?.partition(number) else { return nil }
-    let stableEnd = isolation == .readCommitted ? transactions?.stableEnd(of: partition) : nil
-    return LogExtent(start: partition.startOffset, end: stableEnd ?? partition.nextOffset)
-  }
 }
 
 /// Records for one partition.

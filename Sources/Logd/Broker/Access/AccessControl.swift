@@ -53,19 +53,19 @@ package final class AccessControl: Sendable {
   }
 
   /// Who the owner of a certificate is to the rules; nil: they cannot know it by any name.
-  package func caller(_ certificate: CertificateIdentity) -> Caller? {
+  package func caller(_ certificate: CertificateIdentity) -> Principal? {
     let subject = try? certificate.subject(subjectSource)
     switch certificate.role {
     case .node:
       let identity = Identity(subject: Subject(subject ?? "a node without a name"), profile: .node)
-      return identity.map { Caller(identity: $0, nodeName: certificate.commonName) }
+      return identity.map { Principal(identity: $0, nodeName: certificate.commonName) }
     case .admin:
       return Identity(subject: Subject(subject ?? "an administrator without a name"), profile: .admin)
-        .map { Caller(identity: $0) }
+        .map { Principal(identity: $0) }
     case .client, .server:
       var identity = subject.flatMap { Identity(subject: Subject($0), profile: .client) }
       identity?.certifiedFrom = Int64(certificate.notBefore.timeIntervalSince1970)
-      return identity.map { Caller(identity: $0) }
+      return identity.map { Principal(identity: $0) }
     }
   }
 
@@ -140,7 +140,7 @@ extension AccessControl {
 
   private var authenticate: RPCInterceptor {
     { [self] call in
-      if call.peer.identity is Caller { return nil }
+      if call.peer.identity is Principal { return nil }
       return RPCStatus(.unauthenticated, refuseNameless(), details: [RPCStatus.errorInfo("UNAUTHENTICATED")])
     }
   }
@@ -149,7 +149,7 @@ extension AccessControl {
     let permissions = MethodPermissions.all
     return { [self] call in
       let kind = permissions.kind(of: call.method.path)
-      let answer = answer(kind, of: (call.peer.identity as? Caller)?.identity, from: call.peer.remoteAddress)
+      let answer = answer(kind, of: (call.peer.identity as? Principal)?.identity, from: call.peer.remoteAddress)
       return RPCStatus(answer, path: call.method.path)
     }
   }
@@ -206,8 +206,8 @@ extension AccessPolicy {
   }
 }
 
-/// Who calls, as its certificate says.
-package struct Caller: Hashable, Sendable {
+/// The owner of a certificate or a password.
+package struct Principal: Hashable, Sendable {
   package var identity: Identity
   /// Of a node: its `--node-name`. nil for everybody else.
   package var nodeName: String?

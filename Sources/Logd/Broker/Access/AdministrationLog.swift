@@ -13,7 +13,7 @@ struct AdministrationLog: Sendable {
   func finish(_ call: RPCCall, _ operation: String, _ result: Result<some SwiftProtobuf.Message, RPCStatus>) {
     var refusal: String?
     if case .failure(let refused) = result { refusal = refused.message }
-    note(operation, of: call.peer.identity as? Caller, at: call.peer.remoteAddress, refusal: refusal)
+    note(operation, of: call.peer.identity as? Principal, at: call.peer.remoteAddress, refusal: refusal)
     // A call that its client gave up was carried out all the same; nobody is there to be told.
     guard !call.isEnded else { return }
     switch result {
@@ -23,7 +23,7 @@ struct AdministrationLog: Sendable {
   }
 
   /// - Parameter refusal: why it was not done; nil: it was.
-  func note(_ operation: String, of caller: Caller?, at address: SocketAddress?, refusal: String?) {
+  func note(_ operation: String, of caller: Principal?, at address: SocketAddress?, refusal: String?) {
     var metadata: Logger.Metadata = ["what": "\(operation)", "from": "\(address.map { "\($0)" } ?? "unknown")"]
     // As the rules and "permission denied" name it. Without TLS nobody says who it is.
     metadata["subject"] = caller.map { "\($0.identity.subject)" }

@@ -46,8 +46,8 @@ final class GroupCoordinator {
   private var waiting: [ConsumerGroup.Call: (group: String, answer: Waiting)] = [:]
   private var lastCall: ConsumerGroup.Call = 0
   private var timer: Scheduled<Void>?
-  private var nextExpiry = NIODeadline.now()
-  private var nextCount = NIODeadline.now()
+  private var nextExpiry = NIODeadline.distantPast
+  private var nextCount = NIODeadline.distantPast
 
   init(topics: any GroupLog, control: any ClusterControl, limiter: UsageLimiter? = nil, logger: Logger) {
     self.topics = topics
@@ -82,6 +82,8 @@ final class GroupCoordinator {
     }
   }
 
+  private var now: NIODeadline { topics.environment.now }
+
   private var leadingTerm: Term? {
     let role = control.nodeStatus.raft.role
     return role.role == .leader ? role.term : nil
@@ -93,14 +95,14 @@ final class GroupCoordinator {
       quota[ownerOf: name] = stored.owner
       if !stored.group.isEmpty { groups[name] = stored.group }
     }
-    quota.count(groups, now: .now())
+    quota.count(groups, now: self.now)
     startTimer()
   }
 
   /// As the log has it; nil: it has none.
   private func storedGroup(named name: String) -> StoredGroup? {
     guard let known = topics.groups?.groups[name] else { return nil }
-    do throws(MalformedFields) { return try StoredGroup(decoding: known.generation, now: .now()) } catch {
+    do throws(MalformedFields) { return try StoredGroup(decoding: known.generation, now: self.now) } catch {
       logger.error("a consumer group has to rebalance from scratch", metadata: ["group": "\(name)", "why": "\(error)"])
       return StoredGroup()
     }
@@ -129,7 +131,9 @@ final class GroupCoordinator {
   ) {
     var client = client
     client.id = String(client.id.unicodeScalars.prefix(Self.longestClient))
-    let (name, id) = (request.group, "\(client.id.isEmpty ? "member" : client.id)-\(TopicID.random())")
+    let (name, id) = (
+      request.group, "\(client.id.isEmpty ? "member" : client.id)-\(topics.environment.randomTopicID())"
+    )
     do throws(GroupRefusal) {
       try quota.admit(request, as: id, to: groups[name] ?? ConsumerGroup(), by: client)
     } catch {
@@ -137,7 +141,7 @@ final class GroupCoordinator {
       if case .share(.memory, _, _) = error { return Waiting.join(answer).refuse(.coordinatorNotAvailable) }
       // The others are not to wait for it.
       if !request.member.isEmpty, groups[name] != nil {
-        use(name) { $0.leave(request.member, instance: request.instance, now: .now()).1 }
+        use(name) { $0.leave(request.member, instance: request.instance, now: self.now).1 }
       }
       return Waiting.join(answer).refuse(.groupMaxSizeReached)
     }
@@ -147,25 +151,25 @@ final class GroupCoordinator {
     }
     let call = wait(for: name, .join(answer))
     use(name) {
-      $0.join(request, version: version, client: client.id, host: client.host, newID: id, call, now: .now())
+      $0.join(request, version: version, client: client.id, host: client.host, newID: id, call, now: self.now)
     }
     startTimer()
   }
 
   func sync(_ request: SyncGroupRequest, _ answer: @escaping (SyncGroupRequest.Response) -> Void) {
     let call = wait(for: request.group, .sync(answer))
-    use(request.group) { $0.sync(request, call, now: .now()) }
+    use(request.group) { $0.sync(request, call, now: self.now) }
   }
 
   func heartbeat(_ request: HeartbeatRequest) -> KafkaErrorCode {
-    groups[request.group]?.heartbeat(request, now: .now()) ?? .unknownMemberID
+    groups[request.group]?.heartbeat(request, now: self.now) ?? .unknownMemberID
   }
 
   func leave(_ member: LeaveGroupRequest.Member, of group: String) -> KafkaErrorCode {
     guard groups[group] != nil else { return .unknownMemberID }
     var error = KafkaErrorCode.none
     use(group) {
-      let (found, actions) = $0.leave(member.id, instance: member.instance, now: .now())
+      let (found, actions) = $0.leave(member.id, instance: member.instance, now: self.now)
       error = found
       return actions
     }
@@ -246,12 +250,12 @@ final class GroupCoordinator {
   private func store(_ group: ConsumerGroup, _ name: String) {
     let (change, revision, leading) = (generation(of: group, name), group.revision, term)
     do throws(GroupRefusal) { try quota.admit(change, of: name, by: nil) } catch {
-      return group.members.isEmpty ? forget(name) : use(name) { $0.refuseStore(now: .now()) }
+      return group.members.isEmpty ? forget(name) : use(name) { $0.refuseStore(now: self.now) }
     }
     topics.change(change, of: name) { result in
       guard self.term == leading else { return }
       switch result {
-      case .success: if self.groups[name] != nil { self.use(name) { $0.stored(revision: revision, now: .now()) } }
+      case .success: if self.groups[name] != nil { self.use(name) { $0.stored(revision: revision, now: self.now) } }
       case .failure(let error):
         self.logger.notice("a consumer group could not be stored", metadata: ["group": "\(name)", "why": "\(error)"])
         // Its members join again, here or elsewhere.
@@ -280,11 +284,11 @@ final class GroupCoordinator {
 
   private func tick() {
     guard leadingTerm == term else { return reset() }
-    let now = NIODeadline.now()
+    let now = self.now
     for (name, group) in groups where group.deadline.map({ $0 <= now }) ?? false { use(name) { $0.tick(now) } }
     if now >= nextExpiry {
       nextExpiry = now + Self.expiryInterval
-      if control.nodeStatus.mayDelete { expire(at: .now) }
+      if control.nodeStatus.mayDelete { expire(at: topics.environment.time) }
     }
     if now >= nextCount {
       nextCount = now + Self.countInterval

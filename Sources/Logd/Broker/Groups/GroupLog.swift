@@ -1,4 +1,4 @@
-import CommitLog
+package import CommitLog
 
 /// What ``GroupCoordinator`` needs of a log beside its topics.
 protocol GroupLog: TopicLog {
@@ -12,7 +12,7 @@ protocol GroupLog: TopicLog {
 }
 
 extension Replica: GroupLog {
-  var proposedGroups: GroupTable? { state.ledger.state?.groups }
-  var proposedTransactions: TransactionTable? { state.ledger.state?.transactions }
+  package var proposedGroups: GroupTable? { state.ledger.state?.groups }
+  package var proposedTransactions: TransactionTable? { state.ledger.state?.transactions }
   var maximumEntryBytes: Int { batchLimits.maximumBatchBytes }
 }

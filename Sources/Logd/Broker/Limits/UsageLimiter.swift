@@ -20,13 +20,13 @@ package final class UsageLimiter: Sendable {
 
   /// - Returns: how long to wait until more is asked for.
   func charge(
-    _ direction: UsageMeter.Direction, bytes: Int, on topic: String, by user: String?
+    _ direction: UsageMeter.Direction, bytes: Int, on topic: String, by user: String?, now: NIODeadline = .now()
   ) throws(UsageRefusal) -> TimeAmount {
     let limits = file.contents
     do throws(UsageRefusal) {
       let wait = try meter.withLock { meter throws(UsageRefusal) in
         meter.limits = limits
-        return try meter.charge(direction, bytes: bytes, on: topic, by: user, now: .now())
+        return try meter.charge(direction, bytes: bytes, on: topic, by: user, now: now)
       }
       if wait > .zero { waits.increment() }
       return wait
@@ -116,7 +116,7 @@ extension UsageLimiter {
   ) throws(RPCStatus) -> TimeAmount {
     do throws(UsageRefusal) {
       return try charge(
-        direction, bytes: bytes, on: topic, by: (call.peer.identity as? Caller)?.identity.subject.text)
+        direction, bytes: bytes, on: topic, by: (call.peer.identity as? Principal)?.identity.subject.text)
     } catch { throw RPCStatus(error) }
   }
 }

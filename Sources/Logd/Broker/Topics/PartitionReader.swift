@@ -20,69 +20,6 @@ protocol PartitionReader: Sendable {
   func cancel(_ waiter: ReadWaiter)
 }
 
-/// A batch as it is stored.
-enum StoredRecords: Sendable {
-  case topic(TopicBatch)
-  /// Of a transaction that was aborted; only ``Isolation/readCommitted`` tells them apart.
-  case aborted(TopicBatch)
-  case log(RecordBatch)
-
-  /// Whether it takes offsets and has nothing for consumers.
-  var isHidden: Bool {
-    switch self {
-    case .topic(let batch): batch.isControl || batch.count == 0
-    case .aborted: true
-    case .log: false
-    }
-  }
-
-  var nextOffset: Offset {
-    switch self {
-    case .topic(let batch), .aborted(let batch): batch.nextOffset
-    case .log(let batch): batch.nextOffset
-    }
-  }
-
-  var isCompressed: Bool {
-    switch self {
-    case .topic(let batch), .aborted(let batch): batch.codec != .none
-    case .log(let batch): batch.codec != .none
-    }
-  }
-
-  var byteCount: Int {
-    switch self {
-    case .topic(let batch), .aborted(let batch): batch.byteCount
-    case .log(let batch): batch.byteCount
-    }
-  }
-
-  /// The records. Takes as long as their bytes need when they are compressed.
-  func open() throws -> OpenedRecords {
-    switch self {
-    case .topic(let batch), .aborted(let batch): .topic(try batch.records)
-    case .log(let batch): .log(try batch.records.makeIterator(), batch.appendTime)
-    }
-  }
-}
-
-/// The records of a batch, one after the other. Those of `log` have a value only, and the time at which they were appended.
-enum OpenedRecords: Sendable {
-  case topic(TopicRecords)
-  case log(Records.Iterator, Timestamp)
-
-  mutating func next() -> (offset: Offset, record: TopicRecord)? {
-    switch self {
-    case .topic(var records):
-      defer { self = .topic(records) }
-      return records.next()
-    case .log(var records, let time):
-      defer { self = .log(records, time) }
-      return records.next().map { ($0.offset, TopicRecord(value: $0.value, timestamp: time)) }
-    }
-  }
-}
-
 /// A partition of a topic.
 struct TopicPartitionReader: PartitionReader {
   /// Read at a time in search of a marker, which is seldom far.
@@ -144,7 +81,7 @@ struct TopicPartitionReader: PartitionReader {
 }
 
 extension AbortSearch {
-  fileprivate var stored: [StoredRecords] { batches.map { $1 ? .aborted($0) : .topic($0) } }
+  var stored: [StoredRecords] { batches.map { $1 ? .aborted($0) : .topic($0) } }
 }
 
 /// The one partition of topic `log`.

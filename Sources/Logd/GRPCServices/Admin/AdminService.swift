@@ -98,7 +98,7 @@ package struct AdminService: Sendable {
   @Sendable private func join(_ request: Proglog_Admin_V1_JoinRequest, _ call: RPCCall) throws(RPCStatus) {
     let request = try JoinRequest(request)
     // A node that was broken into shall not have another's earlier life removed.
-    if let caller = call.context.peer.identity as? Caller, caller.identity.profile == .node,
+    if let caller = call.context.peer.identity as? Principal, caller.identity.profile == .node,
       caller.nodeName != request.peer.id.name
     {
       throw RPCStatus(

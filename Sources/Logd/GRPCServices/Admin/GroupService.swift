@@ -88,7 +88,7 @@ struct GroupService: Sendable {
       places[number] = CommittedOffset(offset: offset)
     }
     let client = GroupClient(
-      user: (call.peer.identity as? Caller)?.identity.subject.text, host: call.peer.remoteAddress?.ipAddress ?? "")
+      user: (call.peer.identity as? Principal)?.identity.subject.text, host: call.peer.remoteAddress?.ipAddress ?? "")
     if let refusal = coordinator.value.admit(places, of: request.group, by: client) {
       throw RPCStatus(.resourceExhausted, refusal.description, details: [RPCStatus.errorInfo("GROUPS_FULL")])
     }

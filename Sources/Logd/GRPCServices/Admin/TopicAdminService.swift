@@ -74,7 +74,7 @@ struct TopicAdminService: Sendable {
   private func topic(named name: String, in table: TopicTable, for call: RPCCall) throws(RPCStatus) -> Topic {
     let parsed = try TopicName(field: name)
     do throws(TopicRefusal) { return try table.existingTopic(named: parsed) } catch let refusal {
-      let error = refusal.shown(to: (call.peer.identity as? Caller)?.identity, by: access.control)
+      let error = refusal.shown(to: (call.peer.identity as? Principal)?.identity, by: access.control)
       guard topics.clusterVersion >= .topics else {
         var status = RPCStatus(error)
         status.message += "; \(TopicLookupError.unsupported(topics.clusterVersion))"
@@ -89,7 +89,7 @@ struct TopicAdminService: Sendable {
 
   @Sendable private func create(_ request: Proglog_Admin_V1_CreateTopicRequest, _ call: RPCCall) throws(RPCStatus) {
     let name = try TopicName(field: request.name)
-    let isOfMember = (call.peer.identity as? Caller)?.identity.profile == .node
+    let isOfMember = (call.peer.identity as? Principal)?.identity.profile == .node
     if !(createsOnFirstUse && isOfMember) { try authorize(name, call) }
     let partitions = request.partitions == 0 ? 1 : Int(request.partitions)
     let change = TopicChange.create(

@@ -73,7 +73,7 @@ extension NodeFiles {
   }
 
   private func checkIsMember(_ call: RPCCall) throws(RPCStatus) {
-    guard (call.peer.identity as? Caller)?.identity.profile == .client else { return }
+    guard (call.peer.identity as? Principal)?.identity.profile == .client else { return }
     throw RPCStatus(
       .permissionDenied, "only members read the log's files, because a file has the records of many topics")
   }

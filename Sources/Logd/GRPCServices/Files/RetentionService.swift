@@ -115,7 +115,7 @@ struct RetentionService: Service {
   }
 
   @Sendable private func exchange(_ request: Proglog_Admin_V1_RetentionNote, _ call: RPCCall) throws(RPCStatus) {
-    guard (call.peer.identity as? Caller)?.identity.profile != .client else {
+    guard (call.peer.identity as? Principal)?.identity.profile != .client else {
       throw RPCStatus(.permissionDenied, "only members exchange notes; call SetHold or EndHold")
     }
     let status = replica.nodeStatus

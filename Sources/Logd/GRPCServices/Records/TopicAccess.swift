@@ -12,7 +12,7 @@ struct TopicAccess: Sendable {
     of kind: RequestKind, on name: String, as objectKind: ObjectKind = .topic, to call: RPCCall
   ) -> RPCStatus? {
     guard let control else { return nil }
-    let identity = (call.peer.identity as? Caller)?.identity
+    let identity = (call.peer.identity as? Principal)?.identity
     let answer = control.answer(
       kind, on: Object(topic: name), as: objectKind, of: identity, from: call.peer.remoteAddress)
     return RPCStatus(answer, path: call.method.path)
@@ -21,23 +21,23 @@ struct TopicAccess: Sendable {
   /// The same for a stream that was permitted when it began, and whose caller may have lost the right since. Only a refusal is counted.
   func withdrawal(of kind: RequestKind, on topic: String, from call: RPCCall) -> RPCStatus? {
     guard let control else { return nil }
-    let identity = (call.peer.identity as? Caller)?.identity
+    let identity = (call.peer.identity as? Principal)?.identity
     return control.permits(kind, on: Object(topic: topic), to: identity) ? nil : refusal(of: kind, on: topic, to: call)
   }
 
   /// What the caller is told of a topic or partition that was not found.
   func status(of error: TopicLookupError, for call: RPCCall) -> RPCStatus {
-    RPCStatus(error.shown(to: (call.peer.identity as? Caller)?.identity, by: control))
+    RPCStatus(error.shown(to: (call.peer.identity as? Principal)?.identity, by: control))
   }
 
   func shows(_ topic: String, to call: RPCCall) -> Bool {
-    control?.shows(topic, to: (call.peer.identity as? Caller)?.identity) ?? true
+    control?.shows(topic, to: (call.peer.identity as? Principal)?.identity) ?? true
   }
 
   /// Without a line in the server's log when not: for what is left out of a list.
   func permits(_ kinds: [RequestKind], on name: String, as objectKind: ObjectKind = .topic, to call: RPCCall) -> Bool {
     guard let control else { return true }
-    let identity = (call.peer.identity as? Caller)?.identity
+    let identity = (call.peer.identity as? Principal)?.identity
     return kinds.contains { control.permits($0, on: Object(topic: name), as: objectKind, to: identity) }
   }
 }

@@ -38,7 +38,7 @@ final class TopicProduceMethods: ProduceMethods {
     _ request: TopicMessages.ProduceRequest, for call: RPCCall, trace: TraceContext?,
     handedOver: @escaping () -> Void, completion: @escaping (Result<AppendedToTopic, ProduceRefusal>) -> Void
   ) {
-    let user = request.producer == nil ? nil : (call.peer.identity as? Caller)?.identity.subject.text
+    let user = request.producer == nil ? nil : (call.peer.identity as? Principal)?.identity.subject.text
     directory.append(request, by: user, trace: trace, handedOver: handedOver) { result in
       completion(result.mapError { ProduceRefusal($0, self.access, self.addresses, for: call) })
     }

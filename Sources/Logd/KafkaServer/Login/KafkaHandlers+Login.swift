@@ -9,7 +9,7 @@ extension KafkaHandlers {
   private static let failureDelay = TimeAmount.milliseconds(100)
 
   /// Whether the client has shown as much as this node asks for.
-  func knows(_ session: KafkaSession) -> Bool { session.caller != nil || access.control == nil && users == nil }
+  func knows(_ session: KafkaSession) -> Bool { session.principal != nil || access.control == nil && users == nil }
 
   /// Until a client is known, it may only ask for versions and log in.
   func admit(_ api: KafkaAPI, _ session: KafkaSession) throws(Refusal) {
@@ -23,7 +23,7 @@ extension KafkaHandlers {
       throw Refusal(reason: "\(api.name) is not allowed at this stage of a login", label: "login")
     default:
       // Here and not by each request's rights: some need none, and the leader does not see the certificate of a forwarded one.
-      if let identity = session.caller?.identity, let reason = access.control?.revocation(of: identity) {
+      if let identity = session.principal?.identity, let reason = access.control?.revocation(of: identity) {
         throw Refusal(reason: reason, label: "login")
       }
       if knows(session) { return }

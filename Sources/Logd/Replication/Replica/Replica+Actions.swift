@@ -3,7 +3,6 @@ import CoreMetrics
 import DequeModule
 import Logging
 import NIOCore
-import NIOPosix
 import Raft
 import Synchronization
 
@@ -41,7 +40,7 @@ extension Replica {
     case .lossEnded:
       logger.notice("the node has caught up with the entries that its disk had lost")
       // The next start removes it if this fails.
-      _ = readers.runIfActive(eventLoop: eventLoop) { [log] in try log.removeDamagedTail() }
+      _ = environment.runBlocking { [log] in try log.removeDamagedTail() }
     }
   }
 
@@ -110,7 +109,7 @@ extension Replica {
     if let batches = log.readCached(from: index, maximumBytes: maximumBytes) {
       return step(.fetched(id, batches))
     }
-    readers.runIfActive(eventLoop: eventLoop) { [log] in
+    environment.runBlocking { [log] in
       try log.read(from: index, maximumBytes: maximumBytes)
     }.assumeIsolated().whenComplete { result in
       if case .failure(let error) = result {
@@ -121,7 +120,7 @@ extension Replica {
   }
 
   private func fetchSnapshot(_ id: FetchID) {
-    readers.runIfActive(eventLoop: eventLoop) { [log] in
+    environment.runBlocking { [log] in
       let (start, derived) = try log.startState()
       return Snapshot(start: start, derived)
     }.assumeIsolated().whenComplete { result in
@@ -137,7 +136,7 @@ extension Replica {
   private func commit(through index: LogIndex) {
     let committed = state.proposals.pending.takeCommitted(through: index)
     if !committed.isEmpty {
-      let now = NIODeadline.now()
+      let now = environment.now
       withTraceOfCommit(through: index) {
         for proposal in committed { metrics.committed(proposal.records, after: now - proposal.proposedAt) }
       }

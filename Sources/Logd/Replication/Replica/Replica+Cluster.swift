@@ -8,7 +8,7 @@ extension Replica: ClusterControl {
   package var nodeStatus: NodeStatus {
     var status = NodeStatus(
       peer: peer, address: state.peers.address, clusterID: clusterID, raft: state.core.status, extent: extent,
-      leaderless: state.cluster.leaderlessSince.map { Duration(NIODeadline.now() - $0) })
+      leaderless: state.cluster.leaderlessSince.map { Duration(environment.now - $0) })
     status.problem =
       loss(status.raft) ?? problem ?? producerRefusal?.description ?? state.files.damage ?? state.files.lack
     if state.files.shortage != nil { status.raft.hasRoom = false }
@@ -179,7 +179,7 @@ extension Replica: ClusterControl {
     let wasLeader = state.isLeader
     state.cluster.role = summary
     (state.files.reports, state.files.shortage) = ([:], nil)
-    state.cluster.leaderlessSince = summary.leader == nil ? state.cluster.leaderlessSince ?? .now() : nil
+    state.cluster.leaderlessSince = summary.leader == nil ? state.cluster.leaderlessSince ?? environment.now : nil
     if wasLeader {
       // Whether what waits will be committed is for another leader to say.
       fail(state.proposals.pending.takeAll(), .leadershipLost)

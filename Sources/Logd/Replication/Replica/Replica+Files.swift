@@ -44,7 +44,7 @@ extension Replica {
     return try await fileView()
   }
 
-  var believedTime: Timestamp { Timestamp.now.advanced(by: .zero - state.files.clockError) }
+  var believedTime: Timestamp { environment.time.advanced(by: .zero - state.files.clockError) }
 
   func updateFiles(_ change: @escaping @Sendable (inout FileState) -> Void) {
     eventLoop.execute {

@@ -1,7 +1,6 @@
 import CommitLog
 import CoreMetrics
 package import NIOCore
-import NIOPosix
 import Raft
 package import Telemetry
 
@@ -17,7 +16,7 @@ extension Replica {
       return completion(.failure(error))
     }
     if state.proposals.open.count == 0 {
-      state.proposals.openTime = .now
+      state.proposals.openTime = environment.time
     } else if state.proposals.open.byteCount(appending: value.readableBytes) > batchLimits.maximumBatchBytes {
       state.proposals.closeOpenBatch()
     }
@@ -37,7 +36,7 @@ extension Replica {
   }
 
   /// Why this node takes nothing.
-  var refusalToProduce: ProduceError? {
+  package var refusalToProduce: ProduceError? {
     let state = state
     guard state.shutdown.isAccepting else { return .shuttingDown }
     if !state.isLeader, let leader = state.leaderHint { return .notLeader(leader) }
@@ -71,7 +70,7 @@ extension Replica {
       return completion(.failure(error))
     }
     state.proposals.admittingBytes += batch.byteCount
-    readers.runIfActive(eventLoop: eventLoop) {
+    environment.runBlocking {
       Result { () throws(ProduceError) in try ProducerBatch(batch, limits: limits) }
     }.assumeIsolated().whenComplete { result in
       self.state.proposals.admittingBytes -= batch.byteCount
@@ -150,7 +149,7 @@ extension Replica {
     }
   }
 
-  func proposeTurn() {
+  package func proposeTurn() {
     let state = state
     state.proposals.closeOpenBatch()
     closeOpenTopics()
@@ -171,7 +170,7 @@ extension Replica {
     var next = index
     var offset = baseOffset
     var last = index
-    let now = NIODeadline.now()
+    let now = environment.now
     for batch in turn.summaries {
       state.proposals.pending.append(
         .init(

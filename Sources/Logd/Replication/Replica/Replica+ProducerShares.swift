@@ -35,7 +35,7 @@ extension Replica {
     let remedy =
       "reuse producers instead of creating new ones; a pair is released \(TopicProducers.protection.components.seconds) s "
       + "after its last batch"
-    if let leftOut = state.topics.producers.throttle.admit(at: .now()) {
+    if let leftOut = state.topics.producers.throttle.admit(at: environment.now) {
       var metadata: Logger.Metadata = [
         "team": "\(team)", "pairs": "\(pairs)", "pairs_of_all_teams": "\(total)", "left_out": "\(leftOut)",
         "what_to_do": "\(remedy)",
@@ -56,7 +56,7 @@ extension Replica {
     proposeTurn()
     adoptPairsIfTermChanged()
     if state.topics.open.isEmpty, let table = state.ledger.state?.topicProducers {
-      let now = Timestamp.now
+      let now = environment.time
       state.topics.producers.shares.release { !table.isProtected($0, at: now) }
     }
     recordProducerShares()
@@ -68,7 +68,7 @@ extension Replica {
     guard state.topics.producers.term != term else { return }
     var shares = ProducerShares()
     if term != nil {
-      guard let pairs = state.ledger.state?.topicProducers.protectedPairs(at: .now) else { return }
+      guard let pairs = state.ledger.state?.topicProducers.protectedPairs(at: environment.time) else { return }
       for (partition, pairs) in Dictionary(grouping: pairs, by: \.partition) {
         let team = team(of: partition, user: nil)
         for pair in pairs { shares.adopt(pair, for: team) }

@@ -3,7 +3,6 @@ import CoreMetrics
 import DequeModule
 import Logging
 package import NIOCore
-import NIOPosix
 import Raft
 import Synchronization
 
@@ -30,7 +29,7 @@ extension Replica: RecordLog {
         LogError.outOfRange(requested: offset, start: extent.start, end: extent.end))
     }
     // The disk may make a read wait: never on the loop.
-    return readers.runIfActive(eventLoop: eventLoop) { [log] in
+    return environment.runBlocking { [log] in
       // What is flushed but not yet committed is nobody's to see.
       try log.read(from: offset, maximumBytes: maximumBytes).prefix { $0.nextOffset <= extent.end }.map(\.self)
     }.flatMapErrorThrowing { error in
@@ -52,13 +51,13 @@ extension Replica: RecordLog {
   }
 
   package func records(of batch: RecordBatch) -> EventLoopFuture<Records> {
-    readers.runIfActive(eventLoop: eventLoop) { try batch.records }
+    environment.runBlocking { try batch.records }
   }
 
   package func offset(at time: Timestamp) -> EventLoopFuture<Offset> {
     let extent = extent
-    return readers.runIfActive(eventLoop: eventLoop) { [log] in
-      min(max(try log.offset(at: time), extent.start), extent.end)
+    return environment.runBlocking { [log] in
+      min(max(try log.offset(at: time, now: self.environment.time), extent.start), extent.end)
     }.flatMapErrorThrowing { throw self.readError($0) }
   }
 
@@ -85,7 +84,7 @@ extension Replica: RecordLog {
     #endif
     let request = state.steps.makeRequest()
     state.readers.asked[request] = completion
-    if state.readers.unconfirmedSince == nil { state.readers.unconfirmedSince = .now() }
+    if state.readers.unconfirmedSince == nil { state.readers.unconfirmedSince = environment.now }
     step(.read(request))
   }
 
@@ -111,7 +110,7 @@ extension Replica: RecordLog {
 
   /// Of a batch that was found in the log when it was opened, where it ends is not known here.
   private func locate(_ index: LogIndex) {
-    readers.runIfActive(eventLoop: eventLoop) { [log] in
+    environment.runBlocking { [log] in
       try log.read(from: index, maximumBytes: 1).first
     }.assumeIsolated().whenComplete { result in
       switch result {
@@ -150,7 +149,7 @@ extension Replica: RecordLog {
     case .success(let index):
       // Later answers are seldom for lower indexes.
       let place = state.readers.confirmed.lastIndex { $0.index <= index }.map { $0 + 1 } ?? 0
-      state.readers.confirmed.insert((index, .now(), completion), at: place)
+      state.readers.confirmed.insert((index, environment.now, completion), at: place)
     case .failure(.notLeader): deliver { completion(.failure(.noLeader)) }
     case .failure(.overloaded): deliver { completion(.failure(.overloaded)) }
     }
@@ -174,14 +173,14 @@ extension Replica: RecordLog {
     if state.isLeader {
       // What it lacks of another leader's entries was never committed, or belongs to a cluster that was given up.
       state.readers.catchUp = CatchUp()
-    } else if state.cluster.role.leader != nil, state.readers.catchUp.isQuestionDue(at: .now()) {
+    } else if state.cluster.role.leader != nil, state.readers.catchUp.isQuestionDue(at: environment.now) {
       confirmEnd { _ in }
     }
   }
 
   /// Notes whether entries of the leader do not come here, and says so when that has changed.
   func checkForStandstill() {
-    let missing = state.readers.catchUp.stalledEntries(readable: state.readable.end.lastIndex, at: .now())
+    let missing = state.readers.catchUp.stalledEntries(readable: state.readable.end.lastIndex, at: environment.now)
     guard missing != state.readers.missing else { return }
     let isNews = (missing == nil) != (state.readers.missing == nil)
     state.readers.missing = missing
@@ -211,7 +210,7 @@ extension Replica: RecordLog {
 
   /// Whoever has waited for too long is told.
   func endOverdueReads() {
-    let now = NIODeadline.now()
+    let now = environment.now
     endReads { now - $0.since >= Self.readPatience }
   }
 
@@ -227,7 +226,7 @@ extension Replica: RecordLog {
   }
 
   private var standstill: EndUnconfirmed? {
-    if let since = state.cluster.leaderlessSince, .now() - since >= CatchUp.patience { return .noLeader }
+    if let since = state.cluster.leaderlessSince, environment.now - since >= CatchUp.patience { return .noLeader }
     return state.readers.missing.map(behind)
   }
 

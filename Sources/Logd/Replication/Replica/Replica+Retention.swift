@@ -1,6 +1,5 @@
 import CommitLog
 import NIOCore
-import NIOPosix
 import Raft
 
 /// What the leader decides on the oldest segments goes through the log, so that all replicas start at the same offset.
@@ -9,7 +8,7 @@ extension Replica {
   ///
   /// - Parameter now: as far as it is known.
   func segments(now: Timestamp) -> EventLoopFuture<[SegmentSummary]> {
-    readers.runIfActive(eventLoop: eventLoop) { [log] in try log.segments(now: now) }
+    environment.runBlocking { [log] in try log.segments(now: now) }
   }
 
   var logTimes: LogTimes { log.times }
@@ -61,6 +60,6 @@ extension Replica {
   private func proposeRetention(from offset: Offset) {
     guard decidesRetention else { return }
     proposeTurn()
-    step(.propose([.retention(from: offset, timestamp: .now)], state.steps.makeRequest()))
+    step(.propose([.retention(from: offset, timestamp: environment.time)], state.steps.makeRequest()))
   }
 }

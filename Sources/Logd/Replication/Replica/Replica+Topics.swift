@@ -2,7 +2,6 @@ package import CommitLog
 import CoreMetrics
 import Logging
 package import NIOCore
-import NIOPosix
 import Raft
 package import Telemetry
 
@@ -121,13 +120,13 @@ extension Replica: TopicLog {
       let refusal = state.ledger.state?.transactions.refusal(of: producer, named: name, in: write.partition)
     {
       // Only a leader that can still commit knows that this is final.
-      return commit([.transactionChange(.none, timestamp: .now)]) { refuse($0 ?? .transaction(refusal)) }
+      return commit([.transactionChange(.none, timestamp: environment.time)]) { refuse($0 ?? .transaction(refusal)) }
     }
     func refuseAsLeader(_ error: ProduceError) { confirmLeadership { refuse($0 ?? error) } }
     // No copy of a table may outlive this statement: the next entry would have to copy all of it.
     guard
       let verdict = state.ledger.state?.topicProducers.verdict(
-        on: producer, to: write.partition, count: count, at: .now,
+        on: producer, to: write.partition, count: count, at: environment.time,
         within: write.transactionalID == nil ? nil : state.ledger.state?.transactions)
     else { return refuse(.notReady) }
     switch verdict {
@@ -202,7 +201,8 @@ extension Replica: TopicLog {
     switch ledger.topics.verdict(on: change) {
     case .refused(let refusal): completion(.failure(.refused(refusal)))
     // What it repeats may not be committed yet. Once this is, which changes nothing, that is too.
-    case .next, .done: propose(.topicChange(change, timestamp: .now)) { completion($0.mapError { .notWritten($0) }) }
+    case .next, .done:
+      propose(.topicChange(change, timestamp: environment.time)) { completion($0.mapError { .notWritten($0) }) }
     }
   }
 
@@ -216,7 +216,7 @@ extension Replica: TopicLog {
     // A change adds less to the groups than its entry has.
     let reserved = state.proposals.turn.batches.reduce(0) { $0 + ($1.kind == .groupChanges ? $1.byteCount : 0) }
     guard ledger.groups.hasRoom(for: changes, reserved: reserved) else { return completion(.failure(.groupsFull)) }
-    let entry = RecordBatch.groupChanges(changes, timestamp: .now)
+    let entry = RecordBatch.groupChanges(changes, timestamp: environment.time)
     guard entry.byteCount <= batchLimits.maximumBatchBytes else { return completion(.failure(.groupsFull)) }
     if let overload = overload(adding: entry.byteCount) { return completion(.failure(overload)) }
     state.proposals.turn.append(entry, [.init { completion($0.map { _ in }) }])
@@ -276,14 +276,14 @@ extension Replica: TopicLog {
       throw .notReady
     }
     guard ledger.clusterVersion >= .topics else { throw .noTopics }
-    return TransactionPlanner(ledger, now: .now, maximumEntryBytes: batchLimits.maximumBatchBytes).plan(
+    return TransactionPlanner(ledger, now: environment.time, maximumEntryBytes: batchLimits.maximumBatchBytes).plan(
       request, of: name)
   }
 
   /// Aborts transactions that have timed out, for consumers wait behind them.
   func expireTransactions() {
     guard state.isLeader else { return }
-    for name in state.ledger.state?.transactions.overdue(at: .now) ?? [] {
+    for name in state.ledger.state?.transactions.overdue(at: environment.time) ?? [] {
       if state.ledger.state?.transactions.sessions[name]?.phase == .open {
         logger.notice("aborting a transaction that timed out", metadata: ["transactional_id": "\(name)"])
       }
@@ -310,7 +310,7 @@ extension Replica: TopicLog {
     _ partition: PartitionNumber, from offset: Offset, maximumBytes: Int
   ) -> EventLoopFuture<[TopicBatch]> {
     guard let end = topics?.partition(partition)?.nextOffset else { return eventLoop.makeSucceededFuture([]) }
-    return readers.runIfActive(eventLoop: eventLoop) { [log] in
+    return environment.runBlocking { [log] in
       // What is flushed but not yet committed is nobody's to see.
       try log.read(partition, from: offset, maximumBytes: maximumBytes).prefix { $0.nextOffset <= end }.map(\.self)
     }.flatMapErrorThrowing { error in
@@ -321,13 +321,13 @@ extension Replica: TopicLog {
   }
 
   package func records(of batch: TopicBatch) -> EventLoopFuture<TopicRecords> {
-    readers.runIfActive(eventLoop: eventLoop) { try batch.records }
+    environment.runBlocking { try batch.records }
   }
 
   package func offset(of partition: PartitionNumber, at time: Timestamp) -> EventLoopFuture<Offset> {
     guard let known = topics?.partition(partition) else { return eventLoop.makeSucceededFuture(Offset(0)) }
-    return readers.runIfActive(eventLoop: eventLoop) { [log] in
-      let found = try log.offset(of: partition, at: time) ?? known.nextOffset
+    return environment.runBlocking { [log] in
+      let found = try log.offset(of: partition, at: time, now: self.environment.time) ?? known.nextOffset
       return min(max(found, known.startOffset), known.nextOffset)
     }.flatMapErrorThrowing { throw self.readError($0) }
   }

@@ -2,7 +2,6 @@ package import CommitLog
 import DequeModule
 package import Logging
 package import NIOCore
-package import NIOPosix
 package import Raft
 import Synchronization
 package import Telemetry
@@ -39,13 +38,13 @@ package final class Replica: Sendable {
     }
   }
 
+  package let environment: any NodeEnvironment
   package let eventLoop: any EventLoop
   package let batchLimits: ProducerBatch.Limits
   package let peer: Peer
   let log: Log
   let configuration: Configuration
   let lastIndexAtStart: LogIndex
-  let readers: NIOThreadPool
   let logger: Logger
   let metrics: ReplicaMetrics
   let health: ClusterHealth
@@ -60,21 +59,21 @@ package final class Replica: Sendable {
   var state: ReplicaState { boundState.value }
 
   private init(
-    log: Log, peer: Peer, state: ReplicaState, configuration: Configuration, eventLoop: any EventLoop,
-    readers: NIOThreadPool, metrics: ReplicaMetrics, health: ClusterHealth, spanBuffer: SpanBuffer?,
+    log: Log, peer: Peer, state: ReplicaState, configuration: Configuration, environment: any NodeEnvironment,
+    metrics: ReplicaMetrics, health: ClusterHealth, spanBuffer: SpanBuffer?,
     logger: Logger
   ) {
     self.log = log
     self.peer = peer
     self.configuration = configuration
     lastIndexAtStart = state.core.status.lastIndex
-    self.eventLoop = eventLoop
-    self.readers = readers
+    self.environment = environment
+    eventLoop = environment.eventLoop
     self.logger = logger
     self.metrics = metrics
     self.health = health
     self.spanBuffer = spanBuffer
-    boundState = NIOLoopBound(state, eventLoop: eventLoop)
+    boundState = NIOLoopBound(state, eventLoop: environment.eventLoop)
     readableStart = Atomic(state.ledger.start.rawValue)
     readableEnd = Atomic(state.readable.end.nextOffset.rawValue)
     writer = Mutex(nil)
@@ -91,23 +90,22 @@ package final class Replica: Sendable {
   /// - Parameters:
   ///   - name: of this node in its cluster.
   ///   - log: open and recovered; the replica is its one writer from now on and closes it.
-  ///   - readers: threads that may block on the disk.
   ///   - spanBuffer: receives the spans of traced requests; nil when tracing is off.
-  ///   - seed: of the core's randomness; another one for each start.
   /// - Throws: ``RestoreError`` when the log holds what this version cannot read.
   package static func start(
-    name: NodeID, log: Log, configuration: Configuration, eventLoop: any EventLoop, readers: NIOThreadPool,
+    name: NodeID, log: Log, configuration: Configuration, environment: any NodeEnvironment,
     metrics: ReplicaMetrics, health: ClusterHealth, spanBuffer: SpanBuffer? = nil,
-    seed: UInt64 = .random(in: 0 ... .max), logger: Logger
+    logger: Logger
   ) throws(RestoreError) -> Replica {
     let peer = Peer(id: name, incarnation: log.metadata.incarnation)
     let core = RaftCore(
-      peer: peer, settings: configuration.raft, restored: try .init(from: log), seed: seed, at: .current)
+      peer: peer, settings: configuration.raft, restored: try .init(from: log), seed: environment.random(),
+      at: Moment(environment))
     let replica = Replica(
-      log: log, peer: peer, state: ReplicaState(core: core, log: log),
+      log: log, peer: peer, state: ReplicaState(core: core, log: log, now: environment.now),
       configuration: configuration,
-      eventLoop: eventLoop, readers: readers, metrics: metrics, health: health, spanBuffer: spanBuffer, logger: logger)
-    let writer = LogWriter(log: log, maximumQueuedBytes: configuration.maximumStorageBytes) { event in
+      environment: environment, metrics: metrics, health: health, spanBuffer: spanBuffer, logger: logger)
+    let writer = environment.startWriter(of: log, maximumQueuedBytes: configuration.maximumStorageBytes) { event in
       replica.eventLoop.execute { replica.handle(event) }
     }
     replica.writer.withLock { $0 = writer }
@@ -125,7 +123,7 @@ package final class Replica: Sendable {
     guard !state.steps.isStepping else { return }
     state.steps.isStepping = true
     while let event = state.nextEvent() {
-      let actions = state.core.step(consume event, at: .current)
+      let actions = state.core.step(consume event, at: Moment(environment))
       for action in actions { carryOut(action) }
       settleReaders()
     }
@@ -167,7 +165,7 @@ package final class Replica: Sendable {
     state.steps.timerAt = nil
     state.steps.timer = nil
     guard !state.shutdown.isClosed else { return }
-    if state.ask({ $0.deadline }) <= Moment.current.instant { step(.timer) } else { scheduleTimer() }
+    if state.ask({ $0.deadline }) <= Moment(environment).instant { step(.timer) } else { scheduleTimer() }
   }
 
   /// One flush for all that this turn of the loop sends.
@@ -210,8 +208,7 @@ extension Replica.Configuration {
 }
 
 extension Moment {
-  /// Now, by the clock of the event loops.
-  static var current: Moment {
-    Moment(instant: Instant(nanoseconds: NIODeadline.now().uptimeNanoseconds), time: .now)
+  fileprivate init(_ environment: any NodeEnvironment) {
+    self.init(instant: Instant(nanoseconds: environment.now.uptimeNanoseconds), time: environment.time)
   }
 }

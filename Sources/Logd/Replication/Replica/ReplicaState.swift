@@ -34,9 +34,9 @@ final class ReplicaState {
   var reports = Reports()
   var shutdown = Shutdown()
 
-  init(core: RaftCore, log: Log) {
+  init(core: RaftCore, log: Log, now: NIODeadline) {
     self.core = core
-    cluster = Cluster(role: core.status.role, members: core.status.configuration?.configuration)
+    cluster = Cluster(role: core.status.role, members: core.status.configuration?.configuration, leaderlessSince: now)
     let (derived, end) = (log.derivedState, log.flushedEnd)
     ledger = LogLedger(derived, end: end)
     readable = ReadableLog(start: log.start, found: end)
@@ -87,7 +87,7 @@ extension ReplicaState {
     var role: RoleSummary
     var members: Raft.Configuration?
     /// Since when no leader has been known.
-    var leaderlessSince: NIODeadline? = .now()
+    var leaderlessSince: NIODeadline?
     /// Whoever waits for this node to lead or follow.
     var leaderWaiters: [() -> Void] = []
     /// Changes that the core was asked for.
@@ -98,7 +98,7 @@ extension ReplicaState {
   struct Proposals {
     /// The batch that calls of this turn of the loop write into, the time of its records, and whom to tell.
     var open = RecordBatch.Builder()
-    var openTime = Timestamp.now
+    var openTime = Timestamp(microseconds: 0)
     var openCompletions: [Completion] = []
     /// Batches of this turn of the loop, closed and not proposed.
     var turn = Turn()

@@ -56,8 +56,8 @@ final class Retention: Sendable {
 
   /// The time to go by. Says what is wrong with clocks once.
   private func tellTime() -> Timestamp {
-    let (clock, times, leads) = (Timestamp.now, replica.logTimes, replica.decidesRetention)
-    let uptime = Duration.nanoseconds(Int64(NIODeadline.now().uptimeNanoseconds))
+    let (clock, times, leads) = (replica.environment.time, replica.logTimes, replica.decidesRetention)
+    let uptime = Duration.nanoseconds(Int64(replica.environment.now.uptimeNanoseconds))
     let now = seen.value.clock.advance(clock: clock, uptime: uptime, following: leads ? nil : times.newest)
     replica.state.files.clockError = .microseconds(clock.microseconds - now.microseconds)
     let findings = ClockFinding.findings(clock: clock, believed: now, times)

@@ -1,0 +1,18 @@
+package import Logging
+
+/// Every rule that does not depend on the protocol. A handler decodes a request, calls this, and encodes the answer.
+///
+/// Make and call it on the environment's event loop; completions run there.
+package final class Broker: Sendable {
+  package let environment: any NodeEnvironment
+  package let cluster: any ClusterControl
+  package let gate: Gate
+  package let catalog: Catalog
+
+  package init(log: any ReplicatedLog, cluster: any ClusterControl, gate: Gate, logger: Logger) {
+    environment = log.environment
+    self.cluster = cluster
+    self.gate = gate
+    catalog = Catalog(log: log, gate: gate)
+  }
+}

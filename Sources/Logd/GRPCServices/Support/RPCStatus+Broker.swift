@@ -1,0 +1,37 @@
+import Authorization
+import CommitLog
+import RPCServer
+
+extension RPCStatus {
+  init(_ error: BrokerError) {
+    func status(_ code: Code, _ reason: String, _ metadata: [String: String] = [:]) -> RPCStatus {
+      RPCStatus(code, error.description, details: [Self.errorInfo(reason, metadata)])
+    }
+    self =
+      switch error {
+      case .unauthenticated(let reason): RPCStatus(.unauthenticated, reason)
+      case .denied(let refusal):
+        status(
+          .permissionDenied, "PERMISSION_DENIED",
+          ["subject": refusal.subject.text, "object": refusal.object.text, "action": refusal.action.text])
+      case .noAccessRule: RPCStatus(.permissionDenied, error.description)
+      case .overLimit: status(.resourceExhausted, "LIMIT_EXCEEDED")
+      case .invalidName: status(.invalidArgument, "INVALID_TOPIC")
+      case .topic(.unknownName(let name, let nearest)):
+        status(.notFound, "UNKNOWN_TOPIC", ["topic": "\(name)", "nearest": nearest.map { "\($0)" } ?? ""])
+      case .topic(let refusal): RPCStatus(refusal)
+      case .unknownPartition(let index, let topic, let count):
+        status(
+          .notFound, "UNKNOWN_PARTITION", ["topic": "\(topic)", "partition": "\(index)", "partitions": "\(count)"])
+      case .unsupported: status(.failedPrecondition, "TOPICS_UNSUPPORTED")
+      case .version: RPCStatus(.failedPrecondition, error.description)
+      case .unconfirmed(let error): RPCStatus(error)
+      case .valuesOnly: status(.invalidArgument, "VALUES_ONLY")
+      case .notWritten(let error): RPCStatus(error)
+      case .outOfRange(let offset, let extent): .outOfRange(offset, extent)
+      case .partitionDeleted: .partitionIsGone
+      case .unreadable(let offset, let cause?): .readFailure(cause, offset)
+      case .unreadable(_, nil), .timeNotFound: RPCStatus(.unavailable, error.description)
+      }
+  }
+}

@@ -1,0 +1,25 @@
+package import CommitLog
+
+/// A change of the replicated state other than records.
+package enum Command: Sendable {
+  case topic(TopicChange)
+  case group(String, GroupChange)
+  /// Of the producer with this transactional ID.
+  case transaction(String, TransactionRequest)
+  case version(VersionRaise)
+
+  package enum Answer: Hashable, Sendable {
+    case done
+    /// The producer that holds the transactional ID now.
+    case producer(ProducerEpoch)
+  }
+
+  package enum Failure: Error, Sendable {
+    case topic(TopicRefusal)
+    /// The cluster has this version, which has no topics.
+    case unsupported(ClusterVersion)
+    case version(VersionRaise.Refusal)
+    /// As for records: another node leads, the disk is full, and so on.
+    case notWritten(ProduceError)
+  }
+}

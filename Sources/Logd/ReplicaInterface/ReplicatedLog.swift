@@ -1,0 +1,87 @@
+package import CommitLog
+package import NIOCore
+package import Telemetry
+
+/// What the broker needs of a replica. Topic `log` is the partition `PartitionNumber.log`; only its appends differ.
+///
+/// Call everything on the environment's event loop. Completions run there, once.
+package protocol ReplicatedLog: AnyObject, Sendable {
+  var environment: any NodeEnvironment { get }
+  var batchLimits: ProducerBatch.Limits { get }
+  /// nil while this node does not lead.
+  var termAsLeader: Term? { get }
+  /// Why this node accepts no writes; nil: it does.
+  var refusalToProduce: ProduceError? { get }
+
+  // MARK: State
+
+  /// The committed topics, with the offsets that can be read here. nil until this node knows what is committed.
+  var topics: TopicTable? { get }
+  var groups: GroupTable? { get }
+  var transactions: TransactionTable? { get }
+  var producers: TopicProducers? { get }
+  var clusterVersion: ClusterVersion { get }
+
+  /// On a leader, the topics with all changes that are in flight; elsewhere ``topics``. A change that is computed from a topic's
+  /// settings must start from these, or it undoes the change before it.
+  var latestTopics: TopicTable? { get }
+  /// With all that was proposed, committed or not; nil while that is not known.
+  var proposedGroups: GroupTable? { get }
+  var proposedTransactions: TransactionTable? { get }
+
+  // MARK: Writing
+
+  /// Appends records to partitions of topics, all of them or none. `completion` runs when they are committed.
+  ///
+  /// - Parameter trace: the request's, if it is being traced.
+  func produce(
+    _ writes: [TopicWrite], trace: TraceContext?, completion: @escaping (Result<[AppendResult], ProduceError>) -> Void)
+
+  /// Appends a record to `log`.
+  func produce(
+    _ value: ByteBuffer, trace: TraceContext?, completion: @escaping (Result<ProducedRecord, ProduceError>) -> Void)
+
+  /// Appends a batch to `log`. `completion` gets the offset of its first record.
+  func produce(
+    _ batch: ProducerBatch, trace: TraceContext?, completion: @escaping (Result<ProducedRecord, ProduceError>) -> Void)
+
+  /// Checks that the bytes are a batch that may be appended to `log`; at once unless it is compressed.
+  func admit(_ encoded: ByteBuffer, completion: @escaping (Result<ProducerBatch, ProduceError>) -> Void)
+
+  /// `completion` runs when the command is committed, or was already in effect.
+  func submit(_ command: Command, completion: @escaping (Result<Command.Answer, Command.Failure>) -> Void)
+
+  /// Proposes the writes of this turn of the event loop now.
+  func proposeTurn()
+
+  // MARK: Reading
+
+  /// nil: the partition was deleted, or this node does not know it yet.
+  func extent(of partition: PartitionNumber, _ isolation: Isolation) -> LogExtent?
+
+  /// As ``batches(of:from:maximumBytes:)``, at once and without a system call; nil when they are not in memory.
+  func cachedBatches(of partition: PartitionNumber, from offset: Offset, maximumBytes: Int) -> [StoredRecords]?
+
+  /// Committed batches from the one that holds `offset` on: about `maximumBytes` of them, at least one. Empty when the
+  /// partition no longer has the offset.
+  func batches(
+    of partition: PartitionNumber, from offset: Offset, maximumBytes: Int
+  ) -> EventLoopFuture<[StoredRecords]>
+
+  /// The first offset that was appended at `time` or later; the partition's end if none was.
+  func offset(in partition: PartitionNumber, at time: Timestamp) -> EventLoopFuture<Offset>
+
+  /// Runs `action` when the record at `offset` can be read or the partition is gone: at once if that is so already.
+  ///
+  /// - Parameter giveUp: runs instead when this node does not receive the leader's entries, so that the client can go elsewhere.
+  func wait(
+    for offset: Offset, in partition: PartitionNumber, _ isolation: Isolation,
+    orElse giveUp: ((EndUnconfirmed) -> Void)?, _ action: @escaping () -> Void
+  ) -> ReadWaiter
+
+  func cancel(_ waiter: ReadWaiter, in partition: PartitionNumber)
+
+  /// Completes when everything that was acknowledged anywhere before this call can be read here. What can be read never changes,
+  /// so only an answer that says that something is missing needs this (ReadIndex, thesis §6.4).
+  func confirmEnd(completion: @escaping (Result<Void, EndUnconfirmed>) -> Void)
+}

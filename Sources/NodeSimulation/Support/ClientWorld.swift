@@ -1,0 +1,48 @@
+import NIOCore
+
+/// What simulated clients see of the world: virtual time, seeded chance, and connections to the nodes' Kafka ports.
+///
+/// Everything runs on one thread, and no callback runs within the call that caused it.
+protocol ClientWorld: AnyObject {
+  var now: NIODeadline { get }
+  /// host:port of each node's Kafka port, as its metadata names it.
+  var bootstrapServers: [String] { get }
+
+  func random(below bound: Int) -> Int
+  func schedule(in delay: TimeAmount, _ action: @escaping () -> Void)
+
+  /// Bytes arrive in order on one connection, but late or never while the network is faulty: also after the client has closed it.
+  ///
+  /// - Parameters:
+  ///   - receive: gets one response, without its length.
+  ///   - closed: the node refused or closed the connection. A frozen or isolated node says nothing.
+  func connect(
+    to address: String, receive: @escaping (ByteBuffer) -> Void, closed: @escaping () -> Void
+  )
+    -> any ClientConnection
+
+  /// Adds a line to the transcript, if there is one.
+  func note(_ text: @autoclosure () -> String)
+  /// Counts that the run has reached a situation, so that tests can require it.
+  func cover(_ situation: String)
+  /// Ends the run: a promise was broken.
+  func fail(_ check: String, _ what: String)
+}
+
+protocol ClientConnection: AnyObject {
+  /// - Parameter request: with its length in front.
+  func send(_ request: ByteBuffer)
+  /// No callback runs afterwards.
+  func close()
+}
+
+/// The clients of one run, and the checks of what they were told.
+protocol ClientWorkload: AnyObject {
+  func start()
+  /// The faults are over. The clients end what they have begun, and then everything is read and compared.
+  ///
+  /// - Parameter done: runs when all checks have passed.
+  func finish(_ done: @escaping () -> Void)
+  /// What has not finished, for the message of a run that makes no progress.
+  var unfinished: String { get }
+}
