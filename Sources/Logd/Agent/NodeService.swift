@@ -70,17 +70,12 @@ struct NodeService: Service {
     }.get()
     var gossip = gossip
     gossip.name = MemberName(name)
-    let periodicTasks = try await loop.submit {
-      loop.scheduleRepeatedTask(initialDelay: .zero, delay: .seconds(1)) { _ in replica.performPeriodicTasks() }
-    }.get()
-    defer { periodicTasks.cancel() }
     let noteFile = try await readers.runIfActive { RetentionNoteFile(in: log.path, logger: logger) }
     replica.updateFiles { $0.retention.note = noteFile.initial }
-    let retention = Retention(
-      replica: replica, policy: configuration.retention, interval: TimeAmount(configuration.retentionInterval),
-      logger: logger)
-    let retentionTask = try await loop.submit { retention.start() }.get()
-    defer { retentionTask.cancel() }
+    let periodicTasks = try await loop.submit {
+      replica.startPeriodicTasks(retention: configuration.retention, every: TimeAmount(configuration.retentionInterval))
+    }.get()
+    defer { for task in periodicTasks { task.cancel() } }
 
     let router = Router(context: APIRequestContext.self)
     if let tracer { router.middlewares.add(TracedRequests(tracer: tracer)) }

@@ -77,8 +77,9 @@ extension Replica {
     }
     fail(state.proposals.pending.takeAll(), .leadershipLost)
     state.readable.reset(to: snapshot.start)
-    state.ledger.reset(to: derived)
-    state.topics.readable.reset(to: derived, start: snapshot.start)
+    let known = PlantedNodeFault.startWithoutState.isPlanted ? DerivedState() : derived
+    state.ledger.reset(to: known)
+    state.topics.readable.reset(to: known, start: snapshot.start)
     publishExtent()
     metrics.snapshotsInstalled.increment()
     logger.notice(

@@ -1,6 +1,6 @@
-import CommitLog
+package import CommitLog
 import Logging
-import NIOCore
+package import NIOCore
 package import Raft
 
 /// The node in its cluster.
@@ -117,6 +117,17 @@ extension Replica: ClusterControl {
     step(event(request))
   }
 
+  /// Starts the tasks that no event triggers: time-outs, reports and retention. Call on `eventLoop`, and cancel the result when the
+  /// node stops.
+  ///
+  /// - Parameter interval: between two checks of retention.
+  package func startPeriodicTasks(retention policy: RetentionPolicy, every interval: TimeAmount) -> [RepeatedTask] {
+    [
+      eventLoop.scheduleRepeatedTask(initialDelay: .zero, delay: .seconds(1)) { _ in self.performPeriodicTasks() },
+      Retention(replica: self, policy: policy, interval: interval, logger: logger).start(),
+    ]
+  }
+
   /// What needs no event to be due. Call on `eventLoop`, about once a second.
   func performPeriodicTasks() {
     guard !state.shutdown.isClosed else { return }
@@ -180,6 +191,10 @@ extension Replica: ClusterControl {
     state.cluster.role = summary
     (state.files.reports, state.files.shortage) = ([:], nil)
     state.cluster.leaderlessSince = summary.leader == nil ? state.cluster.leaderlessSince ?? environment.now : nil
+    if PlantedNodeFault.leaderKnowsCommittedOnly.isPlanted, state.isLeader, let committed = state.topics.readable.state
+    {
+      state.ledger.reset(to: committed)
+    }
     if wasLeader {
       // Whether what waits will be committed is for another leader to say.
       fail(state.proposals.pending.takeAll(), .leadershipLost)

@@ -129,7 +129,7 @@ extension Replica: RecordLog {
 
   private func wakeWaiters() {
     let end = state.readable.end.nextOffset
-    for (number, waiter) in state.readers.waiters where waiter.offset < end {
+    for (number, waiter) in state.readers.waiters.sorted(by: { $0.key < $1.key }) where waiter.offset < end {
       state.readers.waiters[number] = nil
       deliver(waiter.action)
     }
@@ -218,7 +218,7 @@ extension Replica: RecordLog {
   func sendWaitersAway() {
     guard let reason = standstill else { return }
     sendTopicReadersAway(reason)
-    for (number, waiter) in state.readers.waiters {
+    for (number, waiter) in state.readers.waiters.sorted(by: { $0.key < $1.key }) {
       guard let giveUp = waiter.giveUp else { continue }
       state.readers.waiters[number] = nil
       deliver { giveUp(reason) }

@@ -64,8 +64,10 @@ extension Replica {
   private func endCore() {
     let state = state
     fail(state.proposals.pending.takeAll(), .shuttingDown)
-    let reads = Array(state.readers.asked.values) + state.readers.confirmed.map(\.completion)
-    let changes = Array(state.cluster.changes.values)
+    let reads =
+      state.readers.asked.sorted { $0.key.number < $1.key.number }.map(\.value)
+      + state.readers.confirmed.map(\.completion)
+    let changes = state.cluster.changes.sorted { $0.key.number < $1.key.number }.map(\.value)
     state.readers.asked = [:]
     state.readers.confirmed = []
     state.cluster.changes = [:]

@@ -34,7 +34,9 @@ struct TopicState {
 extension Replica: TopicLog {
   package var topics: TopicTable? { state.topics.readable.topics }
 
-  package var latestTopics: TopicTable? { (state.isLeader ? state.ledger.state?.topics : nil) ?? topics }
+  package var latestTopics: TopicTable? {
+    (state.isLeader && !PlantedNodeFault.staleSettings.isPlanted ? state.ledger.state?.topics : nil) ?? topics
+  }
 
   package var termAsLeader: Term? { state.isLeader ? state.cluster.role.term : nil }
 
@@ -79,7 +81,10 @@ extension Replica: TopicLog {
     guard ledger.clusterVersion >= .topics else { throw .noTopics }
     var bytes = 0
     for write in writes {
-      guard write.partition != .log, ledger.topics.contains(write.partition) else { throw .partitionDeleted }
+      guard write.partition != .log,
+        ledger.topics.contains(write.partition)
+          || PlantedNodeFault.writesToDeletedTopics.isPlanted && topics?.contains(write.partition) == true
+      else { throw .partitionDeleted }
       bytes += RecordBatch.topicOverheadBytes
       switch write.contents {
       case .batch(let batch): bytes += batch.byteCount
@@ -124,12 +129,18 @@ extension Replica: TopicLog {
     }
     func refuseAsLeader(_ error: ProduceError) { confirmLeadership { refuse($0 ?? error) } }
     // No copy of a table may outlive this statement: the next entry would have to copy all of it.
+    let isTransactional = write.transactionalID != nil && !PlantedNodeFault.retryOfAbortedBatch.isPlanted
     guard
-      let verdict = state.ledger.state?.topicProducers.verdict(
-        on: producer, to: write.partition, count: count, at: environment.time,
-        within: write.transactionalID == nil ? nil : state.ledger.state?.transactions)
+      let verdict =
+        (PlantedNodeFault.retriesOfCommittedBatchesOnly.isPlanted ? producers : state.ledger.state?.topicProducers)?
+        .verdict(
+          on: producer, to: write.partition, count: count, at: environment.time,
+          within: isTransactional ? state.ledger.state?.transactions : nil)
     else { return refuse(.notReady) }
     switch verdict {
+    case .next where PlantedNodeFault.producerNotRemembered.isPlanted,
+      .full where PlantedNodeFault.producerNotRemembered.isPlanted:
+      append([write], trace, completion)
     case .next:
       if let refusal = reservePair(of: producer, for: write) { return refuse(refusal) }
       append([write], trace, completion)
@@ -170,7 +181,7 @@ extension Replica: TopicLog {
     guard !state.topics.open.isEmpty else { return }
     var open = state.topics.open.successor()
     swap(&open, &state.topics.open)
-    guard let table = state.ledger.state?.topics else {
+    guard let table = PlantedNodeFault.offsetsOfCommittedRecords.isPlanted ? topics : state.ledger.state?.topics else {
       // The disk has refused something since the records were taken.
       let completions = open.takeCompletions()
       return deliver { for completion in completions { completion(.failure(.notReady)) } }
@@ -283,7 +294,7 @@ extension Replica: TopicLog {
   /// Aborts transactions that have timed out, for consumers wait behind them.
   func expireTransactions() {
     guard state.isLeader else { return }
-    for name in state.ledger.state?.transactions.overdue(at: environment.time) ?? [] {
+    for name in state.ledger.state?.transactions.overdue(at: environment.time).sorted() ?? [] {
       if state.ledger.state?.transactions.sessions[name]?.phase == .open {
         logger.notice("aborting a transaction that timed out", metadata: ["transactional_id": "\(name)"])
       }
@@ -357,7 +368,7 @@ extension Replica: TopicLog {
     case .none: return
     case .records where state.topics.waiters.isEmpty: break
     case .records(let partitions): for partition in partitions { wakeWaiters(of: partition) }
-    case .topics: for partition in state.topics.waiters.keys { wakeWaiters(of: partition) }
+    case .topics: for partition in state.topics.waiters.keys.sorted() { wakeWaiters(of: partition) }
     }
     guard !state.topics.retries.isEmpty else { return }
     // Not in place: to look whether one can be read takes the state that it is in.
@@ -376,18 +387,19 @@ extension Replica: TopicLog {
   private func wakeWaiters(of partition: PartitionNumber) {
     guard let waiters = state.topics.waiters[partition] else { return }
     let (end, stableEnd) = (extent(of: partition, .readUncommitted)?.end, extent(of: partition, .readCommitted)?.end)
-    let rest = waiters.filter { waiter, wait in
-      if let end = wait.isolation == .readCommitted ? stableEnd : end, wait.offset >= end { return true }
+    var rest = waiters
+    for (waiter, wait) in waiters.sorted(by: { $0.key.number < $1.key.number }) {
+      if let end = wait.isolation == .readCommitted ? stableEnd : end, wait.offset >= end { continue }
       deliver(wait.action)
-      return false
+      rest[waiter] = nil
     }
     state.topics.waiters[partition] = rest.isEmpty ? nil : rest
   }
 
   /// What they wait for does not come to this node.
   func sendTopicReadersAway(_ reason: EndUnconfirmed) {
-    for (partition, waiters) in state.topics.waiters {
-      for (waiter, wait) in waiters {
+    for (partition, waiters) in state.topics.waiters.sorted(by: { $0.key < $1.key }) {
+      for (waiter, wait) in waiters.sorted(by: { $0.key.number < $1.key.number }) {
         guard let giveUp = wait.giveUp else { continue }
         cancel(waiter, of: partition)
         deliver { giveUp(reason) }
