@@ -272,7 +272,8 @@ extension KafkaHandlers {
       guard missing > 0 else { return call.answer(DeleteGroupsRequest.self, response) }
       for place in response.results.indices where response.results[place].error == .none {
         coordinator.delete(response.results[place].group) { result in
-          response.results[place].error = KafkaErrorCode(ofCoordinator: result)
+          response.results[place].error = KafkaErrorCode(
+            ofCoordinator: result.mapError { if case .notWritten(let error) = $0 { error } else { .notReady } })
           missing -= 1
           if missing == 0 { call.answer(DeleteGroupsRequest.self, response) }
         }

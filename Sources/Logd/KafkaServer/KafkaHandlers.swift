@@ -63,7 +63,7 @@ final class KafkaHandlers: Sendable {
     self.access = access
     self.limiter = limiter
     groups = NIOLoopBound(
-      GroupCoordinator(topics: replica, control: replica, limiter: limiter, logger: logger),
+      GroupCoordinator(log: replica, control: replica, limiter: limiter, logger: logger),
       eventLoop: replica.eventLoop)
     leaderWatch = NIOLoopBound(
       LeaderWatch(replica, electionTimeout: TimeAmount(configuration.electionTimeout)), eventLoop: replica.eventLoop)

@@ -39,7 +39,7 @@ import Testing
       coordinator = try await replica.eventLoop.submit {
         let logger = Logger(label: "test") { _ in Handler(warnings: warnings) }
         return NIOLoopBound(
-          GroupCoordinator(topics: replica, control: replica, logger: logger), eventLoop: replica.eventLoop)
+          GroupCoordinator(log: replica, control: replica, logger: logger), eventLoop: replica.eventLoop)
       }.get()
       let error: KafkaErrorCode = try await ask { $0.prepare($1) }
       try #require(error == .none)

@@ -2,7 +2,6 @@ import CommitLog
 import KafkaProtocol
 import Logging
 import NIOCore
-import Raft
 
 /// The coordinator of all groups, on the node that leads: carries out what each ``ConsumerGroup`` says. It runs on the log's event loop.
 ///
@@ -36,7 +35,7 @@ final class GroupCoordinator {
     }
   }
 
-  private let topics: any GroupLog
+  private let log: any ReplicatedLog
   private let control: any ClusterControl
   private let quota: GroupQuota
   private let logger: Logger
@@ -49,22 +48,22 @@ final class GroupCoordinator {
   private var nextExpiry = NIODeadline.distantPast
   private var nextCount = NIODeadline.distantPast
 
-  init(topics: any GroupLog, control: any ClusterControl, limiter: UsageLimiter? = nil, logger: Logger) {
-    self.topics = topics
-    quota = GroupQuota(log: topics, limiter: limiter, logger: logger)
+  init(log: any ReplicatedLog, control: any ClusterControl, limiter: UsageLimiter? = nil, logger: Logger) {
+    self.log = log
+    quota = GroupQuota(log: log, limiter: limiter, logger: logger)
     self.control = control
     self.logger = logger
   }
 
   /// Calls `next` once this node knows all groups; with why not where another one leads.
   func prepare(_ next: @escaping (KafkaErrorCode) -> Void) {
-    guard let leading = leadingTerm else {
+    guard let leading = log.termAsLeader else {
       reset()
       return next(.notCoordinator)
     }
     if term == leading { return next(.none) }
-    topics.confirmEnd { result in
-      guard case .success = result, self.leadingTerm == leading else { return next(.coordinatorLoading) }
+    log.confirmEnd { result in
+      guard case .success = result, self.log.termAsLeader == leading else { return next(.coordinatorLoading) }
       if self.term != leading {
         self.reset()
         self.term = leading
@@ -76,21 +75,16 @@ final class GroupCoordinator {
 
   /// The same for an answer that has to reflect all that was acknowledged before.
   func confirm(_ next: @escaping (KafkaErrorCode) -> Void) {
-    guard leadingTerm != nil else { return prepare(next) }
-    topics.confirmEnd { result in
+    guard log.termAsLeader != nil else { return prepare(next) }
+    log.confirmEnd { result in
       if case .success = result { self.prepare(next) } else { next(.coordinatorLoading) }
     }
   }
 
-  private var now: NIODeadline { topics.environment.now }
-
-  private var leadingTerm: Term? {
-    let role = control.nodeStatus.raft.role
-    return role.role == .leader ? role.term : nil
-  }
+  private var now: NIODeadline { log.environment.now }
 
   private func load() {
-    for name in (topics.groups?.groups ?? [:]).keys {
+    for name in (log.groups?.groups ?? [:]).keys.sorted() {
       guard let stored = storedGroup(named: name) else { continue }
       quota[ownerOf: name] = stored.owner
       if !stored.group.isEmpty { groups[name] = stored.group }
@@ -101,7 +95,7 @@ final class GroupCoordinator {
 
   /// As the log has it; nil: it has none.
   private func storedGroup(named name: String) -> StoredGroup? {
-    guard let known = topics.groups?.groups[name] else { return nil }
+    guard let known = log.groups?.groups[name] else { return nil }
     do throws(MalformedFields) { return try StoredGroup(decoding: known.generation, now: self.now) } catch {
       logger.error("a consumer group has to rebalance from scratch", metadata: ["group": "\(name)", "why": "\(error)"])
       return StoredGroup()
@@ -116,7 +110,7 @@ final class GroupCoordinator {
     quota.reset()
     timer?.cancel()
     timer = nil
-    let asked = waiting.values
+    let asked = waiting.sorted { $0.key < $1.key }.map(\.value)
     waiting = [:]
     for (_, answer) in asked {
       answer.refuse(.notCoordinator)
@@ -132,7 +126,7 @@ final class GroupCoordinator {
     var client = client
     client.id = String(client.id.unicodeScalars.prefix(Self.longestClient))
     let (name, id) = (
-      request.group, "\(client.id.isEmpty ? "member" : client.id)-\(topics.environment.randomTopicID())"
+      request.group, "\(client.id.isEmpty ? "member" : client.id)-\(log.environment.randomTopicID())"
     )
     do throws(GroupRefusal) {
       try quota.admit(request, as: id, to: groups[name] ?? ConsumerGroup(), by: client)
@@ -185,14 +179,14 @@ final class GroupCoordinator {
   /// Call it before offsets are written, on their own or in a transaction.
   ///
   /// - Returns: why they may not be.
-  func admit(_ places: [PartitionNumber: CommittedOffset], of name: String, by client: GroupClient) -> GroupRefusal? {
+  func admit(_ offsets: [PartitionNumber: CommittedOffset], of name: String, by client: GroupClient) -> GroupRefusal? {
     let growth: Int
-    do throws(GroupRefusal) { growth = try quota.admit(.offsets(places), of: name, by: client) } catch { return error }
+    do throws(GroupRefusal) { growth = try quota.admit(.offsets(offsets), of: name, by: client) } catch { return error }
     if growth > 0, quota[ownerOf: name] == nil, let user = client.user {
       quota[ownerOf: name] = user
       storeNotes(of: name)
     }
-    if groups[name]?.leftTopics.since.isEmpty == false, let names = topics.topics?.names(of: places.keys) {
+    if groups[name]?.leftTopics.since.isEmpty == false, let names = log.topics?.names(of: offsets.keys) {
       groups[name]?.leftTopics.committed(to: names.map(\.topic.rawValue))
     }
     return nil
@@ -202,13 +196,13 @@ final class GroupCoordinator {
   func group(named name: String) -> ConsumerGroup? { groups[name] ?? storedGroup(named: name)?.group }
 
   /// All names, in order.
-  var names: [String] { Set(groups.keys).union((topics.groups?.groups ?? [:]).keys).sorted() }
+  var names: [String] { Set(groups.keys).union((log.groups?.groups ?? [:]).keys).sorted() }
 
   /// - Parameter name: of a group without members.
-  func delete(_ name: String, _ completion: @escaping (Result<Void, ProduceError>) -> Void) {
+  func delete(_ name: String, _ completion: @escaping (Result<Command.Answer, Command.Failure>) -> Void) {
     groups[name] = nil
     quota[ownerOf: name] = nil
-    topics.change(.delete, of: name, completion: completion)
+    log.submit(.group(name, .delete), completion: completion)
   }
 
   // MARK: Carrying out
@@ -244,7 +238,7 @@ final class GroupCoordinator {
   /// Writes the owner and the left topics, for which no client waits. A group that is rebalancing writes them with its assignments.
   private func storeNotes(of name: String) {
     let group = group(named: name) ?? ConsumerGroup()
-    if group.phase == .stable { topics.change(generation(of: group, name), of: name) { _ in } }
+    if group.phase == .stable { log.submit(.group(name, generation(of: group, name))) { _ in } }
   }
 
   private func store(_ group: ConsumerGroup, _ name: String) {
@@ -252,11 +246,12 @@ final class GroupCoordinator {
     do throws(GroupRefusal) { try quota.admit(change, of: name, by: nil) } catch {
       return group.members.isEmpty ? forget(name) : use(name) { $0.refuseStore(now: self.now) }
     }
-    topics.change(change, of: name) { result in
+    log.submit(.group(name, change)) { result in
       guard self.term == leading else { return }
       switch result {
       case .success: if self.groups[name] != nil { self.use(name) { $0.stored(revision: revision, now: self.now) } }
-      case .failure(let error):
+      case .failure(let failure):
+        let error = BrokerError(failure)
         self.logger.notice("a consumer group could not be stored", metadata: ["group": "\(name)", "why": "\(error)"])
         // Its members join again, here or elsewhere.
         self.forget(name)
@@ -266,7 +261,7 @@ final class GroupCoordinator {
 
   private func forget(_ name: String) {
     groups[name] = nil
-    for (call, (group, answer)) in waiting where group == name {
+    for (call, (_, answer)) in waiting.filter({ $0.value.group == name }).sorted(by: { $0.key < $1.key }) {
       waiting[call] = nil
       answer.refuse(.coordinatorNotAvailable)
     }
@@ -276,24 +271,25 @@ final class GroupCoordinator {
 
   private func startTimer() {
     guard timer == nil else { return }
-    timer = topics.eventLoop.assumeIsolated().scheduleTask(in: Self.tickInterval) { [weak self] in
+    timer = log.environment.eventLoop.assumeIsolated().scheduleTask(in: Self.tickInterval) { [weak self] in
       self?.timer = nil
       self?.tick()
     }
   }
 
   private func tick() {
-    guard leadingTerm == term else { return reset() }
+    guard log.termAsLeader == term else { return reset() }
     let now = self.now
-    for (name, group) in groups where group.deadline.map({ $0 <= now }) ?? false { use(name) { $0.tick(now) } }
+    let timedOut = groups.compactMap { name, group in group.deadline.flatMap { $0 <= now ? name : nil } }
+    for name in timedOut.sorted() { use(name) { $0.tick(now) } }
     if now >= nextExpiry {
       nextExpiry = now + Self.expiryInterval
-      if control.nodeStatus.mayDelete { expire(at: topics.environment.time) }
+      if control.nodeStatus.mayDelete { expire(at: log.environment.time) }
     }
     if now >= nextCount {
       nextCount = now + Self.countInterval
       // What was admitted in this turn has to be in the count.
-      topics.proposeTurn()
+      log.proposeTurn()
       quota.count(groups, now: now)
     }
     startTimer()
@@ -301,27 +297,30 @@ final class GroupCoordinator {
 
   /// Deletes the groups that nobody has used for the retention, and the offsets in topics that a group left as long ago.
   func expire(at now: Timestamp) {
-    topics.proposeTurn()
-    for (name, stored) in topics.proposedGroups?.groups ?? [:] {
+    log.proposeTurn()
+    for name in log.proposedGroups?.groups.keys.sorted() ?? [] {
       if groups[name]?.isEmpty == false {
-        expireOffsets(in: stored.offsets.keys, of: name, at: now)
-      } else if stored.changedAt.advanced(by: Self.retention) < now {
+        expireOffsets(of: name, at: now)
+      } else if let changedAt = log.proposedGroups?.groups[name]?.changedAt,
+        changedAt.advanced(by: Self.retention) < now
+      {
         delete(name) { _ in }
       }
     }
   }
 
-  private func expireOffsets(in partitions: some Sequence<PartitionNumber>, of name: String, at now: Timestamp) {
+  private func expireOffsets(of name: String, at now: Timestamp) {
     guard var group = groups[name], group.phase == .stable, !group.members.isEmpty,
-      let subscribed = group.subscribedTopics, let known = topics.topics?.names(of: partitions)
+      let subscribed = group.subscribedTopics,
+      let known = log.proposedGroups?.groups[name].flatMap({ log.topics?.names(of: $0.offsets.keys) })
     else { return }
     let (before, left) = (group.leftTopics, Set(known.map(\.topic.rawValue)).subtracting(subscribed))
     let expired = group.leftTopics.expire(left, now: now, retention: Self.retention)
     groups[name] = group
     if group.leftTopics != before { storeNotes(of: name) }
-    let pending = expired.isEmpty ? [] : topics.proposedTransactions?.pendingOffsets(of: name) ?? []
+    let pending = expired.isEmpty ? [] : log.proposedTransactions?.pendingOffsets(of: name) ?? []
     let numbers = known.filter { expired.contains($0.topic.rawValue) }.flatMap(\.partitions).map(\.number)
       .filter { !pending.contains($0) }
-    if !numbers.isEmpty { topics.change(.forget(numbers), of: name) { _ in } }
+    if !numbers.isEmpty { log.submit(.group(name, .forget(numbers))) { _ in } }
   }
 }

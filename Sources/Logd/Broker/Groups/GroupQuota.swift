@@ -11,14 +11,14 @@ final class GroupQuota {
   /// At most what an entry that changes a group has beside the group's name and the change, in bytes.
   private static let entryOverheadBytes = 256
 
-  private let log: any GroupLog
+  private let log: any ReplicatedLog
   private let limiter: UsageLimiter?
   private let reports: GroupReports
   private var usage = GroupUsage()
   /// The size of the table at the last count; nil: the count is out of date whatever that is now.
   private var countedBytes: Int?
 
-  init(log: any GroupLog, limiter: UsageLimiter?, logger: Logger) {
+  init(log: any ReplicatedLog, limiter: UsageLimiter?, logger: Logger) {
     self.log = log
     self.limiter = limiter
     reports = GroupReports(logger: logger)
@@ -31,7 +31,7 @@ final class GroupQuota {
 
   func reset() {
     (usage, countedBytes) = (GroupUsage(), nil)
-    reports.clear()
+    reports.clear(now: log.environment.now)
   }
 
   func membersChanged() { countedBytes = nil }
@@ -96,7 +96,7 @@ final class GroupQuota {
   }
 
   private func checkEntry(of bytes: Int, _ name: String, _ client: GroupClient?) throws(GroupRefusal) {
-    let limit = log.maximumEntryBytes - Self.entryOverheadBytes - name.utf8.count
+    let limit = log.batchLimits.maximumBatchBytes - Self.entryOverheadBytes - name.utf8.count
     if bytes > max(0, limit) { throw reported(.tooLarge(wanted: bytes, limit: limit), name, client) }
   }
 
@@ -112,7 +112,8 @@ final class GroupQuota {
   }
 
   private func reported(_ refusal: GroupRefusal, _ name: String, _ client: GroupClient?) -> GroupRefusal {
-    reports.refuse(refusal, group: name, team: usage.team(of: name, user: client?.user), client: client, now: .now())
+    reports.refuse(
+      refusal, group: name, team: usage.team(of: name, user: client?.user), client: client, now: log.environment.now)
     return refusal
   }
 }

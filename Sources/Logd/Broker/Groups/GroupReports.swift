@@ -2,7 +2,7 @@ import CoreMetrics
 import Logging
 import NIOCore
 
-/// Who asks the coordinator.
+/// The sender of a request, as the coordinator records it.
 struct GroupClient {
   /// nil: it is not authenticated.
   var user: String?
@@ -61,9 +61,9 @@ final class GroupReports {
   }
 
   /// Only the coordinator reports.
-  func clear() {
+  func clear(now: NIODeadline) {
     refused = [:]
-    show(GroupUsage(), now: .now())
+    show(GroupUsage(), now: now)
   }
 
   private func record(_ value: Int, in series: Series) {

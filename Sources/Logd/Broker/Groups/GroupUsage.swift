@@ -97,7 +97,7 @@ enum GroupRefusal: Error, Equatable, CustomStringConvertible {
         + "consumers, or subscribe each to fewer topics"
     case .tooLarge(let wanted, let limit):
       "one change of this group would have \(wanted) bytes, but the limit is \(limit): give it fewer members, topics or "
-        + "metadata, or raise \(SettingKey.maximumBatchBytes.rawValue)"
+        + "metadata, or raise max-batch-bytes"
     }
   }
 }

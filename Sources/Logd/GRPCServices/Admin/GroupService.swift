@@ -106,7 +106,9 @@ struct GroupService: Sendable {
     coordinator.value.delete(request.name) { result in
       AdministrationLog(logger: logger).finish(
         call, "delete group \(request.name)",
-        result.map { Proglog_Admin_V1_DeleteGroupResponse() }.mapError { status(of: $0, call) })
+        result.map { _ in Proglog_Admin_V1_DeleteGroupResponse() }.mapError {
+          if case .notWritten(let error) = $0 { status(of: error, call) } else { RPCStatus(BrokerError($0)) }
+        })
     }
   }
 

@@ -28,6 +28,9 @@ extension Replica: ReplicatedLog {
     }
   }
 
+  package var proposedGroups: GroupTable? { state.ledger.state?.groups }
+  package var proposedTransactions: TransactionTable? { state.ledger.state?.transactions }
+
   package func extent(of number: PartitionNumber, _ isolation: Isolation) -> LogExtent? {
     if number == .log { return extent }
     guard let partition = topics?.partition(number) else { return nil }
