@@ -25,7 +25,8 @@ struct AccessControlTests {
     limits.listenAddresses = [.init(host: "127.0.0.1", port: 0)]
     let server = RPCServer(
       configuration: limits, router: RPCRouter(methods.map { .unary($0) { $1.respond($0) } }),
-      interceptors: access.interceptors, eventLoopGroup: MultiThreadedEventLoopGroup.singleton, logger: .silent)
+      interceptors: Gate(access: access).interceptors, eventLoopGroup: MultiThreadedEventLoopGroup.singleton,
+      logger: .silent)
     let address = try await server.start { try $0.attach(to: $1) { Principal(identity: identity) } }.first
     let transport = try HTTP2ClientTransport.Posix(
       target: .ipv4(address: "127.0.0.1", port: try #require(address?.port)), transportSecurity: .plaintext)

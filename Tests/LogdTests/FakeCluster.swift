@@ -60,8 +60,7 @@ final class FakeCluster: Sendable {
     let node = FakeNode(
       Peer(id: NodeID(name), incarnation: LogIncarnation(high: 0, low: incarnation)), of: self)
     let admin = AdminService(
-      control: node, fingerprints: { fingerprints }, addresses: ClientAddresses(path: nil, ownHost: "localhost"),
-      logger: Logger(label: "test"))
+      control: node, gate: Gate(), fingerprints: { fingerprints })
     let server = RPCServer(
       router: RPCRouter(admin.methods), eventLoopGroup: loops, logger: Logger(label: "test"))
     node.address = "127.0.0.1:\(try await server.start().first?.port ?? 0)"

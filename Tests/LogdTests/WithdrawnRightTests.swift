@@ -48,7 +48,8 @@ struct WithdrawnRightTests {
       var limits = RPCServer.Configuration.defaults
       limits.listenAddresses = [.init(host: "127.0.0.1", port: 0)]
       let server = RPCServer(
-        configuration: limits, router: RPCRouter(log.methods + topics.methods), interceptors: control.interceptors,
+        configuration: limits, router: RPCRouter(log.methods + topics.methods),
+        interceptors: Gate(access: control).interceptors,
         eventLoopGroup: replica.eventLoop, logger: .silent)
       let address = try await server.start { try $0.attach(to: $1) { Principal(identity: identity) } }.first
       let transport = try HTTP2ClientTransport.Posix(

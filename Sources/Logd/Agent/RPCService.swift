@@ -109,8 +109,7 @@ struct RPCService: Service {
       log: replica, access: TopicAccess(control: security?.access), limiter: limiter, addresses: addresses,
       servers: { replica.nodeStatus.servers }, tracer: tracer)
     let admin = AdminService(
-      control: replica, fingerprints: { [security] in security?.tls.fingerprints }, addresses: addresses, logger: logger
-    )
+      control: replica, gate: broker.gate, fingerprints: { [security] in security?.tls.fingerprints })
     let health = HealthService(
       statuses: Dictionary(uniqueKeysWithValues: ([""] + Self.serviceNames).map { ($0, .serving) }))
     guard let descriptors = Base64.decode(FileDescriptors.base64) else {
@@ -129,7 +128,7 @@ struct RPCService: Service {
       limits.maximumReceiveMessageBytes, configuration.maximumRecordBytes + 1024,
       2 * configuration.maximumBatchBytes + 1024)
     let server = RPCServer(
-      configuration: limits, router: router, interceptors: security?.access.interceptors ?? [],
+      configuration: limits, router: router, interceptors: broker.gate.interceptors,
       observer: RPCMetrics(methods: methods), tracer: callTracer, eventLoopGroup: replica.eventLoop,
       handlerLoop: replica.eventLoop, logger: logger)
     do {

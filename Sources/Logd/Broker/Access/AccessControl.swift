@@ -1,12 +1,11 @@
 package import Authorization
 import Basics
 package import Certificates
+import CommitLog
 import CoreMetrics
 import FoundationEssentials
-import Gossip
 package import Logging
 package import NIOCore
-package import RPCServer
 import Synchronization
 
 /// Who may do what, for every API of a node. Without TLS there is none: nobody shows who they are.
@@ -132,50 +131,6 @@ package final class AccessControl: Sendable {
   }
 }
 
-// MARK: - gRPC
-
-extension AccessControl {
-  /// Authentication first, then authorization; the handlers of calls know of neither.
-  package var interceptors: [RPCInterceptor] { [authenticate, authorize] }
-
-  private var authenticate: RPCInterceptor {
-    { [self] call in
-      if call.peer.identity is Principal { return nil }
-      return RPCStatus(.unauthenticated, refuseNameless(), details: [RPCStatus.errorInfo("UNAUTHENTICATED")])
-    }
-  }
-
-  private var authorize: RPCInterceptor {
-    let permissions = MethodPermissions.all
-    return { [self] call in
-      let kind = permissions.kind(of: call.method.path)
-      let answer = answer(kind, of: (call.peer.identity as? Principal)?.identity, from: call.peer.remoteAddress)
-      return RPCStatus(answer, path: call.method.path)
-    }
-  }
-}
-
-extension RPCStatus {
-  /// nil when the call is permitted.
-  init?(_ answer: AccessControl.Answer, path: String) {
-    switch answer {
-    case .permitted: return nil
-    case .denied(let refusal):
-      self.init(
-        .permissionDenied, "\(refusal)",
-        details: [
-          RPCStatus.errorInfo(
-            "PERMISSION_DENIED",
-            [
-              "subject": refusal.subject.text, "object": refusal.object.text, "action": refusal.action.text,
-            ])
-        ])
-    case .unauthenticated(let reason): self.init(.unauthenticated, reason)
-    case .unknown: self.init(.permissionDenied, "this server has no access rule for \(path)")
-    }
-  }
-}
-
 /// What a client is called in the rules of who may do what.
 package enum AccessSubject: String, CaseIterable, Sendable {
   /// The common name of its certificate.
@@ -206,14 +161,9 @@ extension AccessPolicy {
   }
 }
 
-/// The owner of a certificate or a password.
-package struct Principal: Hashable, Sendable {
-  package var identity: Identity
-  /// Of a node: its `--node-name`. nil for everybody else.
-  package var nodeName: String?
-
-  package init(identity: Identity, nodeName: String? = nil) {
-    self.identity = identity
-    self.nodeName = nodeName
+extension Object {
+  /// Rules of before there were topics are about `*`, which is the log that was there.
+  init(topic: String) {
+    self = topic == TopicName.log.rawValue ? .log : Object(topic)
   }
 }

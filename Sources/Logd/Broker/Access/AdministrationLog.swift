@@ -31,37 +31,3 @@ struct AdministrationLog: Sendable {
     logger.notice(refusal == nil ? "administration: done" : "administration: refused", metadata: metadata)
   }
 }
-
-extension MembershipChange {
-  /// For log lines.
-  var text: String {
-    switch self {
-    case .addLearner(let peer, let address): "add \(peer) at \(address) as a learner"
-    case .promote(let node): "promote \(node)"
-    case .demote(let node): "demote \(node)"
-    case .remove(let node): "remove \(node)"
-    case .setAddress(let node, let address): "change the address of \(node) to \(address)"
-    }
-  }
-}
-
-extension RPCMethod {
-  /// A method whose request is decoded by generated code; what `answer` throws is the call's status.
-  static func unary<Request: SwiftProtobuf.Message>(
-    _ path: String, decoding answer: @escaping @Sendable (Request, RPCCall) throws(RPCStatus) -> Void
-  ) -> RPCMethod {
-    .unary(path) { bytes, call in
-      let request: Request
-      do {
-        request = try Request(serializedBytes: Array(bytes.readableBytesView))
-      } catch {
-        return call.finish(RPCStatus(.invalidArgument, "the request is malformed: \(error)"))
-      }
-      do throws(RPCStatus) {
-        try answer(request, call)
-      } catch {
-        call.finish(error)
-      }
-    }
-  }
-}

@@ -1,4 +1,5 @@
 package import Authorization
+package import Certificates
 import CommitLog
 package import Logging
 package import NIOCore
@@ -53,8 +54,13 @@ package final class Gate: Sendable {
   /// Whether callers have to show who they are.
   package var hasAccessRules: Bool { access != nil }
 
+  /// nil: the rules cannot know the certificate's owner by any name, or there are none.
+  package func principal(of certificate: CertificateIdentity) -> Principal? { access?.caller(certificate) }
+
   /// For what the caller tries to do: the decision is counted, and a denial is logged.
-  package func permit(_ kind: RequestKind, on resource: Resource, to caller: Caller) throws(BrokerError) {
+  ///
+  /// - Parameter kind: nil: no table knows the request.
+  package func permit(_ kind: RequestKind?, on resource: Resource, to caller: Caller) throws(BrokerError) {
     switch access?.answer(kind, on: resource.object, as: resource.kind, of: caller.identity, from: caller.address) {
     case nil, .permitted: return
     case .unauthenticated(let reason): throw .unauthenticated(reason)

@@ -1,8 +1,6 @@
-import Authorization
 package import CommitLog
 import CoreMetrics
 import NIOCore
-import RPCServer
 import Synchronization
 
 /// Applies the limits of a file to what calls ask for.
@@ -105,24 +103,5 @@ extension UsageLimits {
     }
 
     func isMore(than other: Usage?) -> Bool { (keptBytes ?? .max) > (other?.keptBytes ?? .max) }
-  }
-}
-
-// MARK: - Calls
-
-extension UsageLimiter {
-  func charge(
-    _ direction: UsageMeter.Direction, bytes: Int, on topic: String, by call: RPCCall
-  ) throws(RPCStatus) -> TimeAmount {
-    do throws(UsageRefusal) {
-      return try charge(
-        direction, bytes: bytes, on: topic, by: (call.peer.identity as? Principal)?.identity.subject.text)
-    } catch { throw RPCStatus(error) }
-  }
-}
-
-extension RPCStatus {
-  init(_ refusal: UsageRefusal) {
-    self.init(.resourceExhausted, refusal.description, details: [Self.errorInfo("LIMIT_EXCEEDED")])
   }
 }

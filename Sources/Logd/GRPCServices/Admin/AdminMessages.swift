@@ -45,9 +45,9 @@ extension VersionRaise {
 }
 
 extension RPCStatus {
-  init(_ failure: VersionRaise.Failure, _ addresses: ClientAddresses, for call: RPCCall) {
+  init(_ failure: VersionRaise.Failure, _ gate: Gate, for call: RPCCall) {
     switch failure {
-    case .notWritten(let error): self.init(error.addressed(by: addresses, for: call.authority))
+    case .notWritten(let error): self = gate.status(of: .notWritten(error), for: call)
     case .refused(let refusal):
       let code: RPCStatus.Code =
         switch refusal {

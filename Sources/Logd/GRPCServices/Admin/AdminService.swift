@@ -1,6 +1,5 @@
 import Authorization
 import CommitLog
-package import Logging
 import NIOCore
 import ProgLogAPI
 package import RPCServer
@@ -13,20 +12,13 @@ package struct AdminService: Sendable {
 
   private let control: any ClusterControl
   private let fingerprints: @Sendable () -> NodeFingerprints?
-  private let addresses: ClientAddresses
-  private let logger: Logger
+  private let gate: Gate
 
-  /// - Parameters:
-  ///   - fingerprints: of the certificates in use; nil for a node without TLS.
-  ///   - addresses: what callers are told of whom they should ask instead.
-  package init(
-    control: any ClusterControl, fingerprints: @escaping @Sendable () -> NodeFingerprints?,
-    addresses: ClientAddresses, logger: Logger
-  ) {
+  /// - Parameter fingerprints: of the certificates in use; nil for a node without TLS.
+  package init(control: any ClusterControl, gate: Gate, fingerprints: @escaping @Sendable () -> NodeFingerprints?) {
     self.control = control
+    self.gate = gate
     self.fingerprints = fingerprints
-    self.addresses = addresses
-    self.logger = logger
   }
 
   package var methods: [RPCMethod] {
@@ -157,13 +149,13 @@ package struct AdminService: Sendable {
   ) throws(RPCStatus) {
     let raise = try VersionRaise(request)
     control.raiseVersion(raise) { result in
-      finish(
+      gate.finish(
         call, "raise the cluster's version to \(raise.version)",
         result.map {
           var response = Proglog_Admin_V1_RaiseVersionResponse()
           response.version = control.nodeStatus.clusterVersion.rawValue
           return response
-        }.mapError { RPCStatus($0, addresses, for: call) })
+        }.mapError { RPCStatus($0, gate, for: call) })
     }
   }
 
@@ -172,15 +164,15 @@ package struct AdminService: Sendable {
   @Sendable private func recover(_ request: Proglog_Admin_V1_RecoverRequest, _ call: RPCCall) throws(RPCStatus) {
     let order = try ForceNewCluster(request)
     control.forceNewCluster(order) { result in
-      finish(
+      gate.finish(
         call, "abandon cluster \(order.abandoned) and start \(order.clusterID) alone",
         result.map { Proglog_Admin_V1_RecoverResponse($0) }.mapError { RPCStatus($0, order) })
     }
   }
 
   private func leaderAddress(for call: RPCCall) -> RPCStatus.LeaderAddress {
-    { [addresses, authority = call.authority] in
-      addresses.address(of: $0.peer.id.name, registered: $0.address, for: authority)
+    { [gate, caller = call.caller] in
+      gate.address(of: $0.peer.id.name, registered: $0.address, for: caller)
     }
   }
 
@@ -189,14 +181,21 @@ package struct AdminService: Sendable {
     _ response: (NodeStatus) -> some SwiftProtobuf.Message
   ) {
     let status = control.nodeStatus
-    finish(
+    gate.finish(
       call, operation,
       result.map { _ in response(status) }.mapError { RPCStatus($0, status, leaderAddress(for: call)) })
   }
+}
 
-  private func finish(
-    _ call: RPCCall, _ operation: String, _ result: Result<some SwiftProtobuf.Message, RPCStatus>
-  ) {
-    AdministrationLog(logger: logger).finish(call, operation, result)
+extension MembershipChange {
+  /// For log lines.
+  var text: String {
+    switch self {
+    case .addLearner(let peer, let address): "add \(peer) at \(address) as a learner"
+    case .promote(let node): "promote \(node)"
+    case .demote(let node): "demote \(node)"
+    case .remove(let node): "remove \(node)"
+    case .setAddress(let node, let address): "change the address of \(node) to \(address)"
+    }
   }
 }

@@ -126,14 +126,3 @@ extension NodeStatus {
     }
   }
 }
-
-extension RPCCall {
-  /// Answers a unary call.
-  func respond(with message: some SwiftProtobuf.Message) {
-    do {
-      respond(ByteBuffer(bytes: try message.serializedBytes() as [UInt8]))
-    } catch {
-      finish(RPCStatus(.internal, "the response could not be encoded: \(error)"))
-    }
-  }
-}

@@ -1,4 +1,5 @@
 import NIOCore
+import RPCServer
 
 /// Reads the fields of one protobuf message out of a buffer, without copying what they hold.
 struct ProtobufReader {
@@ -108,4 +109,10 @@ struct MalformedMessage: Error, Equatable, CustomStringConvertible {
   var description: String
 
   init(_ description: String) { self.description = description }
+}
+
+extension RPCStatus {
+  static func malformed(_ error: MalformedMessage) -> RPCStatus {
+    RPCStatus(.invalidArgument, "the request is malformed: \(error)")
+  }
 }

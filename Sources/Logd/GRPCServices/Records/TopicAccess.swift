@@ -1,5 +1,6 @@
 import Authorization
 import CommitLog
+import NIOCore
 import RPCServer
 
 /// Who may do what to which topic. What a request is about only its handler knows, so that an interceptor cannot judge it.
@@ -49,9 +50,40 @@ extension AccessControl {
   }
 }
 
-extension Object {
-  /// Rules of before there were topics are about `*`, which is the log that was there.
-  init(topic: String) {
-    self = topic == TopicName.log.rawValue ? .log : Object(topic)
+extension RPCStatus {
+  /// nil when the call is permitted.
+  init?(_ answer: AccessControl.Answer, path: String) {
+    switch answer {
+    case .permitted: return nil
+    case .denied(let refusal):
+      self.init(
+        .permissionDenied, "\(refusal)",
+        details: [
+          RPCStatus.errorInfo(
+            "PERMISSION_DENIED",
+            [
+              "subject": refusal.subject.text, "object": refusal.object.text, "action": refusal.action.text,
+            ])
+        ])
+    case .unauthenticated(let reason): self.init(.unauthenticated, reason)
+    case .unknown: self.init(.permissionDenied, "this server has no access rule for \(path)")
+    }
+  }
+}
+
+extension RPCStatus {
+  init(_ refusal: UsageRefusal) {
+    self.init(.resourceExhausted, refusal.description, details: [Self.errorInfo("LIMIT_EXCEEDED")])
+  }
+}
+
+extension UsageLimiter {
+  func charge(
+    _ direction: UsageMeter.Direction, bytes: Int, on topic: String, by call: RPCCall
+  ) throws(RPCStatus) -> TimeAmount {
+    do throws(UsageRefusal) {
+      return try charge(
+        direction, bytes: bytes, on: topic, by: (call.peer.identity as? Principal)?.identity.subject.text)
+    } catch { throw RPCStatus(error) }
   }
 }

@@ -1,7 +1,11 @@
 import RPCServer
 
 extension RPCCall {
-  var caller: Caller {
-    Caller(identity: (peer.identity as? Principal)?.identity, address: peer.remoteAddress, authority: authority)
+  var caller: Caller { Caller(peer, authority: authority) }
+}
+
+extension Caller {
+  init(_ peer: RPCPeer, authority: String? = nil) {
+    self.init(identity: (peer.identity as? Principal)?.identity, address: peer.remoteAddress, authority: authority)
   }
 }

@@ -4,10 +4,6 @@ import RPCServer
 
 /// What the log's failures are to a gRPC client.
 extension RPCStatus {
-  static func malformed(_ error: MalformedMessage) -> RPCStatus {
-    RPCStatus(.invalidArgument, "the request is malformed: \(error)")
-  }
-
   /// Proglog's clients read the LocalizedMessage, others the ErrorInfo.
   static func outOfRange(_ offset: Offset, _ extent: LogExtent) -> RPCStatus {
     var localized = Google_Rpc_LocalizedMessage()
@@ -125,5 +121,43 @@ extension RPCStatus {
       .failedPrecondition,
       "this node is not the leader; ask \(leader.id)\(leader.address.map { " at \($0)" } ?? "")",
       details: [errorInfo(AdminReason.notLeader.rawValue, metadata)])
+  }
+}
+
+extension RPCStatus {
+  init(_ error: TopicLookupError) {
+    let message = error.description
+    self =
+      switch error {
+      case .invalidName: RPCStatus(.invalidArgument, message, details: [Self.errorInfo("INVALID_TOPIC")])
+      case .unknown(.unknownName(let name, let nearest)):
+        RPCStatus(
+          .notFound, message,
+          details: [Self.errorInfo("UNKNOWN_TOPIC", ["topic": "\(name)", "nearest": nearest.map { "\($0)" } ?? ""])])
+      case .unknown(let refusal): RPCStatus(refusal)
+      case .unknownPartition(let place, let topic, let count):
+        RPCStatus(
+          .notFound, message,
+          details: [
+            Self.errorInfo(
+              "UNKNOWN_PARTITION", ["topic": "\(topic)", "partition": "\(place)", "partitions": "\(count)"])
+          ])
+      case .unsupported: RPCStatus(.failedPrecondition, message, details: [Self.errorInfo("TOPICS_UNSUPPORTED")])
+      case .unconfirmed(let error): RPCStatus(error)
+      }
+  }
+
+  init(_ refusal: TopicRefusal, metadata: [String: String] = [:]) {
+    let (code, reason): (RPCStatus.Code, String) =
+      switch refusal {
+      case .unknownName, .unknownID: (.notFound, "UNKNOWN_TOPIC")
+      case .unknownPartition: (.notFound, "UNKNOWN_PARTITION")
+      case .exists, .idTaken: (.alreadyExists, "TOPIC_EXISTS")
+      case .reserved: (.invalidArgument, "RESERVED_TOPIC")
+      case .partitionsOfTopic, .fewerPartitions: (.invalidArgument, "INVALID_PARTITIONS")
+      case .partitionsOfCluster, .numbersUsedUp: (.resourceExhausted, "TOO_MANY_PARTITIONS")
+      case .startPastEnd: (.outOfRange, "OFFSET_OUT_OF_RANGE")
+      }
+    self.init(code, refusal.description, details: [Self.errorInfo(reason, metadata)])
   }
 }
