@@ -70,8 +70,13 @@ struct NodeService: Service {
     }.get()
     var gossip = gossip
     gossip.name = MemberName(name)
-    let noteFile = try await readers.runIfActive { RetentionNoteFile(in: log.path, logger: logger) }
-    replica.updateFiles { $0.retention.note = noteFile.initial }
+    let fileEnvironment = SystemFileEnvironment(log: log, eventLoop: loop)
+    let nodeFiles = try await readers.runIfActive { [configuration, logger] in
+      NodeFiles(
+        replica, settings: configuration.files, retention: configuration.retention,
+        retentionInterval: configuration.retentionInterval, environment: fileEnvironment,
+        members: MemberFilesClient(security: configuration.clientSecurity), logger: logger)
+    }
     let periodicTasks = try await loop.submit {
       replica.startPeriodicTasks(retention: configuration.retention, every: TimeAmount(configuration.retentionInterval))
     }.get()
@@ -114,12 +119,10 @@ struct NodeService: Service {
       peers.onTwin = twins.found
       return NIOLoopBound(peers, eventLoop: loop)
     }.get()
-    let nodeFiles = try NodeFiles(replica, configuration, logger: logger)
-    let holds = RetentionService(files: nodeFiles, file: noteFile, addresses: addresses)
     let rpc = RPCService(
       configuration: configuration, security: security, limiter: limiter, addresses: addresses, replica: replica,
       broker: broker,
-      directory: directory, kafka: kafka.handlers, files: nodeFiles, holds: holds, peers: peers, ioLoops: ioLoops,
+      directory: directory, kafka: kafka.handlers, files: nodeFiles, peers: peers, ioLoops: ioLoops,
       board: board,
       tracer: tracer,
       logger: logger
@@ -147,10 +150,9 @@ struct NodeService: Service {
     services.append(
       FileReloader(security: security, files: files, requests: reloads, readers: readers, logger: logger))
     services.append(LeadershipService(replica: replica))
-    services.append(nodeFiles)
-    services.append(holds)
-    if let location = nodeFiles.archiveLocation {
-      services.insert(Archiving(files: nodeFiles, location: location), at: 1)
+    services.append(NodeFilesService(files: nodeFiles, environment: fileEnvironment))
+    if let location = try configuration.files.locateArchive() {
+      services.insert(ArchiveService(files: nodeFiles, location: location), at: 1)
     }
     // Stopped from the last to the first: merges end, leadership is handed over, then there are no new calls, then the others are told in gossip,
     // then the archive gets the last records, then there are no more, then the log is closed.

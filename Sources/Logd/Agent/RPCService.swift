@@ -26,7 +26,6 @@ struct RPCService: Service {
   let directory: TopicDirectory
   let kafka: KafkaHandlers
   let files: NodeFiles
-  let holds: RetentionService
   let peers: NIOLoopBound<PeerHub>
   /// For the connections of clients; nil: they are served on the replica's loop.
   let ioLoops: (any EventLoopGroup)?
@@ -101,7 +100,9 @@ struct RPCService: Service {
       logger: logger)
     let groupService = GroupService(
       replica: replica, coordinator: kafka.groups, access: access, addresses: addresses, logger: logger)
-    return service.methods + admin.methods + groupService.methods + files.methods + [kafka.forwardingMethod]
+    return service.methods + admin.methods + groupService.methods + FileService(files: files).methods + [
+      kafka.forwardingMethod
+    ]
   }
 
   private func listen() async throws -> Listener {
@@ -117,7 +118,8 @@ struct RPCService: Service {
     }
     let reflection = try ReflectionService(
       descriptorSets: [descriptors], services: Self.serviceNames + [HealthService.name])
-    let methods = service.methods + admin.methods + holds.methods + topicMethods
+    let methods =
+      service.methods + admin.methods + RetentionService(broker: broker, retention: files).methods + topicMethods
     let router = RPCRouter(methods + health.methods + reflection.methods)
     var limits = RPCServer.Configuration.defaults
     let wanted = HostPort(host: configuration.bindAddress.host, port: configuration.rpcPort)

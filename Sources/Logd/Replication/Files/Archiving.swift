@@ -1,50 +1,40 @@
-import Archive
-import Basics
+package import Archive
 import CommitLog
 import CoreMetrics
 import Logging
-import NIOPosix
+import NIOCore
+package import NIOPosix
 import Raft
-import ServiceLifecycle
 import Synchronization
 
-struct ArchiveStatus: Hashable, Sendable {
-  /// The newest moment that can be restored.
-  var until: Timestamp?
-  /// The first entry that the archive lacks.
-  var wantedFrom = LogIndex(0)
-  var problem: String?
-}
-
 /// The shell of ``Archiver`` and ``ArchiveHealth``, for as long as this node leads.
-///
-/// It stops after the APIs and before the replica, so that its last upload has all that was acknowledged.
-final class Archiving: Service {
+package final class Archiving: Sendable {
+  /// Calls `body` with a store, which may be closed afterwards.
+  package typealias StoreFactory = @Sendable (_ body: (any ObjectStore) async throws -> Void) async throws -> Void
+
   /// Intervals between two checks of the archive: a minute by default, which keeps an idle cluster's requests few.
   private static let intervalsPerCheck = 6
   /// Within the five seconds that a stop may take beyond `--shutdown-timeout`.
   private static let lastUploadTimeout = Duration.seconds(4)
   private static let statusInterval = Duration.seconds(1)
-  /// One for entries and one for bases.
-  private static let threadCount = 2
   private static let erasureProblem =
     "the archive still has expired objects: end any hold, and check that the store answers and allows deleting"
 
   /// One time as the leader.
   private struct Tenure {
-    let start = ContinuousClock.now
+    let start: NIODeadline
     var health: ArchiveHealth
     var archiver: Archiver?
     var logged: ArchiveHealth.Problem.Kind?
 
-    var age: Duration { .now - start }
+    func age(at now: NIODeadline) -> Duration { Duration(now - start) }
   }
 
   private enum Phase { case running, closing, closed }
 
   private let files: NodeFiles
-  private let location: S3Location
-  private let threads = NIOThreadPool(numberOfThreads: threadCount)
+  private let threads: NIOThreadPool?
+  private let withStore: StoreFactory
   private let tenure = Mutex<Tenure?>(nil)
   private let phase = Mutex(Phase.running)
   private let until = Gauge(label: "proglog_archive_restorable_timestamp_seconds")
@@ -54,29 +44,34 @@ final class Archiving: Service {
   private let failures = Counter(label: "proglog_archive_failures_total")
   private let findings = Counter(label: "proglog_archive_findings_total")
 
-  init(files: NodeFiles, location: S3Location) { (self.files, self.location) = (files, location) }
+  /// - Parameter threads: for what blocks on the disk; nil: the tasks may block.
+  package init(files: NodeFiles, threads: NIOThreadPool?, withStore: @escaping StoreFactory) {
+    (self.files, self.threads, self.withStore) = (files, threads, withStore)
+  }
 
-  func run() async throws {
-    threads.start()
+  private var environment: any NodeEnvironment { files.replica.environment }
+  private var now: NIODeadline { environment.now }
+
+  /// - Parameter stop: returns when the node acknowledges no more records. The last upload comes after it, and needs the replica.
+  package func run(until stop: () async -> Void) async {
     until.record(0)
     hasProblem.record(0)
     await withTaskGroup { tasks in
       tasks.addTask { await self.files.repeating("reach the archive") { try await self.lead() } }
-      try? await gracefulShutdown()
+      await stop()
       await awaitLastUpload()
       tasks.cancelAll()
     }
-    try await threads.shutdownGracefully()
   }
 
   private func awaitLastUpload() async {
     phase.withLock { $0 = .closing }
-    let deadline = ContinuousClock.now + Self.lastUploadTimeout
+    let deadline = now + TimeAmount(Self.lastUploadTimeout)
     while !Task.isCancelled, phase.withLock({ $0 }) != .closed {
       let leads = (try? await files.replica.fileView())?.leads == true
       guard leads || tenure.withLock({ $0 != nil }) else { return }
-      guard .now < deadline else { return logMissedLastUpload("no answer within \(Self.lastUploadTimeout)") }
-      try? await Task.sleep(for: NodeFiles.pollInterval)
+      guard now < deadline else { return logMissedLastUpload("no answer within \(Self.lastUploadTimeout)") }
+      try? await environment.sleep(for: NodeFiles.pollInterval)
     }
   }
 
@@ -90,21 +85,21 @@ final class Archiving: Service {
     guard phase.withLock({ $0 }) != .closed, let view = try await files.replica.fileView(), view.leads,
       let cluster = view.status.clusterID
     else { return }
-    tenure.withLock { $0 = Tenure(health: ArchiveHealth(interval: files.settings.archiveInterval)) }
+    tenure.withLock { $0 = Tenure(start: now, health: ArchiveHealth(interval: files.settings.archiveInterval)) }
     defer {
       tenure.withLock { $0 = nil }
       hasProblem.record(0)
     }
-    try await S3Store.with(location, environment: S3Location.processEnvironment) { store in
+    try await withStore { store in
       try await withThrowingTaskGroup { tasks in
         tasks.addTask { await self.files.repeating("reach the archive") { try await self.archive(cluster, to: store) } }
         tasks.addTask {
-          while (try? await Task.sleep(for: Self.statusInterval)) != nil { self.publish() }
+          while (try? await self.environment.sleep(for: Self.statusInterval)) != nil { self.publish() }
         }
         while phase.withLock({ $0 }) == .running,
           try await files.replica.fileView()?.status.raft.role == view.status.raft.role
         {
-          try await Task.sleep(for: NodeFiles.pollInterval)
+          try await environment.sleep(for: NodeFiles.pollInterval)
         }
         tasks.cancelAll()
       }
@@ -117,7 +112,7 @@ final class Archiving: Service {
     }
   }
 
-  private func archive(_ cluster: String, to store: S3Store) async throws {
+  private func archive(_ cluster: String, to store: any ObjectStore) async throws {
     let archiver = try await reporting(.listing) { try await makeArchiver(cluster, store) }
     tenure.withLock { $0?.archiver = archiver }
     await withTaskGroup { tasks in
@@ -126,7 +121,7 @@ final class Archiving: Service {
     }
   }
 
-  private func makeArchiver(_ cluster: String, _ store: S3Store) async throws -> Archiver {
+  private func makeArchiver(_ cluster: String, _ store: any ObjectStore) async throws -> Archiver {
     var limits = Archiver.Limits()
     limits.erasure = files.settings.erasure
     return try await Archiver(
@@ -139,7 +134,7 @@ final class Archiving: Service {
       report: { [self] finding in
         findings.increment()
         files.logger.warning("the backup has a problem", metadata: ["why": "\(finding)"])
-        tenure.withLock { if let age = $0?.age { $0?.health.found(finding, at: age) } }
+        tenure.withLock { if let age = $0?.age(at: now) { $0?.health.found(finding, at: age) } }
       })
   }
 
@@ -150,44 +145,44 @@ final class Archiving: Service {
   // MARK: Uploads
 
   private func uploadEntries(_ archiver: Archiver) async {
-    var (due, segments) = (ContinuousClock.now, 0)
+    var (nextUpload, segments) = (now, 0)
     await files.repeating("archive entries") {
       // A sealed segment cannot go until it is uploaded.
-      guard due <= .now || segments != files.log.segmentCount else { return }
-      let (start, count) = (ContinuousClock.now, files.log.segmentCount)
+      guard nextUpload <= now || segments != files.log.segmentCount else { return }
+      let (start, count) = (now, files.log.segmentCount)
       guard let time = try await files.replica.fileView()?.now,
         let end = try await view(of: archiver.cluster)?.committed.end
       else { return }
       while try await !reporting(.entries, { try await archiver.uploadEntries(before: end.nextIndex, asOf: time) }) {}
-      tenure.withLock { if let began = $0?.start { $0?.health.caughtUp(with: start - began) } }
-      (due, segments) = (start + files.settings.archiveInterval, count)
+      tenure.withLock { if let began = $0?.start { $0?.health.caughtUp(with: Duration(start - began)) } }
+      (nextUpload, segments) = (start + TimeAmount(files.settings.archiveInterval), count)
     }
   }
 
   private func uploadBases(_ archiver: Archiver) async {
-    let checkInterval = files.settings.archiveInterval * Self.intervalsPerCheck
-    var (check, collection) = (ContinuousClock.now + checkInterval, ContinuousClock.now + archiver.collectionInterval)
+    let checkInterval = TimeAmount(files.settings.archiveInterval * Self.intervalsPerCheck)
+    var (check, collection) = (now + checkInterval, now + TimeAmount(archiver.collectionInterval))
     await files.repeating("archive merged files") {
       guard let view = try await view(of: archiver.cluster) else { return }
       let end = view.committed.end.nextIndex
       // Before the base, which replaces what the check finds missing.
-      if check <= .now {
-        check = .now + checkInterval
+      if check <= now {
+        check = now + checkInterval
         try await reporting(.checks) { try await archiver.check(before: end, now: view.now) }
       }
       try await reporting(.bases) { try await archiver.uploadBase(view.committed, now: view.now) }
       // A base may have taken hours, so the hold is looked up again.
-      if collection <= .now, try await files.replica.fileView()?.status.mayDelete == true {
-        collection = .now + checkInterval  // If it fails.
+      if collection <= now, try await files.replica.fileView()?.status.mayDelete == true {
+        collection = now + checkInterval  // If it fails.
         try await reporting(.collection) { try await archiver.collect(before: end, now: view.now) }
-        collection = .now + archiver.collectionInterval
+        collection = now + TimeAmount(archiver.collectionInterval)
       }
-      try await Task.sleep(for: files.settings.archiveInterval)
+      try await environment.sleep(for: files.settings.archiveInterval)
     }
   }
 
   /// Needs no quorum, which may be gone: committed entries are safe to upload on any node.
-  private func uploadLast(of cluster: String, to store: S3Store) async throws {
+  private func uploadLast(of cluster: String, to store: any ObjectStore) async throws {
     var archiver = tenure.withLock { $0?.archiver }
     if archiver == nil { archiver = try await makeArchiver(cluster, store) }
     guard let archiver, let view = try await files.replica.fileView() else { return }
@@ -196,9 +191,9 @@ final class Archiving: Service {
     if !view.leads || view.status.configuration?.voters.count != 1 {
       // Another leader may have acknowledged more since the last of these entries.
       guard archiver.wantedFrom < end else { return }
-      let last = try await threads.runIfActive { [files] in
-        try files.log.read(from: LogIndex(end.rawValue - 1), maximumBytes: 1)
-      }
+      let last = try await environment.runBlocking { [log = files.log] in
+        try log.read(from: LogIndex(end.rawValue - 1), maximumBytes: 1)
+      }.get()
       time = min(time, last[0].appendTime)
     }
     while try await !archiver.uploadEntries(before: end, asOf: time) {}
@@ -228,12 +223,12 @@ final class Archiving: Service {
     tenure.withLock { slot in
       guard var tenure = slot else { return }
       defer { slot = tenure }
-      let (progress, age) = (tenure.archiver?.progress, tenure.age)
+      let (progress, age) = (tenure.archiver?.progress, tenure.age(at: now))
       if progress?.isWhole == true { tenure.health.foundWhole(at: age) }
       let problem = tenure.health.problem(at: age)
       let status = ArchiveStatus(
         until: progress?.until, wantedFrom: tenure.archiver?.wantedFrom ?? LogIndex(0), problem: problem?.text)
-      let isOverdue = tenure.archiver?.isErasureOverdue(now: .now) == true
+      let isOverdue = tenure.archiver?.isErasureOverdue(now: environment.time) == true
       files.replica.updateFiles {
         ($0.archive, $0.retention.archiveProblem) = (status, isOverdue ? Self.erasureProblem : nil)
       }

@@ -1,40 +1,45 @@
-import Archive
-import CommitLog
-import Glibc
-import Logging
+package import CommitLog
+package import Logging
 import NIOCore
-import NIOPosix
-import ProgLogClient
-import ServiceLifecycle
+import Raft
 import Synchronization
 
-/// All that a node does with files beside its event loop: merging, fetching, planning, scrubbing and repairing, each in a task of its own.
-final class NodeFiles: Service {
+/// All that a node does with files beside its event loop: merging, fetching, planning, scrubbing, repairing and sharing the hold, each in
+/// a task of its own.
+package final class NodeFiles: Sendable {
   /// Between two checks of the committed state.
   static let pollInterval = Duration.milliseconds(100)
   /// After a failure, and once the log has not changed for as long: an idle node should take next to no processor time.
   private static let idleInterval = Duration.seconds(1)
-  /// One for each of the tasks, and for those who ask: none waits behind a long merge, and no reader behind any.
-  private static let threadCount = 6
 
   let replica: Replica
   let keeper: FileKeeper
   let reserve: MergeReserve
-  var settings: FileSettings { configuration.files }
-  let archiveLocation: S3Location?
-  let configuration: NodeConfiguration
+  let noteFile: RetentionNoteFile
+  let settings: FileSettings
+  let retention: RetentionPolicy
+  let retentionInterval: Duration
+  let environment: any FileEnvironment
+  let members: any MemberFiles
   let logger: Logger
-  let threads = NIOThreadPool(numberOfThreads: threadCount)
-  /// What ``FileKeeping`` is doing, for people.
+  /// What ``MergeWorker`` or ``SegmentRepairing`` is doing, for people.
   let activity = Mutex("")
   let isStopping = Atomic(false)
 
-  init(_ replica: Replica, _ configuration: NodeConfiguration, logger: Logger) throws {
-    archiveLocation = try configuration.files.locateArchive()
-    (self.replica, self.configuration, self.logger) = (replica, configuration, logger)
+  /// Reads the hold from the disk, which blocks, and tells the replica. Call it before the replica's retention starts.
+  package init(
+    _ replica: Replica, settings: FileSettings, retention: RetentionPolicy, retentionInterval: Duration,
+    environment: any FileEnvironment, members: any MemberFiles, logger: Logger
+  ) {
+    (self.replica, self.settings, self.logger) = (replica, settings, logger)
+    (self.retention, self.retentionInterval) = (retention, retentionInterval)
+    (self.environment, self.members) = (environment, members)
     (keeper, reserve) = (FileKeeper(replica.log), MergeReserve(in: replica.log))
+    noteFile = RetentionNoteFile(in: replica.log.path, environment, now: replica.environment.time, logger: logger)
+    replica.updateFiles { [note = noteFile.initial] in $0.retention.note = note }
   }
 
+  var now: NIODeadline { replica.environment.now }
   var log: Log { replica.log }
   var segmentBytes: UInt64 { UInt64(log.configuration.maximumStoreBytes) }
 
@@ -51,30 +56,38 @@ final class NodeFiles: Service {
     if fileSystem.free < bytes + segmentBytes + DiskSpace.leastFreeBytes { try reserve.resize(to: 0) }
   }
 
-  private var fileSystem: (free: UInt64, all: UInt64) { log.volume ?? (0, 0) }
+  private var fileSystem: (free: UInt64, all: UInt64) { environment.volume ?? (0, 0) }
 
-  /// Blocks a thread of ``threads``, whose work cannot await.
+  func lacksSpace(_ status: NodeStatus) -> Bool {
+    let disk = disk
+    return !status.raft.hasRoom
+      || DiskSpace(freeBytes: disk.free, totalBytes: disk.all, segmentBytes: segmentBytes).pressure == .short
+  }
+
+  func runBlocking<Value: Sendable>(_ work: @escaping @Sendable () throws -> Value) async throws -> Value {
+    try Task.checkCancellation()
+    return try await environment.runBlocking(work).get()
+  }
+
+  /// Blocks the thread of ``runBlocking(_:)``.
   ///
   /// - Returns: false as soon as the node is stopping.
-  func pause(until deadline: ContinuousClock.Instant) -> Bool {
-    repeat {
-      guard !isStopping.load(ordering: .relaxed) else { return false }
-      let microseconds = UInt32(max(0, min(deadline - .now, Self.pollInterval) / .microseconds(1)))
-      usleep(microseconds)  // Keeps the rate of a merge or a scrub, which cannot await on this thread.
-    } while .now < deadline
-    return true
+  func pause(until deadline: NIODeadline) -> Bool {
+    environment.pause(until: deadline) { isStopping.load(ordering: .relaxed) }
   }
 
-  func client(timeout: Duration) -> AdminClient {
-    AdminClient(timeout: timeout, security: configuration.clientSecurity)
+  func nodeStatus() async throws -> NodeStatus { try await replica.eventLoop.submit { self.replica.nodeStatus }.get() }
+
+  func transferLeadership(to peer: Peer) {
+    replica.eventLoop.execute { self.replica.transferLeadership(to: peer.id) { _ in } }
   }
 
-  func run() async throws {
-    threads.start()
+  /// - Parameter stop: returns when the node is to stop.
+  package func run(until stop: () async -> Void) async {
     await withTaskGroup { tasks in
       tasks.addTask {
-        var keeping = FileKeeping(files: self)
-        await self.repeating("keep the merged files") { try await keeping.followManifest() }
+        var worker = MergeWorker(files: self)
+        await self.repeating("keep the merged files") { try await worker.applyManifest() }
       }
       tasks.addTask {
         var leading = MergeLeading(files: self)
@@ -88,19 +101,22 @@ final class NodeFiles: Service {
         var scrubbing = Scrubbing(files: self)
         await self.repeating("scrub the files") { try await scrubbing.scrubAfterInterval() }
       }
-      try? await gracefulShutdown()
+      tasks.addTask {
+        var sharing = NoteSharing(files: self)
+        await self.repeating("share the hold on retention") { try await sharing.share() }
+      }
+      await stop()
       isStopping.store(true, ordering: .relaxed)
       tasks.cancelAll()
     }
     // The next start removes it if this fails.
-    try? await threads.runIfActive { try self.reserve.resize(to: 0) }
-    try await threads.shutdownGracefully()
+    try? await runBlocking { try self.reserve.resize(to: 0) }
   }
 
   /// Until the task is cancelled. No error ends it; each is logged once while it lasts.
   func repeating(_ what: String, _ round: () async throws -> Void) async {
     var last: String?
-    var (end, changed) = (log.flushedEnd, ContinuousClock.now)
+    var (end, changed) = (log.flushedEnd, now)
     while !Task.isCancelled {
       do {
         try await round()
@@ -111,9 +127,9 @@ final class NodeFiles: Service {
         }
         last = "\(error)"
       }
-      if end != log.flushedEnd { (end, changed) = (log.flushedEnd, .now) }
-      let isActive = last == nil && .now - changed < Self.idleInterval
-      try? await Task.sleep(for: isActive ? Self.pollInterval : Self.idleInterval)  // Until the next round.
+      if end != log.flushedEnd { (end, changed) = (log.flushedEnd, now) }
+      let isActive = last == nil && Duration(now - changed) < Self.idleInterval
+      try? await replica.environment.sleep(for: isActive ? Self.pollInterval : Self.idleInterval)
     }
   }
 }

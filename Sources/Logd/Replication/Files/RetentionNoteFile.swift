@@ -1,4 +1,3 @@
-import Basics
 import CommitLog
 import Logging
 import Synchronization
@@ -8,18 +7,22 @@ final class RetentionNoteFile: Sendable {
   /// What the node starts with.
   let initial: RetentionNote
   private let path: String
+  private let environment: any FileEnvironment
   private let stored: Mutex<RetentionNote>
 
-  init(in directory: String, logger: Logger) {
+  init(in directory: String, _ environment: any FileEnvironment, now: Timestamp, logger: Logger) {
     let path = "\(directory)/\(RetentionNote.fileName)"
-    let found =
-      SmallFile.exists(path) ? (try? SmallFile.read(path)).flatMap(RetentionNote.init(decoding:)) : RetentionNote()
+    let found: RetentionNote?
+    do {
+      found =
+        if let bytes = try environment.readSmallFile(path) { RetentionNote(decoding: bytes) } else { RetentionNote() }
+    } catch { found = nil }
     if found == nil {
       logger.warning(
         "cannot read whether retention is on hold, so it is for a day, unless another member has stored a hold or its end",
         metadata: ["file": "\(path)"])
     }
-    (self.path, initial) = (path, RetentionNote(startingWith: found, now: .now))
+    (self.path, self.environment, initial) = (path, environment, RetentionNote(startingWith: found, now: now))
     stored = Mutex(found ?? RetentionNote())
   }
 
@@ -29,10 +32,10 @@ final class RetentionNoteFile: Sendable {
       var merged = stored
       merged.merge(note)
       guard merged != stored else { return }
-      do { try SmallFile.replace(path, with: merged.encoded) } catch {
+      do { try environment.replaceSmallFile(path, with: merged.encoded) } catch {
         // A hold must be able to end on a full disk.
         guard merged.hold?.wasEnded == true, stored.hold?.wasEnded == false else { throw error }
-        try SmallFile.remove(path)
+        try environment.removeSmallFile(path)
       }
       stored = merged
     }

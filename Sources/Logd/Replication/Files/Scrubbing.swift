@@ -1,7 +1,7 @@
 import CommitLog
 import CoreMetrics
 import Logging
-import NIOPosix
+import NIOCore
 
 /// Reads all segments and merged files, slowly and again and again, so that damage is repaired before a second copy has some too.
 struct Scrubbing {
@@ -9,32 +9,35 @@ struct Scrubbing {
   private static let firstDelayDivisor = 24
 
   private let files: NodeFiles
-  private var nextPass: ContinuousClock.Instant
+  private var nextPass: NIODeadline
   private let read = Counter(label: "proglog_scrub_read_bytes_total")
   private let damaged = Counter(label: "proglog_scrub_damaged_files_total")
   private let completed = Gauge(label: "proglog_scrub_completed_timestamp_seconds")
 
   init(files: NodeFiles) {
     self.files = files
-    nextPass = .now + files.settings.scrubInterval / Self.firstDelayDivisor
+    nextPass = files.now + TimeAmount(files.settings.scrubInterval / Self.firstDelayDivisor)
     damaged.increment(by: 0)
   }
 
   mutating func scrubAfterInterval() async throws {
-    try await Task.sleep(until: nextPass)  // Until the next pass.
-    nextPass = .now + files.settings.scrubInterval
+    try await files.replica.environment.sleep(until: nextPass)
+    nextPass = files.now + TimeAmount(files.settings.scrubInterval)
     // In a random order, so that a node that restarts more often than a pass takes still gets to every file.
-    for file in try files.log.dataFiles.shuffled() {
-      let damage = try await files.threads.runIfActive { [files, read] in
+    let shuffled = try files.log.dataFiles.map { (files.replica.environment.random(), $0) }.sorted { $0.0 < $1.0 }
+    for (_, file) in shuffled {
+      let damage = try await files.runBlocking { [files, read] in
         try files.log.verify(file) { (bytes) throws(LogError) in
           read.increment(by: bytes)
-          guard files.pause(until: .now + .seconds(bytes) / files.settings.scrubRate) else { throw .closed }
+          guard files.pause(until: files.now + TimeAmount(.seconds(bytes) / files.settings.scrubRate)) else {
+            throw .closed
+          }
         }
       }
       guard let damage else { continue }
       damaged.increment()
       files.logger.warning("the scrub has found damage", metadata: ["damage": "\(damage.finding)"])
     }
-    completed.record(Timestamp.now.milliseconds / 1000)
+    completed.record(files.replica.environment.time.milliseconds / 1000)
   }
 }

@@ -2,9 +2,6 @@ import CommitLog
 import CoreMetrics
 import Logging
 import NIOCore
-import NIOPosix
-import ProgLogAPI
-import ProgLogClient
 import Raft
 import Synchronization
 
@@ -15,8 +12,6 @@ struct SegmentRepairing {
   private static let askTimeout = Duration.seconds(3)
   /// The wait after a failure doubles up to this, for each attempt reads and writes a segment.
   private static let longestBackoff = Duration.seconds(30)
-  /// An entry, or the state of a log, has less.
-  private static let maximumPartBytes = 1 << 30
 
   struct Unrepaired: Error, CustomStringConvertible { var description: String }
 
@@ -24,7 +19,7 @@ struct SegmentRepairing {
   /// The segments whose damage has been logged.
   private var reported: Set<LogIndex> = []
   private var backoff = Duration.zero
-  private var nextAttempt = ContinuousClock.now
+  private var nextAttempt = NIODeadline.distantPast
   private var failure: (any Error)?
   private let damaged = Gauge(label: "proglog_damaged_segments")
   private let found = Counter(label: "proglog_segment_damage_total")
@@ -39,13 +34,13 @@ struct SegmentRepairing {
   mutating func repairSegments() async throws {
     let noted = files.log.damage.map(\.segment)
     guard !noted.isEmpty || !reported.isEmpty else { return }
-    if nextAttempt <= .now || !reported.isSuperset(of: noted) {
+    if nextAttempt <= files.now || !reported.isSuperset(of: noted) {
       failure = nil
       for segment in noted {
         do { try await repair(segment) } catch { failure = failure ?? error }
       }
       backoff = failure == nil ? .zero : min(max(backoff * 2, .seconds(1)), Self.longestBackoff)
-      nextAttempt = .now + backoff
+      nextAttempt = files.now + TimeAmount(backoff)
     }
     publish()
     if let failure, !reported.isEmpty { throw failure }
@@ -64,7 +59,7 @@ struct SegmentRepairing {
 
   private mutating func repair(_ segment: LogIndex) async throws {
     let files = files
-    guard var repair = try await files.threads.runIfActive({ try SegmentRepair(ofSegmentAt: segment, in: files.log) })
+    guard var repair = try await files.runBlocking({ try SegmentRepair(ofSegmentAt: segment, in: files.log) })
     else { return }
     if reported.insert(segment).inserted {
       found.increment()
@@ -75,14 +70,14 @@ struct SegmentRepairing {
         ])
       publish()
     }
-    let status = try await files.replica.eventLoop.submit { files.replica.nodeStatus }.get()
+    let status = try await files.nodeStatus()
     await handOver(status)
-    try await files.threads.runIfActive { [repair] in try files.makeSpace(for: repair.bytes) }
+    try await files.runBlocking { [repair] in try files.makeSpace(for: repair.bytes) }
     defer { files.activity.withLock { $0 = "" } }
     while true {
       files.activity.withLock { $0 = "repairing segment \(segment)" }
       let request: LogPart.Request?
-      (repair, request) = try await files.threads.runIfActive { [repair] in
+      (repair, request) = try await files.runBlocking { [repair] in
         var repair = repair
         let request = try repair.advance()
         return (repair, request)
@@ -101,11 +96,10 @@ struct SegmentRepairing {
     var reasons: [String] = []
     for (peer, address) in status.sources {
       do {
-        let answer = try await files.client(timeout: Self.readTimeout).readLog(
-          request.message, maximumBytes: Self.maximumPartBytes, at: NodeAddress(parsing: address))
-        return try await files.threads.runIfActive {
+        let part = try await files.members.read(request, from: address, timeout: Self.readTimeout)
+        return try await files.runBlocking {
           var repair = repair
-          try repair.accept(LogPart(answer))
+          try repair.accept(part)
           return repair
         }
       } catch { reasons.append("\(peer): \(error)") }
@@ -121,11 +115,11 @@ struct SegmentRepairing {
     guard status.raft.role.role == .leader else { return }
     let caughtUp = status.raft.followers.filter { $0.isActive && $0.match >= status.raft.commitIndex }.map(\.peer)
     for (peer, address) in status.sources where caughtUp.contains(peer) && status.configuration?.isVoter(peer) == true {
-      guard let answer = try? await files.client(timeout: Self.askTimeout).files(at: NodeAddress(parsing: address)),
-        answer.damagedSegments == 0, answer.lackingFiles == 0
+      guard let report = try? await files.members.report(from: address, timeout: Self.askTimeout),
+        report.damagedSegmentCount == 0, report.lackingFileCount == 0
       else { continue }
       files.logger.notice("handing leadership to a member without damage", metadata: ["member": "\(peer)"])
-      return files.replica.eventLoop.execute { [files] in files.replica.transferLeadership(to: peer.id) { _ in } }
+      return files.transferLeadership(to: peer)
     }
   }
 }

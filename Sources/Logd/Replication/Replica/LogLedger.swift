@@ -11,7 +11,7 @@ struct LogLedger {
   struct Start: Equatable {
     /// Records of `log` before it are kept no longer.
     var offset: Offset
-    /// Then segments hold more than `log`, and ``FileKeeping`` removes them.
+    /// Then segments hold more than `log`, and ``MergeWorker`` removes them.
     var hasTopics = false
   }
 

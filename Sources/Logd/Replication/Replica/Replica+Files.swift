@@ -40,9 +40,18 @@ extension Replica {
 
   /// The same, with all that was acknowledged before the call.
   func confirmedFileView() async throws -> FileView? {
-    try await LogReader(log: self).confirmEnd(on: eventLoop)
+    try await eventLoop.flatSubmit { [self] in
+      let confirmed = eventLoop.makePromise(of: Void.self)
+      confirmEnd { confirmed.completeWith($0.mapError { $0 }) }
+      return confirmed.futureResult
+    }.get()
     return try await fileView()
   }
+
+  /// The index after the last entry that can be read here.
+  var committedEnd: LogIndex { state.readable.end.nextIndex }
+
+  var committedFiles: [MergedFile] { state.topics.readable.manifest.files }
 
   var believedTime: Timestamp { environment.time.advanced(by: .zero - state.files.clockError) }
 
@@ -107,6 +116,47 @@ extension Replica {
         ? nil : others.first.map { .lacksFiles($0.id) }
     case .addLearner, .setAddress: return nil
     }
+  }
+}
+
+// MARK: Holds and erasure
+
+extension Replica {
+  var retentionStatus: RetentionStatus {
+    var status = state.files.retention
+    status.isHeld = status.note.hold?.isInForce(at: believedTime) ?? false
+    if !state.isLeader { (status.diskProblem, status.archiveProblem) = (nil, nil) }
+    return status
+  }
+
+  /// Replaces the hold, on a leader that ``NodeStatus/knowsHold``. ``NoteSharing`` stores it and tells the others.
+  @discardableResult
+  func changeHold(to new: RetentionHold.State, until: Int64) -> RetentionHold {
+    let hold = RetentionHold(
+      new, until: until, term: state.core.status.role.term, after: state.files.retention.note.hold)
+    state.files.retention.note.hold = hold
+    return hold
+  }
+
+  /// - Returns: this node's note, with the parts of `note` that were newer.
+  func mergeNote(_ note: RetentionNote) -> RetentionNote {
+    state.files.retention.note.merge(note)
+    return state.files.retention.note
+  }
+
+  /// As the leader of `term`, this node has read the notes of a quorum.
+  ///
+  /// - Parameter lacksSpace: no quorum has the space to keep a hold.
+  func adoptQuorumNote(_ note: RetentionNote, in term: Term, lacksSpace: Bool) {
+    state.files.retention.note.merge(note)
+    state.files.retention.informedIn = term
+    let status = nodeStatus
+    guard lacksSpace, status.knowsHold, status.retention.isHeld, let hold = status.retention.note.hold else { return }
+    changeHold(to: .outOfSpace, until: hold.until)
+  }
+
+  func requestErasure(before index: LogIndex) {
+    state.files.retention.requestedIndex = max(index, state.files.retention.requestedIndex)
   }
 }
 

@@ -31,7 +31,7 @@ extension Replica {
     let (end, agreed) = (state.readable.end, state.ledger.start)
     let isFull = if case .noSpace? = state.disk.refusal { true } else { false }
     if state.topics.readable.hasTopics || state.ledger.logStart.hasTopics {
-      // `FileKeeping` removes what was agreed. The policy speaks for `log` alone; with other topics the leader keeps room instead.
+      // `MergeWorker` removes what was agreed. The policy speaks for `log` alone; with other topics the leader keeps room instead.
       guard isFull, let derived = state.ledger.state, derived.topics.isUnused, derived.manifest.pending == nil else {
         return
       }

@@ -2,26 +2,24 @@ import CommitLog
 import CoreMetrics
 import Logging
 import NIOCore
-import NIOPosix
-import ProgLogClient
 import Raft
 import Synchronization
 
 /// The shell of ``FileKeeper`` on every member: paces its merges, fetches what it lacks, and removes segments.
-struct FileKeeping {
+struct MergeWorker {
   /// After this, a file that nobody gives no longer keeps what was replaced from going.
-  private static let patience = Duration.seconds(60)
+  private static let unavailableFileTimeout = TimeAmount.seconds(60)
   /// Of one part of a file.
   private static let fetchTimeout = Duration.seconds(30)
   /// The merges of a backlog follow each other at once, and those of a busy topic within minutes.
-  private static let keyLifetime = Duration.seconds(600)
+  private static let keyLifetime = TimeAmount.seconds(600)
 
   struct Unfetched: Error, CustomStringConvertible { var description: String }
 
   private let files: NodeFiles
-  private var failingSince: ContinuousClock.Instant?
+  private var failingSince: NIODeadline?
   private var failures = 0
-  private var lastMerge = ContinuousClock.now
+  private var lastMerge: NIODeadline
   private let count = Gauge(label: "proglog_merged_files")
   private let bytes = Gauge(label: "proglog_merged_bytes")
   private let lackingCount = Gauge(label: "proglog_merged_lacking_files")
@@ -31,9 +29,9 @@ struct FileKeeping {
   private let freeBytes = Gauge(label: "proglog_disk_free_bytes")
   private let requiredBytes = Gauge(label: "proglog_disk_required_bytes")
 
-  init(files: NodeFiles) { self.files = files }
+  init(files: NodeFiles) { (self.files, lastMerge) = (files, files.now) }
 
-  mutating func followManifest() async throws {
+  mutating func applyManifest() async throws {
     defer { files.activity.withLock { $0 = "" } }
     while let view = try await files.replica.fileView(), view.hasTopics {
       switch try await keep(view.committed.state) {
@@ -52,7 +50,7 @@ struct FileKeeping {
 
   private mutating func keep(_ state: DerivedState) async throws -> FileKeeper.Chore {
     let before = files.keeper.report.point
-    let chore = try await files.threads.runIfActive { [files] in
+    let chore = try await files.runBlocking { [files] in
       if state.manifest.pending != nil { try files.makeSpace(for: 0) }
       var pace = MergePace(files)
       return try files.keeper.keep(state) { try pace.read($0) }
@@ -62,10 +60,10 @@ struct FileKeeping {
     bytes.record(state.manifest.bytes)
     let report = files.keeper.report
     guard report.point != before else {
-      if .now - lastMerge > Self.keyLifetime { files.keeper.forgetKeys() }
+      if files.now - lastMerge > Self.keyLifetime { files.keeper.forgetKeys() }
       return chore
     }
-    lastMerge = .now
+    lastMerge = files.now
     switch report.outcome {
     case .made(let made): written.increment(by: made.reduce(0) { $0 + $1.bytes })
     case .failed(let why):
@@ -89,7 +87,7 @@ struct FileKeeping {
       largestFileBytes: state.manifest.files.lazy.map(\.bytes).max() ?? 0,
       preallocationBytes: UInt64(files.log.configuration.preallocationBytes))
     guard files.reserve.withBytes({ $0 != wanted }) else { return }
-    try await files.threads.runIfActive { [files] in try files.reserve.resize(to: wanted) }
+    try await files.runBlocking { [files] in try files.reserve.resize(to: wanted) }
   }
 
   private func report(lacking: Int) {
@@ -99,12 +97,13 @@ struct FileKeeping {
   }
 
   private mutating func fetch(_ file: MergedFile, _ view: Replica.FileView) async throws {
-    let isHopeless = view.status.leader != nil && failingSince.map { .now - $0 > Self.patience } ?? false
+    let isHopeless =
+      view.status.leader != nil && failingSince.map { files.now - $0 > Self.unavailableFileTimeout } ?? false
     if isHopeless || files.disk.free < file.bytes + files.segmentBytes {
-      try await files.threads.runIfActive { [files] in try files.keeper.removeObsolete(by: view.committed.state) }
+      try await files.runBlocking { [files] in try files.keeper.removeObsolete(by: view.committed.state) }
       files.replica.removeEntries(before: view.committed.state.topics.neededFrom)
     }
-    try await files.threads.runIfActive { [files] in try files.makeSpace(for: file.bytes) }
+    try await files.runBlocking { [files] in try files.makeSpace(for: file.bytes) }
     var reasons: [String] = []
     for (peer, address) in view.status.sources {
       do {
@@ -113,28 +112,27 @@ struct FileKeeping {
         return files.logger.info("fetched a merged file", metadata: ["file": "\(file.name)", "from": "\(peer)"])
       } catch { reasons.append("\(peer): \(error)") }
     }
-    (failingSince, failures) = (failingSince ?? .now, failures + 1)
+    (failingSince, failures) = (failingSince ?? files.now, failures + 1)
     throw Unfetched(
       description: (["\(file.name) is missing or damaged, and no other member could supply it"] + reasons).joined(
         separator: "; "))
   }
 
   private func copy(_ file: MergedFile, from address: String) async throws {
-    let (files, fetched, start) = (files, fetched, ContinuousClock.now)
-    let copy = try await files.threads.runIfActive { try files.log.merged.beginCopy(of: file) }
-    try await files.client(timeout: Self.fetchTimeout).readFile(
-      file.name, bytes: file.bytes, at: NodeAddress(parsing: address)
-    ) { part, position in
+    let (files, fetched, start) = (files, fetched, files.now)
+    let copy = try await files.runBlocking { try files.log.merged.beginCopy(of: file) }
+    try await files.members.read(file, from: address, timeout: Self.fetchTimeout) { part, position in
       files.activity.withLock { $0 = "fetching from \(address): \(position >> 20) of \(file.bytes >> 20) MiB" }
-      try await files.threads.runIfActive { try copy.write(ByteBuffer(bytes: part), at: position) }
-      fetched.increment(by: part.count)
-      try await Task.sleep(until: start + .seconds(position + UInt64(part.count)) / files.settings.rate)
+      try await files.runBlocking { try copy.write(part, at: position) }
+      fetched.increment(by: part.readableBytes)
+      let allowedTime = Duration.seconds(position + UInt64(part.readableBytes)) / files.settings.rate
+      try await files.replica.environment.sleep(until: start + TimeAmount(allowedTime))
     }
-    try await files.threads.runIfActive { try files.log.merged.finish(copy, as: file) }
+    try await files.runBlocking { try files.log.merged.finish(copy, as: file) }
   }
 }
 
-/// Keeps a merge from taking what producers need: the disk's time, and the last of its room.
+/// Keeps a merge from taking what producers need: the disk's time, and the last of its space.
 private struct MergePace {
   /// Short enough for the pauses to fall between the syncs of the log.
   private static let stepBytes = 128 << 10
@@ -143,12 +141,12 @@ private struct MergePace {
   private static let counter = Counter(label: "proglog_merge_read_bytes_total")
 
   private let files: NodeFiles
-  private var stepStart = ContinuousClock.now
+  private var stepStart: NIODeadline
   private var (total, inStep) = (0, 0)
   /// The merge stops below this; nil before the first step.
   private var leastFreeBytes: UInt64?
 
-  init(_ files: NodeFiles) { self.files = files }
+  init(_ files: NodeFiles) { (self.files, stepStart) = (files, files.now) }
 
   mutating func read(_ bytes: Int) throws {
     inStep += bytes
@@ -161,7 +159,9 @@ private struct MergePace {
     let least = leastFreeBytes ?? min(DiskSpace.leastFreeBytes, free / Self.leastFreeShare)
     leastFreeBytes = least
     guard free >= least else { throw LogError.noSpace(file: files.log.path) }
-    guard files.pause(until: stepStart + .seconds(inStep) / files.settings.rate) else { throw CancellationError() }
-    (stepStart, inStep) = (.now, 0)
+    guard files.pause(until: stepStart + TimeAmount(.seconds(inStep) / files.settings.rate)) else {
+      throw CancellationError()
+    }
+    (stepStart, inStep) = (files.now, 0)
   }
 }

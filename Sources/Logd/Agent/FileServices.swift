@@ -1,0 +1,34 @@
+import Archive
+import NIOPosix
+import ServiceLifecycle
+
+/// Merges, repairs and scrubs until the group stops.
+struct NodeFilesService: Service {
+  let files: NodeFiles
+  let environment: SystemFileEnvironment
+
+  func run() async throws {
+    environment.threads.start()
+    await files.run { try? await gracefulShutdown() }
+    try await environment.threads.shutdownGracefully()
+  }
+}
+
+/// Archives to S3 until the group stops: after the APIs and before the replica, so that its last upload has all that was acknowledged.
+struct ArchiveService: Service {
+  /// One for entries and one for bases.
+  private static let threadCount = 2
+
+  let files: NodeFiles
+  let location: S3Location
+
+  func run() async throws {
+    let threads = NIOThreadPool(numberOfThreads: Self.threadCount)
+    threads.start()
+    let archiving = Archiving(files: files, threads: threads) { body in
+      try await S3Store.with(location, environment: S3Location.processEnvironment) { try await body($0) }
+    }
+    await archiving.run { try? await gracefulShutdown() }
+    try await threads.shutdownGracefully()
+  }
+}

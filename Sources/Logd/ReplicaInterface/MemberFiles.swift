@@ -1,0 +1,62 @@
+package import CommitLog
+package import NIOCore
+
+/// The files of other members, as a node reaches them. An address is host:port of the member's RPC port.
+package protocol MemberFiles: Sendable {
+  func report(from address: String, timeout: Duration) async throws -> MemberReport
+
+  /// Hands `write` the parts of a file in order, each with its position, until the member has no more or the file is complete.
+  ///
+  /// - Parameter timeout: of one part.
+  func read(
+    _ file: MergedFile, from address: String, timeout: Duration,
+    write: @escaping @Sendable (ByteBuffer, UInt64) async throws -> Void) async throws
+
+  func read(_ request: LogPart.Request, from address: String, timeout: Duration) async throws -> LogPart
+
+  /// nil: the member's release has no notes.
+  func exchange(
+    _ note: RetentionNote, of cluster: String, with address: String, timeout: Duration
+  ) async throws -> NoteReceipt?
+}
+
+/// What a member says of its files and its disk.
+package struct MemberReport: Sendable {
+  /// In hexadecimal. Another incarnation of a node may answer at a member's address.
+  package var incarnation: String
+  /// The time that the member's retention goes by.
+  package var time: Timestamp
+  package var freeBytes: UInt64
+  package var diskBytes: UInt64
+  package var files = FileReport()
+  package var fileCount = 0
+  package var fileBytes: UInt64 = 0
+  /// Of the merged files; empty unless they were asked for.
+  package var fileNames: [String] = []
+  package var lackingFileCount = 0
+  package var segmentCount = 0
+  package var damagedSegmentCount = 0
+  /// The entries of its oldest segment; nil: its release does not say.
+  package var firstSegment: Range<LogIndex>?
+  /// What it is doing, for people.
+  package var activity = ""
+
+  package init(incarnation: String, time: Timestamp, freeBytes: UInt64, diskBytes: UInt64) {
+    (self.incarnation, self.time, self.freeBytes, self.diskBytes) = (incarnation, time, freeBytes, diskBytes)
+  }
+}
+
+/// A member's answer to the leader's ``RetentionNote``.
+package struct NoteReceipt: Sendable {
+  /// In hexadecimal.
+  package var incarnation: String
+  /// The member's note, merged with the leader's.
+  package var note: RetentionNote
+  package var isStored: Bool
+  /// The member has less disk space than producers require.
+  package var lacksSpace: Bool
+
+  package init(incarnation: String, note: RetentionNote, isStored: Bool, lacksSpace: Bool) {
+    (self.incarnation, self.note, self.isStored, self.lacksSpace) = (incarnation, note, isStored, lacksSpace)
+  }
+}
