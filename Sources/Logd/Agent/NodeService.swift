@@ -93,9 +93,16 @@ struct NodeService: Service {
     let gate = Gate(
       access: security?.access, limiter: limiter, addresses: addresses, environment: replica.environment, logger: logger
     )
-    let broker = try await loop.submit { Broker(log: replica, cluster: replica, gate: gate, logger: logger) }.get()
+    let autoCreation = configuration.kafka.partitionsOfNewTopics.map {
+      TopicAutoCreator.Settings(
+        partitions: $0, createsOnAppend: configuration.isDevelopment,
+        remote: AdminTopicCreator(security: configuration.clientSecurity, eventLoop: loop))
+    }
+    let broker = try await loop.submit {
+      Broker(log: replica, cluster: replica, gate: gate, autoCreation: autoCreation, logger: logger)
+    }.get()
     let kafkaAddresses = KafkaAddresses()
-    let kafka = try await makeKafkaListener(broker, replica, security, limiter, addresses: kafkaAddresses)
+    let kafka = try await makeKafkaListener(broker, security, addresses: kafkaAddresses)
     let files = reloaders(addresses, limiter, kafka.handlers, readers: readers)
     for file in files { await file.reloadIfChanged(.poll) }
     let answers = HTTPAnswers(
@@ -103,7 +110,7 @@ struct NodeService: Service {
       batchLimits: replica.batchLimits)
     RecordsAPI(log: replica, answers: answers).addRoutes(to: router)
     let directory = TopicDirectory(
-      log: replica, topics: replica, autoCreator: configuration.isDevelopment ? kafka.handlers.autoCreator : nil)
+      log: replica, topics: replica, autoCreator: configuration.isDevelopment ? broker.topicAdmin.autoCreator : nil)
     TopicsAPI(directory: directory, answers: answers).addRoutes(to: router)
     let http = HTTPListener(
       responder: router.buildResponder(), tls: security?.tls,
@@ -185,9 +192,9 @@ struct NodeService: Service {
   }
 
   private func makeKafkaListener(
-    _ broker: Broker, _ replica: Replica, _ security: NodeSecurity?, _ limiter: UsageLimiter?, addresses: KafkaAddresses
+    _ broker: Broker, _ security: NodeSecurity?, addresses: KafkaAddresses
   ) async throws -> KafkaListener {
-    let (settings, eventLoop) = (configuration.kafka, replica.eventLoop)
+    let (settings, eventLoop) = (configuration.kafka, broker.environment.eventLoop)
     if settings.usersFile != nil, security == nil {
       logger.warning(
         "without TLS, passwords protect Kafka's port only, and every user may do everything",
@@ -195,14 +202,21 @@ struct NodeService: Service {
     }
     let handlers = try await eventLoop.submit {
       KafkaHandlers(
-        broker: broker, replica: replica, addresses: addresses, access: KafkaAccess(control: security?.access),
-        limiter: limiter,
-        settings: settings, configuration: configuration, tracer: tracer, logger: logger)
+        broker: broker, addresses: addresses,
+        settings: KafkaHandlers.Settings(
+          electionTimeout: configuration.electionTimeout, retention: configuration.retention,
+          usersFile: settings.usersFile, addressesFile: settings.addressesFile),
+        forwarder: AdminKafkaForwarder(security: configuration.clientSecurity, eventLoop: eventLoop, logger: logger),
+        tracer: tracer, logger: logger)
     }.get()
     return KafkaListener(
-      handlers: handlers, settings: settings, host: configuration.bindAddress.host, port: configuration.kafkaPort,
-      advertisedHost: (configuration.advertiseRPCAddress ?? configuration.bindAddress).host, security: security,
-      eventLoop: eventLoop, shutdownTimeout: configuration.shutdownTimeout, logger: logger
+      handlers: handlers,
+      settings: KafkaListener.Settings(
+        host: configuration.bindAddress.host, port: configuration.kafkaPort, isDefaultPort: settings.port == nil,
+        externalPort: settings.externalPort, advertised: settings.advertised,
+        advertisedHost: (configuration.advertiseRPCAddress ?? configuration.bindAddress).host, rack: settings.rack,
+        shutdownTimeout: configuration.shutdownTimeout),
+      tls: security?.tls, principal: { security?.access.caller($0) }, logger: logger
     ) { [board] in board.post(.kafka, $0) }
   }
 

@@ -94,10 +94,7 @@ struct RPCService: Service {
     let service = TopicService(
       directory: directory, access: access, limiter: limiter,
       addresses: addresses, tracer: tracer)
-    let admin = TopicAdminService(
-      topics: replica, access: access, limiter: limiter, createsOnFirstUse: kafka.autoCreator != nil,
-      partitionsOnProduce: directory.autoCreator?.partitions, addresses: addresses,
-      logger: logger)
+    let admin = TopicAdminService(broker: broker)
     let groupService = GroupService(
       replica: replica, coordinator: kafka.groups, access: access, addresses: addresses, logger: logger)
     return service.methods + admin.methods + groupService.methods + FileService(files: files).methods + [

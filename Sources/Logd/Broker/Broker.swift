@@ -8,11 +8,19 @@ package final class Broker: Sendable {
   package let cluster: any ClusterControl
   package let gate: Gate
   package let catalog: Catalog
+  package let topicAdmin: TopicAdmin
+  package let diskUsage: DiskUsage
 
-  package init(log: any ReplicatedLog, cluster: any ClusterControl, gate: Gate, logger: Logger) {
+  /// - Parameter autoCreation: nil: a topic that a client names first is an error.
+  package init(
+    log: any ReplicatedLog, cluster: any ClusterControl, gate: Gate, autoCreation: TopicAutoCreator.Settings? = nil,
+    logger: Logger
+  ) {
     environment = log.environment
     self.cluster = cluster
     self.gate = gate
     catalog = Catalog(log: log, gate: gate)
+    topicAdmin = TopicAdmin(catalog: catalog, autoCreation: autoCreation, logger: logger)
+    diskUsage = DiskUsage(log: log)
   }
 }

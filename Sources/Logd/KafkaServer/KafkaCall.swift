@@ -58,7 +58,7 @@ final class KafkaCall {
   let principal: Principal?
   let address: SocketAddress?
   let eventLoop: any EventLoop
-  let began = NIODeadline.now()
+  let began: NIODeadline
   /// nil when the request is not being traced.
   var span: RecordedSpan?
   /// Of a Produce request that was too large to keep: see ``OversizedProduce/Request/omitted``.
@@ -73,7 +73,7 @@ final class KafkaCall {
   private let onAnswer: (Answer) -> Void
 
   init(
-    header: RequestHeader, session: KafkaSession, address: SocketAddress?, eventLoop: any EventLoop,
+    header: RequestHeader, session: KafkaSession, address: SocketAddress?, eventLoop: any EventLoop, began: NIODeadline,
     onHandOver: @escaping () -> Void, onAnswer: @escaping (Answer) -> Void
   ) {
     self.header = header
@@ -81,6 +81,7 @@ final class KafkaCall {
     principal = session.principal
     self.address = address
     self.eventLoop = eventLoop
+    self.began = began
     self.onHandOver = onHandOver
     self.onAnswer = onAnswer
   }

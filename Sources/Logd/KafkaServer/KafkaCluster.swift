@@ -1,4 +1,4 @@
-import Basics
+package import Basics
 import CommitLog
 import KafkaProtocol
 import Raft
@@ -21,7 +21,7 @@ struct KafkaCluster: Hashable, Sendable {
   /// The newest that this node knows of, which may have no leader yet.
   let term: Int32
   /// -1 without a leader. librdkafka 2.4 to 2.6 take the first leader that they are told for an epoch, even "none", and ignore any other.
-  var leaderEpoch: Int32 { leader == nil ? -1 : term }
+  var leaderEpoch: Int32 { leader == nil && !PlantedNodeFault.epochWithoutLeader.isPlanted ? -1 : term }
   /// As Kafka lists them. Tools that ask every broker wait for one that is down until they time out.
   var liveBrokers: [MetadataRequest.Broker] { brokers.filter { alive.contains($0.id) } }
   /// For a client that may consume. Java waits forever if the leader sends it to a follower that its metadata lacks, and only the leader knows
@@ -104,7 +104,7 @@ struct KafkaCluster: Hashable, Sendable {
 }
 
 /// Where members listen for Kafka's clients, as they say in gossip.
-final class KafkaAddresses: Sendable {
+package final class KafkaAddresses: Sendable {
   /// The tags that say it.
   private static let tag = "kafka"
   private static let rackTag = "rack"
@@ -119,11 +119,13 @@ final class KafkaAddresses: Sendable {
 
   private let state = Mutex(State())
 
+  package init() {}
+
   /// This node listens there.
-  func listen(at address: HostPort, rack: String?) { state.withLock { ($0.own, $0.ownRack) = (address, rack) } }
+  package func listen(at address: HostPort, rack: String?) { state.withLock { ($0.own, $0.ownRack) = (address, rack) } }
 
   /// What this node says of itself.
-  var tags: [String: String] {
+  package var tags: [String: String] {
     state.withLock { state in
       var tags: [String: String] = [:]
       tags[Self.tag] = state.own?.description
@@ -133,7 +135,7 @@ final class KafkaAddresses: Sendable {
   }
 
   /// - Parameter members: the tags of those that are alive, by their names. Of others the last address is kept, for they may be back soon.
-  func update(_ members: [(name: String, tags: [String: String])]) {
+  package func update(_ members: [(name: String, tags: [String: String])]) {
     let found = members.compactMap { member in
       member.tags[Self.tag].flatMap { HostPort($0) }.map { (member.name, $0) }
     }

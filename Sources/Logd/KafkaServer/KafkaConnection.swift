@@ -52,7 +52,7 @@ final class KafkaConnection: ChannelDuplexHandler {
     opened = handlers.environment.now
     lastActive = opened
     assembler = FrameAssembler(maximumFrameBytes: Self.maximumLoginBytes, endianness: .big)
-    session.firstTermAsLeader = handlers.directory.topics.termAsLeader
+    session.firstTermAsLeader = handlers.broker.termAsLeader
   }
 
   func handlerAdded(context: ChannelHandlerContext) { self.context = context }
@@ -72,10 +72,12 @@ final class KafkaConnection: ChannelDuplexHandler {
     oversized = nil
     assembler = FrameAssembler(maximumFrameBytes: 0)
     onHold(0, true)
-    let open = calls.values
+    let open = openCalls
     calls = [:]
     for call in open { call.end() }
   }
+
+  private var openCalls: [KafkaCall] { calls.sorted { $0.key < $1.key }.map(\.value) }
 
   private func account(madeProgress: Bool) {
     if madeProgress { lastActive = handlers.environment.now }
@@ -152,7 +154,7 @@ final class KafkaConnection: ChannelDuplexHandler {
   func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
     guard case ChannelEvent.inputClosed = event else { return context.fireUserInboundEventTriggered(event) }
     isInputClosed = true
-    for call in calls.values { call.drain() }
+    for call in openCalls { call.drain() }
     advance()
   }
 
@@ -177,6 +179,7 @@ final class KafkaConnection: ChannelDuplexHandler {
     let number = order.begin(bytes: frame.readableBytes)
     let call = KafkaCall(
       header: header, session: session, address: context.channel.remoteAddress, eventLoop: context.eventLoop,
+      began: handlers.environment.now,
       onHandOver: { [weak self] in
         self?.order.handOver(number)
         self?.advance()
@@ -188,12 +191,12 @@ final class KafkaConnection: ChannelDuplexHandler {
   }
 
   private func send(_ answer: Answer, to number: UInt64) {
-    if let call = calls.removeValue(forKey: number) { handlers.metrics.answered(call) }
+    if let call = calls.removeValue(forKey: number) { handlers.metrics.answered(call, at: handlers.environment.now) }
     guard let context else { return }
     if answer.closes { isClosing = true }
-    let due = order.answer(number, answer)
-    if let longest = due.map(\.pause).max(), longest > .zero { pause(for: longest, context) }
-    write(due.flatMap { $0.parts ?? [] }, context)
+    let ready = order.answer(number, answer)
+    if let longest = ready.map(\.pause).max(), longest > .zero { pause(for: longest, context) }
+    write(ready.flatMap { $0.parts ?? [] }, context)
     account(madeProgress: false)
     if isClosing { closeWhenDone(context) } else { advance() }
   }
@@ -254,7 +257,7 @@ final class KafkaConnection: ChannelDuplexHandler {
   func drain() {
     guard let context, !isClosing else { return }
     isClosing = true
-    for call in calls.values { call.drain() }
+    for call in openCalls { call.drain() }
     closeWhenDone(context)
   }
 }

@@ -1,107 +1,94 @@
 import Authorization
-import FoundationEssentials
 import KafkaProtocol
-import Logging
-import NIOCore
-import ProgLogAPI
-import ProgLogClient
-import RPCServer
+package import NIOCore
 import Raft
-import SwiftProtobuf
-
-private typealias ForwardedRequest = Proglog_Admin_V1_ForwardKafkaRequestRequest
 
 /// Passes requests on to the leader, as Kafka's brokers do to their controller (KIP-590). Tools rely on it: Java sends a change of settings
 /// to any broker, and to the same one again after NOT_CONTROLLER.
-///
-/// Make and call it on the replica's event loop.
-final class KafkaForwarder: Sendable {
-  /// Calls to the leader at a time, each with a connection of its own.
-  private static let maximumCalls = 64
-  /// Java's `request.timeout.ms`, after which nobody waits for the answer.
-  private static let timeout = Duration.seconds(30)
+package protocol KafkaForwarder: Sendable {
+  /// Call it on the node's event loop; `completion` runs there, once.
+  ///
+  /// - Parameter leader: the host and port of its gRPC API.
+  func forward(_ request: ForwardedRequest, to leader: String, completion: @escaping (ForwardingOutcome) -> Void)
+}
 
-  private let client: AdminClient
-  private let calls: NIOLoopBoundBox<Int>
-  private let logger: Logger
+/// A request with its client, as the member that received it knows them.
+package struct ForwardedRequest: Sendable {
+  package var api: Int32
+  package var version: Int32
+  package var correlation: Int32
+  /// Without the header.
+  package var body: ByteBuffer
+  /// Empty: the client is anonymous.
+  package var subject: String
+  package var isAdmin: Bool
+  package var address: SocketAddress?
+  package var isExternal: Bool
 
-  init(security: ClientSecurity, eventLoop: any EventLoop, logger: Logger) {
-    client = AdminClient(timeout: Self.timeout, security: security)
-    calls = NIOLoopBoundBox(0, eventLoop: eventLoop)
-    self.logger = logger
+  package init(
+    api: Int32, version: Int32, correlation: Int32, body: ByteBuffer, subject: String, isAdmin: Bool,
+    address: SocketAddress?, isExternal: Bool
+  ) {
+    (self.api, self.version, self.correlation, self.body) = (api, version, correlation, body)
+    (self.subject, self.isAdmin, self.address, self.isExternal) = (subject, isAdmin, address, isExternal)
   }
+}
 
-  /// - Parameter serveHere: runs on the leader. It also runs if the request certainly did not reach the leader, or that is a release
-  ///   without forwarding; the client then gets NOT_CONTROLLER.
-  func forward(_ call: KafkaCall, _ body: ByteBuffer, _ status: NodeStatus, orElse serveHere: @escaping () -> Void) {
-    guard let leader = status.leader, leader.peer != status.peer, calls.value < Self.maximumCalls,
-      let address = try? NodeAddress(parsing: status.reached[leader.peer] ?? leader.address)
-    else { return serveHere() }
-    let request = ForwardedRequest(call, body)
-    calls.value += 1
-    // The client library is async and the event loop is not; the call's timeout ends the task.
-    call.eventLoop.makeFutureWithTask { [client] in
-      ByteBuffer(bytes: try await client.forward(request, to: address).frame)
-    }.assumeIsolated().whenComplete { [self] result in
-      calls.value -= 1
-      switch result {
-      case .success(let frame): call.finish(.init(parts: [frame]))
-      case .failure(let error):
-        logger.notice(
-          "could not forward a Kafka request to the leader", metadata: ["leader": "\(address)", "why": "\(error)"])
-        // Any error code would claim that nothing was done.
-        if case .outcomeUnknown? = error as? AdminError { return call.finish(.init(closes: true)) }
-        if !call.isEnded { serveHere() }
-      }
-    }
-  }
+package enum ForwardingOutcome: Sendable {
+  /// With the whole frame for the client.
+  case answered(ByteBuffer)
+  /// The request certainly did not reach the leader, or that is a release without forwarding.
+  case notServed
+  /// The leader may have served it.
+  case unknown
+}
+
+package enum ForwardingRefusal: Error {
+  case notFromMember
+  case invalid(String)
 }
 
 extension KafkaHandlers {
-  /// The leader's side of ``KafkaForwarder``.
-  var forwardingMethod: RPCMethod {
-    .unary("/\(TopicAdminService.name)/ForwardKafkaRequest", decoding: serveForwarded)
+  /// - Parameter serveHere: runs on the leader. It also runs if the leader did not serve the request; the client then gets
+  ///   NOT_CONTROLLER.
+  func forward(_ call: KafkaCall, _ body: ByteBuffer, orElse serveHere: @escaping () -> Void) {
+    let status = broker.cluster.nodeStatus
+    guard let forwarder, let leader = status.leader, leader.peer != status.peer else { return serveHere() }
+    let request = ForwardedRequest(
+      api: Int32(call.header.api), version: Int32(call.header.version), correlation: call.header.correlation,
+      body: body, subject: call.caller.user ?? "", isAdmin: call.caller.identity?.profile == .admin,
+      address: call.address, isExternal: call.session.isExternal)
+    forwarder.forward(request, to: status.reached[leader.peer] ?? leader.address) { outcome in
+      switch outcome {
+      case .answered(let frame): call.finish(.init(parts: [frame]))
+      // Any error code would claim that nothing was done.
+      case .unknown: call.finish(.init(closes: true))
+      case .notServed: if !call.isEnded { serveHere() }
+      }
+    }
   }
 
-  @Sendable private func serveForwarded(_ request: ForwardedRequest, _ rpc: RPCCall) throws(RPCStatus) {
-    guard access.control == nil || (rpc.peer.identity as? Principal)?.identity.profile == .node else {
-      throw RPCStatus(.permissionDenied, "only members forward requests, because a request names its own caller")
-    }
-    guard let api = Int16(exactly: request.apiKey).flatMap(KafkaAPI.init), KafkaRoute(api) == .leader,
-      let version = Int16(exactly: request.apiVersion), api.versions.contains(version)
-    else {
-      throw RPCStatus(
-        .invalidArgument, "version \(request.apiVersion) of Kafka's API \(request.apiKey) cannot be forwarded")
-    }
-    let caller = Identity(subject: Subject(request.subject), profile: request.isAdmin ? .admin : .client)
+  /// The leader's side of ``KafkaForwarder``.
+  ///
+  /// - Parameter completion: gets the whole frame for the client.
+  package func serve(
+    _ request: ForwardedRequest, forwardedBy member: Caller, completion: @escaping (ByteBuffer) -> Void
+  ) throws(ForwardingRefusal) {
+    // A request names its own caller.
+    guard !broker.gate.hasAccessRules || member.identity?.profile == .node else { throw .notFromMember }
+    guard let api = Int16(exactly: request.api).flatMap(KafkaAPI.init), KafkaRoute(api) == .leader,
+      let version = Int16(exactly: request.version), api.versions.contains(version)
+    else { throw .invalid("version \(request.version) of Kafka's API \(request.api) cannot be forwarded") }
+    let client = Identity(subject: Subject(request.subject), profile: request.isAdmin ? .admin : .client)
       .map { Principal(identity: $0) }
     let call = KafkaCall(
-      header: RequestHeader(api: api, version: version, correlation: request.correlationID),
-      session: KafkaSession(number: 0, isExternal: request.isExternal) { caller },
-      address: UInt16(exactly: request.clientPort).flatMap {
-        try? SocketAddress(ipAddress: request.clientIp, port: Int($0))
-      }, eventLoop: rpc.eventLoop, onHandOver: {},
-      onAnswer: { answer in
-        guard !rpc.isEnded else { return }
-        let frame = Data((answer.parts ?? []).joined().readableBytesView)
-        rpc.respond(with: Proglog_Admin_V1_ForwardKafkaRequestResponse.with { $0.frame = frame })
-      })
+      header: RequestHeader(api: api, version: version, correlation: request.correlation),
+      session: KafkaSession(number: 0, isExternal: request.isExternal) { client }, address: request.address,
+      eventLoop: environment.eventLoop, began: environment.now, onHandOver: {},
+      onAnswer: { completion(($0.parts ?? []).joined()) })
     // Not routed again: if leadership has moved meanwhile, the client gets NOT_CONTROLLER.
-    do throws(MalformedFields) { try dispatch(api, call, ByteBuffer(bytes: request.body)) } catch {
-      throw RPCStatus(.invalidArgument, "\(api.name) is malformed: \(error)")
+    do throws(MalformedFields) { try dispatch(api, call, request.body) } catch {
+      throw .invalid("\(api.name) is malformed: \(error)")
     }
-  }
-}
-
-extension ForwardedRequest {
-  fileprivate init(_ call: KafkaCall, _ body: ByteBuffer) {
-    self.init()
-    (apiKey, apiVersion, correlationID) = (Int32(call.header.api), Int32(call.header.version), call.header.correlation)
-    self.body = Data(body.readableBytesView)
-    subject = call.principal?.identity.subject.text ?? ""
-    isAdmin = call.principal?.identity.profile == .admin
-    clientIp = call.address?.ipAddress ?? ""
-    clientPort = UInt32(clamping: call.address?.port ?? 0)
-    isExternal = call.session.isExternal
   }
 }

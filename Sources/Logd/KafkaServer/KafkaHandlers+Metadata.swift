@@ -57,7 +57,7 @@ extension KafkaHandlers {
     guard let autoCreator else { return next() }
     call.inTurn(names.filter { lookUp($0) == nil }) { (name, done: @escaping (()) -> Void) in
       guard let name = self.creatable(name, call) else { return done(()) }
-      autoCreator.create(name) { done(()) }
+      autoCreator.create(name, for: call.caller) { done(()) }
     } then: { _ in
       next()
     }
@@ -77,10 +77,10 @@ extension KafkaHandlers {
     guard version >= .topics else { return "\(TopicLookupError.unsupported(version))" }
     let create = "create it with 'logctl topics create \(name)'"
     guard let autoCreator else {
-      return "\(create), or start logd with --\(SettingKey.kafkaAutoCreate.rawValue) 1 to create topics on first use"
+      return "\(create), or start logd with --kafka-auto-create 1 to create topics on first use"
     }
     guard request.createsTopics else { return "\(create), or produce to it: this client did not ask to create it" }
-    return autoCreator.obstacle(to: name) ?? "\(create), or allow this client to produce to it"
+    return autoCreator.obstacle(to: name)?.description ?? "\(create), or allow this client to produce to it"
   }
 
   /// - Parameter isSure: whether a topic that is missing here is missing everywhere.

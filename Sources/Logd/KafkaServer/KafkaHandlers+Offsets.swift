@@ -42,8 +42,8 @@ extension KafkaHandlers {
     switch time {
     case ListOffsetsRequest.earliest: done(.success((extent.start, -1)))
     case ListOffsetsRequest.latest: done(.success((extent.end, -1)))
-    case ListOffsetsRequest.newest: TimeSearch(reader, extent, for: nil, call, done).start()
-    case 0...: TimeSearch(reader, extent, for: Timestamp(milliseconds: time), call, done).start()
+    case ListOffsetsRequest.newest: TimeSearch(reader, extent, for: nil, call, done).start(now: environment.time)
+    case 0...: TimeSearch(reader, extent, for: Timestamp(milliseconds: time), call, done).start(now: environment.time)
     default: done(.failure(KafkaFailure(.unsupportedVersion, "timestamp \(time) is not supported")))
     }
   }
@@ -144,9 +144,9 @@ private final class TimeSearch {
     self.completion = completion
   }
 
-  func start() {
+  func start(now: Timestamp) {
     guard let time else { return search(from: extent.start) }
-    after(reader.offset(at: min(time, .now).advanced(by: .zero - Self.clockSkew))) { self.search(from: $0) }
+    after(reader.offset(at: min(time, now).advanced(by: .zero - Self.clockSkew))) { self.search(from: $0) }
   }
 
   private func after<Value: Sendable>(_ work: EventLoopFuture<Value>, _ next: @escaping (Value) -> Void) {

@@ -166,7 +166,8 @@ extension KafkaHandlers {
       [TopicWrite(partition: write.number, batch: batch, transactionalID: name, user: user)], trace: call.trace
     ) { result in
       switch result {
-      case .success(let places) where places[0].isDuplicate && batch.isTransactional:
+      case .success(let places)
+      where places[0].isDuplicate && batch.isTransactional && !PlantedNodeFault.retryOfAbortedBatch.isPlanted:
         self.confirmRetry(batch, at: places[0], finish)
       case .success(let places): finish(.success(places[0].offset))
       case .failure(let error): finish(.failure(KafkaFailure(ofBatch: error).forProduce(version: call.header.version)))

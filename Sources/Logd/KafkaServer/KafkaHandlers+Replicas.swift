@@ -55,12 +55,12 @@ extension KafkaHandlers {
 
   func describeLogDirs(_ request: DescribeLogDirsRequest, _ call: KafkaCall) {
     confirmEnd { [self] _ in
-      diskUsage.value.measure { [self] measurement in
+      broker.diskUsage.measure { [self] measurement in
         guard !call.isEnded else { return }
         var result = DescribeLogDirsRequest.LogDirectory()
-        result.path = diskUsage.value.path
+        result.path = broker.diskUsage.path
         if let measurement {
-          result.topics = sizes(of: request.topics, measurement.partitions, call)
+          result.topics = sizes(of: request.topics, measurement.log.partitionBytes, call)
         } else {
           result.error = .storageError
         }
@@ -123,7 +123,7 @@ extension KafkaHandlers {
   }
 
   /// Kafka's name for the security of the port.
-  var listenerName: String { (users == nil ? "" : "SASL_") + (access.control == nil ? "PLAINTEXT" : "SSL") }
+  var listenerName: String { (users == nil ? "" : "SASL_") + (broker.gate.hasAccessRules ? "SSL" : "PLAINTEXT") }
 }
 
 extension KafkaCluster {

@@ -39,7 +39,7 @@ extension KafkaHandlers {
     case .afterElection: whenLed(call) { self.dispatchOrClose(api, call, body) }
     case .leader:
       whenLed(call) {
-        self.forwarder.forward(call, body, self.control.nodeStatus) { self.dispatchOrClose(api, call, body) }
+        self.forward(call, body) { self.dispatchOrClose(api, call, body) }
       }
     }
   }

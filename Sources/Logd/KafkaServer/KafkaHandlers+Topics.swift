@@ -61,7 +61,7 @@ extension KafkaHandlers {
 
   private func partitions(of topic: CreateTopicsRequest.Topic) -> Int {
     guard topic.assignments.isEmpty else { return topic.assignments.count }
-    return topic.partitions == -1 ? autoCreator?.partitions ?? 1 : Int(topic.partitions)
+    return topic.partitions == -1 ? autoCreator?.settings.partitions ?? 1 : Int(topic.partitions)
   }
 
   func deleteTopics(_ request: DeleteTopicsRequest, _ call: KafkaCall) {
@@ -222,7 +222,7 @@ extension KafkaHandlers {
           throw KafkaFailure(.invalidRequest, "broker settings cannot be changed by this API: see 'logd --help'")
         }
         let topic = try self.topic(wanted.resource.name, call)
-        var settings = (self.directory.topics.latestTopics?.topic(topic.id) ?? topic).settings
+        var settings = self.broker.topicAdmin.latestSettings(of: topic)
         try change(wanted.configs, &settings)
         return (.alter(id: topic.id, partitions: nil, settings: settings), "change settings of topic \(topic.name)")
       },
@@ -282,7 +282,7 @@ extension KafkaHandlers {
     let common = [
       ("auto.create.topics.enable", "\(autoCreator != nil)"),
       ("default.replication.factor", "\(cluster.replicas.count)"), ("delete.topic.enable", "true"),
-      ("message.max.bytes", largestBatch), ("num.partitions", "\(autoCreator?.partitions ?? 1)"),
+      ("message.max.bytes", largestBatch), ("num.partitions", "\(autoCreator?.settings.partitions ?? 1)"),
       ("transaction.max.timeout.ms", "\(TransactionPlanner.timeouts.upperBound)"),
     ]
     var entries = common.map { TopicConfigs.Entry(name: $0, value: $1) } + [quorum] + TopicConfigs.all(of: retention)
@@ -330,7 +330,7 @@ extension KafkaHandlers {
     }
     do throws(TopicRefusal) { return try table.existingTopic(named: name) } catch {
       throw KafkaFailure(
-        .unknownTopicOrPartition, error.shown(to: call.principal?.identity, by: access.control).description)
+        .unknownTopicOrPartition, broker.gate.tailor(.topic(error), to: call.caller).description)
     }
   }
 

@@ -1,17 +1,36 @@
 import Authorization
 import Basics
-import CommitLog
+package import CommitLog
 import CoreMetrics
 import KafkaProtocol
-import Logging
+package import Logging
 import NIOCore
 import Raft
 import Synchronization
-import Telemetry
+package import Telemetry
 import Tracing
 
 /// What answers the requests of Kafka's clients, on the event loop that owns the log.
-final class KafkaHandlers: Sendable {
+package final class KafkaHandlers: Sendable {
+  package struct Settings: Sendable {
+    package var electionTimeout: Duration
+    /// Of topics that have none of their own.
+    package var retention: RetentionPolicy
+    /// The users that may log in with a password; nil: there are none.
+    package var usersFile: String?
+    /// Where clients of the external port reach each member, as a ``ClientAddressBook``.
+    package var addressesFile: String?
+
+    package init(
+      electionTimeout: Duration, retention: RetentionPolicy, usersFile: String? = nil, addressesFile: String? = nil
+    ) {
+      self.electionTimeout = electionTimeout
+      self.retention = retention
+      self.usersFile = usersFile
+      self.addressesFile = addressesFile
+    }
+  }
+
   /// Not that of gRPC.
   typealias ProduceRequest = KafkaProtocol.ProduceRequest
 
@@ -29,8 +48,8 @@ final class KafkaHandlers: Sendable {
   let limiter: UsageLimiter?
   let groups: NIOLoopBound<GroupCoordinator>
   let leaderWatch: NIOLoopBound<LeaderWatch>
-  let forwarder: KafkaForwarder
-  let diskUsage: NIOLoopBound<DiskUsage>
+  /// nil: a follower answers NOT_CONTROLLER.
+  let forwarder: (any KafkaForwarder)?
   /// nil: a topic that a client names first is an error.
   let autoCreator: TopicAutoCreator?
   let maximumRequestBytes: Int
@@ -49,33 +68,30 @@ final class KafkaHandlers: Sendable {
   private let throttle = Mutex(LogThrottle())
   private let missingTopics = Mutex(MissingTopicReports())
 
-  /// Call it on the replica's event loop.
-  init(
-    broker: Broker, replica: Replica, addresses: KafkaAddresses, access: KafkaAccess, limiter: UsageLimiter?,
-    settings: KafkaSettings,
-    configuration: NodeConfiguration, tracer: SpanTracer?, logger: Logger
+  /// Call it on the node's event loop.
+  package init(
+    broker: Broker, addresses: KafkaAddresses, settings: Settings, forwarder: (any KafkaForwarder)? = nil,
+    tracer: SpanTracer? = nil, logger: Logger
   ) {
+    guard let replica = broker.cluster as? Replica else { preconditionFailure("the broker's cluster is no replica") }
+    let limiter = broker.gate.limiter
     directory = TopicDirectory(log: replica, topics: replica)
     control = replica
     self.broker = broker
     environment = broker.environment
     self.addresses = addresses
-    self.access = access
+    access = KafkaAccess(gate: broker.gate)
     self.limiter = limiter
     groups = NIOLoopBound(
       GroupCoordinator(log: replica, control: replica, limiter: limiter, logger: logger),
       eventLoop: replica.eventLoop)
     leaderWatch = NIOLoopBound(
-      LeaderWatch(replica, electionTimeout: TimeAmount(configuration.electionTimeout)), eventLoop: replica.eventLoop)
-    forwarder = KafkaForwarder(security: configuration.clientSecurity, eventLoop: replica.eventLoop, logger: logger)
-    diskUsage = NIOLoopBound(DiskUsage(replica), eventLoop: replica.eventLoop)
-    autoCreator = settings.partitionsOfNewTopics.map {
-      TopicAutoCreator(
-        partitions: $0, replica: replica, limiter: limiter, security: configuration.clientSecurity, logger: logger)
-    }
+      LeaderWatch(broker, electionTimeout: TimeAmount(settings.electionTimeout)), eventLoop: environment.eventLoop)
+    self.forwarder = forwarder
+    autoCreator = broker.topicAdmin.autoCreator
     // A producer sends a batch of each partition in one request; librdkafka and Java keep such requests to 1 MB unless told otherwise.
-    maximumRequestBytes = max(16 << 20, 2 * replica.batchLimits.maximumBatchBytes)
-    retention = configuration.retention
+    maximumRequestBytes = max(16 << 20, 2 * broker.catalog.batchLimits.maximumBatchBytes)
+    retention = settings.retention
     users = settings.usersFile.map(PasswordUsers.file)
     externalAddresses = settings.addressesFile.map { ClientAddresses(path: $0, ownHost: "").file }
     self.tracer = tracer
@@ -190,7 +206,7 @@ final class KafkaHandlers: Sendable {
 
   /// - Parameter remedy: evaluated only if the topic is logged.
   func reportMissing(_ topic: TopicName, _ call: KafkaCall, remedy: @autoclosure () -> String) {
-    guard missingTopics.withLock({ $0.admit(topic, at: .now()) }) else { return }
+    guard missingTopics.withLock({ $0.admit(topic, at: environment.now) }) else { return }
     var metadata: Logger.Metadata = [
       "topic": "\(topic)", "peer": "\(call.address.map { "\($0)" } ?? "unknown")", "what_to_do": "\(remedy())",
     ]
@@ -202,7 +218,7 @@ final class KafkaHandlers: Sendable {
   /// For a refusal whose reason the protocol has no room for.
   func report(_ reason: String, _ label: String, _ address: SocketAddress?) {
     metrics.refused(label)
-    guard let leftOut = throttle.withLock({ $0.admit(at: .now()) }) else { return }
+    guard let leftOut = throttle.withLock({ $0.admit(at: environment.now) }) else { return }
     logger.notice(
       "refused a Kafka client",
       metadata: [
@@ -269,27 +285,25 @@ extension KafkaCall {
   ) throws(KafkaFailure) -> TimeAmount {
     guard let limiter else { return .zero }
     do throws(UsageRefusal) {
-      return try limiter.charge(direction, bytes: bytes, on: topic, by: principal?.identity.subject.text)
+      return try limiter.charge(
+        direction, bytes: bytes, on: topic, by: principal?.identity.subject.text, now: eventLoop.now)
     } catch { throw KafkaFailure(.requestTimedOut, error.description) }
   }
 }
 
 /// Who may do what, by the rules of gRPC.
 struct KafkaAccess: Sendable {
-  /// nil: everybody may do everything.
-  let control: AccessControl?
+  let gate: Gate
+
+  private func resource(_ name: String, _ kind: ObjectKind) -> Resource {
+    kind == .topic ? .topic(name) : kind == .group ? .group(name) : .transactionalID(name)
+  }
 
   func check(
     _ kind: RequestKind, on name: String, as objectKind: ObjectKind = .topic, _ call: KafkaCall
   ) throws(KafkaFailure) {
-    guard let control else { return }
-    switch control.answer(
-      kind, on: Object(topic: name), as: objectKind, of: call.principal?.identity, from: call.address)
-    {
-    case .permitted: return
-    case .denied(let refusal): throw KafkaFailure(.topicAuthorizationFailed, "\(refusal)")
-    case .unauthenticated(let reason): throw KafkaFailure(.topicAuthorizationFailed, reason)
-    case .unknown: throw KafkaFailure(.topicAuthorizationFailed, "this server has no access rule for it")
+    do throws(BrokerError) { try gate.permit(kind, on: resource(name, objectKind), to: call.caller) } catch {
+      throw KafkaFailure(error)
     }
   }
 
@@ -297,14 +311,12 @@ struct KafkaAccess: Sendable {
     (try? check(kind, on: name, as: objectKind, call)) != nil
   }
 
-  /// Whether the caller is to know that there is such an object. Without a line in the server's log when not.
   func shows(_ name: String, as kind: ObjectKind = .topic, to call: KafkaCall) -> Bool {
-    control?.shows(name, as: kind, to: call.principal?.identity) ?? true
+    gate.shows(resource(name, kind), to: call.caller)
   }
 
-  /// As ``permits(_:on:as:_:)``, for what the caller has not tried to do: nothing is counted or logged.
   func allows(_ kind: RequestKind, on name: String, _ call: KafkaCall) -> Bool {
-    control?.permits(kind, on: Object(topic: name), to: call.principal?.identity) ?? true
+    gate.allows(kind, on: .topic(name), to: call.caller)
   }
 }
 
@@ -321,9 +333,9 @@ struct KafkaMetrics: Sendable {
     })
   let connections = Gauge(label: "proglog_kafka_connections")
 
-  func answered(_ call: KafkaCall) {
+  func answered(_ call: KafkaCall, at now: NIODeadline) {
     KafkaAPI(rawValue: call.header.api).flatMap { durations[$0] }?.recordNanoseconds(
-      (NIODeadline.now() - call.began).nanoseconds)
+      (now - call.began).nanoseconds)
   }
 
   func began(_ api: KafkaAPI) { requests[api]?.increment() }

@@ -1,6 +1,5 @@
 import CommitLog
 import NIOCore
-import Raft
 
 /// Whether a node can tell Kafka's clients where the leader is.
 ///
@@ -27,47 +26,51 @@ enum LeaderContact: Hashable {
   }
 }
 
-/// Holds requests during an election, and notices when the node has lost its leader. It runs on the replica's event loop.
+/// Holds requests during an election, and notices when the node has lost its leader. It runs on the node's event loop.
 final class LeaderWatch {
   /// Clients leave at most a quarter of a timeout late.
   private static let checksPerTimeout: Int64 = 4
 
-  private let replica: Replica
+  private let broker: Broker
   private let electionTimeout: TimeAmount
   /// At most one for each connection, which begins no other request meanwhile.
-  private var held: [ObjectIdentifier: () -> Void] = [:]
+  private var held: [Int: () -> Void] = [:]
+  /// Numbers the requests that are held, so that they go on in the order in which they came.
+  private var lastHeld = 0
   private var awaitsLeader = false
   /// At the last ``check(hasClients:)``.
   private var wasLost = false
   private var metadataDelay = MetadataDelay()
 
-  init(_ replica: Replica, electionTimeout: TimeAmount) {
-    self.replica = replica
+  init(_ broker: Broker, electionTimeout: TimeAmount) {
+    self.broker = broker
     self.electionTimeout = electionTimeout
   }
 
   var checkInterval: TimeAmount { .nanoseconds(electionTimeout.nanoseconds / Self.checksPerTimeout) }
 
   /// The newest that this node knows of, as a leader epoch.
-  var term: Int32 { Int32(clamping: replica.state.cluster.role.term.rawValue) }
+  var term: Int32 { Int32(clamping: broker.leaderStatus.term.rawValue) }
 
   var contact: LeaderContact {
-    LeaderContact(
-      leaderless: replica.state.cluster.leaderlessSince.map { replica.environment.now - $0 },
-      unconfirmed: replica.state.readers.unconfirmedSince.map { replica.environment.now - $0 } ?? .zero,
-      knowsMembers: replica.state.cluster.members != nil, electionTimeout: electionTimeout)
+    let status = broker.leaderStatus
+    return LeaderContact(
+      leaderless: status.leaderlessSince.map { broker.environment.now - $0 },
+      unconfirmed: status.unconfirmedSince.map { broker.environment.now - $0 } ?? .zero,
+      knowsMembers: status.knowsMembers, electionTimeout: electionTimeout)
   }
 
   /// See ``MetadataDelay``.
   func delaysMetadata() -> Bool {
-    let now = replica.environment.now
+    let now = broker.environment.now
     metadataDelay.observe(term: term, at: now)
     return metadataDelay.applies(at: now)
   }
 
   /// Runs `next` when the election is over, one way or the other, unless the client has left.
   func hold(_ call: KafkaCall, then next: @escaping () -> Void) {
-    let key = ObjectIdentifier(call)
+    lastHeld += 1
+    let key = lastHeld
     held[key] = next
     call.onEnd = { self.held[key] = nil }
     awaitLeader()
@@ -76,9 +79,9 @@ final class LeaderWatch {
   private func awaitLeader() {
     guard !awaitsLeader else { return }
     awaitsLeader = true
-    replica.whenLed {
+    broker.whenLed {
       self.awaitsLeader = false
-      self.replica.confirmEnd { _ in }
+      self.broker.catalog.confirmEnd { _ in }
       self.release()
     }
   }
@@ -87,8 +90,8 @@ final class LeaderWatch {
   ///
   /// - Returns: true once each time that the leader is lost.
   func check(hasClients: Bool) -> Bool {
-    metadataDelay.observe(term: term, at: replica.environment.now)
-    if hasClients || replica.state.readers.unconfirmedSince != nil {
+    metadataDelay.observe(term: term, at: broker.environment.now)
+    if hasClients || broker.leaderStatus.unconfirmedSince != nil {
       // A read now, or as soon as there is a leader to ask.
       awaitLeader()
     }
@@ -99,7 +102,7 @@ final class LeaderWatch {
   }
 
   private func release() {
-    let released = held.values
+    let released = held.sorted { $0.key < $1.key }.map(\.value)
     held = [:]
     for next in released { next() }
   }

@@ -12,6 +12,14 @@ package protocol ReplicatedLog: AnyObject, Sendable {
   var termAsLeader: Term? { get }
   /// Why this node accepts no writes; nil: it does.
   var refusalToProduce: ProduceError? { get }
+  var leaderStatus: LeaderStatus { get }
+  var dataDirectory: String { get }
+
+  /// Runs `action` once this node follows a leader or leads.
+  func whenLed(_ action: @escaping () -> Void)
+
+  /// Reads what has changed on the disk since `previous`. nil until this node knows what is committed.
+  func surveyDisk(updating previous: DiskSurvey) -> EventLoopFuture<DiskSurvey>?
 
   // MARK: State
 

@@ -129,7 +129,9 @@ import Testing
       for name in [try TopicName("orders"), try TopicName("audits")] {
         let result: Result<Void, TopicChangeError> = try await leader.ask { _, answer in
           replica.change(
-            .create(id: .random(), name: name, partitions: 200, settings: TopicSettings()), completion: answer)
+            .create(
+              id: TopicID(high: .random(in: 0 ... .max), low: 1), name: name, partitions: 200, settings: TopicSettings()
+            ), completion: answer)
         }
         try result.get()
       }

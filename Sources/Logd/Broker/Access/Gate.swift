@@ -85,6 +85,9 @@ package final class Gate: Sendable {
     return [RequestKind.consume, .produce, .admin].contains { allows($0, on: resource, to: caller) }
   }
 
+  /// Why the certificate of a caller is no longer accepted, which is counted; nil if it is.
+  package func revocation(of identity: Identity) -> String? { access?.revocation(of: identity) }
+
   // MARK: Limits
 
   /// Counts bytes of records that are served or about to be. Throws if the caller is too far over a limit to be served.

@@ -39,6 +39,8 @@ package final class Catalog: Sendable {
 
   package var batchLimits: ProducerBatch.Limits { log.batchLimits }
 
+  package var clusterVersion: ClusterVersion { log.clusterVersion }
+
   /// All committed topics but `log`; nil until this node knows them.
   package var table: TopicTable? { log.topics }
 

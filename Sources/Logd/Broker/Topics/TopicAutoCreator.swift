@@ -1,69 +1,92 @@
-import CommitLog
+package import CommitLog
 import Logging
-import NIOCore
-@_spi(Topics) import ProgLogClient
+package import NIOCore
+
+/// Asks another node to create a topic.
+package protocol RemoteTopicCreator: Sendable {
+  /// Completes on the node's event loop, within seconds.
+  ///
+  /// - Parameter leader: the host and port of its gRPC API.
+  func createTopic(_ name: TopicName, partitions: Int, at leader: String) -> EventLoopFuture<Void>
+}
 
 /// Creates topics on first use. Kafka's clients expect that of any broker, so a follower asks the leader.
-///
-/// Make and call it on the replica's event loop.
-final class TopicAutoCreator: Sendable {
+package final class TopicAutoCreator: Sendable {
+  package struct Settings: Sendable {
+    package var partitions: Int
+    /// Whether appends over gRPC and HTTP create topics too, as in development mode. Otherwise only Kafka's Metadata does.
+    package var createsOnAppend: Bool
+    /// nil: only the leader creates topics.
+    package var remote: (any RemoteTopicCreator)?
+
+    package init(partitions: Int, createsOnAppend: Bool, remote: (any RemoteTopicCreator)?) {
+      self.partitions = partitions
+      self.createsOnAppend = createsOnAppend
+      self.remote = remote
+    }
+  }
+
   /// Calls to the leader at a time, each with a connection of its own. Further clients are told to ask again.
   private static let maximumCalls = 8
 
-  let partitions: Int
-  private let replica: Replica
-  private let limiter: UsageLimiter?
-  private let client: AdminClient
+  package let settings: Settings
+  private let log: any ReplicatedLog
+  private let gate: Gate
   private let logger: Logger
   /// The requests that wait for each creation under way.
   private let waiters: NIOLoopBoundBox<[TopicName: [() -> Void]]>
 
-  init(partitions: Int, replica: Replica, limiter: UsageLimiter?, security: ClientSecurity, logger: Logger) {
-    self.partitions = partitions
-    self.replica = replica
-    self.limiter = limiter
-    client = AdminClient(timeout: .seconds(5), security: security)
+  init(_ settings: Settings, log: any ReplicatedLog, gate: Gate, logger: Logger) {
+    self.settings = settings
+    self.log = log
+    self.gate = gate
     self.logger = logger
-    waiters = NIOLoopBoundBox([:], eventLoop: replica.eventLoop)
+    waiters = NIOLoopBoundBox([:], eventLoop: log.environment.eventLoop)
   }
 
   /// Why a missing topic cannot be created; nil: it can. The caller checks the client's rights.
-  func obstacle(to name: TopicName) -> String? {
-    guard let table = replica.topics else { return "\(EndUnconfirmed.noLeader)" }
-    guard replica.clusterVersion >= .topics else { return "\(TopicLookupError.unsupported(replica.clusterVersion))" }
-    let change = change(name)
-    if case .refused(let refusal) = table.verdict(on: change) { return "\(refusal)" }
-    do throws(UsageRefusal) { try limiter?.check(change, in: table) } catch { return "\(error)" }
+  package func obstacle(to name: TopicName) -> BrokerError? {
+    guard let table = log.topics else { return .unconfirmed(.noLeader) }
+    guard log.clusterVersion >= .topics else { return .unsupported(log.clusterVersion) }
+    do throws(BrokerError) { try creation(of: name).check(in: table, gate) } catch { return error }
     return nil
   }
 
   /// When `completion` runs, this node has the topic, unless something went wrong.
-  func create(_ name: TopicName, completion: @escaping () -> Void) {
+  ///
+  /// - Parameter caller: for the administration log, which names the first of those that wait for one topic.
+  package func create(_ name: TopicName, for caller: Caller, completion: @escaping () -> Void) {
     guard waiters.value[name] == nil else { return waiters.value[name, default: []].append(completion) }
-    let leader = replica.refusalToProduce?.leader?.address
+    let leader = log.refusalToProduce?.leader?.address
     guard leader == nil || waiters.value.count < Self.maximumCalls else { return completion() }
     waiters.value[name] = [completion]
-    guard let leader else {
-      return replica.change(change(name)) { self.finish(name, $0.mapError { $0 }) }
+    let operation = creation(of: name)
+    func finish(_ error: (any Error)?) {
+      gate.audit("\(operation.text) on its first use", by: caller, refusal: error.map { "\($0)" })
+      self.finish(name, error)
     }
-    // The client library is async and the event loop is not; the call's timeout ends the task.
-    replica.eventLoop.makeFutureWithTask { [client, partitions] in
-      _ = try await client.createTopic(name.rawValue, partitions: partitions, at: try NodeAddress(parsing: leader))
-    }.assumeIsolated().whenComplete { result in
-      self.replica.confirmEnd { _ in self.finish(name, result) }
+    guard let leader, let remote = settings.remote else {
+      return log.submit(.topic(operation.change)) { result in
+        if case .failure(let failure) = result { finish(BrokerError(failure)) } else { finish(nil) }
+      }
+    }
+    remote.createTopic(name, partitions: settings.partitions, at: leader).assumeIsolated().whenComplete { result in
+      self.log.confirmEnd { _ in
+        if case .failure(let error) = result { finish(error) } else { finish(nil) }
+      }
     }
   }
 
-  private func change(_ name: TopicName) -> TopicChange {
-    .create(id: .random(), name: name, partitions: partitions, settings: TopicSettings())
+  private func creation(of name: TopicName) -> TopicOperation {
+    .create(name, id: log.environment.randomTopicID(), partitions: settings.partitions, settings: TopicSettings())
   }
 
-  private func finish(_ name: TopicName, _ result: Result<Void, any Error>) {
-    switch result {
-    case .success:
-      logger.notice("created a topic on its first use", metadata: ["topic": "\(name)", "partitions": "\(partitions)"])
-    case .failure(let error):
+  private func finish(_ name: TopicName, _ error: (any Error)?) {
+    if let error {
       logger.notice("could not create a topic on its first use", metadata: ["topic": "\(name)", "why": "\(error)"])
+    } else {
+      logger.notice(
+        "created a topic on its first use", metadata: ["topic": "\(name)", "partitions": "\(settings.partitions)"])
     }
     for waiter in waiters.value.removeValue(forKey: name) ?? [] { waiter() }
   }

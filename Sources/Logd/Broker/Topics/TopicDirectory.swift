@@ -34,7 +34,7 @@ struct TopicDirectory: Sendable {
     find(name) { found in
       guard case .failure(.unknown(.unknownName(let missing, _))) = found, autoCreator.obstacle(to: missing) == nil
       else { return next(found) }
-      autoCreator.create(missing) { find(name, next) }
+      autoCreator.create(missing, for: Caller(identity: nil, address: nil)) { find(name, next) }
     }
   }
 

@@ -1,6 +1,5 @@
 import Authorization
 import CommitLog
-import Logging
 import NIOCore
 import ProgLogAPI
 import RPCServer
@@ -10,15 +9,9 @@ import SwiftProtobuf
 struct TopicAdminService: Sendable {
   static let name = "proglog.admin.v1.Topics"
 
-  let topics: any TopicLog
-  let access: TopicAccess
-  var limiter: UsageLimiter?
-  /// Then other members may create topics, for clients whose rights they have checked.
-  var createsOnFirstUse = false
-  /// The partitions that a missing topic gets when a gRPC client produces to it; nil: that is an error.
-  var partitionsOnProduce: Int?
-  let addresses: ClientAddresses
-  let logger: Logger
+  let broker: Broker
+
+  private var admin: TopicAdmin { broker.topicAdmin }
 
   var methods: [RPCMethod] {
     [
@@ -36,52 +29,40 @@ struct TopicAdminService: Sendable {
 
   @Sendable private func list(_ request: Proglog_Admin_V1_ListTopicsRequest, _ call: RPCCall) {
     // A topic that was created a moment ago is to be there.
-    topics.confirmEnd { result in
-      guard !call.isEnded else { return }
-      do throws(RPCStatus) {
-        if case .failure(let error) = result { throw RPCStatus(error) }
-        call.respond(with: try listed(request.names, for: call))
-      } catch {
-        call.finish(error)
-      }
-    }
-  }
-
-  private func listed(_ names: [String], for call: RPCCall) throws(RPCStatus) -> Proglog_Admin_V1_ListTopicsResponse {
-    let table = try table()
-    var response = Proglog_Admin_V1_ListTopicsResponse()
-    guard names.isEmpty else {
-      for name in names {
-        if !access.shows(name, to: call),
-          let refusal = access.refusal(of: .consume, on: name, to: call)
-        {
-          throw refusal
+    broker.catalog.confirmEnd { unconfirmed in
+      answer(call) { () throws(RPCStatus) in
+        if let unconfirmed { throw RPCStatus(unconfirmed) }
+        var response = Proglog_Admin_V1_ListTopicsResponse()
+        response.topics = try topics(named: request.names, for: call.caller).map {
+          Proglog_Admin_V1_Topic($0, in: broker.catalog)
         }
-        response.topics.append(Proglog_Admin_V1_Topic(try topic(named: name, in: table, for: call), in: topics))
+        return response
       }
-      return response
     }
-    response.topics = table.topicsByName.filter { access.shows($0.name.rawValue, to: call) }
-      .map { Proglog_Admin_V1_Topic($0, in: topics) }
-    return response
   }
 
-  private func table() throws(RPCStatus) -> TopicTable {
-    guard let table = topics.topics else { throw RPCStatus(EndUnconfirmed.noLeader) }
-    return table
+  /// - Parameter names: empty: all that the caller may see.
+  private func topics(named names: [String], for caller: Caller) throws(RPCStatus) -> [Topic] {
+    guard !names.isEmpty else {
+      return broker.catalog.table?.topicsByName.filter { broker.gate.shows(.topic($0.name.rawValue), to: caller) } ?? []
+    }
+    return try names.map { name throws(RPCStatus) in
+      do throws(BrokerError) { try admin.permitDescribing(name, to: caller) } catch { throw RPCStatus(error) }
+      return try topic(named: TopicName(field: name), for: caller)
+    }
   }
 
-  private func topic(named name: String, in table: TopicTable, for call: RPCCall) throws(RPCStatus) -> Topic {
-    let parsed = try TopicName(field: name)
-    do throws(TopicRefusal) { return try table.existingTopic(named: parsed) } catch let refusal {
-      let error = refusal.shown(to: (call.peer.identity as? Principal)?.identity, by: access.control)
-      guard topics.clusterVersion >= .topics else {
-        var status = RPCStatus(error)
-        status.message += "; \(TopicLookupError.unsupported(topics.clusterVersion))"
+  private func topic(named name: TopicName, for caller: Caller) throws(RPCStatus) -> Topic {
+    do throws(BrokerError) { return try admin.topic(named: name, for: caller) } catch {
+      guard case .topic(let refusal) = error else { throw RPCStatus(error) }
+      let version = broker.catalog.clusterVersion
+      guard version >= .topics else {
+        var status = RPCStatus(refusal)
+        status.message += "; \(BrokerError.unsupported(version))"
         throw status
       }
       // A producer chooses partitions before it sends, so it must know how many there will be.
-      throw RPCStatus(error, metadata: partitionsOnProduce.map { ["partitions_on_produce": "\($0)"] } ?? [:])
+      throw RPCStatus(refusal, metadata: admin.partitionsOnAppend.map { ["partitions_on_produce": "\($0)"] } ?? [:])
     }
   }
 
@@ -89,27 +70,25 @@ struct TopicAdminService: Sendable {
 
   @Sendable private func create(_ request: Proglog_Admin_V1_CreateTopicRequest, _ call: RPCCall) throws(RPCStatus) {
     let name = try TopicName(field: request.name)
-    let isOfMember = (call.peer.identity as? Principal)?.identity.profile == .node
-    if !(createsOnFirstUse && isOfMember) { try authorize(name, call) }
-    let partitions = request.partitions == 0 ? 1 : Int(request.partitions)
-    let change = TopicChange.create(
-      id: .random(), name: name, partitions: partitions,
+    do throws(BrokerError) { try admin.permitCreating(request.name, to: call.caller) } catch { throw RPCStatus(error) }
+    let operation = TopicOperation.create(
+      name, id: broker.environment.randomTopicID(), partitions: request.partitions == 0 ? 1 : Int(request.partitions),
       settings: try TopicSettings(request.settings, request.cleanup, owner: request.owner))
-    let operation = "create topic \(name) with \(partitions) partition\(partitions == 1 ? "" : "s")"
-    carryOut(change, operation, call) { () throws(RPCStatus) in
-      var response = Proglog_Admin_V1_CreateTopicResponse()
-      response.topic = try message(for: name, to: call)
-      return response
+    admin.perform(operation, for: call.caller) { result in
+      answer(call) { () throws(RPCStatus) in
+        var response = Proglog_Admin_V1_CreateTopicResponse()
+        response.topic = try message(for: name, after: result, call)
+        return response
+      }
     }
   }
 
   @Sendable private func alter(_ request: Proglog_Admin_V1_AlterTopicRequest, _ call: RPCCall) throws(RPCStatus) {
-    let name = try TopicName(field: request.name)
-    try authorize(name, call)
-    let topic = try topic(named: request.name, in: try table(), for: call)
+    let name = try permittedName(request.name, call)
+    let topic = try topic(named: name, for: call.caller)
     // What the request leaves out stays as it is.
-    let latest = topics.latestTopics?.topic(topic.id) ?? topic
-    let present = Proglog_Admin_V1_Topic(latest, in: topics)
+    let latest = admin.latestSettings(of: topic)
+    let present = Proglog_Admin_V1_Topic(latest)
     var settings = try TopicSettings(
       request.hasSettings ? request.settings : present.settings, request.hasCleanup ? request.cleanup : present.cleanup,
       owner: request.hasOwner ? request.owner : present.owner)
@@ -117,84 +96,62 @@ struct TopicAdminService: Sendable {
       request.hasSettings && request.hasPreviousSettings ? request.previousSettings : present.settings,
       request.hasCleanup && request.hasPreviousCleanup ? request.previousCleanup : present.cleanup, owner: present.owner
     )
-    settings.keep(latest.settings, whereUnchangedFrom: previous)
-    let change = TopicChange.alter(
-      id: topic.id, partitions: request.partitions == 0 ? nil : Int(request.partitions),
+    settings.keep(latest, whereUnchangedFrom: previous)
+    let operation = TopicOperation.alter(
+      topic, partitions: request.partitions == 0 ? nil : Int(request.partitions),
       settings: request.hasSettings || request.hasCleanup || request.hasOwner ? settings : nil)
-    carryOut(change, "change topic \(name)", call) { () throws(RPCStatus) in
-      var response = Proglog_Admin_V1_AlterTopicResponse()
-      response.topic = try message(for: name, to: call)
-      return response
+    admin.perform(operation, for: call.caller) { result in
+      answer(call) { () throws(RPCStatus) in
+        var response = Proglog_Admin_V1_AlterTopicResponse()
+        response.topic = try message(for: name, after: result, call)
+        return response
+      }
     }
   }
 
   @Sendable private func delete(_ request: Proglog_Admin_V1_DeleteTopicRequest, _ call: RPCCall) throws(RPCStatus) {
-    let name = try TopicName(field: request.name)
-    try authorize(name, call)
-    guard name != .log else { throw RPCStatus(TopicRefusal.reserved) }
+    let name = try permittedName(request.name, call)
+    do throws(TopicRefusal) { try admin.checkDeletable(name) } catch { throw RPCStatus(error) }
     let id = TopicID(request.id)
     guard id != nil || request.id.isEmpty else {
       throw RPCStatus(
         .invalidArgument,
         "id: \"\(request.id.prefix(64))\" is not a topic's id; use the 32 hexadecimal digits that ListTopics shows")
     }
-    let operation = "delete topic \(name)"
-    topics.confirmEnd { confirmed in
-      var result = confirmed.map { Proglog_Admin_V1_DeleteTopicResponse() }.mapError { RPCStatus($0) }
-      if topics.topics == nil { result = .failure(RPCStatus(EndUnconfirmed.noLeader)) }
-      // The caller's right is to the name, so the id may only narrow it. Repeating a deletion succeeds.
-      guard case .success(let response) = result, let topic = topics.topics?.topic(named: name),
-        id ?? topic.id == topic.id
-      else { return finish(call, operation, result) }
-      carryOut(.delete(id: topic.id), operation, call) { () throws(RPCStatus) in response }
-    }
-  }
-
-  private func authorize(_ name: TopicName, _ call: RPCCall) throws(RPCStatus) {
-    if let refusal = access.refusal(of: .admin, on: name.rawValue, to: call) { throw refusal }
-  }
-
-  private func message(for name: TopicName, to call: RPCCall) throws(RPCStatus) -> Proglog_Admin_V1_Topic {
-    let table = try table()
-    return Proglog_Admin_V1_Topic(try topic(named: name.rawValue, in: table, for: call), in: topics)
-  }
-
-  private func carryOut(
-    _ change: TopicChange, _ operation: String, _ call: RPCCall,
-    _ response: @escaping () throws(RPCStatus) -> some SwiftProtobuf.Message
-  ) {
-    if let limiter, let table = topics.latestTopics {
-      do throws(UsageRefusal) { try limiter.check(change, in: table) } catch {
-        return finish(
-          call, operation, Result<Proglog_Admin_V1_DeleteTopicResponse, RPCStatus>.failure(RPCStatus(error)))
-      }
-    }
-    topics.change(change) { result in
-      do throws(RPCStatus) {
-        if case .failure(let error) = result { throw RPCStatus(error, addresses, for: call) }
-        finish(call, operation, .success(try response()))
-      } catch {
-        finish(call, operation, Result<Proglog_Admin_V1_DeleteTopicResponse, RPCStatus>.failure(error))
+    admin.deleteIfPresent(name, id: id, for: call.caller) { result in
+      answer(call) { () throws(RPCStatus) in
+        try result.mapError { RPCStatus($0) }.get()
+        return Proglog_Admin_V1_DeleteTopicResponse()
       }
     }
   }
 
-  /// Notes what somebody has asked for, and answers.
-  private func finish(_ call: RPCCall, _ operation: String, _ result: Result<some SwiftProtobuf.Message, RPCStatus>) {
-    AdministrationLog(logger: logger).finish(call, operation, result)
+  private func permittedName(_ text: String, _ call: RPCCall) throws(RPCStatus) -> TopicName {
+    let name = try TopicName(field: text)
+    do throws(BrokerError) { try admin.permit(text, to: call.caller) } catch { throw RPCStatus(error) }
+    return name
+  }
+
+  private func message(
+    for name: TopicName, after change: Result<Void, BrokerError>, _ call: RPCCall
+  ) throws(RPCStatus) -> Proglog_Admin_V1_Topic {
+    try change.mapError { RPCStatus($0) }.get()
+    return Proglog_Admin_V1_Topic(try topic(named: name, for: call.caller), in: broker.catalog)
+  }
+
+  private func answer(_ call: RPCCall, with response: () throws(RPCStatus) -> some SwiftProtobuf.Message) {
+    // A call that its client gave up was carried out all the same.
+    guard !call.isEnded else { return }
+    do throws(RPCStatus) { call.respond(with: try response()) } catch { call.finish(error) }
   }
 }
 
 extension TopicName {
   init(field text: String) throws(RPCStatus) {
     do throws(TopicNameError) { self = try TopicName(text) } catch {
-      throw RPCStatus(TopicLookupError.invalidName(error))
+      throw RPCStatus(BrokerError.invalidName(error))
     }
   }
-}
-
-extension TopicID {
-  static func random() -> TopicID { TopicID(high: .random(in: 0 ... .max), low: .random(in: 0 ... .max)) }
 }
 
 extension TopicSettings {
@@ -239,37 +196,32 @@ extension TopicSettings {
 }
 
 extension Proglog_Admin_V1_Topic {
-  init(_ topic: Topic, in log: any TopicLog) {
+  /// With nothing but the settings.
+  fileprivate init(_ own: TopicSettings) {
     self.init()
+    if let age = own.retentionMilliseconds { settings.retentionMilliseconds = age }
+    if let bytes = own.retentionBytes { settings.retentionBytes = bytes }
+    cleanup.policy = .init(rawValue: Int(own.cleanup.rawValue)) ?? .delete
+    if let time = own.minimumLagMilliseconds { cleanup.minimumLagMilliseconds = time }
+    if let time = own.maximumLagMilliseconds { cleanup.maximumLagMilliseconds = time }
+    if let time = own.tombstoneMilliseconds { cleanup.tombstoneMilliseconds = time }
+    owner = own.owner ?? ""
+  }
+
+  init(_ topic: Topic, in catalog: Catalog) {
+    self.init(topic.settings)
     name = topic.name.rawValue
     id = "\(topic.id)"
-    partitions = topic.partitions.enumerated().map { place, number in
+    partitions = topic.partitions.enumerated().map { index, number in
       var message = Partition()
-      message.partition = UInt32(place)
-      guard let partition = log.topics?.partition(number), let extent = log.extent(of: number, .readCommitted) else {
+      message.partition = UInt32(index)
+      guard let partition = catalog.table?.partition(number), let extent = catalog.partition(number).extent else {
         return message
       }
       message.startOffset = extent.start.rawValue
       message.endOffset = extent.end.rawValue
       message.appendedBytes = partition.bytes
       return message
-    }
-    if let age = topic.settings.retentionMilliseconds { settings.retentionMilliseconds = age }
-    if let bytes = topic.settings.retentionBytes { settings.retentionBytes = bytes }
-    cleanup.policy = .init(rawValue: Int(topic.settings.cleanup.rawValue)) ?? .delete
-    if let time = topic.settings.minimumLagMilliseconds { cleanup.minimumLagMilliseconds = time }
-    if let time = topic.settings.maximumLagMilliseconds { cleanup.maximumLagMilliseconds = time }
-    if let time = topic.settings.tombstoneMilliseconds { cleanup.tombstoneMilliseconds = time }
-    owner = topic.settings.owner ?? ""
-  }
-}
-
-extension RPCStatus {
-  init(_ error: TopicChangeError, _ addresses: ClientAddresses, for call: RPCCall) {
-    switch error {
-    case .refused(let refusal): self.init(refusal)
-    case .unsupported(let version): self.init(TopicLookupError.unsupported(version))
-    case .notWritten(let error): self.init(error.addressed(by: addresses, for: call.authority))
     }
   }
 }

@@ -9,7 +9,9 @@ extension KafkaHandlers {
   private static let failureDelay = TimeAmount.milliseconds(100)
 
   /// Whether the client has shown as much as this node asks for.
-  func knows(_ session: KafkaSession) -> Bool { session.principal != nil || access.control == nil && users == nil }
+  func knows(_ session: KafkaSession) -> Bool {
+    session.principal != nil || !broker.gate.hasAccessRules && users == nil
+  }
 
   /// Until a client is known, it may only ask for versions and log in.
   func admit(_ api: KafkaAPI, _ session: KafkaSession) throws(Refusal) {
@@ -23,7 +25,7 @@ extension KafkaHandlers {
       throw Refusal(reason: "\(api.name) is not allowed at this stage of a login", label: "login")
     default:
       // Here and not by each request's rights: some need none, and the leader does not see the certificate of a forwarded one.
-      if let identity = session.principal?.identity, let reason = access.control?.revocation(of: identity) {
+      if let identity = session.principal?.identity, let reason = broker.gate.revocation(of: identity) {
         throw Refusal(reason: reason, label: "login")
       }
       if knows(session) { return }
@@ -36,7 +38,7 @@ extension KafkaHandlers {
     if users != nil { response.mechanisms = SaslExchange.Mechanism.allCases.map { Text($0.rawValue) } }
     if users != nil, let mechanism = SaslExchange.Mechanism(rawValue: request.mechanism) {
       call.session.login = .underWay(
-        SaslExchange(mechanism, nonce: "\(TopicID.random())"), isBare: call.header.version == 0)
+        SaslExchange(mechanism, nonce: Self.nonce()), isBare: call.header.version == 0)
     } else {
       response.error = users == nil ? .illegalSaslState : .unsupportedSaslMechanism
       report(
@@ -46,6 +48,9 @@ extension KafkaHandlers {
     }
     call.answer(SaslHandshakeRequest.self, response)
   }
+
+  /// 128 bits that a client must not be able to guess, so they come from the system and not from the environment.
+  private static func nonce() -> String { "\(TopicID(high: .random(in: 0 ... .max), low: .random(in: 0 ... .max)))" }
 
   func authenticate(_ request: SaslAuthenticateRequest, _ call: KafkaCall) {
     guard case .underWay(var exchange, let isBare) = call.session.login, let users else {

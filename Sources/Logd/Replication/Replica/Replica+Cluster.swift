@@ -239,7 +239,7 @@ extension Replica: ClusterControl {
   // MARK: Waiting for a leader
 
   /// Runs `action` once this node follows a leader or leads.
-  func whenLed(_ action: @escaping () -> Void) {
+  package func whenLed(_ action: @escaping () -> Void) {
     if state.cluster.role.leader == nil { state.cluster.leaderWaiters.append(action) } else { action() }
   }
 

@@ -1,0 +1,109 @@
+import CommitLog
+import FoundationEssentials
+import Logging
+import NIOCore
+import ProgLogAPI
+@_spi(Topics) import ProgLogClient
+import RPCServer
+import SwiftProtobuf
+
+private typealias ForwardedMessage = Proglog_Admin_V1_ForwardKafkaRequestRequest
+
+/// Asks the leader for a topic over its admin API.
+struct AdminTopicCreator: RemoteTopicCreator {
+  private let client: AdminClient
+  private let eventLoop: any EventLoop
+
+  init(security: ClientSecurity, eventLoop: any EventLoop) {
+    client = AdminClient(timeout: .seconds(5), security: security)
+    self.eventLoop = eventLoop
+  }
+
+  func createTopic(_ name: TopicName, partitions: Int, at leader: String) -> EventLoopFuture<Void> {
+    // The client library is async and the event loop is not; the call's timeout ends the task.
+    eventLoop.makeFutureWithTask { [client] in
+      _ = try await client.createTopic(name.rawValue, partitions: partitions, at: try NodeAddress(parsing: leader))
+    }
+  }
+}
+
+/// Carries Kafka's requests to the leader over its admin API. Make and call it on the replica's event loop.
+final class AdminKafkaForwarder: KafkaForwarder {
+  /// Calls to the leader at a time, each with a connection of its own.
+  private static let maximumCalls = 64
+  /// Java's `request.timeout.ms`, after which nobody waits for the answer.
+  private static let timeout = Duration.seconds(30)
+
+  private let client: AdminClient
+  private let calls: NIOLoopBoundBox<Int>
+  private let logger: Logger
+
+  init(security: ClientSecurity, eventLoop: any EventLoop, logger: Logger) {
+    client = AdminClient(timeout: Self.timeout, security: security)
+    calls = NIOLoopBoundBox(0, eventLoop: eventLoop)
+    self.logger = logger
+  }
+
+  func forward(_ request: ForwardedRequest, to leader: String, completion: @escaping (ForwardingOutcome) -> Void) {
+    guard calls.value < Self.maximumCalls, let address = try? NodeAddress(parsing: leader) else {
+      return completion(.notServed)
+    }
+    calls.value += 1
+    // The client library is async and the event loop is not; the call's timeout ends the task.
+    calls.eventLoop.makeFutureWithTask { [client] in
+      ByteBuffer(bytes: try await client.forward(ForwardedMessage(request), to: address).frame)
+    }.assumeIsolated().whenComplete { [self] result in
+      calls.value -= 1
+      switch result {
+      case .success(let frame): completion(.answered(frame))
+      case .failure(let error):
+        logger.notice(
+          "could not forward a Kafka request to the leader", metadata: ["leader": "\(address)", "why": "\(error)"])
+        if case .outcomeUnknown? = error as? AdminError { completion(.unknown) } else { completion(.notServed) }
+      }
+    }
+  }
+}
+
+extension KafkaHandlers {
+  /// The leader's side of ``AdminKafkaForwarder``.
+  var forwardingMethod: RPCMethod {
+    .unary("/\(TopicAdminService.name)/ForwardKafkaRequest") { (message: ForwardedMessage, rpc) throws(RPCStatus) in
+      do throws(ForwardingRefusal) {
+        try self.serve(ForwardedRequest(message), forwardedBy: rpc.caller) { frame in
+          guard !rpc.isEnded else { return }
+          rpc.respond(
+            with: Proglog_Admin_V1_ForwardKafkaRequestResponse.with { $0.frame = Data(frame.readableBytesView) })
+        }
+      } catch {
+        switch error {
+        case .notFromMember:
+          throw RPCStatus(.permissionDenied, "only members forward requests, because a request names its own caller")
+        case .invalid(let reason): throw RPCStatus(.invalidArgument, reason)
+        }
+      }
+    }
+  }
+}
+
+extension ForwardedMessage {
+  fileprivate init(_ request: ForwardedRequest) {
+    self.init()
+    (apiKey, apiVersion, correlationID) = (request.api, request.version, request.correlation)
+    body = Data(request.body.readableBytesView)
+    (subject, isAdmin, isExternal) = (request.subject, request.isAdmin, request.isExternal)
+    clientIp = request.address?.ipAddress ?? ""
+    clientPort = UInt32(clamping: request.address?.port ?? 0)
+  }
+}
+
+extension ForwardedRequest {
+  fileprivate init(_ message: ForwardedMessage) {
+    self.init(
+      api: message.apiKey, version: message.apiVersion, correlation: message.correlationID,
+      body: ByteBuffer(bytes: message.body), subject: message.subject, isAdmin: message.isAdmin,
+      address: UInt16(exactly: message.clientPort).flatMap {
+        try? SocketAddress(ipAddress: message.clientIp, port: Int($0))
+      }, isExternal: message.isExternal)
+  }
+}

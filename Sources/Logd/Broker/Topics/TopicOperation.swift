@@ -1,0 +1,46 @@
+package import CommitLog
+
+/// A change of topics that an administrator asks for.
+package struct TopicOperation: Sendable {
+  let change: TopicChange
+  /// For the administration log.
+  let text: String
+
+  package static func create(_ name: TopicName, id: TopicID, partitions: Int, settings: TopicSettings) -> Self {
+    Self(
+      change: .create(id: id, name: name, partitions: partitions, settings: settings),
+      text: "create topic \(name) with \(partitions) partition\(partitions == 1 ? "" : "s")")
+  }
+
+  /// What is nil stays as it is.
+  package static func alter(_ topic: Topic, partitions: Int?, settings: TopicSettings?) -> Self {
+    Self(change: .alter(id: topic.id, partitions: partitions, settings: settings), text: "change topic \(topic.name)")
+  }
+
+  package static func grow(_ topic: Topic, to partitions: Int) -> Self {
+    Self(
+      change: .alter(id: topic.id, partitions: partitions, settings: nil),
+      text: "change topic \(topic.name) to \(partitions) partitions")
+  }
+
+  package static func configure(_ topic: Topic, _ settings: TopicSettings) -> Self {
+    Self(
+      change: .alter(id: topic.id, partitions: nil, settings: settings), text: "change settings of topic \(topic.name)")
+  }
+
+  package static func delete(_ topic: Topic) -> Self {
+    Self(change: .delete(id: topic.id), text: deletionText(topic.name))
+  }
+
+  static func deletionText(_ name: TopicName) -> String { "delete topic \(name)" }
+
+  /// Whether the topics and the limits allow it.
+  func check(in table: TopicTable, _ gate: Gate) throws(BrokerError) {
+    if case .refused(let refusal) = table.verdict(on: change) { throw .topic(refusal) }
+    try checkLimits(in: table, gate)
+  }
+
+  func checkLimits(in table: TopicTable, _ gate: Gate) throws(BrokerError) {
+    do throws(UsageRefusal) { try gate.limiter?.check(change, in: table) } catch { throw .overLimit(error) }
+  }
+}
