@@ -22,14 +22,14 @@ import Testing
   /// The answers until nothing is left, decompressing when asked.
   private func answers(_ shape: ConsumeShape, from offset: UInt64) throws -> [Log_V1_ConsumeResponse] {
     var place = ConsumeBuffer(shape: shape, from: Offset(offset))
-    place.add(Self.batches)
+    place.add(Self.batches.map { .log($0) })
     var answers: [Log_V1_ConsumeResponse] = []
     while true {
       switch try place.prepare() {
       case .batches:
         #expect(place.next == Offset(18))
         return answers
-      case .decompression(let batch): place.addDecompressed(try batch.records)
+      case .decompression(let batch): place.addDecompressed(try batch.open())
       case .nothing:
         var buffer = ByteBuffer()
         place.writeAnswer(to: &buffer)

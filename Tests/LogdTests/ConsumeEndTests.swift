@@ -7,7 +7,6 @@ import NIOPosix
 import ProgLogAPI
 import RPCServer
 import Synchronization
-import Telemetry
 import Testing
 
 @testable import Logd
@@ -15,7 +14,7 @@ import Testing
 /// Reads at and behind the end of a log that may lack what its leader has. It begins at 10.
 @Suite("Consuming at the log's end", .timeLimit(.minutes(1)))
 struct ConsumeEndTests {
-  struct Place: Sendable, CustomTestStringConvertible {
+  struct Position: Sendable, CustomTestStringConvertible {
     var asked: UInt64
     /// Behind the last record that is here, and behind the leader's; nil: nobody leads.
     var end: UInt64
@@ -30,23 +29,23 @@ struct ConsumeEndTests {
     case unavailable
   }
 
-  static let places = [
-    Place(asked: 12, end: 13, leaderEnd: 13, outcome: .read(waits: false)),
+  static let positions = [
+    Position(asked: 12, end: 13, leaderEnd: 13, outcome: .read(waits: false)),
     // The end is where a stream waits, whether somebody leads or not.
-    Place(asked: 13, end: 13, leaderEnd: nil, outcome: .read(waits: true)),
+    Position(asked: 13, end: 13, leaderEnd: nil, outcome: .read(waits: true)),
     // A consumer that comes from a server that has more.
-    Place(asked: 15, end: 13, leaderEnd: 18, outcome: .read(waits: false)),
-    Place(asked: 15, end: 13, leaderEnd: 15, outcome: .read(waits: true)),
-    Place(asked: 15, end: 13, leaderEnd: nil, outcome: .unavailable),
-    Place(asked: 16, end: 13, leaderEnd: 15, outcome: .outOfRange("10 up to but not including 15")),
-    Place(asked: 14, end: 13, leaderEnd: 13, outcome: .outOfRange("10 up to but not including 13")),
-    Place(asked: .max, end: 13, leaderEnd: 13, outcome: .outOfRange("10 up to but not including 13")),
-    Place(asked: 9, end: 13, leaderEnd: 13, outcome: .outOfRange("10 up to but not including 13")),
+    Position(asked: 15, end: 13, leaderEnd: 18, outcome: .read(waits: false)),
+    Position(asked: 15, end: 13, leaderEnd: 15, outcome: .read(waits: true)),
+    Position(asked: 15, end: 13, leaderEnd: nil, outcome: .unavailable),
+    Position(asked: 16, end: 13, leaderEnd: 15, outcome: .outOfRange("10 up to but not including 15")),
+    Position(asked: 14, end: 13, leaderEnd: 13, outcome: .outOfRange("10 up to but not including 13")),
+    Position(asked: .max, end: 13, leaderEnd: 13, outcome: .outOfRange("10 up to but not including 13")),
+    Position(asked: 9, end: 13, leaderEnd: 13, outcome: .outOfRange("10 up to but not including 13")),
   ]
 
-  @Test("a stream waits at the end and is refused behind it, once the leader has been heard", arguments: places)
-  func stream(place: Place) async throws {
-    try await check(place) { log, request in
+  @Test("a stream waits at the end and is refused behind it, once the leader has been heard", arguments: positions)
+  func stream(position: Position) async throws {
+    try await check(position) { log, request in
       var options = CallOptions.defaults
       options.waitForReady = true
       return try await log.consumeStream(request, options: options) { response in
@@ -56,9 +55,9 @@ struct ConsumeEndTests {
     }
   }
 
-  @Test("one read that may wait does the same", arguments: places)
-  func single(place: Place) async throws {
-    try await check(place) { log, request in
+  @Test("one read that may wait does the same", arguments: positions)
+  func single(position: Position) async throws {
+    try await check(position) { log, request in
       var request = request
       request.waitMilliseconds = 30_000
       var options = CallOptions.defaults
@@ -68,24 +67,23 @@ struct ConsumeEndTests {
   }
 
   private func check(
-    _ place: Place,
+    _ position: Position,
     _ consume:
       @escaping @Sendable (Log_V1_Log.Client<HTTP2ClientTransport.Posix>, Log_V1_ConsumeRequest) async throws -> UInt64?
   ) async throws {
     let loops = MultiThreadedEventLoopGroup(numberOfThreads: 1)
-    let log = LaggingLog(end: place.end, leaderEnd: place.leaderEnd, eventLoop: loops.next())
-    let service = LogService(log: log, addresses: ClientAddresses(path: nil, ownHost: "localhost")) { [] }
+    let log = LaggingLog(end: position.end, leaderEnd: position.leaderEnd, eventLoop: loops.next())
     let server = RPCServer(
-      router: RPCRouter(service.methods), eventLoopGroup: loops, logger: Logger(label: "test"))
+      router: RPCRouter(log.service.methods), eventLoopGroup: loops, logger: Logger(label: "test"))
     let port = try #require(try await server.start().first?.port)
     let transport = try HTTP2ClientTransport.Posix(
       target: .ipv4(address: "127.0.0.1", port: port), transportSecurity: .plaintext)
     let outcome = try await withGRPCClient(transport: transport) { client -> Outcome in
       var request = Log_V1_ConsumeRequest()
-      request.offset = place.asked
+      request.offset = position.asked
       do {
         let offset = try await consume(Log_V1_Log.Client(wrapping: client), request)
-        #expect(offset == place.asked)
+        #expect(offset == position.asked)
         return Outcome.read(waits: log.hasWaited)
       } catch let error as RPCError where error.code == .outOfRange {
         return .outOfRange(error.message.split(separator: "which holds ").last.map(String.init) ?? "")
@@ -93,14 +91,14 @@ struct ConsumeEndTests {
         return .unavailable
       }
     }
-    #expect(outcome == place.outcome)
+    #expect(outcome == position.outcome)
     try await server.shutdown(deadline: .now())
     try await loops.shutdownGracefully()
   }
 }
 
 /// Has the records of `ConsumeBufferTests` up to some offset, gets those of its leader when it asks, and all as soon as somebody waits.
-private final class LaggingLog: RecordLog {
+private final class LaggingLog: PartialLog {
   private struct State {
     var end: Offset
     var hasRead = false
@@ -119,7 +117,10 @@ private final class LaggingLog: RecordLog {
   }
 
   var hasWaited: Bool { state.withLock { $0.hasWaited } }
-  var extent: LogExtent { LogExtent(start: Offset(10), end: state.withLock { $0.end }) }
+
+  func extent(of partition: PartitionNumber, _ isolation: Isolation) -> LogExtent? {
+    LogExtent(start: Offset(10), end: state.withLock { $0.end })
+  }
 
   func confirmEnd(completion: @escaping (Result<Void, EndUnconfirmed>) -> Void) {
     guard let leaderEnd else { return completion(.failure(.noLeader)) }
@@ -130,8 +131,9 @@ private final class LaggingLog: RecordLog {
     }
   }
 
-  func whenReadable(
-    _ offset: Offset, orElse giveUp: ((EndUnconfirmed) -> Void)?, _ action: @escaping () -> Void
+  func wait(
+    for offset: Offset, in partition: PartitionNumber, _ isolation: Isolation,
+    orElse giveUp: ((EndUnconfirmed) -> Void)?, _ action: @escaping () -> Void
   ) -> ReadWaiter {
     let wake = NIOLoopBound(action, eventLoop: eventLoop)
     state.withLock { if !$0.hasRead { $0.hasWaited = true } }
@@ -142,38 +144,8 @@ private final class LaggingLog: RecordLog {
     return ReadWaiter(number: 0)
   }
 
-  func cancel(_ waiter: ReadWaiter) {}
-
-  func readCached(from offset: Offset, maximumBytes: Int) -> [RecordBatch]? {
+  func cachedBatches(of partition: PartitionNumber, from offset: Offset, maximumBytes: Int) -> [StoredRecords]? {
     state.withLock { $0.hasRead = true }
-    return ConsumeBufferTests.batches.filter { $0.nextOffset > offset }
-  }
-
-  func read(from offset: Offset, maximumBytes: Int) -> EventLoopFuture<[RecordBatch]> {
-    eventLoop.makeSucceededFuture(ConsumeBufferTests.batches.filter { $0.nextOffset > offset })
-  }
-
-  func records(of batch: RecordBatch) -> EventLoopFuture<Records> {
-    eventLoop.makeCompletedFuture { try batch.records }
-  }
-
-  func offset(at time: Timestamp) -> EventLoopFuture<Offset> { eventLoop.makeSucceededFuture(Offset(10)) }
-
-  var batchLimits: ProducerBatch.Limits { .init(maximumRecordBytes: 1, maximumBatchBytes: 1) }
-
-  func produce(
-    _ value: ByteBuffer, trace: TraceContext?, completion: @escaping (Result<ProducedRecord, ProduceError>) -> Void
-  ) {
-    completion(.failure(.shuttingDown))
-  }
-
-  func produce(
-    _ batch: ProducerBatch, trace: TraceContext?, completion: @escaping (Result<ProducedRecord, ProduceError>) -> Void
-  ) {
-    completion(.failure(.shuttingDown))
-  }
-
-  func admit(_ encoded: ByteBuffer, completion: @escaping (Result<ProducerBatch, ProduceError>) -> Void) {
-    completion(.failure(.shuttingDown))
+    return ConsumeBufferTests.batches.filter { $0.nextOffset > offset }.map { .log($0) }
   }
 }

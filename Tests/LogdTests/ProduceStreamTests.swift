@@ -51,11 +51,10 @@ import Testing
   ) async throws -> Outcome {
     let loops = MultiThreadedEventLoopGroup(numberOfThreads: 1)
     let log = ScriptedLog(answers, refusesLastAtOnce: refusesLastAtOnce, eventLoop: loops.next())
-    let service = LogService(log: log, addresses: ClientAddresses(path: nil, ownHost: "localhost")) { [] }
     var configuration = RPCServer.Configuration.defaults
     configuration.listenAddresses = [.init(host: "127.0.0.1", port: 0)]
     let server = RPCServer(
-      configuration: configuration, router: RPCRouter(service.methods), eventLoopGroup: loops,
+      configuration: configuration, router: RPCRouter(log.service.methods), eventLoopGroup: loops,
       logger: Logger(label: "test"))
     let port = try #require(try await server.start().first?.port)
     let transport = try HTTP2ClientTransport.Posix(
@@ -84,7 +83,7 @@ import Testing
 }
 
 /// Answers by a script, all at once when the last record has come.
-private final class ScriptedLog: RecordLog {
+private final class ScriptedLog: PartialLog {
   private struct State {
     var answers: [Result<ProducedRecord, ProduceError>]
     var completions: [(Result<ProducedRecord, ProduceError>) -> Void] = []
@@ -100,8 +99,6 @@ private final class ScriptedLog: RecordLog {
     state = .makeBoxSendingValue(State(answers: answers), eventLoop: eventLoop)
   }
 
-  var extent: LogExtent { LogExtent(start: Offset(0), end: Offset(0)) }
-
   func produce(
     _ value: ByteBuffer, trace: TraceContext?, completion: @escaping (Result<ProducedRecord, ProduceError>) -> Void
   ) {
@@ -114,36 +111,4 @@ private final class ScriptedLog: RecordLog {
       for (completion, answer) in rest.value { completion(answer) }
     }
   }
-
-  var batchLimits: ProducerBatch.Limits { .init(maximumRecordBytes: 1, maximumBatchBytes: 1) }
-
-  func admit(_ encoded: ByteBuffer, completion: @escaping (Result<ProducerBatch, ProduceError>) -> Void) {
-    completion(.failure(.invalidBatch("this log takes none")))
-  }
-
-  func produce(
-    _ batch: ProducerBatch, trace: TraceContext?, completion: @escaping (Result<ProducedRecord, ProduceError>) -> Void
-  ) {
-    completion(.failure(.shuttingDown))
-  }
-
-  func confirmEnd(completion: @escaping (Result<Void, EndUnconfirmed>) -> Void) { completion(.success(())) }
-
-  func readCached(from offset: Offset, maximumBytes: Int) -> [RecordBatch]? { nil }
-
-  func records(of batch: RecordBatch) -> EventLoopFuture<Records> {
-    eventLoop.makeCompletedFuture { try batch.records }
-  }
-
-  func offset(at time: Timestamp) -> EventLoopFuture<Offset> { eventLoop.makeSucceededFuture(Offset(0)) }
-
-  func read(from offset: Offset, maximumBytes: Int) -> EventLoopFuture<[RecordBatch]> {
-    eventLoop.makeSucceededFuture([])
-  }
-
-  func whenReadable(
-    _ offset: Offset, orElse giveUp: ((EndUnconfirmed) -> Void)?, _ action: @escaping () -> Void
-  ) -> ReadWaiter { ReadWaiter(number: 0) }
-
-  func cancel(_ waiter: ReadWaiter) {}
 }

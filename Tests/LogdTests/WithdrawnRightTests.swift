@@ -41,15 +41,16 @@ struct WithdrawnRightTests {
     let control = AccessControl(policy: policy, subject: .commonName, logger: .silent)
     let identity = try #require(Identity(subject: Subject("ann"), profile: .client))
     try await ReplicaTests().withReplica { replica in
-      let (access, addresses) = (TopicAccess(control: control), ClientAddresses(path: nil, ownHost: "localhost"))
-      let log = LogService(log: replica, access: access, addresses: addresses, servers: { [] })
-      let topics = TopicService(
-        directory: TopicDirectory(log: replica, topics: replica), access: access, addresses: addresses)
+      let gate = Gate(access: control)
+      let broker = try await replica.eventLoop.submit {
+        Broker(log: replica, cluster: replica, gate: gate, logger: .silent)
+      }.get()
+      let (log, topics) = (LogService(catalog: broker.catalog, gate: gate) { [] }, TopicService(broker: broker))
       var limits = RPCServer.Configuration.defaults
       limits.listenAddresses = [.init(host: "127.0.0.1", port: 0)]
       let server = RPCServer(
         configuration: limits, router: RPCRouter(log.methods + topics.methods),
-        interceptors: Gate(access: control).interceptors,
+        interceptors: gate.interceptors,
         eventLoopGroup: replica.eventLoop, logger: .silent)
       let address = try await server.start { try $0.attach(to: $1) { Principal(identity: identity) } }.first
       let transport = try HTTP2ClientTransport.Posix(

@@ -106,12 +106,10 @@ struct NodeService: Service {
     let files = reloaders(addresses, limiter, kafka.handlers, readers: readers)
     for file in files { await file.reloadIfChanged(.poll) }
     let answers = HTTPAnswers(
-      access: security?.access, limiter: limiter, addresses: addresses, values: configuration.httpValues,
+      gate: gate, values: configuration.httpValues,
       batchLimits: replica.batchLimits)
-    RecordsAPI(log: replica, answers: answers).addRoutes(to: router)
-    let directory = TopicDirectory(
-      log: replica, topics: replica, autoCreator: configuration.isDevelopment ? broker.topicAdmin.autoCreator : nil)
-    TopicsAPI(directory: directory, answers: answers).addRoutes(to: router)
+    RecordsAPI(broker: broker, answers: answers).addRoutes(to: router)
+    TopicsAPI(broker: broker, answers: answers).addRoutes(to: router)
     let http = HTTPListener(
       responder: router.buildResponder(), tls: security?.tls,
       address: HostPort(host: configuration.bindAddress.host, port: configuration.httpPort),
@@ -129,7 +127,7 @@ struct NodeService: Service {
     let rpc = RPCService(
       configuration: configuration, security: security, limiter: limiter, addresses: addresses, replica: replica,
       broker: broker,
-      directory: directory, kafka: kafka.handlers, files: nodeFiles, peers: peers, ioLoops: ioLoops,
+      kafka: kafka.handlers, files: nodeFiles, peers: peers, ioLoops: ioLoops,
       board: board,
       tracer: tracer,
       logger: logger

@@ -23,7 +23,6 @@ struct RPCService: Service {
   let addresses: ClientAddresses
   let replica: Replica
   let broker: Broker
-  let directory: TopicDirectory
   let kafka: KafkaHandlers
   let files: NodeFiles
   let peers: NIOLoopBound<PeerHub>
@@ -91,9 +90,7 @@ struct RPCService: Service {
 
   private var topicMethods: [RPCMethod] {
     let access = TopicAccess(control: security?.access)
-    let service = TopicService(
-      directory: directory, access: access, limiter: limiter,
-      addresses: addresses, tracer: tracer)
+    let service = TopicService(broker: broker, tracer: tracer)
     let admin = TopicAdminService(broker: broker)
     let groupService = GroupService(
       replica: replica, coordinator: kafka.groups, access: access, addresses: addresses, logger: logger)
@@ -104,7 +101,7 @@ struct RPCService: Service {
 
   private func listen() async throws -> Listener {
     let service = LogService(
-      log: replica, access: TopicAccess(control: security?.access), limiter: limiter, addresses: addresses,
+      catalog: broker.catalog, gate: broker.gate,
       servers: { replica.nodeStatus.servers }, tracer: tracer)
     let admin = AdminService(
       control: replica, gate: broker.gate, fingerprints: { [security] in security?.tls.fingerprints })

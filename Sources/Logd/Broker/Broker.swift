@@ -10,6 +10,7 @@ package final class Broker: Sendable {
   package let catalog: Catalog
   package let topicAdmin: TopicAdmin
   package let diskUsage: DiskUsage
+  let appender: Appender
 
   /// - Parameter autoCreation: nil: a topic that a client names first is an error.
   package init(
@@ -22,5 +23,6 @@ package final class Broker: Sendable {
     catalog = Catalog(log: log, gate: gate)
     topicAdmin = TopicAdmin(catalog: catalog, autoCreation: autoCreation, logger: logger)
     diskUsage = DiskUsage(log: log)
+    appender = Appender(catalog: catalog, topicAdmin: topicAdmin)
   }
 }

@@ -9,18 +9,14 @@ import NIOCore
 
 /// How the HTTP API takes bodies and answers, whatever it is asked for.
 struct HTTPAnswers: Sendable {
-  /// nil: everybody may do everything.
-  let access: AccessControl?
-  /// nil: everybody may use as much as there is.
-  var limiter: UsageLimiter?
-  let addresses: ClientAddresses
+  let gate: Gate
   var values = HTTPValues.base64
   let batchLimits: ProducerBatch.Limits
 
   /// RFC 1952, 2.3.1.
   private static let gzipMagic: [UInt8] = [0x1F, 0x8B]
 
-  /// Base64 makes four bytes of three, and JSON up to six of one byte of text; the rest is room for the JSON around it. A batch of many
+  /// Base64 makes four bytes of three, and JSON up to six of one byte of text; the rest is for the JSON around it. A batch of many
   /// small records runs into this limit before it runs into its own.
   private var maximumBodyBytes: Int {
     let bytes = max(batchLimits.maximumRecordBytes, batchLimits.maximumBatchBytes)
@@ -50,41 +46,17 @@ struct HTTPAnswers: Sendable {
     var maximum: Int
   }
 
-  private func refusal(_ kind: RequestKind, on object: Object?, _ context: APIRequestContext) async -> Response? {
-    switch await access?.answer(kind, on: object, at: context.channel) {
-    case nil, .permitted: nil
-    case .unauthenticated(let reason): failure(.unauthorized, reason)
-    case .denied(let refusal): failure(.forbidden, "\(refusal)")
-    case .unknown: failure(.forbidden, "this server has no access rule for this request")
-    }
-  }
-
-  func shows(_ topic: String, _ context: APIRequestContext) async -> Bool {
-    guard let access else { return true }
-    return access.shows(topic, to: await access.identity(at: context.channel))
-  }
-
-  /// Waits as long as the limits on a topic and on the caller require after this many bytes.
-  func pace(
-    _ direction: UsageMeter.Direction, bytes: Int, on topic: String = TopicName.log.rawValue,
-    _ context: APIRequestContext
-  ) async throws {
-    guard let limiter else { return }
-    let identity = await access?.identity(at: context.channel)
-    let wait = try limiter.charge(direction, bytes: bytes, on: topic, by: identity?.subject.text)
-    if wait > .zero { try await Task.sleep(for: .nanoseconds(wait.nanoseconds)) }
-  }
-
-  /// Runs a handler for whom may have it, and makes a JSON answer of what it returns or throws.
-  ///
-  /// - Parameter topic: what the request is about; nil: the log as a whole.
+  /// Runs a handler if the caller may, and makes a JSON answer of what it returns or throws.
   func answer(
-    _ kind: RequestKind, on topic: String? = nil, _ request: Request, _ context: APIRequestContext,
-    _ handler: () async throws -> any Encodable & Sendable
+    _ kind: RequestKind, on resource: Resource = .cluster, _ request: Request, _ context: APIRequestContext,
+    _ handler: (Caller) async throws -> any Encodable & Sendable
   ) async -> Response {
-    if let refusal = await refusal(kind, on: topic.map { Object(topic: $0) }, context) { return refusal }
+    let caller = Caller(
+      identity: await identity(at: context.channel), address: context.channel.remoteAddress,
+      authority: request.head.authority)
     do {
-      return response(.ok, try await handler())
+      try gate.permit(kind, on: resource, to: caller)
+      return response(.ok, try await handler(caller))
     } catch let error as RecordMessages.BadBody {
       return failure(.badRequest, error.description)
     } catch let error as BodyTooLarge {
@@ -92,45 +64,37 @@ struct HTTPAnswers: Sendable {
         .contentTooLarge,
         "the body is larger than \(error.maximum) bytes, the most that a record or batch can need; "
           + "send less at a time, or raise --max-record-bytes or --max-batch-bytes")
-    } catch let error as ProduceError {
-      return failure(error, request)
-    } catch TopicProduceError.log(let error) {
-      return failure(error, request)
-    } catch TopicProduceError.lookup(let error) {
-      return await failure(error, context)
-    } catch let error as TopicProduceError {
-      return failure(.badRequest, error.description)
-    } catch let error as TopicLookupError {
-      return await failure(error, context)
-    } catch let error as EndUnconfirmed {
-      return failure(.serviceUnavailable, error.description)
-    } catch let error as UsageRefusal {
-      return failure(.tooManyRequests, error.description)
-    } catch let error as LogError {
-      if case .elsewhere = error { return failure(.serviceUnavailable, error.description) }
-      guard case .outOfRange = error else { return failure(.internalServerError, error.description) }
-      return failure(.notFound, error.description)
+    } catch let error as BrokerError {
+      let error = gate.tailor(error, to: caller)
+      let leader = if case .notWritten(let refusal) = error { refusal.leader } else { LeaderHint?.none }
+      return failure(status(of: error), error.description, leader: leader)
     } catch {
       return failure(.internalServerError, "\(error)")
     }
   }
 
-  private func failure(_ error: ProduceError, _ request: Request) -> Response {
-    let error = error.addressed(by: addresses, for: request.head.authority)
-    return failure(status(of: error), error.description, leader: error.leader)
+  private func identity(at channel: any Channel) async -> Identity? {
+    guard gate.hasAccessRules else { return nil }
+    // The connection is there as long as its request; without its handler there is nobody to be known.
+    let certificate = try? await channel.eventLoop.submit {
+      try channel.pipeline.syncOperations.handler(type: PeerAdmissionHandler.self).identity
+    }.get()
+    return certificate.flatMap { $0 }.flatMap(gate.principal)?.identity
   }
 
-  private func failure(_ error: TopicLookupError, _ context: APIRequestContext) async -> Response {
-    let identity = await access?.identity(at: context.channel)
-    return failure(status(of: error), error.shown(to: identity, by: access).description)
-  }
-
-  private func status(of error: TopicLookupError) -> HTTPResponse.Status {
+  private func status(of error: BrokerError) -> HTTPResponse.Status {
     switch error {
-    case .invalidName: .badRequest
-    case .unknown, .unknownPartition: .notFound
+    case .unauthenticated: .unauthorized
+    case .denied, .noAccessRule: .forbidden
+    case .overLimit: .tooManyRequests
+    case .invalidName, .valuesOnly: .badRequest
+    case .topic, .unknownPartition, .outOfRange, .partitionDeleted: .notFound
     case .unsupported: .notImplemented
-    case .unconfirmed: .serviceUnavailable
+    case .version: .conflict
+    case .unconfirmed, .unreadable(_, nil): .serviceUnavailable
+    case .notWritten(let error): status(of: error)
+    case .unreadable(_, let cause?), .timeNotFound(let cause):
+      if case LogError.elsewhere = cause { .serviceUnavailable } else { .internalServerError }
     }
   }
 
@@ -175,22 +139,5 @@ struct APIRequestContext: RequestContext {
   init(source: ApplicationRequestContextSource) {
     coreContext = CoreRequestContextStorage(source: source)
     channel = source.channel
-  }
-}
-
-extension AccessControl {
-  /// Whether whoever is at the other end of a connection may do what a request of the HTTP API is for.
-  ///
-  /// - Parameter object: what the request is about; nil: the log as a whole.
-  func answer(_ kind: RequestKind, on object: Object?, at channel: any Channel) async -> Answer {
-    answer(kind, on: object, of: await identity(at: channel), from: channel.remoteAddress)
-  }
-
-  func identity(at channel: any Channel) async -> Identity? {
-    // The connection is there as long as its request; without its handler there is nobody to be known.
-    let certificate = try? await channel.eventLoop.submit {
-      try channel.pipeline.syncOperations.handler(type: PeerAdmissionHandler.self).identity
-    }.get()
-    return certificate.flatMap { $0 }.flatMap(caller)?.identity
   }
 }

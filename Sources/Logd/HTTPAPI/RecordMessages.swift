@@ -23,13 +23,14 @@ enum RecordMessages {
       case base64 = "value_base64"
     }
 
-    init(_ record: CommitLog.Record, _ values: HTTPValues) {
-      offset = record.offset.rawValue
+    init(_ record: TopicRecord, at offset: Offset, _ values: HTTPValues) {
+      self.offset = offset.rawValue
+      let bytes = (record.value ?? ByteBuffer()).readableBytesView
       switch values {
-      case .base64: value = Data(record.value.readableBytesView).base64EncodedString()
+      case .base64: value = Data(bytes).base64EncodedString()
       case .text:
-        value = String(validating: record.value.readableBytesView, as: UTF8.self)
-        if value == nil { base64 = Data(record.value.readableBytesView).base64EncodedString() }
+        value = String(validating: bytes, as: UTF8.self)
+        if value == nil { base64 = Data(bytes).base64EncodedString() }
       }
     }
   }

@@ -1,20 +1,19 @@
 import Authorization
-import Certificates
 import CommitLog
-import Compression
-import FoundationEssentials
 import HTTPTypes
 import Hummingbird
-import Logging
 import NIOCore
 import Telemetry
 import Tracing
 
 /// The HTTP/JSON API: `POST /` appends records, `GET /` reads them, `GET /offsets` finds where to begin.
 struct RecordsAPI {
-  let log: any RecordLog
+  private static let topic = TopicName.log.rawValue
+
+  let broker: Broker
   let answers: HTTPAnswers
   var values: HTTPValues { answers.values }
+  private var partition: Partition { broker.catalog.logPartition }
 
   func addRoutes(to router: Router<APIRequestContext>) {
     let refuse: @Sendable (HTTPResponse.Status, String) -> Response = { [answers] in answers.failure($0, $1) }
@@ -23,34 +22,45 @@ struct RecordsAPI {
       "/",
       [
         .post: { request, context in
-          await answers.answer(.produce, request, context) { try await produce(request, context) }
+          await answers.answer(.produce, request, context) { try await produce(request, context, $0) }
         },
         .get: { request, context in
-          await answers.answer(.consume, request, context) { try await consume(request, context) }
+          await answers.answer(.consume, request, context) { try await consume(request, context, $0) }
         },
       ], refusal: refuse)
     router.serve(
       "/offsets",
       [
         .get: { request, context in
-          await answers.answer(.consume, request, context) { try await findOffset(request) }
+          await answers.answer(.consume, request, context) { _ in try await findOffset(request) }
         }
       ], refusal: refuse)
   }
 
-  private func produce(_ request: Request, _ context: APIRequestContext) async throws -> any Encodable & Sendable {
+  private func produce(
+    _ request: Request, _ context: APIRequestContext, _ caller: Caller
+  ) async throws -> any Encodable & Sendable {
     let body = try await answers.body(request, context)
     let contents = try RecordMessages.produceContents(body, values)
-    try await answers.pace(.produce, bytes: body.readableBytes, context)
-    let appended = try await log.append(contents, trace: ServiceContext.current?.traceContext)
-    return RecordMessages.ProduceResponse(offset: appended.place.offset.rawValue, count: appended.count)
+    let trace = ServiceContext.current?.traceContext
+    let appended = try await broker.append(bytes: contents.byteCount, to: Self.topic, for: caller) { completion in
+      partition.append(contents, trace: trace) { completion($0.mapError { .notWritten($0) }) }
+    }
+    return RecordMessages.ProduceResponse(offset: appended.first.offset.rawValue, count: appended.count)
   }
 
-  private func consume(_ request: Request, _ context: APIRequestContext) async throws -> any Encodable & Sendable {
+  private func consume(
+    _ request: Request, _ context: APIRequestContext, _ caller: Caller
+  ) async throws -> any Encodable & Sendable {
     let wanted = try await consumeRequest(request, context)
-    let read = try await log.consume(wanted)
-    try await answers.pace(.consume, bytes: read.records.reduce(0) { $0 + $1.value.readableBytes }, context)
-    let records = read.records.map { RecordMessages.Record($0, values) }
+    let limits =
+      switch wanted.shape {
+      case .record: ConsumeLimits(records: 1, bytes: 1)
+      case .records(let limits), .batches(let limits): limits
+      }
+    let read = try await broker.records(
+      of: partition, in: Self.topic, from: wanted.offset, limits, wait: wanted.wait, for: caller)
+    let records = read.records.map { RecordMessages.Record($0.record, at: $0.offset, values) }
     var response = RecordMessages.ConsumeResponse()
     if case .record = wanted.shape { response.record = records.first } else { response.records = records }
     if !wanted.isPlain {
@@ -72,24 +82,14 @@ struct RecordsAPI {
   }
 
   private func findOffset(_ request: Request) async throws -> any Encodable & Sendable {
-    let found: Offset
-    switch request.uri.queryParameters["time"] {
-    case nil, "latest"?:
-      try await log.confirmEnd()
-      found = log.extent.end
-    case "earliest"?: found = log.extent.start
-    case let text?:
-      let time = try RecordMessages.time(String(text))
-      var offset = try await log.offset(at: time).get()
-      if offset == log.extent.end {
-        // A record of that time or later may be on its way here.
-        try await log.confirmEnd()
-        offset = try await log.offset(at: time).get()
+    let position: StartPosition =
+      switch request.uri.queryParameters["time"] {
+      case nil, "latest"?: .latest
+      case "earliest"?: .earliest
+      case let text?: .time(try RecordMessages.time(String(text)))
       }
-      found = offset
-    }
-    let extent = log.extent
+    let found = try await broker.perform { partition.findOffset(position, completion: $0) }
     return RecordMessages.OffsetsResponse(
-      offset: found.rawValue, startOffset: extent.start.rawValue, endOffset: extent.end.rawValue)
+      offset: found.offset.rawValue, startOffset: found.extent.start.rawValue, endOffset: found.extent.end.rawValue)
   }
 }

@@ -179,14 +179,17 @@ extension KafkaHandlers {
   private func appendToLog(
     _ batch: TopicBatch, _ call: KafkaCall, _ completion: @escaping (Result<Offset, KafkaFailure>) -> Void
   ) {
-    var request = TopicMessages.ProduceRequest()
+    var request = AppendRequest()
     request.topic = TopicName.log.rawValue
     request.producer = batch.producer
     do throws(TopicBatchError) { request.records = try batch.records.map(\.record) } catch {
       return completion(.failure(KafkaFailure(error)))
     }
-    directory.append(request, trace: call.trace) {
-      completion($0.map { $0.places[0].offset }.mapError { KafkaFailure($0) })
+    broker.appender.append(request, by: call.caller, trace: call.trace) {
+      completion(
+        $0.map { $0.ranges[0].offset }.mapError {
+          if case .notWritten(let error) = $0 { KafkaFailure(ofBatch: error) } else { KafkaFailure($0) }
+        })
     }
   }
 

@@ -63,6 +63,16 @@ package final class Catalog: Sendable {
 
   // MARK: Topics
 
+  /// All topics but `log`, with all that was acknowledged before the call, for work off the event loop.
+  package func snapshot(_ next: @escaping (Result<(TopicTable, TransactionTable), BrokerError>) -> Void) {
+    confirmEnd { [log] unconfirmed in
+      guard unconfirmed == nil, let topics = log.topics, let transactions = log.transactions else {
+        return next(.failure(unconfirmed ?? .unconfirmed(.noLeader)))
+      }
+      next(.success((topics, transactions)))
+    }
+  }
+
   /// As far as this node knows, and without a check of access.
   package func lookUp(_ name: String) -> CatalogTopic? {
     if name == TopicName.log.rawValue { return .log }

@@ -5,7 +5,12 @@ import NIOCore
 ///
 /// A value type without I/O: `prepare` says what it lacks for the next answer.
 struct ConsumeBuffer: ConsumeBuffering {
+  /// Bytes read at a time for a stream of single records: enough for the disk to run, little enough for many consumers.
+  private static let streamReadBytes = 256 << 10
+
   let shape: ConsumeShape
+  /// Whether answers leave out the log's offsets: see ``ConsumeRequest/isPlain``.
+  private let isPlain: Bool
   /// The offset of the next record to be sent.
   private(set) var next: Offset
   /// Read and not sent yet. The first one may be sent in part.
@@ -18,9 +23,9 @@ struct ConsumeBuffer: ConsumeBuffering {
     var upcoming: CommitLog.Record?
     var term: Term
 
-    init(_ records: Records, of batch: RecordBatch, from offset: Offset) {
-      self.records = records.makeIterator(from: offset)
-      upcoming = self.records.next()
+    init(_ records: Records.Iterator, of batch: RecordBatch, from offset: Offset) {
+      self.records = records
+      repeat { upcoming = self.records.next() } while upcoming.map { $0.offset < offset } ?? false
       term = batch.term
     }
 
@@ -31,33 +36,43 @@ struct ConsumeBuffer: ConsumeBuffering {
     }
   }
 
-  init(shape: ConsumeShape, from offset: Offset) {
+  init(shape: ConsumeShape, isPlain: Bool = false, from offset: Offset) {
     self.shape = shape
+    self.isPlain = isPlain
     next = offset
   }
 
+  func bytesToRead(forStream: Bool) -> Int {
+    switch shape {
+    case .record: forStream ? Self.streamReadBytes : 1
+    case .records(let limits), .batches(let limits): limits.bytes
+    }
+  }
+
   /// Takes what was read from `next` on.
-  mutating func add(_ read: [RecordBatch]) {
-    // Entries of other topics lie between those of `log`. They count no records, and are not this consumer's to see.
-    batches += read.filter { $0.count > 0 && $0.nextOffset > next }
+  mutating func add(_ read: [StoredRecords]) {
+    batches.reserveCapacity(batches.count + read.count)
+    for case .log(let batch) in read where batch.nextOffset > next { batches.append(batch) }
     // Asking for it again and again would hold up the event loop for ever.
     precondition(!batches.isEmpty, "a read at offset \(next) gave \(read.count) batches, and none of them holds it")
   }
 
   /// What must be added before an answer can be written. Throws when the records at `next` cannot be read.
-  mutating func prepare() throws(BatchError) -> ConsumeNeed<RecordBatch> {
+  mutating func prepare() throws(BatchError) -> ConsumeNeed {
     guard let first = batches.first else { return .batches }
     if case .batches = shape { return .nothing }
     if opened == nil {
-      guard first.codec == .none else { return .decompression(of: first) }
-      opened = OpenedBatch(try first.records, of: first, from: next)
+      guard first.codec == .none else { return .decompression(of: .log(first)) }
+      opened = OpenedBatch(try first.records.makeIterator(from: next), of: first, from: next)
     }
     return .nothing
   }
 
   /// The records that were asked for.
-  mutating func addDecompressed(_ records: Records) {
-    guard let first = batches.first else { preconditionFailure("records of a batch came, and no batch waits for them") }
+  mutating func addDecompressed(_ records: OpenedRecords) {
+    guard let first = batches.first, case .log(let records, _) = records else {
+      preconditionFailure("records of a batch came, and no batch waits for them")
+    }
     opened = OpenedBatch(records, of: first, from: next)
   }
 
@@ -65,7 +80,7 @@ struct ConsumeBuffer: ConsumeBuffering {
   var answerCapacity: Int {
     switch shape {
     case .record: LogMessages.maximumOverheadBytes + (opened?.upcoming?.value.readableBytes ?? 0)
-    // A record takes more room in an answer than in a batch, and a batch of small ones grows by about half.
+    // A record takes more space in an answer than in a batch, and a batch of small ones grows by about half.
     case .records(let limits): LogMessages.maximumOverheadBytes + min(limits.bytes, heldBytes + heldBytes / 2)
     case .batches(let limits): LogMessages.maximumOverheadBytes + min(limits.bytes, heldBytes)
     }
@@ -82,6 +97,10 @@ struct ConsumeBuffer: ConsumeBuffering {
       writeRecords(.records, maximumRecords: limits.records, maximumBytes: limits.bytes, to: &buffer)
     case .batches(let limits): writeBatches(limits, to: &buffer)
     }
+  }
+
+  func writeOffsets(of partition: Partition, to buffer: inout ByteBuffer) {
+    if !isPlain { LogMessages.writeOffsets(next: next, end: partition.extent?.end ?? next, to: &buffer) }
   }
 
   private mutating func writeRecords(

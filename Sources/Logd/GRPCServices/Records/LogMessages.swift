@@ -10,7 +10,7 @@ enum LogMessages {
   /// two only.
   ///
   /// As protobuf asks, the last of a field wins, and unknown fields are passed over.
-  static func decodeProduceRequest(_ message: ByteBuffer) throws(MalformedMessage) -> ProduceRequest {
+  static func decodeProduceRequest(_ message: ByteBuffer) throws(MalformedMessage) -> LogProduceRequest {
     var scanner = ProtobufScanner(0..<message.readableBytes)
     var traceParent: Range<Int>?
     var traceState: Range<Int>?
@@ -37,7 +37,7 @@ enum LogMessages {
       TraceContext(
         parent: String(buffer: message.slice($0)), state: traceState.map { String(buffer: message.slice($0)) })
     }
-    return ProduceRequest(contents: try contents(record.map(message.slice), records, batch, producer), trace: trace)
+    return LogProduceRequest(contents: try contents(record.map(message.slice), records, batch, producer), trace: trace)
   }
 
   private static func contents(
@@ -208,4 +208,11 @@ extension ByteBuffer {
     writeInteger(number << 3)
     writeVarint(value)
   }
+}
+
+/// A message of Produce or ProduceStream.
+struct LogProduceRequest: Equatable {
+  var contents: ProduceContents
+  /// The trace context of its sender, if it sent one.
+  var trace: TraceContext?
 }

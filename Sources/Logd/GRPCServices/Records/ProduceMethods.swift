@@ -1,5 +1,3 @@
-import Authorization
-import CommitLog
 import NIOCore
 import RPCServer
 import Telemetry
@@ -13,14 +11,13 @@ protocol ProduceMethods: Sendable {
   /// Bytes of one stream that may wait for the disk before its client is made to wait.
   static var maximumUnacknowledgedBytes: Int { get }
 
-  /// nil: everybody may append as much as there is room for.
-  var limiter: UsageLimiter? { get }
-
   /// - Returns: what to append, and the trace context of the request's sender if it sent one.
   func decode(_ message: ByteBuffer) throws(MalformedMessage) -> (contents: Contents, trace: TraceContext?)
 
-  /// The topic that a request is about, if its caller may append to it.
-  func topic(of contents: Contents, for call: RPCCall) throws(RPCStatus) -> String
+  /// Throws unless the caller may append this now.
+  ///
+  /// - Returns: how long it has to wait before its next request.
+  func admit(_ contents: Contents, bytes: Int, from caller: Caller) throws(BrokerError) -> TimeAmount
 
   /// Appends it. Both closures run on the log's event loop.
   ///
@@ -28,7 +25,8 @@ protocol ProduceMethods: Sendable {
   ///   - trace: the request's, if it is being traced.
   ///   - handedOver: runs once: what is appended from then on comes after this.
   func append(
-    _ contents: Contents, for call: RPCCall, trace: TraceContext?, handedOver: @escaping () -> Void,
+    _ contents: Contents, from caller: Caller, for call: RPCCall, trace: TraceContext?,
+    handedOver: @escaping () -> Void,
     completion: @escaping (Result<Appended, ProduceRefusal>) -> Void)
 
   func send(_ appended: Appended, on call: RPCCall)
@@ -41,16 +39,14 @@ struct ProduceRefusal: Error {
   var status: RPCStatus
   /// Clients that follow the leader by asking for it when they connect (proglog's do) would send everything to a former one for ever.
   var isKnownElsewhere = false
+
+  init(_ error: BrokerError, _ gate: Gate, for call: RPCCall) {
+    status = gate.status(of: error, for: call)
+    if case .notWritten(.notLeader(.some)) = error { isKnownElsewhere = true }
+  }
 }
 
 extension ProduceMethods {
-  /// Whether a request may be carried out.
-  /// - Returns: how long its caller has to wait before the next request.
-  func admit(_ contents: Contents, bytes: Int, for call: RPCCall) throws(RPCStatus) -> TimeAmount {
-    let topic = try topic(of: contents, for: call)
-    return try limiter?.charge(.produce, bytes: bytes, on: topic, by: call) ?? .zero
-  }
-
   /// Produce.
   func produce(_ request: ByteBuffer, _ call: RPCCall) {
     let contents: Contents
@@ -59,9 +55,10 @@ extension ProduceMethods {
     } catch {
       return call.finish(.malformed(error))
     }
+    let caller = call.caller
     let wait: TimeAmount
-    do throws(RPCStatus) { wait = try admit(contents, bytes: request.readableBytes, for: call) } catch {
-      return call.finish(error)
+    do throws(BrokerError) { wait = try admit(contents, bytes: request.readableBytes, from: caller) } catch {
+      return call.finish(RPCStatus(error))
     }
     let settle: (Result<Appended, ProduceRefusal>) -> Void = { result in
       if let span = call.span { describe(result, on: span) }
@@ -76,12 +73,12 @@ extension ProduceMethods {
       }
     }
     guard wait > .zero else {
-      return append(contents, for: call, trace: call.trace, handedOver: {}, completion: settle)
+      return append(contents, from: caller, for: call, trace: call.trace, handedOver: {}, completion: settle)
     }
     let settleLater: (Result<Appended, ProduceRefusal>) -> Void = { result in
       call.eventLoop.assumeIsolated().scheduleTask(in: wait) { settle(result) }
     }
-    append(contents, for: call, trace: call.trace, handedOver: {}, completion: settleLater)
+    append(contents, from: caller, for: call, trace: call.trace, handedOver: {}, completion: settleLater)
   }
 
   func describe(_ result: Result<Appended, ProduceRefusal>, on span: any Span) {
@@ -98,82 +95,5 @@ extension RPCCall {
     case .success: settleConnection()
     case .failure(let refusal): if refusal.isKnownElsewhere { unsettleConnection() }
     }
-  }
-}
-
-/// What `log.v1` appends. A class, for each record's closures hold it.
-final class LogProduceMethods: ProduceMethods {
-  /// A few full batches, so that the disk always has work.
-  static let maximumUnacknowledgedBytes = 4 << 20
-
-  let log: any RecordLog
-  let access: TopicAccess
-  let limiter: UsageLimiter?
-  let addresses: ClientAddresses
-
-  init(log: any RecordLog, access: TopicAccess, limiter: UsageLimiter?, addresses: ClientAddresses) {
-    self.log = log
-    self.access = access
-    self.limiter = limiter
-    self.addresses = addresses
-  }
-
-  /// Whether its caller may append was asked when the call began, which for a stream may be long ago.
-  func topic(of contents: ProduceContents, for call: RPCCall) throws(RPCStatus) -> String {
-    let topic = TopicName.log.rawValue
-    if let refusal = access.withdrawal(of: .produce, on: topic, from: call) { throw refusal }
-    return topic
-  }
-
-  func decode(_ message: ByteBuffer) throws(MalformedMessage) -> (contents: ProduceContents, trace: TraceContext?) {
-    let request = try LogMessages.decodeProduceRequest(message)
-    return (request.contents, request.trace)
-  }
-
-  @inline(__always)
-  func append(
-    _ contents: ProduceContents, for call: RPCCall, trace: TraceContext?, handedOver: @escaping () -> Void,
-    completion: @escaping (Result<AppendedRecords, ProduceRefusal>) -> Void
-  ) {
-    // The most frequent request, with one closure instead of two.
-    if case .record(let value) = contents {
-      log.produce(value, trace: trace) { result in
-        completion(
-          result.map { AppendedRecords(place: $0, count: nil) }.mapError {
-            ProduceRefusal($0, self.addresses, for: call)
-          })
-      }
-      return handedOver()
-    }
-    log.append(contents, trace: trace, handedOver: handedOver) { result in
-      completion(result.mapError { ProduceRefusal($0, self.addresses, for: call) })
-    }
-  }
-
-  func send(_ appended: AppendedRecords, on call: RPCCall) {
-    call.send(capacity: LogMessages.maximumOverheadBytes) { buffer in
-      guard let count = appended.count else {
-        return LogMessages.writeProduceResponse(
-          offset: appended.place.offset, isDuplicate: appended.place.isDuplicate, to: &buffer)
-      }
-      LogMessages.writeProduceResponse(
-        offset: appended.place.offset, count: count, term: appended.place.term,
-        isDuplicate: appended.place.isDuplicate, to: &buffer)
-    }
-  }
-
-  func describe(_ appended: AppendedRecords, on span: any Span) {
-    span.updateAttributes { attributes in
-      attributes["proglog.offset"] = Int64(clamping: appended.place.offset.rawValue)
-      attributes["proglog.records"] = Int64(appended.count ?? 1)
-      if appended.place.isDuplicate { attributes["proglog.duplicate"] = true }
-    }
-  }
-}
-
-extension ProduceRefusal {
-  init(_ error: ProduceError, _ addresses: ClientAddresses, for call: RPCCall) {
-    status = RPCStatus(error.addressed(by: addresses, for: call.authority))
-    if case .notLeader(.some) = error { isKnownElsewhere = true }
   }
 }

@@ -8,13 +8,14 @@ final class ProduceStreamHandler<Methods: ProduceMethods>: RPCCallHandler {
   private let methods: Methods
   private let tracer: SpanTracer?
   private let call: RPCCall
+  private let caller: Caller
   private var unacknowledgedRequests = 0
   private var unacknowledgedBytes = 0
   private var isPaused = false
   /// A compressed batch is being looked into. What comes after it waits, to be appended after it.
   private var isHandingOver = false
   private var requestHasEnded = false
-  /// Requests handed to the log; each has its place in the stream as its number.
+  /// Requests handed to the log; each has its position in the stream as its number.
   private var requests = 0
   /// Why the stream ends early, and at which request; sent once those before it have been answered.
   private var failure: (request: Int, status: RPCStatus)?
@@ -23,6 +24,7 @@ final class ProduceStreamHandler<Methods: ProduceMethods>: RPCCallHandler {
     self.methods = methods
     self.tracer = tracer
     self.call = call
+    caller = call.caller
   }
 
   // Called through a protocol, so that it would otherwise look up its types for each record.
@@ -34,8 +36,8 @@ final class ProduceStreamHandler<Methods: ProduceMethods>: RPCCallHandler {
       let decoded = try methods.decode(message)
       let bytes = message.readableBytes
       let wait: TimeAmount
-      do throws(RPCStatus) { wait = try methods.admit(decoded.contents, bytes: bytes, for: call) } catch {
-        fail(at: requests, error)
+      do throws(BrokerError) { wait = try methods.admit(decoded.contents, bytes: bytes, from: caller) } catch {
+        fail(at: requests, RPCStatus(error))
         return finishIfDone()
       }
       let request = requests
@@ -46,7 +48,8 @@ final class ProduceStreamHandler<Methods: ProduceMethods>: RPCCallHandler {
       let span = tracer?.followPart("request", of: call, below: decoded.trace)
       // A closure that holds only `self` needs no allocation.
       let handedOver = wait > .zero ? { self.takeNext(after: wait) } : { self.takeNext() }
-      methods.append(decoded.contents, for: call, trace: span?.traceContext, handedOver: handedOver) { result in
+      methods.append(decoded.contents, from: caller, for: call, trace: span?.traceContext, handedOver: handedOver) {
+        result in
         if let span {
           self.methods.describe(result, on: span)
           span.end()

@@ -18,6 +18,8 @@ struct TopicConsumeBuffer: ConsumeBuffering {
     next = offset
   }
 
+  func bytesToRead(forStream: Bool) -> Int { limits.bytes }
+
   /// Takes what was read from `next` on.
   mutating func add(_ read: [StoredRecords]) {
     batches += read.filter { $0.nextOffset > next }
@@ -26,7 +28,7 @@ struct TopicConsumeBuffer: ConsumeBuffering {
   }
 
   /// What must be added before an answer can be written. Throws when the records at `next` cannot be read.
-  mutating func prepare() throws -> ConsumeNeed<StoredRecords> {
+  mutating func prepare() throws -> ConsumeNeed {
     if upcoming != nil { return .nothing }
     guard let first = batches.first else { return .batches }
     // The answer tells the consumer that it has got past it.
@@ -71,6 +73,10 @@ struct TopicConsumeBuffer: ConsumeBuffering {
         batches.removeFirst()
       }
     }
+  }
+
+  func writeOffsets(of partition: Partition, to buffer: inout ByteBuffer) {
+    TopicMessages.writeOffsets(next: next, end: max(partition.extent?.end ?? next, next), to: &buffer)
   }
 
   /// Goes on to the next batch, unless that needs something first.

@@ -5,20 +5,10 @@ import Telemetry
 /// The messages of `log.v2.Log` that carry records, coded by hand around their bytes as those of `log.v1` are (``LogMessages``). Field numbers
 /// are those of Proto/log/v2/log.proto.
 enum TopicMessages {
-  struct ProduceRequest {
-    var topic = ""
-    /// nil: by the key of each record.
-    var partition: UInt32?
-    var records: [TopicRecord] = []
-    var producer: TopicProducer?
-    /// The trace context of its sender, if it sent one.
-    var trace: TraceContext?
-  }
-
   /// - Parameter now: of records that bring no time.
-  static func decodeProduceRequest(_ message: ByteBuffer, now: Timestamp) throws(MalformedMessage) -> ProduceRequest {
+  static func decodeProduceRequest(_ message: ByteBuffer, now: Timestamp) throws(MalformedMessage) -> AppendRequest {
     var reader = ProtobufReader(message)
-    var request = ProduceRequest()
+    var request = AppendRequest()
     var traceParent: String?
     var traceState: String?
     while let field = try reader.next() {
@@ -106,25 +96,25 @@ enum TopicMessages {
     return TopicProducer(id: id, epoch: epoch, sequence: sequence)
   }
 
-  /// `ProduceResponse{repeated Place places = 1 {uint32 partition = 1; uint64 offset = 2; uint32 count = 3}; bool is_duplicate = 2}`.
+  /// `ProduceResponse{repeated Place ranges = 1 {uint32 partition = 1; uint64 offset = 2; uint32 count = 3}; bool is_duplicate = 2}`.
   static func writeProduceResponse(
-    _ places: [(partition: UInt32, offset: Offset, count: UInt32)], isDuplicate: Bool, to buffer: inout ByteBuffer
+    _ ranges: [(partition: UInt32, offset: Offset, count: UInt32)], isDuplicate: Bool, to buffer: inout ByteBuffer
   ) {
-    for place in places {
+    for range in ranges {
       let length =
-        varintFieldLength(UInt64(place.partition)) + varintFieldLength(place.offset.rawValue)
-        + varintFieldLength(UInt64(place.count))
+        varintFieldLength(UInt64(range.partition)) + varintFieldLength(range.offset.rawValue)
+        + varintFieldLength(UInt64(range.count))
       buffer.writeInteger(UInt8(1 << 3 | 2))
       buffer.writeVarint(UInt64(length))
-      buffer.writeVarintField(1, UInt64(place.partition))
-      buffer.writeVarintField(2, place.offset.rawValue)
-      buffer.writeVarintField(3, UInt64(place.count))
+      buffer.writeVarintField(1, UInt64(range.partition))
+      buffer.writeVarintField(2, range.offset.rawValue)
+      buffer.writeVarintField(3, UInt64(range.count))
     }
     buffer.writeVarintField(2, isDuplicate ? 1 : 0)
   }
 
-  /// The most that one place takes in a response, in bytes.
-  static let maximumPlaceBytes = 2 + 6 + 11 + 6
+  /// The most that one range takes in a response, in bytes.
+  static let maximumRangeBytes = 2 + 6 + 11 + 6
 
   struct ConsumeRequest: Equatable {
     var topic = ""

@@ -71,18 +71,9 @@ extension RPCStatus {
     return RPCStatus(.dataLoss, "the record at \(offset) could not be read: \(error)")
   }
 
-  /// A record that is there by all that is known, and was not found.
-  static func unreadable(_ offset: Offset) -> RPCStatus {
-    RPCStatus(.unavailable, "the record at \(offset) could not be found; try again")
-  }
-
   static var partitionIsGone: RPCStatus {
     RPCStatus(
       .notFound, "the topic was deleted", details: [errorInfo("TOPIC_DELETED")])
-  }
-
-  static func timeNotFound(_ time: Int64, _ error: any Error) -> RPCStatus {
-    RPCStatus(.unavailable, "the offset at time \(time) could not be found: \(error)")
   }
 
   init(_ error: EndUnconfirmed) {

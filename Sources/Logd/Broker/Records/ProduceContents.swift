@@ -2,13 +2,6 @@ import CommitLog
 import NIOCore
 import Telemetry
 
-/// A message of Produce or ProduceStream.
-struct ProduceRequest: Equatable {
-  var contents: ProduceContents
-  /// The trace context of its sender, if it sent one.
-  var trace: TraceContext?
-}
-
 /// What one request asks to append.
 enum ProduceContents: Equatable {
   case record(ByteBuffer)
@@ -20,8 +13,35 @@ enum ProduceContents: Equatable {
   case batch(ByteBuffer)
 }
 
-extension RecordLog {
-  /// Appends what a request asks for. Both closures run on `eventLoop`.
+extension ProduceContents {
+  /// Throws unless the records have a value only.
+  init(_ records: [TopicRecord], of producer: TopicProducer?) throws(BrokerError) {
+    let values = records.compactMap { $0.key == nil && $0.headers.isEmpty ? $0.value : nil }
+    guard values.count == records.count else { throw .valuesOnly }
+    let numbering = producer.map { Producer(id: UInt64($0.id), epoch: UInt16($0.epoch), sequence: UInt64($0.sequence)) }
+    self = numbering.map { .numbered(values, $0, isSingle: false) } ?? .records(values)
+  }
+
+  /// Of the values, or of the encoded batch.
+  var byteCount: Int {
+    switch self {
+    case .record(let bytes), .batch(let bytes): bytes.readableBytes
+    case .records(let values), .numbered(let values, _, _): values.reduce(0) { $0 + $1.readableBytes }
+    }
+  }
+}
+
+/// Appends in the format of topic `log`.
+extension Partition {
+  /// Appends one value. It is the most frequent request, and takes no closure of its own here.
+  func append(
+    _ value: ByteBuffer, trace: TraceContext?, completion: @escaping (Result<ProducedRecord, ProduceError>) -> Void
+  ) {
+    precondition(number == .log, "a value without a record for partition \(number)")
+    log.produce(value, trace: trace, completion: completion)
+  }
+
+  /// Appends what a request asks for. Both closures run on the event loop.
   ///
   /// - Parameters:
   ///   - trace: the request's, if it is being traced.
@@ -32,27 +52,28 @@ extension RecordLog {
     _ contents: ProduceContents, trace: TraceContext? = nil, handedOver: @escaping () -> Void = {},
     completion: @escaping (Result<AppendedRecords, ProduceError>) -> Void
   ) {
+    precondition(number == .log, "values without records for partition \(number)")
     switch contents {
     case .record(let value):
-      produce(value, trace: trace) { completion($0.map { AppendedRecords(place: $0, count: nil) }) }
+      log.produce(value, trace: trace) { completion($0.map { AppendedRecords(first: $0, count: nil) }) }
       handedOver()
     case .records(let values):
       do throws(ProduceError) {
-        produce(try ProducerBatch(values, limits: batchLimits, now: .now), trace, completion)
+        produce(try ProducerBatch(values, limits: log.batchLimits, now: log.environment.time), trace, completion)
       } catch {
         completion(.failure(error))
       }
       handedOver()
     case .numbered(let values, let producer, let isSingle):
       do throws(ProduceError) {
-        let batch = try ProducerBatch(values, producer: producer, limits: batchLimits, now: .now)
+        let batch = try ProducerBatch(values, producer: producer, limits: log.batchLimits, now: log.environment.time)
         produce(batch, isSingle: isSingle, trace, completion)
       } catch {
         completion(.failure(error))
       }
       handedOver()
     case .batch(let bytes):
-      admit(bytes) { result in
+      log.admit(bytes) { result in
         switch result {
         case .success(let batch): self.produce(batch, trace, completion)
         case .failure(let error): completion(.failure(error))
@@ -68,23 +89,13 @@ extension RecordLog {
   ) {
     // A completion that held the batch would have it copied when it is stamped.
     let count = isSingle ? nil : batch.count
-    produce(batch, trace: trace) { completion($0.map { AppendedRecords(place: $0, count: count) }) }
-  }
-
-  /// `append` for async code.
-  func append(_ contents: ProduceContents, trace: TraceContext?) async throws -> AppendedRecords {
-    try await eventLoop.flatSubmit {
-      let promise = self.eventLoop.makePromise(of: AppendedRecords.self)
-      self.append(contents, trace: trace) { promise.completeWith($0.mapError { $0 }) }
-      return promise.futureResult
-    }.get()
+    log.produce(batch, trace: trace) { completion($0.map { AppendedRecords(first: $0, count: count) }) }
   }
 }
 
 /// Where the contents of a request went.
 struct AppendedRecords: Sendable, Equatable {
-  /// The first record's.
-  var place: ProducedRecord
+  var first: ProducedRecord
   /// nil for a request of one `record`, whose answer is what it was before there were batches.
   var count: UInt32?
 }

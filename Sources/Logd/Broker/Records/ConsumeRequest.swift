@@ -28,8 +28,10 @@ struct ConsumeRequest: Equatable {
   static let maximumWait = TimeAmount.seconds(30)
 
   /// Nil when the request does not wait.
-  var wait: TimeAmount? {
-    waitMilliseconds == 0 ? nil : min(.milliseconds(Int64(waitMilliseconds)), Self.maximumWait)
+  var wait: TimeAmount? { Self.wait(milliseconds: waitMilliseconds) }
+
+  static func wait(milliseconds: UInt32) -> TimeAmount? {
+    milliseconds == 0 ? nil : min(.milliseconds(Int64(milliseconds)), maximumWait)
   }
 }
 

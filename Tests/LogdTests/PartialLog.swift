@@ -1,0 +1,77 @@
+import CommitLog
+import NIOCore
+import NIOPosix
+import Telemetry
+
+@testable import Logd
+
+/// A log for tests that implements only what its test needs: it has no topics, and refuses every write.
+protocol PartialLog: ReplicatedLog {
+  var eventLoop: any EventLoop { get }
+}
+
+extension PartialLog {
+  /// `log.v1` on this log, for everybody.
+  var service: LogService {
+    let gate = Gate()
+    return LogService(catalog: Catalog(log: self, gate: gate), gate: gate) { [] }
+  }
+
+  var environment: any NodeEnvironment { SystemEnvironment(eventLoop: eventLoop, readers: .singleton) }
+  var batchLimits: ProducerBatch.Limits { .init(maximumRecordBytes: 1, maximumBatchBytes: 1) }
+  var termAsLeader: Term? { nil }
+  var refusalToProduce: ProduceError? { .shuttingDown }
+  var topics: TopicTable? { nil }
+  var groups: GroupTable? { nil }
+  var transactions: TransactionTable? { nil }
+  var producers: TopicProducers? { nil }
+  var clusterVersion: ClusterVersion { .log }
+  var latestTopics: TopicTable? { nil }
+  var proposedGroups: GroupTable? { nil }
+  var proposedTransactions: TransactionTable? { nil }
+
+  func produce(
+    _ writes: [TopicWrite], trace: TraceContext?, completion: @escaping (Result<[AppendResult], ProduceError>) -> Void
+  ) { completion(.failure(.shuttingDown)) }
+
+  func produce(
+    _ value: ByteBuffer, trace: TraceContext?, completion: @escaping (Result<ProducedRecord, ProduceError>) -> Void
+  ) { completion(.failure(.shuttingDown)) }
+
+  func produce(
+    _ batch: ProducerBatch, trace: TraceContext?, completion: @escaping (Result<ProducedRecord, ProduceError>) -> Void
+  ) { completion(.failure(.shuttingDown)) }
+
+  func admit(_ encoded: ByteBuffer, completion: @escaping (Result<ProducerBatch, ProduceError>) -> Void) {
+    completion(.failure(.shuttingDown))
+  }
+
+  func submit(_ command: Command, completion: @escaping (Result<Command.Answer, Command.Failure>) -> Void) {
+    completion(.failure(.notWritten(.shuttingDown)))
+  }
+
+  func proposeTurn() {}
+
+  func extent(of partition: PartitionNumber, _ isolation: Isolation) -> LogExtent? { nil }
+
+  func cachedBatches(of partition: PartitionNumber, from offset: Offset, maximumBytes: Int) -> [StoredRecords]? { nil }
+
+  func batches(
+    of partition: PartitionNumber, from offset: Offset, maximumBytes: Int
+  ) -> EventLoopFuture<[StoredRecords]> {
+    eventLoop.makeSucceededFuture([])
+  }
+
+  func offset(in partition: PartitionNumber, at time: Timestamp) -> EventLoopFuture<Offset> {
+    eventLoop.makeSucceededFuture(Offset(0))
+  }
+
+  func wait(
+    for offset: Offset, in partition: PartitionNumber, _ isolation: Isolation,
+    orElse giveUp: ((EndUnconfirmed) -> Void)?, _ action: @escaping () -> Void
+  ) -> ReadWaiter { ReadWaiter(number: 0) }
+
+  func cancel(_ waiter: ReadWaiter, in partition: PartitionNumber) {}
+
+  func confirmEnd(completion: @escaping (Result<Void, EndUnconfirmed>) -> Void) { completion(.failure(.shuttingDown)) }
+}
