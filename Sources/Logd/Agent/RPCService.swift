@@ -92,8 +92,7 @@ struct RPCService: Service {
     let access = TopicAccess(control: security?.access)
     let service = TopicService(broker: broker, tracer: tracer)
     let admin = TopicAdminService(broker: broker)
-    let groupService = GroupService(
-      replica: replica, coordinator: kafka.groups, access: access, addresses: addresses, logger: logger)
+    let groupService = GroupService(groups: broker.groups)
     return service.methods + admin.methods + groupService.methods + FileService(files: files).methods + [
       kafka.forwardingMethod
     ]

@@ -8,6 +8,8 @@ package final class Broker: Sendable {
   package let cluster: any ClusterControl
   package let gate: Gate
   package let catalog: Catalog
+  package let groups: Groups
+  package let transactions: Transactions
   package let topicAdmin: TopicAdmin
   package let diskUsage: DiskUsage
   let appender: Appender
@@ -21,6 +23,8 @@ package final class Broker: Sendable {
     self.cluster = cluster
     self.gate = gate
     catalog = Catalog(log: log, gate: gate)
+    groups = Groups(log: log, cluster: cluster, gate: gate, catalog: catalog, logger: logger)
+    transactions = Transactions(log: log, gate: gate, catalog: catalog, groups: groups)
     topicAdmin = TopicAdmin(catalog: catalog, autoCreation: autoCreation, logger: logger)
     diskUsage = DiskUsage(log: log)
     appender = Appender(catalog: catalog, topicAdmin: topicAdmin)

@@ -37,6 +37,7 @@ extension KafkaFailure {
       case .topic(.reserved), .topic(.startPastEnd): .invalidRequest
       case .unconfirmed: .notLeaderOrFollower
       case .valuesOnly: .invalidRecord
+      case .coordinator(let error): KafkaErrorCode(error)
       case .notWritten(let error): KafkaFailure(error).code
       case .outOfRange: .offsetOutOfRange
       case .unreadable, .timeNotFound: .storageError
@@ -121,17 +122,31 @@ extension KafkaErrorCode {
     }
   }
 
-  /// How the coordinator of groups and transactions answers when it has written something, or could not.
-  init<Value>(ofCoordinator result: Result<Value, ProduceError>) {
-    guard case .failure(let error) = result else {
-      self = .none
-      return
-    }
-    switch KafkaFailure(error).code {
-    case .notLeaderOrFollower: self = .notCoordinator
-    case .requestTimedOut, .storageError, .unknownTopicOrPartition: self = .coordinatorNotAvailable
-    case let code: self = code
-    }
+  init(_ error: CoordinatorError) {
+    self =
+      switch error {
+      case .notCoordinator: .notCoordinator
+      case .loading: .coordinatorLoading
+      case .groupDenied: .groupAuthorizationFailed
+      case .transactionalIDDenied, .transactionalIDHidden: .transactionalIDAuthorizationFailed
+      case .emptyGroupName: .invalidGroupID
+      case .groupNotFound: .groupNotFound
+      case .groupNotEmpty: .groupNotEmpty
+      case .subscribedToTopic: .groupSubscribedToTopic
+      case .overQuota: .invalidCommitOffsetSize
+      case .unknownMember: .unknownMemberID
+      case .fencedInstance: .fencedInstanceID
+      case .illegalGeneration: .illegalGeneration
+      case .rebalanceInProgress: .rebalanceInProgress
+      case .noSuchPartition: .unknownTopicOrPartition
+      case .offsetTooLarge: .offsetOutOfRange
+      case .metadataTooLarge: .offsetMetadataTooLarge
+      case .unstableOffset: .unstableOffsetCommit
+      case .emptyTransactionalID: .invalidRequest
+      case .transactionalIDNotFound: .transactionalIDNotFound
+      case .topicWithoutTransactions: .invalidTopic
+      case .notAttempted: .operationNotAttempted
+      }
   }
 
   /// Whether a producer sends its batch again.

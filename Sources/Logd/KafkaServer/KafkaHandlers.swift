@@ -46,7 +46,6 @@ package final class KafkaHandlers: Sendable {
   let addresses: KafkaAddresses
   let access: KafkaAccess
   let limiter: UsageLimiter?
-  let groups: NIOLoopBound<GroupCoordinator>
   let leaderWatch: NIOLoopBound<LeaderWatch>
   /// nil: a follower answers NOT_CONTROLLER.
   let forwarder: (any KafkaForwarder)?
@@ -82,9 +81,6 @@ package final class KafkaHandlers: Sendable {
     self.addresses = addresses
     access = KafkaAccess(gate: broker.gate)
     self.limiter = limiter
-    groups = NIOLoopBound(
-      GroupCoordinator(log: replica, control: replica, limiter: limiter, logger: logger),
-      eventLoop: replica.eventLoop)
     leaderWatch = NIOLoopBound(
       LeaderWatch(broker, electionTimeout: TimeAmount(settings.electionTimeout)), eventLoop: environment.eventLoop)
     self.forwarder = forwarder

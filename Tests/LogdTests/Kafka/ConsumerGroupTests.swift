@@ -375,14 +375,14 @@ import Testing
 
   @Test func `Only members say how far the group has read, or anybody while there are none`() {
     var world = World()
-    var request = OffsetCommitRequest()
-    #expect(world.group.checkCommit(request) == .none)
+    var member = GroupMember(id: "", instance: nil, generation: -1)
+    #expect(world.group.checkCommit(by: member) == .none)
     world.settle()
-    #expect(world.group.checkCommit(request) == .unknownMemberID)
-    (request.member, request.generation) = (world.ids["a"] ?? "", 1)
-    #expect(world.group.checkCommit(request) == .none)
-    request.generation = 0
-    #expect(world.group.checkCommit(request) == .illegalGeneration)
+    #expect(world.group.checkCommit(by: member) == .unknownMemberID)
+    (member.id, member.generation) = (world.ids["a"] ?? "", 1)
+    #expect(world.group.checkCommit(by: member) == .none)
+    member.generation = 0
+    #expect(world.group.checkCommit(by: member) == .illegalGeneration)
   }
 }
 

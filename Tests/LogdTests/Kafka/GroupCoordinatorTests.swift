@@ -41,8 +41,8 @@ import Testing
         return NIOLoopBound(
           GroupCoordinator(log: replica, control: replica, logger: logger), eventLoop: replica.eventLoop)
       }.get()
-      let error: KafkaErrorCode = try await ask { $0.prepare($1) }
-      try #require(error == .none)
+      let readiness: GroupCoordinator.Readiness = try await ask { $0.prepare($1) }
+      try #require(readiness == .ready)
     }
 
     var refusedTeams: [String] { warnings.lines.withLock { $0.map { "\($0["team"] ?? "")" } } }
@@ -61,17 +61,17 @@ import Testing
       in transaction: ProducerEpoch? = nil
     ) async throws -> GroupRefusal? {
       try await ask { coordinator, answer in
-        var places: [PartitionNumber: CommittedOffset] = [:]
+        var offsets: [PartitionNumber: CommittedOffset] = [:]
         for number in (0..<partitions).compactMap({ replica.topics?.number(of: $0, in: topic) }) {
-          places[number] = .init(offset: 1, metadata: String(repeating: "m", count: 4096))
+          offsets[number] = .init(offset: 1, metadata: String(repeating: "m", count: 4096))
         }
-        if let refusal = coordinator.admit(places, of: group, by: GroupClient(user: user)) { return answer(refusal) }
+        if let refusal = coordinator.admit(offsets, of: group, by: GroupClient(user: user)) { return answer(refusal) }
         func finish<Value>(_ result: Result<Value, ProduceError>) {
           if case .failure(let error) = result { Issue.record(error) }
           replica.confirmEnd { _ in answer(nil) }
         }
-        guard let transaction else { return replica.change(.offsets(places), of: group) { finish($0) } }
-        replica.transact(.move(transaction, group: group, places), of: "t") { finish($0) }
+        guard let transaction else { return replica.change(.offsets(offsets), of: group) { finish($0) } }
+        replica.transact(.move(transaction, group: group, offsets), of: "t") { finish($0) }
       }
     }
 
@@ -117,8 +117,8 @@ import Testing
         replica.commit([.transactionChange(.none, timestamp: .now)]) { _ in replica.confirmEnd { _ in answer(true) } }
       }
       return try await ask { _, answer in
-        let places = replica.groups?.groups[group]?.offsets ?? [:]
-        answer(replica.topics?.names(of: places.keys).map(\.topic.rawValue) ?? [])
+        let offsets = replica.groups?.groups[group]?.offsets ?? [:]
+        answer(replica.topics?.names(of: offsets.keys).map(\.topic.rawValue) ?? [])
       }
     }
   }
@@ -151,7 +151,9 @@ import Testing
         try await next.join("g3", [ByteBuffer(repeating: 0, count: 800_000)]).map(\.error) == [.groupMaxSizeReached])
       #expect(try await next.commit("g0", by: "ann") == nil)
       #expect(try await next.commit("bobs", by: "bob", partitions: 20) == nil)
-      let _: Bool = try await next.ask { coordinator, answer in coordinator.delete("g0") { _ in answer(true) } }
+      let _: Bool = try await next.ask { coordinator, answer in
+        coordinator.submit(.delete, of: "g0") { _ in answer(true) }
+      }
       try await eventually("the space is free") { try await next.commit("g3", by: "ann") == nil ? () : nil }
     }
   }

@@ -20,6 +20,7 @@ package enum BrokerError: Error, Sendable {
   /// Topic `log` has neither keys nor headers.
   case valuesOnly
   case notWritten(ProduceError)
+  case coordinator(CoordinatorError)
   case outOfRange(Offset, LogExtent)
   /// The topic was deleted while it was read.
   case partitionDeleted
@@ -59,6 +60,7 @@ extension BrokerError: CustomStringConvertible {
       "records of topic \"\(TopicName.log)\" have a value, and neither key nor headers, and its only partition is 0; "
         + "create another topic for these"
     case .notWritten(let error): error.description
+    case .coordinator(let error): error.description
     case .outOfRange(let offset, let extent):
       LogError.outOfRange(requested: offset, start: extent.start, end: extent.end).description
     case .partitionDeleted: ProduceError.partitionDeleted.description

@@ -1,11 +1,11 @@
 import KafkaProtocol
 import NIOCore
 
-/// A consumer group of Kafka's classic protocol, as its coordinator sees it. A value: it is told who asks and what time it is, and says whom to
-/// answer what.
+/// A consumer group of Kafka's classic protocol, as its coordinator sees it. A value: it takes requests and the time, and returns the
+/// answers to send.
 ///
 /// Members join, and wait until all have: that begins a generation. One of them, the leader, assigns partitions, and each gets its part when it
-/// syncs. Whoever comes, leaves or falls silent makes all others join again.
+/// syncs. A member that comes, leaves or falls silent makes all others join again.
 struct ConsumerGroup {
   /// Names a request that waits.
   typealias Call = UInt64
@@ -86,7 +86,7 @@ struct ConsumerGroup {
     members.first { $0.id == request.member || $0.instance != nil && $0.instance == request.instance }
   }
 
-  private func place(of id: String) -> Int? { members.firstIndex { $0.id == id } }
+  private func index(of id: String) -> Int? { members.firstIndex { $0.id == id } }
 
   /// Nobody is in it, or about to be.
   var isEmpty: Bool { members.isEmpty && promised.isEmpty }
@@ -164,23 +164,23 @@ struct ConsumerGroup {
       id = newID
     } else if let known, members[known].id != id {
       return refuse(.fencedInstanceID)
-    } else if place(of: id) == nil, promised.removeValue(forKey: id) == nil {
+    } else if index(of: id) == nil, promised.removeValue(forKey: id) == nil {
       return refuse(.unknownMemberID)
     }
-    guard let place = place(of: id) else {
+    guard let index = index(of: id) else {
       let isFirst = members.isEmpty
       if isFirst { protocolType = request.protocolType }
       members.append(Self.member(id, request, client, host))
       return hold(call, of: members.count - 1, now, isFirst: isFirst)
     }
-    let isSame = members[place].protocols == request.protocols
-    update(place, request)
+    let isSame = members[index].protocols == request.protocols
+    update(index, request)
     // Its answer was lost: it gets it again. The leader joins again to have partitions assigned anew.
     switch phase {
     case .stable where isSame && id != leader, .syncing where isSame, .storing where isSame:
-      members[place].expiry = now + members[place].sessionTimeout
-      return [.join(call, joined(members[place]))]
-    default: return hold(call, of: place, now)
+      members[index].expiry = now + members[index].sessionTimeout
+      return [.join(call, joined(members[index]))]
+    default: return hold(call, of: index, now)
     }
   }
 
@@ -192,29 +192,29 @@ struct ConsumerGroup {
     return member
   }
 
-  private mutating func update(_ place: Int, _ request: JoinGroupRequest) { members[place].take(request) }
+  private mutating func update(_ index: Int, _ request: JoinGroupRequest) { members[index].take(request) }
 
   /// A static member is back as another process. The group rebalances only if its protocol or the member's topics change: the rest of
   /// the metadata, such as the partitions that a process owns, differs after every restart.
   private mutating func replace(
-    _ place: Int, by id: String, _ request: JoinGroupRequest, _ version: Int16, _ client: String, _ host: String,
+    _ index: Int, by id: String, _ request: JoinGroupRequest, _ version: Int16, _ client: String, _ host: String,
     _ call: Call, _ now: NIODeadline
   ) -> [Action] {
-    let (old, oldLeader) = (members[place], leader)
+    let (old, oldLeader) = (members[index], leader)
     let actions = fence(old)
-    members[place].id = id
-    (members[place].client, members[place].host) = (client, host)
-    (members[place].joining, members[place].syncing) = (nil, nil)
-    update(place, request)
+    members[index].id = id
+    (members[index].client, members[index].host) = (client, host)
+    (members[index].joining, members[index].syncing) = (nil, nil)
+    update(index, request)
     if old.id == leader { leader = id }
     let hasSameTopics =
       protocolType != "consumer"
-      || Self.topics(in: old.metadata(for: protocolName)) == Self.topics(in: members[place].metadata(for: protocolName))
+      || Self.topics(in: old.metadata(for: protocolName)) == Self.topics(in: members[index].metadata(for: protocolName))
     guard phase == .stable, request.protocolType == protocolType, chosenProtocol == protocolName, hasSameTopics else {
       protocolType = request.protocolType
-      return actions + hold(call, of: place, now)
+      return actions + hold(call, of: index, now)
     }
-    var response = joined(members[place])
+    var response = joined(members[index])
     if version >= 9 {
       response.skipsAssignment = id == leader
     } else {
@@ -222,7 +222,7 @@ struct ConsumerGroup {
       (response.leader, response.members) = (oldLeader, [])
     }
     // Not before the ID is in the log: the next coordinator would know only the old one, and fence this process.
-    (members[place].joining, members[place].heldAnswer) = (call, response)
+    (members[index].joining, members[index].heldAnswer) = (call, response)
     return actions + [store()]
   }
 
@@ -241,14 +241,14 @@ struct ConsumerGroup {
       && request.protocols.contains { wanted in others.allSatisfy { $0.protocols.contains { $0.name == wanted.name } } }
   }
 
-  private mutating func hold(_ call: Call, of place: Int, _ now: NIODeadline, isFirst: Bool = false) -> [Action] {
+  private mutating func hold(_ call: Call, of index: Int, _ now: NIODeadline, isFirst: Bool = false) -> [Action] {
     var actions: [Action] = []
-    if let earlier = members[place].joining {
+    if let earlier = members[index].joining {
       var response = JoinGroupRequest.Response()
-      (response.error, response.member) = (.rebalanceInProgress, members[place].id)
+      (response.error, response.member) = (.rebalanceInProgress, members[index].id)
       actions.append(.join(earlier, response))
     }
-    members[place].joining = call
+    members[index].joining = call
     if case .joining(let until, isNew: true) = phase {
       // Others are on their way, too.
       phase = .joining(until: max(until, now + Self.newGroupDelay), isNew: true)
@@ -263,10 +263,10 @@ struct ConsumerGroup {
     var response = SyncGroupRequest.Response()
     response.error = .rebalanceInProgress
     var actions: [Action] = []
-    for place in members.indices {
-      guard let call = members[place].syncing else { continue }
-      members[place].syncing = nil
-      members[place].expiry = now + members[place].sessionTimeout
+    for index in members.indices {
+      guard let call = members[index].syncing else { continue }
+      members[index].syncing = nil
+      members[index].expiry = now + members[index].sessionTimeout
       actions.append(.sync(call, response))
     }
     let longest = members.map(\.rebalanceTimeout).max() ?? .zero
@@ -279,7 +279,7 @@ struct ConsumerGroup {
     guard case .joining(_, let isNew) = phase,
       isLate || !isNew && promised.isEmpty && members.allSatisfy({ $0.joining != nil })
     else { return [] }
-    // One with a place of its own may come back to it until its session ends.
+    // A static member may come back until its session ends.
     members.removeAll { $0.joining == nil && $0.instance == nil }
     let chosen = chosenProtocol
     if chosen != protocolName {
@@ -294,18 +294,18 @@ struct ConsumerGroup {
       return [store()]
     }
     // A leader that is away would assign nothing.
-    if place(of: leader).flatMap({ members[$0].joining }) == nil {
+    if index(of: leader).flatMap({ members[$0].joining }) == nil {
       leader = (members.first { $0.joining != nil } ?? first).id
     }
     protocolName = chosen
     let longest = members.map(\.rebalanceTimeout).max() ?? .zero
     phase = .syncing(until: now + longest)
     var actions: [Action] = []
-    for place in members.indices {
-      guard let call = members[place].joining else { continue }
-      members[place].expiry = now + members[place].sessionTimeout
-      (members[place].joining, members[place].heldAnswer) = (nil, nil)
-      actions.append(.join(call, joined(members[place])))
+    for index in members.indices {
+      guard let call = members[index].joining else { continue }
+      members[index].expiry = now + members[index].sessionTimeout
+      (members[index].joining, members[index].heldAnswer) = (nil, nil)
+      actions.append(.join(call, joined(members[index])))
     }
     return actions
   }
@@ -348,7 +348,7 @@ struct ConsumerGroup {
       guard let holder = members.first(where: { $0.instance == instance }) else { return .unknownMemberID }
       guard holder.id == id else { return .fencedInstanceID }
     }
-    guard place(of: id) != nil else { return .unknownMemberID }
+    guard index(of: id) != nil else { return .unknownMemberID }
     return generation == self.generation ? .none : .illegalGeneration
   }
 
@@ -358,24 +358,24 @@ struct ConsumerGroup {
     let agrees =
       request.protocolType ?? protocolType == protocolType && request.protocolName ?? protocolName == protocolName
     if response.error == .none, !agrees { response.error = .inconsistentGroupProtocol }
-    guard response.error == .none, let place = place(of: request.member) else { return [.sync(call, response)] }
-    members[place].expiry = now + members[place].sessionTimeout
+    guard response.error == .none, let index = index(of: request.member) else { return [.sync(call, response)] }
+    members[index].expiry = now + members[index].sessionTimeout
     switch phase {
     case .joining:
       response.error = .rebalanceInProgress
       return [.sync(call, response)]
-    case .stable: return [.sync(call, synced(members[place]))]
+    case .stable: return [.sync(call, synced(members[index]))]
     case .syncing, .storing:
       // The client has given up on an earlier request that still waits.
       response.error = .rebalanceInProgress
-      let actions: [Action] = members[place].syncing.map { [.sync($0, response)] } ?? []
-      members[place].syncing = call
+      let actions: [Action] = members[index].syncing.map { [.sync($0, response)] } ?? []
+      members[index].syncing = call
       guard phase != .storing, request.member == leader else { return actions }
-      for place in members.indices {
-        let bytes = request.assignments.first { $0.member == members[place].id }?.bytes ?? ByteBuffer()
+      for index in members.indices {
+        let bytes = request.assignments.first { $0.member == members[index].id }?.bytes ?? ByteBuffer()
         // A copy: a slice would keep the whole request alive.
-        members[place].assignment = ByteBuffer(bytes: bytes.readableBytesView)
-        members[place].assignmentBytes = bytes.readableBytes
+        members[index].assignment = ByteBuffer(bytes: bytes.readableBytesView)
+        members[index].assignmentBytes = bytes.readableBytes
       }
       phase = .storing
       return actions + [store()]
@@ -394,8 +394,8 @@ struct ConsumerGroup {
     guard revision == self.revision, phase == .storing || phase == .stable else { return [] }
     phase = .stable
     var actions: [Action] = []
-    for place in members.indices {
-      let member = members[place]
+    for index in members.indices {
+      let member = members[index]
       if let call = member.syncing {
         actions.append(.sync(call, synced(member)))
       } else if let call = member.joining, let response = member.heldAnswer {
@@ -403,9 +403,9 @@ struct ConsumerGroup {
       } else {
         continue
       }
-      (members[place].joining, members[place].syncing, members[place].heldAnswer) = (nil, nil, nil)
+      (members[index].joining, members[index].syncing, members[index].heldAnswer) = (nil, nil, nil)
       // It could send no heartbeat while it waited.
-      members[place].expiry = now + member.sessionTimeout
+      members[index].expiry = now + member.sessionTimeout
     }
     return actions
   }
@@ -413,23 +413,23 @@ struct ConsumerGroup {
   /// The group is too large for the log. All members join again, so that those that do not fit can be refused there: librdkafka shows
   /// its program the errors of JoinGroup, but none of SyncGroup.
   mutating func refuseStore(now: NIODeadline) -> [Action] {
-    for place in members.indices { members[place].assignment = ByteBuffer() }
+    for index in members.indices { members[index].assignment = ByteBuffer() }
     isTooLarge = true
     return beginJoining(now) + finishJoining(now)
   }
 
   mutating func heartbeat(_ request: HeartbeatRequest, now: NIODeadline) -> KafkaErrorCode {
     let error = check(request.member, instance: request.instance, generation: request.generation)
-    guard error == .none, let place = place(of: request.member) else { return error }
-    members[place].expiry = now + members[place].sessionTimeout
+    guard error == .none, let index = index(of: request.member) else { return error }
+    members[index].expiry = now + members[index].sessionTimeout
     if case .joining = phase { return .rebalanceInProgress }
     return .none
   }
 
   /// Whether a client may say how far the group has read. One that is no member may while there are none.
-  func checkCommit(_ request: OffsetCommitRequest) -> KafkaErrorCode {
-    if request.generation < 0, request.member.isEmpty { return members.isEmpty ? .none : .unknownMemberID }
-    let error = check(request.member, instance: request.instance, generation: request.generation)
+  func checkCommit(by member: GroupMember) -> KafkaErrorCode {
+    if member.isOutsideGroup { return members.isEmpty ? .none : .unknownMemberID }
+    let error = check(member.id, instance: member.instance, generation: member.generation)
     if error == .none, case .syncing = phase { return .rebalanceInProgress }
     return error
   }
@@ -437,10 +437,10 @@ struct ConsumerGroup {
   mutating func leave(_ id: String, instance: String?, now: NIODeadline) -> (KafkaErrorCode, [Action]) {
     if promised.removeValue(forKey: id) != nil { return (.none, finishJoining(now)) }
     // An administrator names the instance alone.
-    let place = instance == nil ? place(of: id) : members.firstIndex { $0.instance == instance }
-    guard let place else { return (.unknownMemberID, []) }
-    guard id.isEmpty || members[place].id == id else { return (.fencedInstanceID, []) }
-    return (.none, remove([members[place].id], now))
+    let index = instance == nil ? index(of: id) : members.firstIndex { $0.instance == instance }
+    guard let index else { return (.unknownMemberID, []) }
+    guard id.isEmpty || members[index].id == id else { return (.fencedInstanceID, []) }
+    return (.none, remove([members[index].id], now))
   }
 
   private mutating func remove(_ ids: Set<String>, _ now: NIODeadline) -> [Action] {
@@ -473,7 +473,7 @@ struct ConsumerGroup {
     var silent = Set(members.filter { $0.joining == nil && $0.syncing == nil && $0.expiry <= now }.map(\.id))
     switch phase {
     case .joining(let until, _) where until <= now:
-      // Who has joined is not silent.
+      // A member that has joined is not silent.
       let actions = silent.isEmpty ? [] : remove(silent, now)
       return actions + finishJoining(now, isLate: true)
     case .syncing(let until) where until <= now:

@@ -17,6 +17,13 @@ final class GroupCoordinator {
   /// Of the name that a client gives itself, in characters.
   private static let longestClient = 255
 
+  enum Readiness {
+    case ready
+    case notCoordinator
+    /// This node leads, but may not have all that was committed.
+    case loading
+  }
+
   private enum Waiting {
     case join((JoinGroupRequest.Response) -> Void)
     case sync((SyncGroupRequest.Response) -> Void)
@@ -56,28 +63,28 @@ final class GroupCoordinator {
   }
 
   /// Calls `next` once this node knows all groups; with why not where another one leads.
-  func prepare(_ next: @escaping (KafkaErrorCode) -> Void) {
+  func prepare(_ next: @escaping (Readiness) -> Void) {
     guard let leading = log.termAsLeader else {
       reset()
       return next(.notCoordinator)
     }
-    if term == leading { return next(.none) }
+    if term == leading { return next(.ready) }
     log.confirmEnd { result in
-      guard case .success = result, self.log.termAsLeader == leading else { return next(.coordinatorLoading) }
+      guard case .success = result, self.log.termAsLeader == leading else { return next(.loading) }
       if self.term != leading {
         self.reset()
         self.term = leading
         self.load()
       }
-      next(.none)
+      next(.ready)
     }
   }
 
   /// The same for an answer that has to reflect all that was acknowledged before.
-  func confirm(_ next: @escaping (KafkaErrorCode) -> Void) {
+  func confirm(_ next: @escaping (Readiness) -> Void) {
     guard log.termAsLeader != nil else { return prepare(next) }
     log.confirmEnd { result in
-      if case .success = result { self.prepare(next) } else { next(.coordinatorLoading) }
+      if case .success = result { self.prepare(next) } else { next(.loading) }
     }
   }
 
@@ -170,10 +177,10 @@ final class GroupCoordinator {
     return error
   }
 
-  func checkCommit(_ request: OffsetCommitRequest) -> KafkaErrorCode {
+  func checkCommit(by member: GroupMember, of name: String) -> KafkaErrorCode {
     // As in Kafka, a member of a group that is gone is told that its generation is over.
-    guard group(named: request.group) != nil || request.generation < 0 else { return .illegalGeneration }
-    return (groups[request.group] ?? ConsumerGroup()).checkCommit(request)
+    guard group(named: name) != nil || member.generation < 0 else { return .illegalGeneration }
+    return (groups[name] ?? ConsumerGroup()).checkCommit(by: member)
   }
 
   /// Call it before offsets are written, on their own or in a transaction.
@@ -198,11 +205,15 @@ final class GroupCoordinator {
   /// All names, in order.
   var names: [String] { Set(groups.keys).union((log.groups?.groups ?? [:]).keys).sorted() }
 
-  /// - Parameter name: of a group without members.
-  func delete(_ name: String, _ completion: @escaping (Result<Command.Answer, Command.Failure>) -> Void) {
-    groups[name] = nil
-    quota[ownerOf: name] = nil
-    log.submit(.group(name, .delete), completion: completion)
+  /// Delete only a group without members, and ``admit(_:of:by:)`` offsets first.
+  func submit(
+    _ change: GroupChange, of name: String, _ completion: @escaping (Result<Command.Answer, Command.Failure>) -> Void
+  ) {
+    if case .delete = change {
+      groups[name] = nil
+      quota[ownerOf: name] = nil
+    }
+    log.submit(.group(name, change), completion: completion)
   }
 
   // MARK: Carrying out
@@ -304,7 +315,7 @@ final class GroupCoordinator {
       } else if let changedAt = log.proposedGroups?.groups[name]?.changedAt,
         changedAt.advanced(by: Self.retention) < now
       {
-        delete(name) { _ in }
+        submit(.delete, of: name) { _ in }
       }
     }
   }

@@ -12,6 +12,12 @@ struct GroupClient {
   var host = ""
 }
 
+extension GroupClient {
+  init(_ caller: Caller, id: String = "") {
+    self.init(user: caller.user, id: id, host: caller.address?.ipAddress.map { "/\($0)" } ?? "")
+  }
+}
+
 /// Shows in metrics and in the server's log how much space each team's groups take, and which teams are refused.
 final class GroupReports {
   /// Of the teams with the most bytes, and of those that are refused: bounds the series and the lines.

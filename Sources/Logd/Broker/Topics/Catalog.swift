@@ -95,6 +95,13 @@ package final class Catalog: Sendable {
 
   // MARK: Partitions
 
+  /// What users call those of the partitions that exist and that the caller is to know of, in order.
+  func names(of numbers: some Sequence<PartitionNumber>, shownTo caller: Caller) -> [(topic: TopicName, indices: [Int])]
+  {
+    (log.topics?.names(of: numbers) ?? []).filter { gate.shows(.topic($0.topic.rawValue), to: caller) }
+      .map { ($0.topic, $0.partitions.map(\.index)) }
+  }
+
   /// The one partition of topic `log`, without a check of access.
   package var logPartition: Partition { partition(.log) }
 

@@ -28,10 +28,31 @@ extension RPCStatus {
       case .unconfirmed(let error): RPCStatus(error)
       case .valuesOnly: status(.invalidArgument, "VALUES_ONLY")
       case .notWritten(let error): RPCStatus(error)
+      case .coordinator(let error): RPCStatus(error)
       case .outOfRange(let offset, let extent): .outOfRange(offset, extent)
       case .partitionDeleted: .partitionIsGone
       case .unreadable(let offset, let cause?): .readFailure(cause, offset)
       case .unreadable(_, nil), .timeNotFound: RPCStatus(.unavailable, error.description)
+      }
+  }
+}
+
+extension RPCStatus {
+  fileprivate init(_ error: CoordinatorError) {
+    let message = error.description
+    self =
+      switch error {
+      case .notCoordinator(let cause), .loading(let cause), .groupDenied(let cause), .transactionalIDDenied(let cause):
+        RPCStatus(cause)
+      case .transactionalIDHidden: RPCStatus(.permissionDenied, message)
+      case .groupNotEmpty: RPCStatus(.failedPrecondition, message, details: [Self.errorInfo("GROUP_NOT_EMPTY")])
+      case .overQuota: RPCStatus(.resourceExhausted, message, details: [Self.errorInfo("GROUPS_FULL")])
+      case .groupNotFound, .noSuchPartition, .transactionalIDNotFound: RPCStatus(.notFound, message)
+      case .emptyGroupName, .offsetTooLarge, .metadataTooLarge, .emptyTransactionalID, .topicWithoutTransactions:
+        RPCStatus(.invalidArgument, message)
+      case .subscribedToTopic, .unknownMember, .fencedInstance, .illegalGeneration, .notAttempted:
+        RPCStatus(.failedPrecondition, message)
+      case .rebalanceInProgress, .unstableOffset: RPCStatus(.unavailable, message)
       }
   }
 }
