@@ -214,7 +214,7 @@ struct NodeService: Service {
         externalPort: settings.externalPort, advertised: settings.advertised,
         advertisedHost: (configuration.advertiseRPCAddress ?? configuration.bindAddress).host, rack: settings.rack,
         shutdownTimeout: configuration.shutdownTimeout),
-      tls: security?.tls, principal: { security?.access.caller($0) }, logger: logger
+      tls: security?.tls, logger: logger
     ) { [board] in board.post(.kafka, $0) }
   }
 

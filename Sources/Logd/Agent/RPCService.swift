@@ -89,7 +89,6 @@ struct RPCService: Service {
   }
 
   private var topicMethods: [RPCMethod] {
-    let access = TopicAccess(control: security?.access)
     let service = TopicService(broker: broker, tracer: tracer)
     let admin = TopicAdminService(broker: broker)
     let groupService = GroupService(groups: broker.groups)

@@ -87,10 +87,10 @@ struct HTTPAnswers: Sendable {
     case .unauthenticated: .unauthorized
     case .denied, .noAccessRule: .forbidden
     case .overLimit: .tooManyRequests
-    case .invalidName, .valuesOnly: .badRequest
+    case .invalidName, .valuesOnly, .batch: .badRequest
     case .topic, .unknownPartition, .outOfRange, .partitionDeleted: .notFound
     case .unsupported: .notImplemented
-    case .version: .conflict
+    case .version, .coordinator: .conflict
     case .unconfirmed, .unreadable(_, nil): .serviceUnavailable
     case .notWritten(let error): status(of: error)
     case .unreadable(_, let cause?), .timeNotFound(let cause):

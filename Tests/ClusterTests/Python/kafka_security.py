@@ -156,7 +156,14 @@ class Security(unittest.TestCase):
         for name, is_group in [("apart", True), ("readable", False)]:
             self.assertEqual(ann.ask("DescribeGroups", 0, groups=[name]).groups[0].error_code, 0 if is_group else 30)
             self.assertEqual(ann.ask("Metadata", 1, name=name).topics[0].error_code, 29 if is_group else 3)
-        Producer(settings(transactional_id="apart", **login())).init_transactions()
+        logctl("topics", "create", "brief", *ADMIN)
+        self.addCleanup(ann.ask, "DeleteTopics", 1, topic_names=["brief"], timeout_ms=10_000)
+        producer, errors = Producer(settings(transactional_id="apart", **login())), []
+        producer.init_transactions()
+        producer.begin_transaction()
+        producer.produce("brief", b"narrow", on_delivery=lambda error, _: errors.append(error))
+        producer.commit_transaction()
+        self.assertEqual(errors, [None])
         flags = [flag.replace("/admin", "/ann") for flag in ADMIN]
         logctl("groups", "reset", "apart", "--topic", "mine", "--to", "0", *flags)
         self.assertIn("apart", logctl("groups", "list", *flags))

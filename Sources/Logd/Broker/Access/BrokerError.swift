@@ -19,6 +19,7 @@ package enum BrokerError: Error, Sendable {
   case unconfirmed(EndUnconfirmed)
   /// Topic `log` has neither keys nor headers.
   case valuesOnly
+  case batch(BatchRefusal)
   case notWritten(ProduceError)
   case coordinator(CoordinatorError)
   case outOfRange(Offset, LogExtent)
@@ -59,6 +60,7 @@ extension BrokerError: CustomStringConvertible {
     case .valuesOnly:
       "records of topic \"\(TopicName.log)\" have a value, and neither key nor headers, and its only partition is 0; "
         + "create another topic for these"
+    case .batch(let refusal): refusal.description
     case .notWritten(let error): error.description
     case .coordinator(let error): error.description
     case .outOfRange(let offset, let extent):

@@ -27,6 +27,7 @@ extension RPCStatus {
       case .version: RPCStatus(.failedPrecondition, error.description)
       case .unconfirmed(let error): RPCStatus(error)
       case .valuesOnly: status(.invalidArgument, "VALUES_ONLY")
+      case .batch: status(.invalidArgument, "INVALID_BATCH")
       case .notWritten(let error): RPCStatus(error)
       case .coordinator(let error): RPCStatus(error)
       case .outOfRange(let offset, let extent): .outOfRange(offset, extent)

@@ -26,8 +26,6 @@ extension KafkaHandlers {
 
   private static func failure(_ error: BrokerError, ofPartition index: Int32) -> KafkaFailure {
     if case .invalidName(let error) = error { return KafkaFailure(.invalidTopic, error.description) }
-    let failure = KafkaFailure(error)
-    guard failure.code == .unknownTopicOrPartition else { return failure }
-    return KafkaFailure(failure.code, "there is no such topic, or it has no partition \(index)")
+    return KafkaFailure(error, ofPartition: index)
   }
 }

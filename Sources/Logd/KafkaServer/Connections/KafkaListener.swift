@@ -30,8 +30,6 @@ struct KafkaListener: Service {
   let settings: Settings
   /// nil: connections have no TLS.
   let tls: NodeTLS?
-  /// Names the owner of a client's certificate as the access rules do.
-  let principal: @Sendable (CertificateIdentity) -> Principal?
   let logger: Logger
   let onListening: @Sendable (HostPort) -> Void
 
@@ -95,12 +93,12 @@ struct KafkaListener: Service {
       }
       .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
       .childChannelOption(.allowRemoteHalfClosure, value: true)
-      .childChannelInitializer { [handlers, tls, principal] channel in
+      .childChannelInitializer { [handlers, tls] channel in
         channel.eventLoop.makeCompletedFuture {
           try connections.value.accept(channel, isExternal: isExternal) {
             let certificate = try tls?.secureKafkaClient(
               channel, hasPasswords: handlers.users != nil, isExternal: isExternal)
-            return { certificate?().flatMap(principal) }
+            return { certificate?().flatMap(handlers.broker.gate.principal) }
           }
         }
       }

@@ -33,7 +33,7 @@ final class KafkaSession {
     self.identify = identify
   }
 
-  /// nil: nobody knows who calls.
+  /// nil: the client is anonymous.
   var principal: Principal? {
     if case .done(let user) = login { return Principal(identity: user.identity) }
     if certified == nil { certified = identify() }
@@ -54,9 +54,7 @@ final class KafkaCall {
 
   let header: RequestHeader
   let session: KafkaSession
-  /// nil: nobody knows who calls.
-  let principal: Principal?
-  let address: SocketAddress?
+  let caller: Caller
   let eventLoop: any EventLoop
   let began: NIODeadline
   /// nil when the request is not being traced.
@@ -67,7 +65,7 @@ final class KafkaCall {
   private(set) var isEnded = false
   /// The client is gone.
   var onEnd: (() -> Void)?
-  /// The server stops: whoever only waits is to answer.
+  /// The server stops: a request that only waits is to be answered.
   var onDrain: (() -> Void)?
   private let onHandOver: () -> Void
   private let onAnswer: (Answer) -> Void
@@ -78,15 +76,14 @@ final class KafkaCall {
   ) {
     self.header = header
     self.session = session
-    principal = session.principal
-    self.address = address
+    caller = Caller(identity: session.principal?.identity, address: address)
     self.eventLoop = eventLoop
     self.began = began
     self.onHandOver = onHandOver
     self.onAnswer = onAnswer
   }
 
-  var caller: Caller { Caller(identity: principal?.identity, address: address) }
+  var address: SocketAddress? { caller.address }
 
   var trace: TraceContext? { span?.context.traceContext }
 

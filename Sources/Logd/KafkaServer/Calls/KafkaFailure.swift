@@ -2,11 +2,11 @@ import CommitLog
 import KafkaProtocol
 import RecordCompression
 
-/// Why something was not done, as Kafka's clients are told: they act by the code, and show the sentence where the version has room for it.
+/// Why something was not done, as Kafka's clients are told: they act by the code, and show the sentence where the version has a field for it.
 struct KafkaFailure: Error, Hashable {
   var code: KafkaErrorCode
   var message: String
-  /// Places in its batch of the records that are to blame: the first thousand, for there may be millions.
+  /// Indexes in its batch of the records that are to blame: the first thousand, for there may be millions.
   var records: [Int32]
 
   init(_ code: KafkaErrorCode, _ message: String, records: [Int32] = []) {
@@ -41,18 +41,10 @@ extension KafkaFailure {
       case .notWritten(let error): KafkaFailure(error).code
       case .outOfRange: .offsetOutOfRange
       case .unreadable, .timeNotFound: .storageError
+      case .batch(let refusal): KafkaErrorCode(refusal)
       }
-    self.init(code, error.description)
-  }
-
-  init(_ error: TopicLookupError) {
-    let code: KafkaErrorCode =
-      switch error {
-      case .invalidName: .invalidTopic
-      case .unknown, .unknownPartition, .unsupported: .unknownTopicOrPartition
-      case .unconfirmed: .notLeaderOrFollower
-      }
-    self.init(code, error.description)
+    let records: [Int32] = if case .batch(.keysMissing(let indexes)) = error { indexes } else { [] }
+    self.init(code, error.description, records: records)
   }
 
   init(_ error: ProduceError) {
@@ -74,26 +66,31 @@ extension KafkaFailure {
     self.init(code, error.description)
   }
 
-  /// For a batch. NOT_LEADER_OR_FOLLOWER tells producers that nothing was stored, so they send the batch again even with `retries=0`.
-  init(ofBatch error: ProduceError) {
+  /// - Parameter version: of the Produce request.
+  init(ofBatch error: BrokerError, version: Int16) {
     self.init(error)
-    if case .leadershipLost = error { code = .requestTimedOut }
-  }
-
-  /// A batch outside its transaction is fatal to a producer, unless its version can be told to abort and go on.
-  func forProduce(version: Int16) -> Self {
-    guard code == .invalidTransactionState, version >= KafkaProtocol.ProduceRequest.firstVersionWithAbortableErrors
-    else {
-      return self
+    // NOT_LEADER_OR_FOLLOWER tells producers that nothing was stored, so they send the batch again even with `retries=0`.
+    if case .notWritten(.leadershipLost) = error { code = .requestTimedOut }
+    // A batch outside its transaction is fatal to a producer, unless its version can be told to abort and go on.
+    if code == .invalidTransactionState, version >= KafkaProtocol.ProduceRequest.firstVersionWithAbortableErrors {
+      code = .transactionAbortable
     }
-    return KafkaFailure(.transactionAbortable, message)
   }
 
-  init(_ error: TopicProduceError) {
+  /// For a change of topics.
+  init(ofChange error: BrokerError) {
+    self.init(error)
+    if case .unsupported = error { code = .policyViolation }
+    // Changes go to the controller, which leads.
+    if code == .notLeaderOrFollower { code = .notController }
+  }
+
+  /// For a partition that a request names. All that are missing get the same answer.
+  init(_ error: BrokerError, ofPartition index: Int32) {
     switch error {
-    case .lookup(let error): self.init(error)
-    case .valuesOnly: self.init(.invalidRecord, error.description)
-    case .log(let error): self.init(ofBatch: error)
+    case .invalidName, .topic, .unknownPartition:
+      self.init(.unknownTopicOrPartition, "there is no such topic, or it has no partition \(index)")
+    default: self.init(error)
     }
   }
 
@@ -112,6 +109,16 @@ extension KafkaFailure {
 }
 
 extension KafkaErrorCode {
+  fileprivate init(_ refusal: BatchRefusal) {
+    switch refusal {
+    case .malformed(let error): self = KafkaFailure(error).code
+    case .transactionalIDMissing, .transactionalIDDenied: self = .transactionalIDAuthorizationFailed
+    // After INVALID_RECORD, clients abort the transaction.
+    case .keysMissing, .transactionUnsupported, .originalDiffers: self = .invalidRecord
+    case .originalUnreadable: self = .storageError
+    }
+  }
+
   init(_ refusal: TransactionRefusal) {
     switch refusal {
     case .unknownProducer: self = .invalidProducerIDMapping

@@ -5,7 +5,7 @@ import KafkaProtocol
 /// A value.
 ///
 /// The log's verdict on such a batch would do harm either way. If it does not know the producer, it stores the batch, and the earlier
-/// one can never follow. If it does, it reports a gap; librdkafka then raises its epoch, and duplicates any batch that was in doubt.
+/// one can never follow. If it does, it reports a gap; librdkafka then raises its epoch, and duplicates any batch whose outcome was unknown.
 struct RefusedBatches {
   private struct Refusal {
     var epoch: Int16

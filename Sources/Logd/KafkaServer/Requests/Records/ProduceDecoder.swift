@@ -9,27 +9,24 @@ import RecordCompression
 struct ProduceDecoder {
   /// Whether the request has the record format of Kafka 0.10.
   private let hasMessageSets: Bool
-  private let maximumRecordBytes: Int
   private let maximumRequestBytes: Int
   private var decompressedBytes = 0
 
-  init(hasMessageSets: Bool, maximumRecordBytes: Int, maximumRequestBytes: Int) {
+  init(hasMessageSets: Bool, maximumRequestBytes: Int) {
     self.hasMessageSets = hasMessageSets
-    self.maximumRecordBytes = maximumRecordBytes
     self.maximumRequestBytes = maximumRequestBytes
   }
 
-  /// - Parameter isForLog: topic `log` gets its records one by one on the event loop, so its batch is returned decompressed.
-  mutating func batch(in records: ByteBuffer, isForLog: Bool, needsKeys: Bool) throws(KafkaFailure) -> TopicBatch {
+  mutating func batch(in records: ByteBuffer, rules: BatchRules) throws(KafkaFailure) -> TopicBatch {
     // Records that are converted stay in memory; the others are only looked at.
-    let limit = hasMessageSets || isForLog ? maximumRequestBytes : RecordBatch.maximumDecompressedBytes
+    let limit = hasMessageSets || rules.needsDecompression ? maximumRequestBytes : RecordBatch.maximumDecompressedBytes
     let allowed = max(0, limit - decompressedBytes)
     var (bytes, remaining) = (records, allowed)
     var batch: TopicBatch
     let contents: (records: TopicRecords, byteCount: Int)
     do throws(TopicBatchError) {
       batch = try hasMessageSets ? MessageSet.batch(of: bytes, room: &remaining) : TopicBatch(decoding: &bytes)
-      if isForLog { batch = try batch.decompressed(room: &remaining) }
+      if rules.needsDecompression { batch = try batch.decompressed(room: &remaining) }
       contents = try batch.validateRecords(limit: remaining)
     } catch {
       // A failure does not say how much was decompressed before it.
@@ -45,20 +42,9 @@ struct ProduceDecoder {
     guard !batch.isControl, batch.count > 0 else {
       throw KafkaFailure(.invalidRecord, "the batch is empty, or a marker, which only the server writes")
     }
-    if needsKeys || contents.byteCount > maximumRecordBytes { try check(contents.records, needsKeys: needsKeys) }
+    do throws(BrokerError) { try rules.check(contents.records, byteCount: contents.byteCount) } catch {
+      throw KafkaFailure(error)
+    }
     return batch
-  }
-
-  private func check(_ records: TopicRecords, needsKeys: Bool) throws(KafkaFailure) {
-    var keyless: [Int32] = []
-    for (index, (_, record)) in records.enumerated() {
-      guard record.byteCount <= maximumRecordBytes else {
-        throw KafkaFailure(ProduceError.recordTooLarge(bytes: record.byteCount, maximum: maximumRecordBytes))
-      }
-      if needsKeys, record.key == nil { keyless.append(Int32(index)) }
-    }
-    guard keyless.isEmpty else {
-      throw KafkaFailure(.invalidRecord, ProduceError.keysMissing.description, records: keyless)
-    }
   }
 }

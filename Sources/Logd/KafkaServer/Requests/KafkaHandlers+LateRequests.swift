@@ -1,4 +1,3 @@
-import Authorization
 import CommitLog
 import KafkaProtocol
 import NIOCore
@@ -11,11 +10,11 @@ extension KafkaHandlers {
   ///
   /// - Returns: whether the request must not be carried out.
   func dropIfLate(_ request: some KafkaRequest, _ call: KafkaCall) -> Bool {
-    guard let term = directory.topics.termAsLeader else { return false }
+    guard let term = broker.termAsLeader else { return false }
     let firstTerm = call.session.firstTermAsLeader ?? term
     call.session.firstTermAsLeader = firstTerm
     guard let sender = (request as? any OrderedRequest)?.sender else { return false }
-    let (user, number) = (call.principal?.identity.subject.text, call.session.number)
+    let (user, number) = (call.caller.user, call.session.number)
     // The client may have gone on with a leader in between, of which this node has seen nothing.
     if firstTerm != term {
       report(
@@ -27,26 +26,6 @@ extension KafkaHandlers {
     }
     call.finish(.init(closes: true))
     return true
-  }
-
-  /// Acknowledges a transactional batch as a retry only if the stored batch has the same bytes.
-  ///
-  /// librdkafka uses a sequence again after an abort. If the aborted batch was still on its way, it arrives in the next transaction and
-  /// takes the sequence of that transaction's own batch. Clients abort after INVALID_RECORD, so the stray batch is never committed.
-  func confirmRetry(
-    _ batch: TopicBatch, at place: AppendResult, _ completion: @escaping (Result<Offset, KafkaFailure>) -> Void
-  ) {
-    let read = directory.topics.read(place.partition, from: place.offset, maximumBytes: 1)
-    read.assumeIsolated().whenComplete { result in
-      guard let stored = try? result.get().first else {
-        return completion(.failure(KafkaFailure(.storageError, "the batch that this one repeats cannot be read now")))
-      }
-      var stamped = batch
-      stamped.stamp(baseOffset: stored.baseOffset, term: Term(UInt64(clamping: stored.leaderEpoch)))
-      guard stamped != stored else { return completion(.success(place.offset)) }
-      let message = "the open transaction has other records with this sequence, from an aborted one; abort it too"
-      completion(.failure(KafkaFailure(.invalidRecord, message)))
-    }
   }
 }
 

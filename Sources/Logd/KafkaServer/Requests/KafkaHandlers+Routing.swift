@@ -15,7 +15,7 @@ enum KafkaRoute: Hashable {
 
   init(_ api: KafkaAPI) {
     switch api {
-    // Old clients take a closed connection for an older broker or a wrong password, and producers for a write in doubt.
+    // Old clients take a closed connection for an older broker or a wrong password, and producers for a write with an unknown outcome.
     case .apiVersions, .saslHandshake, .saslAuthenticate, .produce: self = .always
     case .fetch, .listOffsets, .offsetForLeaderEpoch, .joinGroup, .syncGroup, .heartbeat, .leaveGroup, .offsetCommit,
       .offsetFetch, .offsetDelete, .describeGroups, .deleteGroups, .initProducerID, .addPartitionsToTxn,
@@ -61,7 +61,7 @@ extension KafkaHandlers {
   }
 
   func reportSendingAway(_ address: SocketAddress?) {
-    guard control.nodeStatus.configuration != nil, leaderWatch.value.contact != .led else {
+    guard broker.cluster.nodeStatus.configuration != nil, leaderWatch.value.contact != .led else {
       return report("this node does not know its cluster's members, addresses or topics yet", "starting", address)
     }
     report(

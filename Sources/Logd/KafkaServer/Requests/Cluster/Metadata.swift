@@ -4,42 +4,10 @@ import KafkaProtocol
 import NIOCore
 
 extension KafkaHandlers {
-  /// Libraries by the names that they give themselves. librdkafka, which must not lose a broker (see ``KafkaCluster/brokers``), goes by the
-  /// name of whatever wraps it.
-  private static let takersOfLiveBrokers: Set<String> = ["apache-kafka-java", "kafka-python"]
-
-  /// - Parameter request: nil if it is malformed, which is no reason to refuse the answer.
-  func listVersions(_ request: ApiVersionsRequest?, _ call: KafkaCall) {
-    // Clients ask for the leader over a connection that is up, and dial their old leader again and again. If that succeeded, they might
-    // never ask another member. Only old clients, which give no name, take a closed connection for an older broker.
-    if request?.software.isEmpty == false, leaderWatch.value.contact == .lost { return sendAway(call) }
-    if let request, Self.takersOfLiveBrokers.contains(request.software) { call.session.takesLiveBrokers = true }
-    call.answer(ApiVersionsRequest.self, .all)
-  }
-
-  func describeCluster(_ request: DescribeClusterRequest, _ call: KafkaCall) {
-    var response = DescribeClusterRequest.Response()
-    if request.endpointType == DescribeClusterRequest.brokers {
-      let cluster = cluster(for: call)
-      (response.clusterID, response.controller) = (cluster.id ?? "", cluster.leader ?? -1)
-      if request.includesOperations { response.operations = .onCluster }
-      response.brokers = cluster.liveBrokers.map { broker in
-        .with { ($0.id, $0.host, $0.port, $0.rack) = (broker.id, broker.host, broker.port, broker.rack) }
-      }
-    } else {
-      let isKnown = request.endpointType == DescribeClusterRequest.controllers
-      response.refuse(
-        KafkaFailure(
-          isKnown ? .mismatchedEndpointType : .unsupportedEndpointType,
-          "there are no separate controllers: use bootstrap.servers"))
-    }
-    call.answer(DescribeClusterRequest.self, response)
-  }
-
   func describeTopics(_ request: MetadataRequest, _ call: KafkaCall) {
     guard request.topics?.isEmpty != true else { return answer(request, call, isSure: false) }
     // Topics and partitions may have been added or deleted a moment ago.
-    confirmEnd { unconfirmed in
+    broker.catalog.confirmEnd { unconfirmed in
       let wanted = unconfirmed == nil && request.createsTopics ? request.topics?.compactMap(\.name) : nil
       self.createMissing(wanted ?? [], call) {
         self.whenLed(call) { self.afterMetadataDelay(call) { self.answer(request, call, isSure: unconfirmed == nil) } }
@@ -54,8 +22,8 @@ extension KafkaHandlers {
   }
 
   private func createMissing(_ names: [String], _ call: KafkaCall, _ next: @escaping () -> Void) {
-    guard let autoCreator else { return next() }
-    call.inTurn(names.filter { lookUp($0) == nil }) { (name, done: @escaping (()) -> Void) in
+    guard let autoCreator = broker.topicAdmin.autoCreator else { return next() }
+    call.inTurn(names.filter { broker.catalog.lookUp($0) == nil }) { (name, done: @escaping (()) -> Void) in
       guard let name = self.creatable(name, call) else { return done(()) }
       autoCreator.create(name, for: call.caller) { done(()) }
     } then: { _ in
@@ -65,18 +33,19 @@ extension KafkaHandlers {
 
   /// nil: the topic is there, or is not created on first use.
   private func creatable(_ text: String?, _ call: KafkaCall) -> TopicName? {
-    guard let autoCreator, let text, let name = try? TopicName(text), autoCreator.obstacle(to: name) == nil,
-      access.permits(.produce, on: text, call)
+    guard let autoCreator = broker.topicAdmin.autoCreator, let text, let name = try? TopicName(text),
+      autoCreator.obstacle(to: name) == nil,
+      (try? broker.gate.permit(.produce, on: .topic(text), to: call.caller)) != nil
     else { return nil }
     return name
   }
 
   /// How a topic that was not created on first use can come to exist.
   private func remedy(forMissing name: TopicName, _ request: MetadataRequest) -> String {
-    let version = directory.topics.clusterVersion
-    guard version >= .topics else { return "\(TopicLookupError.unsupported(version))" }
+    let version = broker.catalog.clusterVersion
+    guard version >= .topics else { return "\(BrokerError.unsupported(version))" }
     let create = "create it with 'logctl topics create \(name)'"
-    guard let autoCreator else {
+    guard let autoCreator = broker.topicAdmin.autoCreator else {
       return "\(create), or start logd with --kafka-auto-create 1 to create topics on first use"
     }
     guard request.createsTopics else { return "\(create), or produce to it: this client did not ask to create it" }
@@ -88,7 +57,7 @@ extension KafkaHandlers {
     var response = MetadataRequest.Response()
     let cluster = cluster(for: call)
     // Clients forget the brokers and topics that an answer lacks.
-    guard directory.topics.topics != nil, !cluster.brokers.isEmpty else { return sendAway(call) }
+    guard broker.catalog.table != nil, !cluster.brokers.isEmpty else { return sendAway(call) }
     // Tools ask for the brokers alone; consumers name their topics, or ask for all.
     let live = request.topics?.isEmpty == true ? cluster.liveBrokers : cluster.brokersForConsumers
     response.brokers = call.session.takesLiveBrokers ? live : cluster.brokers
@@ -107,14 +76,12 @@ extension KafkaHandlers {
         return result
       }
     } else {
-      let topics = directory.topics.topics.map { Array($0.topicsByName) } ?? []
-      response.topics = ([.log] + topics.map { .topic($0) }).filter { access.shows($0.name.rawValue, to: call) }
-        .map { describe($0, cluster) }
+      response.topics = broker.catalog.topics(shownTo: call.caller).map { describe($0, cluster) }
     }
     if request.includesClusterOperations { response.clusterOperations = .onCluster }
     for index in response.topics.indices where request.includesTopicOperations {
       guard response.topics[index].error == .none, let name = response.topics[index].name else { continue }
-      response.topics[index].operations = .onTopic { access.allows($0, on: name, call) }
+      response.topics[index].operations = .onTopic { broker.gate.allows($0, on: .topic(name), to: call.caller) }
     }
     call.answer(MetadataRequest.self, response)
   }
@@ -125,28 +92,20 @@ extension KafkaHandlers {
     func refusal(_ error: KafkaErrorCode) -> MetadataRequest.TopicResult {
       .with { ($0.name, $0.id, $0.error) = (wanted.name, wanted.id, error) }
     }
-    guard let name = wanted.name ?? name(of: wanted.id) else { return refusal(.unknownTopicID) }
-    guard access.shows(name, to: call) else { return refusal(.topicAuthorizationFailed) }
-    guard let found = lookUp(name) else {
+    guard let name = wanted.name ?? broker.catalog.name(of: TopicID(wanted.id))?.rawValue else {
+      return refusal(.unknownTopicID)
+    }
+    guard broker.gate.shows(.topic(name), to: call.caller) else { return refusal(.topicAuthorizationFailed) }
+    guard let found = broker.catalog.lookUp(name) else {
       return refusal((try? TopicName(name)) == nil ? .invalidTopic : .unknownTopicOrPartition)
     }
     return describe(found, cluster)
   }
 
-  func name(of id: KafkaID) -> String? {
-    if id == .log { return TopicName.log.rawValue }
-    return directory.topics.topics?.topic(TopicID(high: id.high, low: id.low))?.name.rawValue
-  }
-
-  private func describe(_ topic: TopicDirectory.Found, _ cluster: KafkaCluster) -> MetadataRequest.TopicResult {
+  private func describe(_ topic: CatalogTopic, _ cluster: KafkaCluster) -> MetadataRequest.TopicResult {
     var result = MetadataRequest.TopicResult()
-    (result.name, result.id) = (topic.name.rawValue, .log)
-    var count = 1
-    if case .topic(let topic) = topic {
-      result.id = KafkaID(high: topic.id.high, low: topic.id.low)
-      count = topic.partitions.count
-    }
-    result.partitions = Self.partitions(count, cluster)
+    (result.name, result.id) = (topic.name.rawValue, KafkaID(topic.listedID))
+    result.partitions = Self.partitions(topic.partitions.count, cluster)
     return result
   }
 
@@ -165,38 +124,7 @@ extension KafkaHandlers {
   }
 }
 
-extension KafkaID {
-  /// Topic `log` is older than IDs, and zero would mean that it has none. It is never created again, so one ID serves all clusters: "proglog
-  /// topic log" in ASCII, without the first space.
-  fileprivate static let log = KafkaID(high: 0x7072_6F67_6C6F_6774, low: 0x6F70_6963_206C_6F67)
-}
-
-extension AuthorizedOperations {
-  /// Every client may do these. The others are rights to topics here, or cannot be done over this protocol.
-  fileprivate static let onCluster: Self = [.describe, .describeConfigs, .idempotentWrite]
-  /// All of them come with `consume` on the group's name.
-  static let onGroup: Self = [.read, .describe, .delete]
-
-  /// For a caller who may see the topic.
-  fileprivate static func onTopic(allows: (RequestKind) -> Bool) -> Self {
-    var operations: Self = [.describe, .describeConfigs]
-    if allows(.consume) { operations.insert(.read) }
-    if allows(.produce) { operations.insert(.write) }
-    if allows(.admin) { operations.formUnion([.create, .delete, .alter, .alterConfigs]) }
-    return operations
-  }
-}
-
 extension MetadataRequest.Topic {
   /// With its ID or its name, not both. Java sends an empty name beside an ID.
   fileprivate var normalized: Self { .with { if id == .none { $0.name = name } else { $0.id = id } } }
-}
-
-extension TopicDirectory.Found {
-  var name: TopicName {
-    switch self {
-    case .log: .log
-    case .topic(let topic): topic.name
-    }
-  }
 }

@@ -1,16 +1,15 @@
 import Authorization
 import Basics
 package import CommitLog
-import CoreMetrics
 import KafkaProtocol
 package import Logging
 import NIOCore
-import Raft
 import Synchronization
 package import Telemetry
 import Tracing
 
-/// What answers the requests of Kafka's clients, on the event loop that owns the log.
+/// Answers the requests of Kafka's clients, on the node's event loop. Each request has a file of its own, which decodes it, calls the broker,
+/// and encodes the answer.
 package final class KafkaHandlers: Sendable {
   package struct Settings: Sendable {
     package var electionTimeout: Duration
@@ -41,16 +40,10 @@ package final class KafkaHandlers: Sendable {
     var label: String
   }
 
-  let directory: TopicDirectory
-  let control: any ClusterControl
   let addresses: KafkaAddresses
-  let access: KafkaAccess
-  let limiter: UsageLimiter?
   let leaderWatch: NIOLoopBound<LeaderWatch>
   /// nil: a follower answers NOT_CONTROLLER.
   let forwarder: (any KafkaForwarder)?
-  /// nil: a topic that a client names first is an error.
-  let autoCreator: TopicAutoCreator?
   let maximumRequestBytes: Int
   /// Of topics that have none of their own.
   let retention: RetentionPolicy
@@ -72,19 +65,12 @@ package final class KafkaHandlers: Sendable {
     broker: Broker, addresses: KafkaAddresses, settings: Settings, forwarder: (any KafkaForwarder)? = nil,
     tracer: SpanTracer? = nil, logger: Logger
   ) {
-    guard let replica = broker.cluster as? Replica else { preconditionFailure("the broker's cluster is no replica") }
-    let limiter = broker.gate.limiter
-    directory = TopicDirectory(log: replica, topics: replica)
-    control = replica
     self.broker = broker
     environment = broker.environment
     self.addresses = addresses
-    access = KafkaAccess(gate: broker.gate)
-    self.limiter = limiter
     leaderWatch = NIOLoopBound(
       LeaderWatch(broker, electionTimeout: TimeAmount(settings.electionTimeout)), eventLoop: environment.eventLoop)
     self.forwarder = forwarder
-    autoCreator = broker.topicAdmin.autoCreator
     // A producer sends a batch of each partition in one request; librdkafka and Java keep such requests to 1 MB unless told otherwise.
     maximumRequestBytes = max(16 << 20, 2 * broker.catalog.batchLimits.maximumBatchBytes)
     retention = settings.retention
@@ -109,7 +95,7 @@ package final class KafkaHandlers: Sendable {
         label: "unknown_version")
     }
     try admit(api, call.session)
-    if api == .produce || api == .fetch { follow(call, api) }
+    if api == .produce || api == .fetch { beginTrace(call, api) }
     do throws(MalformedFields) { try route(api, call, body) } catch { throw Self.refusal(error, of: api, header) }
   }
 
@@ -177,18 +163,12 @@ package final class KafkaHandlers: Sendable {
   }
 
   /// Kafka's requests carry no trace context, so each one that is sampled begins a trace.
-  private func follow(_ call: KafkaCall, _ api: KafkaAPI) {
+  private func beginTrace(_ call: KafkaCall, _ api: KafkaAPI) {
     call.span = tracer?.follow("kafka/\(api.name)", below: nil, kind: .server)
     call.span?.updateAttributes { attributes in
       attributes["messaging.system"] = "kafka"
       if let client = call.header.client { attributes["messaging.client.id"] = String(client.prefix(100)) }
     }
-  }
-
-  private func answerUnknownVersion(_ call: KafkaCall) {
-    var header = call.header
-    header.version = 0
-    call.finish(.init(parts: ApiVersionsRequest.encode(.unsupported, to: header)))
   }
 
   private static func client(_ header: RequestHeader) -> String {
@@ -207,11 +187,11 @@ package final class KafkaHandlers: Sendable {
       "topic": "\(topic)", "peer": "\(call.address.map { "\($0)" } ?? "unknown")", "what_to_do": "\(remedy())",
     ]
     metadata["client_id"] = Self.clientID(call.header).map { "\($0)" }
-    metadata["subject"] = call.principal.map { "\($0.identity.subject)" }
+    metadata["subject"] = call.caller.user.map { "\($0)" }
     logger.notice("a Kafka client asked for a topic that does not exist", metadata: metadata)
   }
 
-  /// For a refusal whose reason the protocol has no room for.
+  /// For a refusal whose reason the protocol has no field for.
   func report(_ reason: String, _ label: String, _ address: SocketAddress?) {
     metrics.refused(label)
     guard let leftOut = throttle.withLock({ $0.admit(at: environment.now) }) else { return }
@@ -222,121 +202,21 @@ package final class KafkaHandlers: Sendable {
       ])
   }
 
-  /// Who has changed what.
-  var administration: AdministrationLog { AdministrationLog(logger: logger) }
-
   /// The members as of now, where the caller reaches them.
   func cluster(for call: KafkaCall) -> KafkaCluster {
-    addresses.cluster(control.nodeStatus, outside: call.session.isExternal ? externalAddresses?.contents : nil)
-  }
-
-  // MARK: Finding topics
-
-  /// Goes on once this node knows whether these topics exist: one may have been created a moment ago.
-  ///
-  /// - Parameter next: gets why a topic that is missing here may exist all the same.
-  func awaitTopics(_ names: [String], _ next: @escaping (KafkaFailure?) -> Void) {
-    if names.allSatisfy({ lookUp($0) != nil }) { next(nil) } else { confirmEnd(next) }
-  }
-
-  /// Goes on once this node has all that was acknowledged before, or with why it has not.
-  func confirmEnd(_ next: @escaping (KafkaFailure?) -> Void) {
-    directory.topics.confirmEnd { result in
-      if case .failure(let error) = result { return next(KafkaFailure(error)) }
-      next(self.directory.topics.topics == nil ? KafkaFailure(EndUnconfirmed.noLeader) : nil)
-    }
-  }
-
-  func lookUp(_ name: String) -> TopicDirectory.Found? {
-    if name == TopicName.log.rawValue { return .log }
-    guard let name = try? TopicName(name) else { return nil }
-    return directory.topics.topics?.topic(named: name).map { .topic($0) }
+    addresses.cluster(broker.cluster.nodeStatus, outside: call.session.isExternal ? externalAddresses?.contents : nil)
   }
 
   /// A partition that the caller may use in that way.
   ///
   /// - Parameter unconfirmed: thrown for one that is missing.
   func partition(
-    _ index: Int32, of topic: String, for kind: RequestKind, _ call: KafkaCall, unconfirmed: KafkaFailure? = nil
-  ) throws(KafkaFailure) -> PartitionNumber {
-    try access.check(kind, on: topic, call)
-    guard let number = (directory.topics.topics ?? TopicTable()).number(of: Int(index), in: topic) else {
-      throw unconfirmed
-        ?? KafkaFailure(.unknownTopicOrPartition, "there is no such topic, or it has no partition \(index)")
-    }
-    return number
-  }
-
-  func reader(of partition: PartitionNumber, readsCommitted: Bool) -> any PartitionReader {
-    if partition == .log { return LogReader(log: directory.log) }
-    return TopicPartitionReader(
-      log: directory.topics, partition: partition, isolation: readsCommitted ? .readCommitted : .readUncommitted)
-  }
-}
-
-extension KafkaCall {
-  /// - Returns: how long the client is to wait before it asks for more.
-  func charge(
-    _ limiter: UsageLimiter?, _ direction: UsageMeter.Direction, bytes: Int, on topic: String
-  ) throws(KafkaFailure) -> TimeAmount {
-    guard let limiter else { return .zero }
-    do throws(UsageRefusal) {
-      return try limiter.charge(
-        direction, bytes: bytes, on: topic, by: principal?.identity.subject.text, now: eventLoop.now)
-    } catch { throw KafkaFailure(.requestTimedOut, error.description) }
-  }
-}
-
-/// Who may do what, by the rules of gRPC.
-struct KafkaAccess: Sendable {
-  let gate: Gate
-
-  private func resource(_ name: String, _ kind: ObjectKind) -> Resource {
-    kind == .topic ? .topic(name) : kind == .group ? .group(name) : .transactionalID(name)
-  }
-
-  func check(
-    _ kind: RequestKind, on name: String, as objectKind: ObjectKind = .topic, _ call: KafkaCall
-  ) throws(KafkaFailure) {
-    do throws(BrokerError) { try gate.permit(kind, on: resource(name, objectKind), to: call.caller) } catch {
-      throw KafkaFailure(error)
-    }
-  }
-
-  func permits(_ kind: RequestKind, on name: String, as objectKind: ObjectKind = .topic, _ call: KafkaCall) -> Bool {
-    (try? check(kind, on: name, as: objectKind, call)) != nil
-  }
-
-  func shows(_ name: String, as kind: ObjectKind = .topic, to call: KafkaCall) -> Bool {
-    gate.shows(resource(name, kind), to: call.caller)
-  }
-
-  func allows(_ kind: RequestKind, on name: String, _ call: KafkaCall) -> Bool {
-    gate.allows(kind, on: .topic(name), to: call.caller)
-  }
-}
-
-/// Counts requests by their names.
-struct KafkaMetrics: Sendable {
-  private let requests: [KafkaAPI: Counter] = Dictionary(
-    uniqueKeysWithValues: KafkaAPI.allCases.map {
-      ($0, Counter(label: "proglog_kafka_requests_total", dimensions: [("api", $0.name)]))
-    })
-
-  private let durations: [KafkaAPI: CoreMetrics.Timer] = Dictionary(
-    uniqueKeysWithValues: [KafkaAPI.produce, .fetch, .offsetCommit, .endTxn].map {
-      ($0, CoreMetrics.Timer(label: "proglog_kafka_request_duration_seconds", dimensions: [("api", $0.name)]))
-    })
-  let connections = Gauge(label: "proglog_kafka_connections")
-
-  func answered(_ call: KafkaCall, at now: NIODeadline) {
-    KafkaAPI(rawValue: call.header.api).flatMap { durations[$0] }?.recordNanoseconds(
-      (now - call.began).nanoseconds)
-  }
-
-  func began(_ api: KafkaAPI) { requests[api]?.increment() }
-
-  func refused(_ reason: String) {
-    Counter(label: "proglog_kafka_refusals_total", dimensions: [("reason", reason)]).increment()
+    _ index: Int32, of topic: String, _ isolation: Isolation = .readUncommitted, for kind: RequestKind,
+    _ call: KafkaCall, unconfirmed: BrokerError? = nil
+  ) throws(KafkaFailure) -> Partition {
+    do throws(BrokerError) {
+      return try broker.catalog.partition(
+        Int(index), of: topic, isolation, to: kind, for: call.caller, unconfirmed: unconfirmed)
+    } catch { throw KafkaFailure(error, ofPartition: index) }
   }
 }

@@ -1,6 +1,6 @@
 import DequeModule
 
-/// The order of a connection's requests: each begins once the one before it has its place in the log, and they are answered as they came,
+/// The order of a connection's requests: each begins once the one before it has its position in the log, and they are answered as they came,
 /// though a later one may be done first. A value.
 struct RequestOrder<Answer> {
   private enum State {
@@ -36,24 +36,24 @@ struct RequestOrder<Answer> {
   }
 
   mutating func handOver(_ number: UInt64) {
-    guard let place = place(of: number), case .begun = requests[place].state else { return }
-    requests[place].state = .handedOver
+    guard let index = index(of: number), case .begun = requests[index].state else { return }
+    requests[index].state = .handedOver
   }
 
   /// - Returns: the answers that can be sent now, in their order.
   mutating func answer(_ number: UInt64, _ answer: Answer) -> [Answer] {
-    guard let place = place(of: number) else { return [] }
-    requests[place].state = .answered(answer)
-    var due: [Answer] = []
+    guard let index = index(of: number) else { return [] }
+    requests[index].state = .answered(answer)
+    var ready: [Answer] = []
     while case .answered(let answer)? = requests.first?.state {
-      due.append(answer)
+      ready.append(answer)
       bytes -= requests.removeFirst().bytes
       first += 1
     }
-    return due
+    return ready
   }
 
-  private func place(of number: UInt64) -> Int? {
+  private func index(of number: UInt64) -> Int? {
     guard number >= first, number - first < UInt64(requests.count) else { return nil }
     return Int(number - first)
   }
