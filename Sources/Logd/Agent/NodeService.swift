@@ -89,7 +89,7 @@ struct NodeService: Service {
       path: configuration.clientAddressesFile,
       ownHost: (configuration.advertiseRPCAddress ?? configuration.bindAddress).host)
     let limiter = configuration.limitsFile.map { UsageLimiter(path: $0) }
-    try await loop.submit { replica.state.topics.producers.limiter = limiter }.get()
+    try await loop.submit { replica.setTeams { limiter?.file.contents.team(of: $0, user: $1) } }.get()
     let gate = Gate(
       access: security?.access, limiter: limiter, addresses: addresses, environment: replica.environment, logger: logger
     )

@@ -40,9 +40,9 @@ extension ProduceError: CustomStringConvertible {
   package var description: String {
     switch self {
     case .recordTooLarge(let bytes, let maximum):
-      "the record has \(bytes) bytes, but the limit is \(maximum) (\(SettingKey.maximumRecordBytes.rawValue))"
+      "the record has \(bytes) bytes, but the limit is \(maximum) (max-record-bytes)"
     case .batchTooLarge(let bytes, let maximum):
-      "the batch has \(bytes) bytes, but the limit is \(maximum) (\(SettingKey.maximumBatchBytes.rawValue)); split it"
+      "the batch has \(bytes) bytes, but the limit is \(maximum) (max-batch-bytes); split it"
     case .invalidBatch(let what): "the batch is not valid: \(what)"
     case .overloaded(let queuedBytes):
       "\(queuedBytes) bytes are already waiting to be committed; try again later"
@@ -83,8 +83,4 @@ extension ProduceError {
     default: nil
     }
   }
-}
-
-extension LeaderHint: CustomStringConvertible {
-  package var description: String { address.map { "\(id) at \($0)" } ?? id }
 }

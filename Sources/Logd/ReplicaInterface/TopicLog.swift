@@ -68,72 +68,6 @@ package protocol TopicLog: AnyObject, Sendable {
   func cancel(_ waiter: ReadWaiter, of partition: PartitionNumber)
 }
 
-/// What a reader sees of transactions.
-package enum Isolation: Sendable {
-  /// Every record, as soon as a quorum has it.
-  case readUncommitted
-  /// Nothing from the first open transaction on, and nothing that was aborted.
-  case readCommitted
-}
-
-/// Records for one partition.
-package struct TopicWrite: Sendable {
-  package enum Contents: Sendable {
-    case records([TopicRecord])
-    /// As a client of Kafka made it; it goes to the disk as it is.
-    case batch(TopicBatch)
-  }
-
-  package var partition: PartitionNumber
-  package var contents: Contents
-  /// Of a producer that numbers its records.
-  package var producer: TopicProducer?
-  /// Of a batch that is part of a transaction.
-  package var transactionalID: String?
-  /// The authenticated user, for a producer that numbers its records: see ``ProducerShares``.
-  package var user: String?
-
-  package init(partition: PartitionNumber, records: [TopicRecord], producer: TopicProducer? = nil, user: String? = nil)
-  {
-    self.partition = partition
-    self.user = user
-    contents = .records(records)
-    self.producer = producer
-  }
-
-  /// - Parameter batch: whose records were checked, if they are compressed.
-  package init(partition: PartitionNumber, batch: TopicBatch, transactionalID: String? = nil, user: String? = nil) {
-    self.partition = partition
-    self.user = user
-    self.transactionalID = transactionalID
-    contents = .batch(batch)
-    producer = batch.producer
-  }
-
-  package var count: UInt32 {
-    switch contents {
-    case .records(let records): UInt32(records.count)
-    case .batch(let batch): batch.count
-    }
-  }
-}
-
-/// Where the records of a write went: consecutive offsets.
-package struct AppendResult: Hashable, Sendable {
-  package var partition: PartitionNumber
-  package var offset: Offset
-  package var count: UInt32
-  /// They were there already, from an earlier try.
-  package var isDuplicate = false
-
-  package init(partition: PartitionNumber, offset: Offset, count: UInt32, isDuplicate: Bool = false) {
-    self.partition = partition
-    self.offset = offset
-    self.count = count
-    self.isDuplicate = isDuplicate
-  }
-}
-
 /// Why a topic was not changed.
 package enum TopicChangeError: Error, Sendable {
   /// The topics do not allow it.
@@ -142,16 +76,4 @@ package enum TopicChangeError: Error, Sendable {
   case unsupported(ClusterVersion)
   /// As for records: somebody else leads, the disk is full, and so on.
   case notWritten(ProduceError)
-}
-
-extension TopicRecord {
-  /// Of what its producer wrote.
-  var byteCount: Int {
-    headers.reduce((key?.readableBytes ?? 0) + (value?.readableBytes ?? 0)) { sum, header in
-      sum + header.name.utf8.count + (header.value?.readableBytes ?? 0)
-    }
-  }
-
-  /// About what a record without headers takes in a batch beside that: lengths, time and place, of one to five bytes each.
-  static let overheadBytes = 16
 }

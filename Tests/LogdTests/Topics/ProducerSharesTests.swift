@@ -38,9 +38,10 @@ import Testing
   @Test func `A team is the narrowest entry of the limits, or else the user, or else the topic`() {
     let limits = UsageLimits(topics: ["*": .init(), "shop.*": .init(), "shop.eu.*": .init(), "shop.eu.vat": .init()])
     let teams = ["shop.orders", "shop.eu.orders", "shop.eu.vat", "audit"].map {
-      ProducerShares.team(of: $0, user: "ann", in: limits)
+      ProducerShares.team(of: $0, user: "ann", lookup: limits.team)
     }
     #expect(teams == [.topics("shop.*"), .topics("shop.eu.*"), .topics("shop.eu.vat"), .user("ann")])
-    #expect(ProducerShares.team(of: "audit", user: nil, in: nil) == .topics("audit"))
+    #expect(ProducerShares.team(of: "audit", user: nil, lookup: nil) == .topics("audit"))
+    #expect(ProducerShares.team(of: "audit", user: "ann", lookup: nil) == .user("ann"))
   }
 }

@@ -14,18 +14,7 @@ package struct UsageLimits: Sendable, Hashable {
   }
 
   /// What a limit is about.
-  package enum Scope: Sendable, Hashable, CustomStringConvertible {
-    case user(String)
-    /// A topic's name, or its beginning with a `*` behind.
-    case topics(String)
-
-    package var description: String {
-      switch self {
-      case .user(let name): "user \(name)"
-      case .topics(let pattern): pattern.hasSuffix("*") ? "topics \(pattern)" : "topic \(pattern)"
-      }
-    }
-  }
+  package typealias Scope = UsageScope
 
   package var users: [String: Limit] = [:]
   /// By name or pattern.

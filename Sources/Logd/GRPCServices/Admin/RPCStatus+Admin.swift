@@ -11,105 +11,35 @@ extension RPCStatus {
   ///   - status: of the node that refuses.
   ///   - address: of the leader, when it is to be asked instead.
   init(_ refusal: ChangeRefusal, _ status: NodeStatus, _ address: LeaderAddress = { $0.address }) {
+    func admin(_ code: Code, _ reason: AdminReason, _ metadata: [String: String] = [:]) -> RPCStatus {
+      .admin(code, reason, refusal.message(status), metadata)
+    }
     self =
       switch refusal {
       case .notLeader(let hint):
         .notLeader(hint.map { ($0.id.name, status.configuration?[$0.id].map(address)) })
-      case .changeInProgress:
-        .admin(
-          .unavailable, .changeInProgress,
-          "an earlier membership change, or the new leader's first entry, is not committed yet; try again in a moment")
-      case .transferring(let target):
-        .admin(
-          .unavailable, .transferring,
-          "leadership is being handed to \(target.id), which takes at most an election timeout; try again in a moment",
-          [AdminMetadata.id: target.id.name])
-      case .unknownMember(let id):
-        .admin(
-          .notFound, .unknownMember,
-          "there is no member \(id); the members are \(status.memberNames)", [AdminMetadata.id: id.name])
-      case .alreadyMember(let member): .alreadyMember(member)
-      case .tooManyMembers:
-        .admin(
-          .failedPrecondition, .tooManyMembers,
-          "the cluster has \(Raft.Configuration.maximumMembers) members, the maximum; remove one first")
-      case .notLearner(let id):
-        .admin(
-          .failedPrecondition, .notLearner, "\(id) is already a voter; there is nothing to do",
-          [AdminMetadata.id: id.name])
-      case .notVoter(let id):
-        .admin(
-          .failedPrecondition, .notVoter,
-          "\(id) is a learner, and only voters can lead or be demoted; promote it first if it should lead",
-          [AdminMetadata.id: id.name])
-      case .notCaughtUp, .lacksFiles, .noQuorum, .lastVoter, .transferTimedOut, .alreadyBootstrapped, .lostLeadership:
-        .keepingTheCluster(refusal, status)
+      case .changeInProgress: admin(.unavailable, .changeInProgress)
+      case .transferring(let target): admin(.unavailable, .transferring, [AdminMetadata.id: target.id.name])
+      case .unknownMember(let id): admin(.notFound, .unknownMember, [AdminMetadata.id: id.name])
+      case .alreadyMember(let member):
+        admin(
+          .alreadyExists, .alreadyMember,
+          [AdminMetadata.id: member.peer.id.name, AdminMetadata.incarnation: member.peer.incarnation.hexadecimal])
+      case .tooManyMembers: admin(.failedPrecondition, .tooManyMembers)
+      case .notLearner(let id): admin(.failedPrecondition, .notLearner, [AdminMetadata.id: id.name])
+      case .notVoter(let id): admin(.failedPrecondition, .notVoter, [AdminMetadata.id: id.name])
+      case .notCaughtUp(let id, let missing):
+        admin(.unavailable, .notCaughtUp, [AdminMetadata.id: id.name, AdminMetadata.missing: "\(missing)"])
+      case .lacksFiles(let id): admin(.unavailable, .notCaughtUp, [AdminMetadata.id: id.name])
+      case .noQuorum(let active, let needed):
+        admin(.failedPrecondition, .noQuorum, [AdminMetadata.active: "\(active)", AdminMetadata.needed: "\(needed)"])
+      case .lastVoter: admin(.failedPrecondition, .lastVoter)
+      case .transferTimedOut: admin(.deadlineExceeded, .transferTimedOut)
+      case .alreadyBootstrapped:
+        status.clusterID.map { admin(.alreadyExists, .alreadyBootstrapped, [AdminMetadata.clusterID: $0]) }
+          ?? admin(.failedPrecondition, .alreadyBootstrapped)
+      case .lostLeadership: admin(.aborted, .lostLeadership)
       }
-  }
-
-  /// Those that keep the cluster from standing still, or from being two.
-  private static func keepingTheCluster(_ refusal: ChangeRefusal, _ status: NodeStatus) -> RPCStatus {
-    switch refusal {
-    case .notCaughtUp(let id, let missing):
-      .admin(
-        .unavailable, .notCaughtUp,
-        "\(id) lacks \(missing) log entries, or does not answer, and as a voter it would delay every write; try again "
-          + "when it has caught up",
-        [AdminMetadata.id: id.name, AdminMetadata.missing: "\(missing)"])
-    case .lacksFiles(let id):
-      .admin(
-        .unavailable, .notCaughtUp,
-        "\(id) does not have all merged files yet, or has a damaged segment; 'logctl log status' shows which",
-        [AdminMetadata.id: id.name])
-    case .noQuorum(let active, let needed):
-      .admin(
-        .failedPrecondition, .noQuorum,
-        "after this change only \(active) \(active == 1 ? "voter" : "voters") would answer, but a quorum needs "
-          + "\(needed): nothing could be committed, not even undoing the change; start the other voters first",
-        [AdminMetadata.active: "\(active)", AdminMetadata.needed: "\(needed)"])
-    case .lastVoter:
-      .admin(
-        .failedPrecondition, .lastVoter,
-        "it is the only voter, and without one nothing could be written; make another node a voter first")
-    case .transferTimedOut:
-      .admin(
-        .deadlineExceeded, .transferTimedOut,
-        "the other node did not take over within an election timeout, and this one is still the leader; check whether "
-          + "the other keeps up, and try again")
-    case .alreadyBootstrapped: .alreadyBootstrapped(status)
-    case .lostLeadership:
-      .admin(
-        .aborted, .lostLeadership,
-        "this node lost leadership before the change was committed, so the outcome is unknown; check the members "
-          + "before you try again")
-    case .notLeader, .changeInProgress, .transferring, .unknownMember, .alreadyMember, .tooManyMembers, .notLearner,
-      .notVoter:
-      preconditionFailure("\(refusal) has a status of its own")
-    }
-  }
-
-  private static func alreadyMember(_ member: Member) -> RPCStatus {
-    let role = member.role == .voter ? "voter" : "learner"
-    return .admin(
-      .alreadyExists, .alreadyMember,
-      "\(member.peer.id) is already a member: a \(role) at \(member.address), incarnation "
-        + "\(member.peer.incarnation.hexadecimal); if that is an earlier incarnation of the node, remove it first",
-      [
-        AdminMetadata.id: member.peer.id.name, AdminMetadata.incarnation: member.peer.incarnation.hexadecimal,
-      ])
-  }
-
-  private static func alreadyBootstrapped(_ status: NodeStatus) -> RPCStatus {
-    if let id = status.clusterID {
-      return .admin(
-        .alreadyExists, .alreadyBootstrapped,
-        "this node is already in cluster \(id), and a cluster is started only once; add nodes to it, or let them join",
-        [AdminMetadata.clusterID: id])
-    }
-    return .admin(
-      .failedPrecondition, .alreadyBootstrapped,
-      "this node's log is not empty or accepts no entries, and a new cluster needs an empty log; use an empty data "
-        + "directory on a disk with free space")
   }
 
   init(_ refusal: JoinRefusal, _ status: NodeStatus, _ address: LeaderAddress = { $0.address }) {
@@ -135,13 +65,6 @@ extension RPCStatus {
     _ code: Code, _ reason: AdminReason, _ message: String, _ metadata: [String: String] = [:]
   ) -> RPCStatus {
     RPCStatus(code, message, details: [errorInfo(reason.rawValue, metadata)])
-  }
-}
-
-extension NodeStatus {
-  /// For a person.
-  fileprivate var memberNames: String {
-    configuration?.members.map(\.peer.id.name).joined(separator: ", ") ?? "not known here"
   }
 }
 

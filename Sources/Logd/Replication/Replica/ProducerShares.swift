@@ -1,11 +1,14 @@
 import CommitLog
 
+/// Finds the team of a topic and the user that writes to it; nil if the limits name none.
+package typealias TeamLookup = (_ topic: String, _ user: String?) -> UsageScope?
+
 /// Divides the table of idempotent producers among teams. A value that only the leader has.
 ///
 /// A pair of producer and partition is reserved here before its batch is accepted, and released once the table may evict it. So there
 /// are never more than the table can protect, counting those whose entry is not proposed yet.
 struct ProducerShares {
-  typealias Team = UsageLimits.Scope
+  typealias Team = UsageScope
   typealias Pair = TopicProducers.Pair
 
   private let capacity: Int
@@ -17,9 +20,9 @@ struct ProducerShares {
 
   var count: Int { owners.count }
 
-  /// The narrowest entry of the limits that covers the topic; or else the user; or else, without authentication, the topic.
-  static func team(of topic: String, user: String?, in limits: UsageLimits?) -> Team {
-    (limits ?? UsageLimits()).team(of: topic, user: user) ?? .topics(topic)
+  /// The team that the limits name; or else the user; or else, without authentication, the topic.
+  static func team(of topic: String, user: String?, lookup: TeamLookup?) -> Team {
+    lookup?(topic, user) ?? user.map { .user($0) } ?? .topics(topic)
   }
 
   /// Seven eighths of what the other teams leave. A fixed share would waste the table in a cluster with one team; with this one, the

@@ -6,8 +6,7 @@ import NIOCore
 
 /// What a replica holds to keep ``ProducerShares``, on its event loop.
 struct ProducerShareState {
-  /// Its file names the teams.
-  var limiter: UsageLimiter?
+  fileprivate var teams: TeamLookup?
   fileprivate var shares = ProducerShares()
   /// Of the leadership that the shares belong to.
   fileprivate var term: Term?
@@ -22,6 +21,9 @@ extension Replica {
   private static let shareReviewInterval = 5
   /// Teams can be as many as topics, which is too many for a label.
   private static let teamsInMetrics = 10
+
+  /// Divides the table of idempotent producers among these teams. Call on `eventLoop`.
+  package func setTeams(_ lookup: @escaping TeamLookup) { state.topics.producers.teams = lookup }
 
   /// - Returns: why the producer's batch is refused; nil if the table will remember it.
   func reservePair(of producer: TopicProducer, for write: TopicWrite) -> ProduceError? {
@@ -81,7 +83,7 @@ extension Replica {
   private func team(of partition: PartitionNumber, user: String?) -> ProducerShares.Team {
     ProducerShares.team(
       of: state.ledger.state?.topics.topic(of: partition)?.name.rawValue ?? "", user: user,
-      in: state.topics.producers.limiter?.file.contents)
+      lookup: state.topics.producers.teams)
   }
 
   private func recordProducerShares() {

@@ -2,7 +2,6 @@ import CommitLog
 import DequeModule
 import Logging
 import NIOCore
-import RPCServer
 import Raft
 import Synchronization
 
@@ -19,7 +18,7 @@ extension Replica {
       self.transferLeadership(to: nil) { result in
         if case .failure(let refusal) = result {
           self.logger.notice(
-            "leadership could not be handed over", metadata: ["why": "\(RPCStatus(refusal, self.nodeStatus).message)"])
+            "leadership could not be handed over", metadata: ["why": "\(refusal.message(self.nodeStatus))"])
         }
         handedOver.succeed()
       }

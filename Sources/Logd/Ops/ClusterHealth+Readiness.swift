@@ -1,0 +1,17 @@
+extension ClusterHealth {
+  package var readiness: ProbeAnswer {
+    switch current {
+    case .inNoCluster:
+      .failing("the node is in no cluster: start one with --bootstrap, or join one with --start-join-addrs")
+    case .notMember: .failing("the node is not a member of its cluster: add it with 'logctl cluster add'")
+    case .noLeader: .failing("the node knows of no leader: fewer than a quorum may be reachable")
+    case .behind(let missing, let why):
+      .failing(
+        "the node lacks \(missing) of the leader's entries and receives none: "
+          + (why ?? "see the leader's log and 'logctl cluster status'")
+      )
+    case .lacksFiles(let lack): .failing("the node is not a full copy: \(lack)")
+    case .ready: .passing
+    }
+  }
+}
