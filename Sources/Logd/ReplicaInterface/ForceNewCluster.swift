@@ -8,7 +8,7 @@ package import Raft
 package struct ForceNewCluster: Sendable, Hashable {
   /// The cluster that is given up.
   package var abandoned: String
-  /// The one that begins. Never the same: nodes of the old one that come back must be strangers.
+  /// The one that begins. Never the same: nodes of the old one that come back must be refused.
   package var clusterID: String
   /// The last entry of this node's log, as the administrator saw it.
   package var lastIndex: LogIndex
@@ -55,8 +55,8 @@ package struct ForceNewCluster: Sendable, Hashable {
     case refused(Refusal)
   }
 
-  /// - Parameter patience: for how long no leader must have been known.
-  func step(_ status: NodeStatus, patience: Duration) -> Step {
+  /// - Parameter electionTimeout: for how long no leader must have been known.
+  func step(_ status: NodeStatus, electionTimeout: Duration) -> Step {
     guard let present = status.clusterID, let configuration = status.configuration else { return .refused(.noCluster) }
     if present == clusterID {
       let isDone = configuration.clusterID == clusterID && status.raft.isConfigurationCommitted
@@ -65,7 +65,7 @@ package struct ForceNewCluster: Sendable, Hashable {
     guard present == abandoned else { return .refused(.wrongCluster(is: present)) }
     guard status.raft.role.role != .leader else { return .refused(.leads) }
     if let leader = status.raft.role.leader { return .refused(.hasLeader(leader.id)) }
-    guard let leaderless = status.leaderless, leaderless >= patience else { return .refused(.leaderExpected) }
+    guard let leaderless = status.leaderless, leaderless >= electionTimeout else { return .refused(.leaderExpected) }
     guard status.raft.lastIndex == lastIndex else { return .refused(.logMoved(last: status.raft.lastIndex)) }
     guard status.raft.hasRoom else { return .refused(.noRoom) }
     return .begin(outcome(commitIndex: status.raft.commitIndex))

@@ -1,13 +1,14 @@
-package import CommitLog
+import CommitLog
 import Logging
-package import NIOCore
+import NIOCore
 package import Raft
 
 /// The node in its cluster.
 extension Replica: ClusterControl {
   package var nodeStatus: NodeStatus {
     var status = NodeStatus(
-      peer: peer, address: state.peers.address, clusterID: clusterID, raft: state.core.status, extent: extent,
+      peer: peer, address: state.peers.address, clusterID: clusterID, raft: state.core.status,
+      extent: state.views.logExtent,
       leaderless: state.cluster.leaderlessSince.map { Duration(environment.now - $0) })
     status.problem =
       loss(status.raft) ?? problem ?? producerRefusal?.description ?? state.files.damage ?? state.files.lack
@@ -15,8 +16,8 @@ extension Replica: ClusterControl {
     status.archive = state.isLeader ? state.files.archive : nil
     status.retention = retentionStatus
     // Operators of every release wait for a member that is not replicating.
-    for (place, follower) in status.raft.followers.enumerated() where !isCopy(follower.peer) {
-      status.raft.followers[place].isReplicating = false
+    for (index, follower) in status.raft.followers.enumerated() where !isCopy(follower.peer) {
+      status.raft.followers[index].isReplicating = false
     }
     status.settings = state.peers.settings
     status.clusterVersion = clusterVersion
@@ -30,9 +31,9 @@ extension Replica: ClusterControl {
   }
 
   private var problem: String? {
-    guard let missing = state.readers.missing else { return refusalCause }
+    guard let missing = state.readers.missing else { return state.disk.cause }
     let lack = "it lacks \(missing) \(missing == 1 ? "entry" : "entries") that the leader has, and receives none"
-    return refusalCause.map { "\(lack): \($0)" } ?? lack
+    return state.disk.cause.map { "\(lack): \($0)" } ?? lack
   }
 
   /// What others are told of this node's settings.
@@ -100,13 +101,16 @@ extension Replica: ClusterControl {
     // Otherwise the bootstrap was refused, and says so itself.
     guard state.isLeader else { return completion() }
     let version = configuration.initialClusterVersion
-    propose(RecordBatch(clusterVersion: version)) { result in
-      if case .failure(let error) = result {
+    func finish(_ error: ProduceError?) {
+      if let error {
         self.logger.warning(
           "the new cluster could not begin its version",
           metadata: ["version": "\(version)", "why": "\(error)", "what_to_do": "run 'logctl cluster upgrade'"])
       }
       completion()
+    }
+    propose([RecordBatch(clusterVersion: version)]) { error in
+      if let error { finish(error) } else { self.whenCommittedIsReadable(finish) }
     }
   }
 
@@ -117,73 +121,11 @@ extension Replica: ClusterControl {
     step(event(request))
   }
 
-  /// Starts the tasks that no event triggers: time-outs, reports and retention. Call on `eventLoop`, and cancel the result when the
-  /// node stops.
-  ///
-  /// - Parameter interval: between two checks of retention.
-  package func startPeriodicTasks(retention policy: RetentionPolicy, every interval: TimeAmount) -> [RepeatedTask] {
-    [
-      eventLoop.scheduleRepeatedTask(initialDelay: .zero, delay: .seconds(1)) { _ in self.performPeriodicTasks() },
-      Retention(replica: self, policy: policy, interval: interval, logger: logger).start(),
-    ]
-  }
-
-  /// What needs no event to be due. Call on `eventLoop`, about once a second.
-  func performPeriodicTasks() {
-    guard !state.shutdown.isClosed else { return }
-    askLeaderForItsEnd()
-    checkForStandstill()
-    endOverdueReads()
-    sendWaitersAway()
-    runDeliveries()
-    reportRefusingMembers()
-    reportProducerRefusal()
-    recordProgress()
-    correctAddress()
-    continueNewCluster()
-    noteClusterBegun()
-    expireTransactions()
-    reviewProducerShares()
-  }
-
-  private func recordProgress() {
-    var status = state.core.status
-    if state.files.shortage != nil { status.hasRoom = false }
-    state.reports.progress.record(
-      status, applied: state.readable.end.lastIndex.rawValue, missing: state.readers.missing ?? 0)
-  }
-
-  /// Of a leader: each member once, for as long as it lasts.
-  private func reportRefusingMembers() {
-    let refusing = Set(state.core.status.followers.filter(\.refusesEntries).map(\.peer.id))
-    for member in refusing.subtracting(state.reports.refusing).sorted() {
-      logger.warning(
-        "a member answers but accepts no entries: retrying less often",
-        metadata: [
-          "member": "\(member)",
-          "what_to_do":
-            "see 'logctl cluster status' and its log: its disk is full, or its version or settings do not accept them",
-        ])
-    }
-    state.reports.refusing = refusing
-  }
-
-  /// Who leads has nobody to ask when its address is another one than before. When the change is refused, the next look asks again.
-  private func correctAddress() {
-    guard state.isLeader, !state.peers.address.isEmpty, let member = state.cluster.members?[peer],
-      member.address != state.peers.address
-    else { return }
-    let addresses: Logger.Metadata = ["before": "\(member.address)", "now": "\(state.peers.address)"]
-    change(.setAddress(peer.id, state.peers.address)) { result in
-      if case .success = result { self.logger.notice("this node's address changed", metadata: addresses) }
-    }
-  }
-
   // MARK: What the core says of it
 
   func answerChange(_ request: RequestID, _ result: Result<Void, ChangeRefusal>) {
     guard let completion = state.cluster.changes.removeValue(forKey: request) else { return }
-    deliver { completion(result) }
+    state.deliveries.add { completion(result) }
   }
 
   func roleChanged(to summary: RoleSummary) {
@@ -191,16 +133,8 @@ extension Replica: ClusterControl {
     state.cluster.role = summary
     (state.files.reports, state.files.shortage) = ([:], nil)
     state.cluster.leaderlessSince = summary.leader == nil ? state.cluster.leaderlessSince ?? environment.now : nil
-    if PlantedNodeFault.leaderKnowsCommittedOnly.isPlanted, state.isLeader, let committed = state.topics.readable.state
-    {
-      state.ledger.reset(to: committed)
-    }
-    if wasLeader {
-      // Whether what waits will be committed is for another leader to say.
-      fail(state.proposals.pending.takeAll(), .leadershipLost)
-      endRetriesOfEarlierTerms(.failure(.leadershipLost))
-      failTopicRetries(.leadershipLost)
-    }
+    if PlantedNodeFault.leaderKnowsCommittedOnly.isPlanted, state.isLeader { state.views.forgetUncommitted() }
+    if wasLeader { state.proposals.leadershipLost() }
     metrics.role(summary, isSelf: summary.leader == peer)
     logger.info(
       "the node's role changed",
@@ -223,7 +157,7 @@ extension Replica: ClusterControl {
     newClusterCommitted(configuration)
     guard state.affiliation.notedID == nil, let id = clusterID else { return }
     state.affiliation.notedID = id
-    submit { (writer) throws(LogWriterError) in try writer.submitClusterID(id) }
+    storage.submit { (writer) throws(LogWriterError) in try writer.submitClusterID(id) }
   }
 
   func reportHealth() { health.report(standing) }
@@ -233,7 +167,7 @@ extension Replica: ClusterControl {
     guard state.cluster.role.leader != nil else { return .noLeader }
     // A leader that lacks files hands over if it can; if nobody has them, clients must still get to the rest.
     if let lack = state.files.damage ?? state.files.lack, !state.isLeader { return .lacksFiles(lack) }
-    return state.readers.missing.map { .behind(missing: $0, why: refusalCause) } ?? .ready
+    return state.readers.missing.map { .behind(missing: $0, why: state.disk.cause) } ?? .ready
   }
 
   // MARK: Waiting for a leader
@@ -246,7 +180,7 @@ extension Replica: ClusterControl {
   private func tellLeaderWaiters() {
     let waiters = state.cluster.leaderWaiters
     state.cluster.leaderWaiters = []
-    for waiter in waiters { deliver(waiter) }
+    for waiter in waiters { state.deliveries.add(waiter) }
   }
 }
 

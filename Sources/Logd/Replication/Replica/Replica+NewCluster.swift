@@ -18,7 +18,7 @@ extension Replica {
     guard !state.shutdown.isClosed, let transport = state.peers.transport else {
       return completion(.failure(.stopping))
     }
-    switch order.step(nodeStatus, patience: configuration.raft.electionTimeout) {
+    switch order.step(nodeStatus, electionTimeout: configuration.raft.electionTimeout) {
     case .refused(let refusal): completion(.failure(refusal))
     case .done(let outcome): completion(.success(outcome))
     case .begin(let outcome):
@@ -30,7 +30,7 @@ extension Replica {
       logger.notice(
         "abandoning the cluster and starting a new one with its log",
         metadata: ["given_up": "\(order.abandoned)", "cluster": "\(order.clusterID)"])
-      submit { (writer) throws(LogWriterError) in try writer.submitClusterBeginning(order.clusterID) }
+      storage.submit { (writer) throws(LogWriterError) in try writer.submitClusterBeginning(order.clusterID) }
     }
   }
 
@@ -81,7 +81,7 @@ extension Replica {
   func noteClusterBegun() {
     guard state.affiliation.owesBeginning else { return }
     state.affiliation.owesBeginning = false
-    submit { (writer) throws(LogWriterError) in try writer.submitClusterBegun() }
+    storage.submit { (writer) throws(LogWriterError) in try writer.submitClusterBegun() }
   }
 }
 

@@ -1,9 +1,7 @@
 import CommitLog
-import DequeModule
 import Logging
 import NIOCore
 import Raft
-import Synchronization
 
 /// The end of a node: hand over, take no more, make durable what was taken, close.
 extension Replica {
@@ -33,42 +31,24 @@ extension Replica {
       self.proposeTurn()
       self.state.shutdown.isAccepting = false
       let drained = self.eventLoop.makePromise(of: Void.self)
-      self.state.shutdown.drained = drained
-      self.finishDrainIfIdle()
-      // Without a quorum nothing is committed any more: what waits is in doubt, and its callers have been told to stop waiting.
-      self.eventLoop.assumeIsolated().scheduleTask(in: Self.drainTimeout) { self.endDrain() }
+      self.state.proposals.drain(drained)
+      // Without a quorum nothing is committed any more: the outcome of pending entries is unknown, and their callers have been told to stop waiting.
+      self.eventLoop.assumeIsolated().scheduleTask(in: Self.drainTimeout) { self.state.proposals.endDrain() }
       return drained.futureResult
     }.get()
     try await eventLoop.submit { self.endCore() }.get()
-    let writer = writer.withLock { writer in
-      defer { writer = nil }
-      return writer
-    }
-    writer?.shutdown()
+    storage.shutDown()
     try log.close()
   }
 
-  /// Longer than an election and a slow disk's sync, shorter than a person's patience.
+  /// Longer than an election and a slow disk's sync, shorter than a person would wait.
   private static let drainTimeout = TimeAmount.seconds(5)
-
-  func finishDrainIfIdle() {
-    if state.proposals.pending.isEmpty { endDrain() }
-  }
-
-  private func endDrain() {
-    state.shutdown.drained?.succeed()
-    state.shutdown.drained = nil
-  }
 
   private func endCore() {
     let state = state
-    fail(state.proposals.pending.takeAll(), .shuttingDown)
-    let reads =
-      state.readers.asked.sorted { $0.key.number < $1.key.number }.map(\.value)
-      + state.readers.confirmed.map(\.completion)
+    state.proposals.failPending(.shuttingDown)
+    let reads = state.readers.takeReads()
     let changes = state.cluster.changes.sorted { $0.key.number < $1.key.number }.map(\.value)
-    state.readers.asked = [:]
-    state.readers.confirmed = []
     state.cluster.changes = [:]
     let newCluster = state.affiliation.newCluster
     state.affiliation.newCluster = nil
@@ -79,6 +59,6 @@ extension Replica {
     for change in changes { change(.failure(.lostLeadership)) }
     // Its note may have come to the disk or not: the next start knows.
     if let newCluster { newCluster.completion?(.failure(.unfinished(newCluster.outcome))) }
-    runDeliveries()
+    state.deliveries.run()
   }
 }

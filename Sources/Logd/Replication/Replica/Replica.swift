@@ -9,6 +9,8 @@ package import Telemetry
 /// The log of one node, as its APIs and its cluster see it: the shell around a ``RaftCore``. It admits or refuses calls; what
 /// concerns replication is decided by the core and only carried out here.
 ///
+/// It keeps the step loop. Four parts own the rest: ``Proposals``, ``Readers``, ``StateViews`` and ``Housekeeping``.
+///
 /// All state is confined to one event loop, so that a produce call goes from its socket to the log without a hop. Writes and syncs
 /// are the storage thread's; reads from disk run on threads that may block.
 package final class Replica: Sendable {
@@ -48,20 +50,18 @@ package final class Replica: Sendable {
   let logger: Logger
   let metrics: ReplicaMetrics
   let health: ClusterHealth
-  /// nil when tracing is off.
-  let spanBuffer: SpanBuffer?
+  let storage = StorageQueue()
+  let housekeeping: Housekeeping
   private let boundState: NIOLoopBound<ReplicaState>
   /// What can be read, for every thread; written on the loop alone, the start first.
   let readableStart: Atomic<UInt64>
   let readableEnd: Atomic<UInt64>
-  let writer: Mutex<LogWriter?>
 
   var state: ReplicaState { boundState.value }
 
   private init(
     log: Log, peer: Peer, state: ReplicaState, configuration: Configuration, environment: any NodeEnvironment,
-    metrics: ReplicaMetrics, health: ClusterHealth, spanBuffer: SpanBuffer?,
-    logger: Logger
+    metrics: ReplicaMetrics, health: ClusterHealth, logger: Logger
   ) {
     self.log = log
     self.peer = peer
@@ -72,11 +72,10 @@ package final class Replica: Sendable {
     self.logger = logger
     self.metrics = metrics
     self.health = health
-    self.spanBuffer = spanBuffer
+    housekeeping = Housekeeping(log: log, storage: storage, environment: environment, logger: logger)
     boundState = NIOLoopBound(state, eventLoop: environment.eventLoop)
-    readableStart = Atomic(state.ledger.start.rawValue)
-    readableEnd = Atomic(state.readable.end.nextOffset.rawValue)
-    writer = Mutex(nil)
+    readableStart = Atomic(state.views.proposed.start.rawValue)
+    readableEnd = Atomic(state.views.end.nextOffset.rawValue)
     let largest = max(
       configuration.maximumProducerBatchBytes,
       RecordBatch.Builder().byteCount(appending: configuration.maximumRecordBytes))
@@ -101,15 +100,16 @@ package final class Replica: Sendable {
     let core = RaftCore(
       peer: peer, settings: configuration.raft, restored: try .init(from: log), seed: environment.random(),
       at: Moment(environment))
+    let state = ReplicaState(
+      core: core, log: log, environment: environment, metrics: metrics, spanBuffer: spanBuffer, logger: logger)
     let replica = Replica(
-      log: log, peer: peer, state: ReplicaState(core: core, log: log, now: environment.now),
-      configuration: configuration,
-      environment: environment, metrics: metrics, health: health, spanBuffer: spanBuffer, logger: logger)
+      log: log, peer: peer, state: state, configuration: configuration, environment: environment, metrics: metrics,
+      health: health, logger: logger)
     let writer = environment.startWriter(of: log, maximumQueuedBytes: configuration.maximumStorageBytes) { event in
       replica.eventLoop.execute { replica.handle(event) }
     }
-    replica.writer.withLock { $0 = writer }
-    replica.publishExtent()
+    replica.storage.open(writer)
+    replica.recordExtent()
     replica.scheduleTimer()
     return replica
   }
@@ -125,31 +125,17 @@ package final class Replica: Sendable {
     while let event = state.nextEvent() {
       let actions = state.core.step(consume event, at: Moment(environment))
       for action in actions { carryOut(action) }
-      settleReaders()
+      advanceViews()
     }
     state.steps.isStepping = false
     scheduleTimer()
     flushPeersLater()
-    runDeliveries()
-  }
-
-  /// Tells a caller something once the core's actions are carried out.
-  func deliver(_ delivery: @escaping () -> Void) {
-    state.steps.deliveries.append(delivery)
-  }
-
-  /// In their order, also when one of them leads to others.
-  func runDeliveries() {
-    let state = state
-    guard !state.steps.isDelivering else { return }
-    state.steps.isDelivering = true
-    while let delivery = state.nextDelivery() { delivery() }
-    state.steps.isDelivering = false
+    state.deliveries.run()
   }
 
   /// The timer stays where it is when the deadline moves back, as it does with each message: when it fires too early it is set
   /// again.
-  func scheduleTimer() {
+  private func scheduleTimer() {
     let state = state
     let deadline = state.ask { $0.deadline }
     if let timerAt = state.steps.timerAt, timerAt <= deadline { return }
@@ -189,7 +175,7 @@ extension Replica: PeerEvents {
       return logger.error(
         "ignored a snapshot that this version cannot read", metadata: ["from": "\(sender)"])
     }
-    followAnswer(message, from: sender)
+    state.proposals.tracer?.traceReceived(message, from: sender)
     step(.received(message, from: sender))
   }
 

@@ -10,12 +10,12 @@ import CommitLog
 struct RetentionClock {
   /// At the last look.
   private var last: (time: Timestamp, uptime: Duration)?
-  private var followed: Timestamp?
+  private var lastNewest: Timestamp?
   /// Since when the clock has been ahead of what is believed.
-  private var doubtedSince: Duration?
+  private var aheadSince: Duration?
 
   /// An hour: time for NTP, or for somebody who reads the warning.
-  static let patience = Duration.seconds(3600)
+  static let gracePeriod = Duration.seconds(3600)
 
   /// - Parameters:
   ///   - clock: the node's.
@@ -25,7 +25,7 @@ struct RetentionClock {
   mutating func advance(clock: Timestamp, uptime: Duration, following newest: Timestamp?) -> Timestamp {
     let time = believedTime(clock, uptime, newest)
     last = (time, uptime)
-    followed = newest
+    lastNewest = newest
     return time
   }
 
@@ -33,19 +33,19 @@ struct RetentionClock {
     guard let last else { return clock }
     let passed = uptime - last.uptime
     var expected = last.time.advanced(by: passed)
-    if let newest, followed != nil, newest != followed {
+    if let newest, lastNewest != nil, newest != lastNewest {
       // It came since the last look, so that its leader's clock says no more than this now.
       expected = newest.advanced(by: passed)
-      doubtedSince = nil
+      aheadSince = nil
     }
     guard clock > expected.believable else {
-      doubtedSince = nil
+      aheadSince = nil
       return clock
     }
-    let since = doubtedSince ?? uptime
-    doubtedSince = since
-    guard uptime - since >= Self.patience else { return expected }
-    doubtedSince = nil
+    let since = aheadSince ?? uptime
+    aheadSince = since
+    guard uptime - since >= Self.gracePeriod else { return expected }
+    aheadSince = nil
     return clock
   }
 }

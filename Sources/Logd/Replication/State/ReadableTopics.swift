@@ -6,7 +6,7 @@ import DequeModule
 /// A value type without I/O. The log tells its state at its end, which may be ahead of what can be read; what came since is applied entry by
 /// entry.
 struct ReadableTopics {
-  /// As of ``index``, unless ``isLost``. Not an optional, for whoever looks whether there is one copies all of it, and that for every entry.
+  /// As of ``index``, unless ``isLost``. Not an optional, because a test for nil would copy all of it, and that for every entry.
   private var known: DerivedState
   /// What was known was cut off.
   private var isLost = false

@@ -86,7 +86,7 @@ struct LogLedger {
     awaited = nil
   }
 
-  /// - Returns: from where on the log is kept, when that is another place now.
+  /// - Returns: from where on the log is kept, if that has changed.
   mutating func committed(through index: LogIndex) -> Start? {
     let before = logStart
     while let (_, next) = starts.first, starts[0].index <= index {

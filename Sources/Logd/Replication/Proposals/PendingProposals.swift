@@ -49,7 +49,7 @@ struct PendingProposals<Completion> {
     return committed
   }
 
-  /// Takes out every proposal from `index` on: their places in the log are another leader's, or nobody's.
+  /// Takes out every proposal from `index` on: the log has another leader's entries there, or none.
   mutating func takeTruncated(from index: LogIndex) -> [Proposal] {
     var truncated: [Proposal] = []
     while let last = proposals.last, last.index >= index {

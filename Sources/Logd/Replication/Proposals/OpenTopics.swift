@@ -21,7 +21,7 @@ struct OpenTopics<Completion> {
     var partition: PartitionNumber
     var producer: TopicProducer?
     var builder: TopicBatch.Builder
-    /// In place of what the builder would make.
+    /// Instead of what the builder would make.
     var finished: TopicBatch?
 
     var count: UInt32 { finished?.count ?? builder.count }
@@ -40,7 +40,7 @@ struct OpenTopics<Completion> {
 
   var isEmpty: Bool { calls.isEmpty }
 
-  /// An empty one with room for as much, which the next turn is likely to need.
+  /// An empty one with capacity for as much, which the next turn is likely to need.
   func successor() -> Self {
     var next = Self()
     next.batches.reserveCapacity(batches.count)
@@ -71,17 +71,17 @@ struct OpenTopics<Completion> {
       shared[write.partition] = nil
       return Call.Part(batch: batches.count - 1, first: 0, count: batch.count)
     case .records(let records):
-      let place = batch(for: write, expecting: records)
-      let first = batches[place].builder.count
-      byteCount -= batches[place].builder.byteCount
-      for record in records { batches[place].builder.append(record) }
-      byteCount += batches[place].builder.byteCount
-      return Call.Part(batch: place, first: first, count: UInt32(records.count))
+      let index = batch(for: write, expecting: records)
+      let first = batches[index].builder.count
+      byteCount -= batches[index].builder.byteCount
+      for record in records { batches[index].builder.append(record) }
+      byteCount += batches[index].builder.byteCount
+      return Call.Part(batch: index, first: first, count: UInt32(records.count))
     }
   }
 
   private mutating func batch(for write: TopicWrite, expecting records: [TopicRecord]) -> Int {
-    if write.producer == nil, let place = shared[write.partition] { return place }
+    if write.producer == nil, let index = shared[write.partition] { return index }
     let bytes = records.reduce(0) { $0 + $1.byteCount + TopicRecord.overheadBytes }
     batches.append(
       OpenBatch(
@@ -94,10 +94,10 @@ struct OpenTopics<Completion> {
 
   consuming func takeCompletions() -> [Completion] { calls.map(\.completion) }
 
-  /// The entry, and whom to tell of which places.
+  /// The entry, and where the records of each call are.
   struct Closed {
     var entry: RecordBatch
-    var calls: [(completion: Completion, places: [AppendResult])]
+    var calls: [(completion: Completion, results: [AppendResult])]
     var records: Int
   }
 
@@ -109,19 +109,19 @@ struct OpenTopics<Completion> {
     // Only then can a partition have several batches.
     if shared.count < batches.count {
       var ends = [PartitionNumber: Offset](minimumCapacity: batches.count)
-      for (place, batch) in batches.enumerated() {
-        bases[place] = ends[batch.partition] ?? bases[place]
-        ends[batch.partition] = bases[place].advanced(by: batch.count)
+      for (index, batch) in batches.enumerated() {
+        bases[index] = ends[batch.partition] ?? bases[index]
+        ends[batch.partition] = bases[index].advanced(by: batch.count)
       }
     }
     let records = batches.reduce(0) { $0 + Int($1.count) }
     let parts = batches.indices.map { (partition: batches[$0].partition, batch: batches[$0].finish()) }
     let calls = calls.map { call in
-      let places = call.parts.map { part in
+      let results = call.parts.map { part in
         AppendResult(
           partition: parts[part.batch].partition, offset: bases[part.batch].advanced(by: part.first), count: part.count)
       }
-      return (completion: call.completion, places: places)
+      return (completion: call.completion, results: results)
     }
     return Closed(entry: RecordBatch(topics: parts, baseOffsets: bases), calls: calls, records: records)
   }

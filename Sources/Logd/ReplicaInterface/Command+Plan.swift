@@ -1,0 +1,122 @@
+package import CommitLog
+
+/// How a leader carries out a command. Pure, so that a new replicated table needs a case here and no change to the replica.
+extension Command {
+  /// What the leader knows when it plans. It holds copies of tables: drop it before the next write.
+  package struct Context {
+    /// With all that was proposed, committed or not; nil while that is not known.
+    package var state: DerivedState?
+    /// As readers at this node see it.
+    package var committedVersion: ClusterVersion
+    /// Why this node accepts no writes; nil: it does.
+    package var refusal: ProduceError?
+    /// Entries of the open turn, which `state` does not include.
+    package var unproposedEntries: [RecordBatch]
+    /// Whether the open turn also has records of topics.
+    package var hasUnproposedRecords: Bool
+    package var time: Timestamp
+    package var maximumEntryBytes: Int
+
+    package init(
+      state: DerivedState?, committedVersion: ClusterVersion, refusal: ProduceError?, unproposedEntries: [RecordBatch],
+      hasUnproposedRecords: Bool, time: Timestamp, maximumEntryBytes: Int
+    ) {
+      self.state = state
+      self.committedVersion = committedVersion
+      self.refusal = refusal
+      self.unproposedEntries = unproposedEntries
+      self.hasUnproposedRecords = hasUnproposedRecords
+      self.time = time
+      self.maximumEntryBytes = maximumEntryBytes
+    }
+  }
+
+  package struct Plan {
+    package enum Stage: Sendable {
+      case committed
+      /// Committed and applied at this node, so that the caller's next request sees the change.
+      case readable
+    }
+
+    /// Empty when the command is in effect already: it is answered at once.
+    package var entries: [RecordBatch]
+    /// A failure here is a refusal that is final only once the entries are committed.
+    package var answer: Result<Answer, Failure> = .success(.done)
+    package var answerWhen: Stage
+  }
+
+  /// Whether the open turn is proposed before the command is planned, and the command's entries right after. Otherwise they join
+  /// the turn, and count against the bound on uncommitted bytes as records do.
+  package var proposesOpenTurnFirst: Bool {
+    switch self {
+    // They depend on the records that were accepted before them: markers, for one, come behind those.
+    case .topic, .transaction, .version: true
+    // Commits of offsets are as frequent as records.
+    case .group: false
+    }
+  }
+
+  /// - Parameter status: of the leader; evaluated only by commands that depend on the members.
+  /// - Throws: a refusal that needs no entry.
+  package func plan(in context: Context, status: @autoclosure () -> NodeStatus) throws(Failure) -> Plan {
+    if let refusal = context.refusal, !isAllowed(despite: refusal) { throw .notWritten(refusal) }
+    guard let state = context.state else { throw .notWritten(.notReady) }
+    switch self {
+    case .topic(let change): return try Self.plan(change, state, context)
+    case .group(let name, let change): return try Self.plan(GroupChanges([(name, change)]), state, context)
+    case .transaction(let name, let request): return try Self.plan(request, of: name, state, context)
+    case .version(let raise): return try Self.plan(raise, state, context, status())
+    }
+  }
+
+  private func isAllowed(despite refusal: ProduceError) -> Bool {
+    switch (refusal, self) {
+    // These are the way out of a full disk, and the log keeps a reserve for them.
+    case (.refused(.noSpace), .topic(.delete)), (.refused(.noSpace), .topic(.alter)),
+      (.refused(.noSpace), .topic(.moveStarts)):
+      true
+    default: false
+    }
+  }
+
+  private static func plan(_ change: TopicChange, _ state: DerivedState, _ context: Context) throws(Failure) -> Plan {
+    guard state.clusterVersion >= .topics else { throw .unsupported(state.clusterVersion) }
+    switch state.topics.verdict(on: change) {
+    case .refused(let refusal): throw .topic(refusal)
+    // The change that it repeats may not be committed yet. Once this one is, which changes nothing, that is too.
+    case .next, .done: return Plan(entries: [.topicChange(change, timestamp: context.time)], answerWhen: .readable)
+    }
+  }
+
+  private static func plan(_ changes: GroupChanges, _ state: DerivedState, _ context: Context) throws(Failure) -> Plan {
+    guard state.clusterVersion >= .topics else { throw .notWritten(.noTopics) }
+    // A change adds less to the groups than its entry has.
+    let reserved = context.unproposedEntries.reduce(0) { $0 + ($1.kind == .groupChanges ? $1.byteCount : 0) }
+    guard state.groups.hasRoom(for: changes, reserved: reserved) else { throw .notWritten(.groupsFull) }
+    let entry = RecordBatch.groupChanges(changes, timestamp: context.time)
+    guard entry.byteCount <= context.maximumEntryBytes else { throw .notWritten(.groupsFull) }
+    return Plan(entries: [entry], answerWhen: .committed)
+  }
+
+  private static func plan(
+    _ request: TransactionRequest, of name: String, _ state: DerivedState, _ context: Context
+  ) throws(Failure) -> Plan {
+    // Callers that were answered during the last proposal may have appended more already.
+    guard !context.hasUnproposedRecords, context.unproposedEntries.isEmpty else { throw .notWritten(.notReady) }
+    guard state.clusterVersion >= .topics else { throw .notWritten(.noTopics) }
+    let (entries, answer) = TransactionPlanner(state, now: context.time, maximumEntryBytes: context.maximumEntryBytes)
+      .plan(request, of: name)
+    return Plan(
+      entries: entries, answer: answer.map { .producer($0) }.mapError { .notWritten(.transaction($0)) },
+      answerWhen: .committed)
+  }
+
+  private static func plan(
+    _ raise: VersionRaise, _ state: DerivedState, _ context: Context, _ status: NodeStatus
+  ) throws(Failure) -> Plan {
+    if let refusal = raise.refusal(in: state.clusterVersion, status) { throw .version(refusal) }
+    // A raise that is proposed and not committed is repeated, as a change of a topic is.
+    let isDone = state.clusterVersion >= raise.version && context.committedVersion >= raise.version
+    return Plan(entries: isDone ? [] : [RecordBatch(clusterVersion: raise.version)], answerWhen: .readable)
+  }
+}

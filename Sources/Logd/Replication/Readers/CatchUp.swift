@@ -1,0 +1,36 @@
+import CommitLog
+import NIOCore
+
+/// Whether a node gets what its leader commits. How far the leader was it learns from the answers to reads; that the rest does not come
+/// shows with time.
+struct CatchUp: Hashable, Sendable {
+  /// Without any progress: longer than an election, a slow disk's sync and a leader's pause before it tries again.
+  static let timeout = TimeAmount.seconds(15)
+  /// Between questions to the leader, of a node that nobody reads from.
+  static let interval = TimeAmount.seconds(5)
+
+  /// What the leader had committed.
+  private var wanted = LogIndex(0)
+  private var readable = LogIndex(0)
+  private var movedAt: NIODeadline?
+  private var askedAt: NIODeadline?
+
+  mutating func leaderHad(_ index: LogIndex) { wanted = max(wanted, index) }
+
+  /// - Returns: how many entries are missing, when none has come for too long.
+  mutating func stalledEntries(readable now: LogIndex, at time: NIODeadline) -> UInt64? {
+    if now != readable || now >= wanted || movedAt == nil {
+      readable = now
+      movedAt = time
+    }
+    guard now < wanted, let movedAt, time - movedAt >= Self.timeout else { return nil }
+    return wanted.rawValue - now.rawValue
+  }
+
+  /// Whether to ask the leader again.
+  mutating func shouldAskLeader(at time: NIODeadline) -> Bool {
+    if let askedAt, time - askedAt < Self.interval { return false }
+    askedAt = time
+    return true
+  }
+}

@@ -1,0 +1,65 @@
+package import CommitLog
+import Logging
+package import NIOCore
+import Raft
+
+extension Replica {
+  /// Starts the tasks that no event triggers: time-outs, reports and retention. Call on `eventLoop`, and cancel the result when the
+  /// node stops.
+  ///
+  /// - Parameter interval: between two checks of retention.
+  package func startPeriodicTasks(retention policy: RetentionPolicy, every interval: TimeAmount) -> [RepeatedTask] {
+    [
+      eventLoop.scheduleRepeatedTask(initialDelay: .zero, delay: .seconds(1)) { _ in self.performPeriodicTasks() },
+      eventLoop.scheduleRepeatedTask(initialDelay: .zero, delay: interval) { _ in
+        self.housekeeping.checkRetention(policy, of: self)
+      },
+    ]
+  }
+
+  private func performPeriodicTasks() {
+    guard !state.shutdown.isClosed else { return }
+    reviewReaders()
+    reportRefusingMembers()
+    reportProducerRefusal()
+    recordProgress()
+    correctAddress()
+    continueNewCluster()
+    noteClusterBegun()
+    expireTransactions()
+    reviewProducerShares()
+  }
+
+  private func recordProgress() {
+    var status = state.core.status
+    if state.files.shortage != nil { status.hasRoom = false }
+    state.reports.progress.record(
+      status, applied: state.views.end.lastIndex.rawValue, missing: state.readers.missing ?? 0)
+  }
+
+  /// Of a leader: each member once, for as long as it lasts.
+  private func reportRefusingMembers() {
+    let refusing = Set(state.core.status.followers.filter(\.refusesEntries).map(\.peer.id))
+    for member in refusing.subtracting(state.reports.refusing).sorted() {
+      logger.warning(
+        "a member answers but accepts no entries: retrying less often",
+        metadata: [
+          "member": "\(member)",
+          "what_to_do":
+            "see 'logctl cluster status' and its log: its disk is full, or its version or settings do not accept them",
+        ])
+    }
+    state.reports.refusing = refusing
+  }
+
+  /// A leader has no other node to ask when its address has changed. If the change is refused, the next check asks again.
+  private func correctAddress() {
+    guard state.isLeader, !state.peers.address.isEmpty, let member = state.cluster.members?[peer],
+      member.address != state.peers.address
+    else { return }
+    let addresses: Logger.Metadata = ["before": "\(member.address)", "now": "\(state.peers.address)"]
+    change(.setAddress(peer.id, state.peers.address)) { result in
+      if case .success = result { self.logger.notice("this node's address changed", metadata: addresses) }
+    }
+  }
+}
