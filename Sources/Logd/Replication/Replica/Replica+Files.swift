@@ -32,8 +32,8 @@ extension Replica {
   /// nil while this node does not know what is committed.
   func fileView() async throws -> FileView? {
     try await eventLoop.submit { [self] in
-      state.topics.readable.state.map {
-        FileView(committed: CommittedState($0, end: state.readable.end), status: nodeStatus, now: believedTime)
+      state.views.committed.state.map {
+        FileView(committed: CommittedState($0, end: state.views.end), status: nodeStatus, now: believedTime)
       }
     }.get()
   }
@@ -49,9 +49,9 @@ extension Replica {
   }
 
   /// The index after the last entry that can be read here.
-  var committedEnd: LogIndex { state.readable.end.nextIndex }
+  var committedEnd: LogIndex { state.views.end.nextIndex }
 
-  var committedFiles: [MergedFile] { state.topics.readable.manifest.files }
+  var committedFiles: [MergedFile] { state.views.committed.manifest.files }
 
   var believedTime: Timestamp { environment.time.advanced(by: .zero - state.files.clockError) }
 
@@ -68,9 +68,9 @@ extension Replica {
       let done = eventLoop.makePromise(of: Void.self)
       proposeTurn()
       if !entries.isEmpty, decidesRetention, state.files.retention.note.hold == view.status.retention.note.hold,
-        state.ledger.state?.manifest.revision == view.committed.state.manifest.revision
+        state.views.proposed.state?.manifest.revision == view.committed.state.manifest.revision
       {
-        commit(entries) { _ in done.succeed() }
+        propose(entries) { _ in done.succeed() }
       } else {
         done.succeed()
       }
@@ -79,17 +79,10 @@ extension Replica {
   }
 
   /// From any thread.
-  func removeEntries(before end: LogIndex) {
-    guard log.hasSegment(before: end) else { return }
-    submit { (writer) throws(LogWriterError) in
-      try writer.submitRemoval(before: Offset(.max), committed: LogIndex(end.rawValue - 1))
-    }
-  }
+  func removeEntries(before end: LogIndex) { housekeeping.removeEntries(before: end) }
 
-  /// Tells the core where the log starts after a repair, in order with all other changes of the log. From any thread.
-  func noteStart() {
-    submit { (writer) throws(LogWriterError) in try writer.submitRemoval(before: Offset(0), committed: LogIndex(0)) }
-  }
+  /// From any thread.
+  func noteStart() { housekeeping.noteStart() }
 
   /// What a reader is told of a failed read: damage here is no loss of data while other members have the records.
   func readError(_ error: any Error) -> any Error {
@@ -101,7 +94,7 @@ extension Replica {
 
   /// As far as this leader knows.
   func isCopy(_ member: Peer) -> Bool {
-    (state.files.reports[member] ?? FileReport()).isCopy(of: state.topics.readable.manifest)
+    (state.files.reports[member] ?? FileReport()).isCopy(of: state.views.committed.manifest)
   }
 
   /// The core counts entries only. Without this, replacing the members one by one would lose all that was merged.

@@ -17,7 +17,6 @@ extension Replica {
   func commit(_ entries: [RecordBatch], _ completion: @escaping (ProduceError?) -> Void) {
     propose(entries, completion)
   }
-  func submit(_ work: (LogWriter) throws(LogWriterError) -> Void) { storage.submit(work) }
 }
 
 extension Replica: RecordLog {

@@ -12,8 +12,8 @@ extension Replica {
   package var dataDirectory: String { log.path }
 
   package func surveyDisk(updating previous: DiskSurvey) -> EventLoopFuture<DiskSurvey>? {
-    guard let committed = state.topics.readable.state else { return nil }
-    return environment.runBlocking { [log, end = state.readable.end, environment] in
+    guard let committed = state.views.committed.state else { return nil }
+    return environment.runBlocking { [log, end = state.views.end, environment] in
       var survey = previous.log
       try survey.update(log, committed, end: end, now: environment.time)
       return DiskSurvey(log: survey, volume: log.volume)
