@@ -15,7 +15,7 @@ import Testing
 @Suite(.timeLimit(.minutes(1))) struct ForceNewClusterTests {
   private static let peer = Peer(id: NodeID("a"), incarnation: LogIncarnation(high: 0, low: 1))
   private static let other = Peer(id: NodeID("b"), incarnation: LogIncarnation(high: 0, low: 2))
-  private static let patience = Duration.seconds(1)
+  private static let electionTimeout = Duration.seconds(1)
 
   private static let order = ForceNewCluster(
     abandoned: "alpha", clusterID: "beta", lastIndex: LogIndex(FakeCluster.lastIndex))
@@ -74,14 +74,14 @@ import Testing
 
   @Test("an order is carried out where no leader is heard, and nowhere else", arguments: examples)
   func decisions(_ example: Example) {
-    #expect(example.order.step(example.status, patience: Self.patience) == example.step)
+    #expect(example.order.step(example.status, electionTimeout: Self.electionTimeout) == example.step)
   }
 
   @Test("a node whose metadata went over, and whose log has not, is not what it was and waits")
   func halfWay() {
     var status = Self.status(cluster: "alpha")
     status.clusterID = "beta"
-    #expect(Self.order.step(status, patience: Self.patience) == .refused(.inProgress))
+    #expect(Self.order.step(status, electionTimeout: Self.electionTimeout) == .refused(.inProgress))
   }
 
   @Test(

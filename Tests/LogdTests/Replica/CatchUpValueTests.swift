@@ -31,6 +31,6 @@ struct CatchUpValueTests {
   func questions() {
     var catchUp = CatchUp()
     #expect(
-      [0, 1, 4, 5, 6, 10].map { catchUp.isQuestionDue(at: time($0)) } == [true, false, false, true, false, true])
+      [0, 1, 4, 5, 6, 10].map { catchUp.shouldAskLeader(at: time($0)) } == [true, false, false, true, false, true])
   }
 }

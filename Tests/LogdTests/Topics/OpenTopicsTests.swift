@@ -25,7 +25,7 @@ import Testing
     #expect(closed.records == 5)
     #expect(closed.calls.map { $0.completion } == ["first", "second", "third"])
     #expect(
-      closed.calls.map { $0.places } == [
+      closed.calls.map { $0.results } == [
         [AppendResult(partition: orders, offset: Offset(10), count: 2)],
         [
           AppendResult(partition: audits, offset: Offset(0), count: 1),
