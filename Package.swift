@@ -305,7 +305,7 @@ let allTargets: [Target] =
       ], swiftSettings: swiftSettings + plantedBugs),
     .executableTarget(
       name: "Simulate",
-      dependencies: ["NodeSimulation", "Simulation", "Raft", "Gossip", "TestSupport", argumentParser],
+      dependencies: ["NodeSimulation", "Simulation", "CommitLog", "Raft", "Gossip", "TestSupport", argumentParser],
       swiftSettings: swiftSettings + plantedBugs),
     // What tests share: processes, directories, seeds.
     .target(name: "TestSupport", path: "Tests/TestSupport", swiftSettings: swiftSettings),

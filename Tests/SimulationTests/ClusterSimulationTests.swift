@@ -47,8 +47,7 @@ struct ClusterSimulationTests {
     let rare: [CoveragePoint] = [
       .crash, .pause, .wipe, .hungDisk, .refusedWrite, .bridge, .oneWayPartition, .truncation, .rejection,
       .snapshotInstalled, .transferDone, .preVoteRefused, .checkQuorumStepDown, .deduplicated, .removed, .promoted,
-      .topicCreated, .topicDeleted, .topicTrimmed, .topicWritten, .topicRetryTold, .shortenedLog, .rolledBackLog,
-      .lossFound, .lossEnded,
+      .shortenedLog, .rolledBackLog, .lossFound, .lossEnded,
     ]
     for point in rare { #expect(coverage[point] > 0, "\(point.label)") }
   }
@@ -62,7 +61,7 @@ struct ClusterSimulationTests {
       .leaderCountsUnflushed, .stalePreVoteCounts, .earlierTermCommittedByCounting, .staleVoteInRaisedTerm,
       .idleWithoutRoom,
     ])
-  func plantedBug(_ bug: PlantedBug) throws { find(bug.rawValue, [bug], nil) }
+  func plantedBug(_ bug: PlantedBug) throws { find(bug.rawValue, [bug]) }
 
   /// Longer runs, and only those in which a disk loses entries: an election has to follow before everything heals.
   @Test(
@@ -70,28 +69,25 @@ struct ClusterSimulationTests {
   func plantedLossBug(_ bug: PlantedBug) {
     let plans = (0..<400 as Range<UInt64>).lazy.map { ClusterPlan(seed: $0, events: Self.events * 6) }
     find(
-      bug.rawValue, [bug], nil, in: plans.filter { $0.voters >= 3 && $0.faults.contains { $0.kind == .shortenedLog } })
+      bug.rawValue, [bug], in: plans.filter { $0.voters >= 3 && $0.faults.contains { $0.kind == .shortenedLog } })
   }
 
-  @Test("a mistake with topics planted in the shell is found", arguments: PlantedTopicBug.allCases)
-  func plantedTopicBug(_ bug: PlantedTopicBug) throws { find(bug.rawValue, [], bug) }
-
-  private func find(_ name: String, _ bugs: Set<PlantedBug>, _ topicBug: PlantedTopicBug?) {
+  private func find(_ name: String, _ bugs: Set<PlantedBug>) {
     let plans = (0..<100 as Range<UInt64>).lazy.map { seed in
       var plan = ClusterPlan(seed: seed, events: Self.events * 2)
       // These stop all nodes for seconds, which is most of a short run.
       plan.faults.removeAll { $0.kind == .shortenedLog || $0.kind == .rolledBackLog }
       return plan
     }
-    find(name, bugs, topicBug, in: plans)
+    find(name, bugs, in: plans)
   }
 
   private func find(
-    _ name: String, _ bugs: Set<PlantedBug>, _ topicBug: PlantedTopicBug?, in plans: some Sequence<ClusterPlan>
+    _ name: String, _ bugs: Set<PlantedBug>, in plans: some Sequence<ClusterPlan>
   ) {
     for plan in plans {
       do throws(ClusterFailure) {
-        _ = try ClusterSimulation.run(plan, planting: bugs, topicBug)
+        _ = try ClusterSimulation.run(plan, planting: bugs)
       } catch {
         print("\(name) is found after \(plan.seed + 1) seeds: \(error.check.rawValue)")
         return

@@ -153,7 +153,7 @@ extension ClusterSimulation {
     if end <= node.applied { return }
     if node.applied + 1 < node.storage.start.nextIndex.rawValue {
       node.applied = node.storage.start.nextIndex.rawValue - 1
-      node.appliedState = plantedTopicBug == .startWithoutState ? DerivedState() : node.storage.stateAtStart
+      node.appliedState = node.storage.stateAtStart
     }
     while node.applied < end {
       guard let entry = node.mirror.entry(at: node.applied + 1) else { break }
@@ -165,6 +165,12 @@ extension ClusterSimulation {
     }
     if events.isMultiple(of: 16) { try checkState(of: node) }
     serveWaitingReads(on: node)
+  }
+
+  /// A node that has applied all committed entries has the same state, whatever snapshots and restarts it went through.
+  func checkState(of node: SimulatedNode) throws(Violation) {
+    guard node.applied == oracle.committedIndex, node.appliedState != oracle.state else { return }
+    throw Violation(.sameState, "\(node.id) has applied \(node.applied) entries, and knows something else")
   }
 
   // MARK: Roles
@@ -188,8 +194,7 @@ extension ClusterSimulation {
     let isBeginning = oracle.committedIndex == 0 && node.configuration?.configuration.members.count == 1
     try oracle.elected(
       node.peer, term: node.role.term.rawValue, isBeginning ? nil : node.configuration?.configuration, node.mirror)
-    node.leaderState = state(
-      of: node, through: plantedTopicBug == .leaderKnowsCommittedOnly ? node.commit : node.mirror.lastIndex)
+    node.leaderState = state(of: node, through: node.mirror.lastIndex)
     meet(node)
   }
 

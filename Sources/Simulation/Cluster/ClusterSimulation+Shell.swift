@@ -11,7 +11,6 @@ extension ClusterSimulation {
       let number = ask(request, on: node)
       try step(node, .read(RequestID(number)))
     case .consume(let offset): try consume(from: offset, request, on: node)
-    case .topics(let topics): try use(topics, request, on: node)
     }
   }
 

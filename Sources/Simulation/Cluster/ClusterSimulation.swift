@@ -39,8 +39,6 @@ package final class ClusterSimulation {
   let plan: ClusterPlan
   let settings: Settings
   let transcript: Transcript?
-  /// Of the shell.
-  let plantedTopicBug: PlantedTopicBug?
   var now = VirtualTime.zero
   var heap = EventHeap<Happening>()
   var nodes: [SimulatedNode] = []
@@ -65,10 +63,7 @@ package final class ClusterSimulation {
   /// A hash of all that happened.
   package internal(set) var fingerprint: UInt64 = 0
 
-  private init(
-    _ plan: ClusterPlan, _ bugs: Set<PlantedBug>, _ topicBug: PlantedTopicBug?, _ transcript: Transcript?
-  ) {
-    plantedTopicBug = topicBug
+  private init(_ plan: ClusterPlan, _ bugs: Set<PlantedBug>, _ transcript: Transcript?) {
     self.plan = plan
     self.transcript = transcript
     var settings = plan.settings
@@ -86,10 +81,9 @@ package final class ClusterSimulation {
 
   /// Runs one plan.
   package static func run(
-    _ plan: ClusterPlan, planting bugs: Set<PlantedBug> = [], _ topicBug: PlantedTopicBug? = nil,
-    transcript: Transcript? = nil
+    _ plan: ClusterPlan, planting bugs: Set<PlantedBug> = [], transcript: Transcript? = nil
   ) throws(ClusterFailure) -> ClusterResult {
-    let simulation = ClusterSimulation(plan, bugs, topicBug, transcript)
+    let simulation = ClusterSimulation(plan, bugs, transcript)
     do throws(Violation) {
       try simulation.begin()
       try simulation.run()
@@ -144,7 +138,6 @@ package final class ClusterSimulation {
     case .idempotentProducer, .plainProducer: ProducerClient(client, position: position, slots: plan.slots)
     case .consumer: ConsumerClient(client, position: position, slots: plan.slots)
     case .linearizableReader: ReaderClient(client, position: position, slots: plan.slots)
-    case .topicUser: TopicClient(client, position: position, slots: plan.slots)
     }
   }
 

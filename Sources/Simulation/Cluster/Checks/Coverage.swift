@@ -16,7 +16,6 @@ package enum CoveragePoint: Int, CaseIterable, Sendable {
   case readServed, forwardedReadServed, readRefused, commitAheadOfLog, pipelined
   // Clients.
   case retriedProduce, deduplicated, outOfOrderRefused, epochRaised, consumed, consumedOutOfRange
-  case topicCreated, topicDeleted, topicTrimmed, topicWritten, topicRetryTold
 
   /// `crashOfAll` → `crash of all`.
   package var label: String {

@@ -37,14 +37,6 @@ struct Oracle {
   private var producers: [UInt64: (epoch: UInt16, nextSequence: UInt64)] = [:]
   /// What follows from all that is committed.
   private(set) var state = DerivedState()
-  private var topicProducers: [ProducerKey: Int32] = [:]
-  /// Batches of topics that are committed.
-  private var topicMarks: Set<Int64> = []
-
-  private struct ProducerKey: Hashable {
-    var producer: Int64
-    var partition: PartitionNumber
-  }
 
   var committedIndex: UInt64 { UInt64(committed.count) }
   var highestTerm: UInt64 { leaders.keys.max() ?? 0 }
@@ -182,49 +174,7 @@ struct Oracle {
         bodyChecksum: batch.bodyChecksum, committedIn: term))
     if let entry = batch.configurationEntry { configuration = entry }
     try countProducer(of: batch)
-    try countTopics(of: batch)
-    let starts = state.topics
     state.apply(batch)
-    try checkStarts(after: starts, batch)
-  }
-
-  /// Offsets of a partition follow each other, and so do the batches of a producer there; a deleted topic gets none.
-  private mutating func countTopics(of entry: RecordBatch) throws(Violation) {
-    var ends: [PartitionNumber: Offset] = [:]
-    for part in entry.topicParts {
-      guard let next = ends[part.partition] ?? state.topics.partition(part.partition)?.nextOffset else {
-        throw Violation(
-          .densePartitions, "entry \(entry.index) has records of partition \(part.partition), which is gone")
-      }
-      guard part.batch.baseOffset == next else {
-        throw Violation(
-          .densePartitions,
-          "entry \(entry.index) has offset \(part.batch.baseOffset) of partition \(part.partition), the next is \(next)"
-        )
-      }
-      ends[part.partition] = part.batch.nextOffset
-      topicMarks.insert(part.batch.mark)
-      guard let producer = part.batch.producer else { continue }
-      let key = ProducerKey(producer: producer.id, partition: part.partition)
-      guard producer.sequence == topicProducers[key] ?? 0 else {
-        throw Violation(
-          .exactlyOnce,
-          "entry \(entry.index) has sequence \(producer.sequence) of producer \(producer.id) in partition \(part.partition), "
-            + "the next is \(topicProducers[key] ?? 0)")
-      }
-      topicProducers[key] = producer.sequence(after: part.batch.count)
-    }
-  }
-
-  /// Where partitions begin and end never moves back.
-  private func checkStarts(after before: TopicTable, _ entry: RecordBatch) throws(Violation) {
-    guard entry.kind == .topicChange else { return }
-    for partition in before.partitions {
-      guard let now = state.topics.partition(partition.number) else { continue }
-      guard now.startOffset >= partition.startOffset, now.nextOffset >= partition.nextOffset else {
-        throw Violation(.densePartitions, "entry \(entry.index) moves partition \(partition.number) back")
-      }
-    }
   }
 
   private mutating func countProducer(of batch: RecordBatch) throws(Violation) {
@@ -248,12 +198,6 @@ struct Oracle {
       entry.bodyChecksum == bodyChecksum
     else {
       throw Violation(.acknowledged, "acknowledged at offset \(offset), where something else is committed or nothing")
-    }
-  }
-
-  func acknowledged(_ batch: TopicBatch) throws(Violation) {
-    guard topicMarks.contains(batch.mark) else {
-      throw Violation(.acknowledged, "a batch of a topic is acknowledged, and not committed")
     }
   }
 

@@ -17,7 +17,6 @@ package enum ClusterCheck: String, Sendable, CaseIterable {
   case acknowledged = "acknowledged is readable"
   case exactlyOnce = "exactly once for idempotent producers"
   case denseOffsets = "dense offsets"
-  case densePartitions = "dense offsets in each partition of a topic that exists"
   case sameState = "the same state from the same entries"
   case linearizableReads = "linearizable reads"
   case readable = "full disks are read to the end"

@@ -7,7 +7,6 @@ struct ClientRequest {
     /// Up to where must a linearizable read wait?
     case read
     case consume(from: UInt64)
-    case topics(TopicRequest)
   }
 
   var client: Int
@@ -26,8 +25,6 @@ struct ClientReply {
     case tryLater
     /// The producer has a newer epoch, or the batch is too old to be known.
     case tooOld
-    /// Never, as things are.
-    case refused
     case read
     case consumed(next: UInt64)
     case outOfRange(start: UInt64)

@@ -99,7 +99,7 @@ final class ProducerClient: SimulatedClient {
     case .tooOld:
       throw Violation(
         .exactlyOnce, "producer \(number)'s batch \(reply.serial), not acknowledged yet, counts as too old")
-    case .notLeader(nil), .tryLater, .read, .consumed, .outOfRange, .refused:
+    case .notLeader(nil), .tryLater, .read, .consumed, .outOfRange:
       // At its next waking, by another node.
       outstanding[found].nextTry = VirtualTime(nanoseconds: 1)
     }

@@ -2,7 +2,7 @@ import Raft
 
 /// Who uses the cluster.
 package enum ClientKind: String, CaseIterable, Sendable {
-  case idempotentProducer, plainProducer, consumer, linearizableReader, topicUser
+  case idempotentProducer, plainProducer, consumer, linearizableReader
 }
 
 package struct PlannedClient: Sendable {
@@ -73,16 +73,8 @@ package struct ClusterPlan: Sendable {
     clients = Self.drawClients(&dice)
     leavesMinorityDown = dice.chance(perMille: 400)
     recoversWithMinorityDown = dice.chance(perMille: 300)
-    // These two are drawn by themselves, so that they change nothing else of a seed's plan.
+    // Drawn separately, so that they change nothing else of a seed's plan.
     faults += Self.drawLosses(until: horizon, after: faults.count, Dice(seed: seed ^ 0x4C4F_5353))
-    var topicDice = Dice(seed: seed ^ 0x544F_5049)
-    guard topicDice.chance(perMille: 600) else { return }
-    for _ in 0..<topicDice.within(1...2) {
-      clients.append(
-        PlannedClient(
-          number: clients.count, kind: .topicUser, pause: .milliseconds(topicDice.pick([10, 50, 200]) ?? 50), window: 1,
-          seed: topicDice.next()))
-    }
   }
 
   private static func drawSettings(_ dice: inout Dice) -> Settings {

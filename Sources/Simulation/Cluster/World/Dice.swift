@@ -1,24 +1,24 @@
 import TestSupport
 
 /// Draws from a seed, made of few instructions: a run draws some ten thousand times.
-struct Dice: Sendable {
+package struct Dice: Sendable {
   private var generator: SeededGenerator
 
-  init(seed: UInt64) {
+  package init(seed: UInt64) {
     generator = SeededGenerator(seed: seed)
   }
 
-  mutating func next() -> UInt64 { generator.next() }
+  package mutating func next() -> UInt64 { generator.next() }
 
   /// 0 when the bound is 0.
-  mutating func below(_ bound: UInt64) -> UInt64 { next().multipliedFullWidth(by: bound).high }
-  mutating func below(_ bound: Int) -> Int { Int(below(UInt64(max(bound, 0)))) }
-  mutating func within(_ range: ClosedRange<UInt64>) -> UInt64 {
+  package mutating func below(_ bound: UInt64) -> UInt64 { next().multipliedFullWidth(by: bound).high }
+  package mutating func below(_ bound: Int) -> Int { Int(below(UInt64(max(bound, 0)))) }
+  package mutating func within(_ range: ClosedRange<UInt64>) -> UInt64 {
     range.lowerBound + below(range.upperBound - range.lowerBound + 1)
   }
-  mutating func within(_ range: ClosedRange<Int>) -> Int { range.lowerBound + below(range.count) }
-  mutating func chance(perMille: Int) -> Bool { below(1000) < perMille }
-  mutating func pick<Element>(_ elements: [Element]) -> Element? {
+  package mutating func within(_ range: ClosedRange<Int>) -> Int { range.lowerBound + below(range.count) }
+  package mutating func chance(perMille: Int) -> Bool { below(1000) < perMille }
+  package mutating func pick<Element>(_ elements: [Element]) -> Element? {
     elements.isEmpty ? nil : elements[below(elements.count)]
   }
 }

@@ -1,5 +1,5 @@
 /// What is going to happen, the soonest first; what happens at one time in the order in which it was put in.
-struct EventHeap<Payload> {
+package struct EventHeap<Payload> {
   private struct Key {
     var time: VirtualTime
     var order: UInt64
@@ -16,9 +16,11 @@ struct EventHeap<Payload> {
   private var freeSlots: [Int] = []
   private var nextOrder: UInt64 = 0
 
+  package init() {}
+
   var count: Int { keys.count }
 
-  mutating func push(_ payload: Payload, at time: VirtualTime) {
+  package mutating func push(_ payload: Payload, at time: VirtualTime) {
     let slot: Int
     if let free = freeSlots.popLast() {
       slot = free
@@ -40,7 +42,7 @@ struct EventHeap<Payload> {
     keys[position] = key
   }
 
-  mutating func pop() -> (time: VirtualTime, payload: Payload)? {
+  package mutating func pop() -> (time: VirtualTime, payload: Payload)? {
     guard let first = keys.first, let last = keys.popLast() else { return nil }
     if !keys.isEmpty { sink(last) }
     freeSlots.append(first.slot)

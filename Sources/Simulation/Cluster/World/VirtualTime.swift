@@ -2,6 +2,8 @@
 package struct VirtualTime: Hashable, Comparable, Sendable, CustomStringConvertible {
   package var nanoseconds: UInt64
 
+  package init(nanoseconds: UInt64) { self.nanoseconds = nanoseconds }
+
   package static let zero = VirtualTime(nanoseconds: 0)
 
   package static func < (left: Self, right: Self) -> Bool { left.nanoseconds < right.nanoseconds }

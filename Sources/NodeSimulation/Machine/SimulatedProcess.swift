@@ -1,0 +1,134 @@
+import CommitLog
+import NIOCore
+import Simulation
+
+@testable import Logd
+
+/// One run of a node, from its start to its exit or crash: its clocks, threads and tasks, all on the scheduler's queue.
+///
+/// A crash cannot simply drop what is pending, because NIO traps on a promise that is never completed and a suspended task is never
+/// freed. So a dead process is cut off instead: it keeps a disk that no later process sees, the networks ignore it, and it shuts
+/// down unobserved.
+///
+/// Unchecked: a run has one thread, which ``Scheduler`` enforces.
+final class SimulatedProcess: NodeEnvironment, TaskExecutor, @unchecked Sendable {
+  private final class Sleeper: @unchecked Sendable {
+    var continuation: CheckedContinuation<Void, any Error>?
+  }
+
+  /// 2026-01-01, in microseconds.
+  private static let wallClockAtZero: Int64 = 1_767_225_600_000_000
+
+  let loop: SimulatedLoop
+  let disk: SimulatedDisk
+  private let scheduler: Scheduler
+  private let recorder: Recorder
+  private let wallClockOffset: TimeAmount
+  private weak var writer: LogWriter?
+  private var lastWriterEvent = NIODeadline.uptimeNanoseconds(0)
+  /// Of one round of the storage thread, and of blocking work.
+  var diskMicroseconds: ClosedRange<Int>
+  /// Nothing that it does from now on may reach a client, another node or an object store.
+  private(set) var isDead = false
+  /// Runs when the disk has stopped at a planned step.
+  var onDiskStopped: (() -> Void)?
+
+  init(
+    _ scheduler: Scheduler, _ recorder: Recorder, disk: SimulatedDisk, diskMicroseconds: ClosedRange<Int>,
+    wallClockOffset: TimeAmount
+  ) {
+    loop = SimulatedLoop(scheduler)
+    self.scheduler = scheduler
+    self.recorder = recorder
+    self.disk = disk
+    self.diskMicroseconds = diskMicroseconds
+    self.wallClockOffset = wallClockOffset
+  }
+
+  func die() {
+    isDead = true
+    onDiskStopped = nil
+    loop.resume()
+  }
+
+  func note(_ text: @autoclosure () -> String) { if !isDead { recorder.note(text()) } }
+
+  /// Starts a task whose steps, and those of its children, are events of the run.
+  @discardableResult
+  func spawn(_ body: @escaping @Sendable () async -> Void) -> Task<Void, Never> {
+    Task(executorPreference: self, operation: body)  // The scheduler is synchronous, so there is no parent task.
+  }
+
+  func enqueue(_ job: consuming ExecutorJob) {
+    let job = UnownedJob(job)
+    loop.runOffLoop(at: scheduler.now) {
+      job.runSynchronously(on: self.asUnownedTaskExecutor())
+      self.checkDisk()
+    }
+  }
+
+  private func useDisk(_ work: @escaping () -> Void) {
+    loop.runOffLoop(at: scheduler.now + scheduler.duration(microseconds: diskMicroseconds)) {
+      work()
+      self.checkDisk()
+    }
+  }
+
+  private func checkDisk() { if disk.isStopped { onDiskStopped?() } }
+
+  // MARK: NodeEnvironment
+
+  var eventLoop: any EventLoop { loop }
+
+  var now: NIODeadline { loop.now }
+
+  var time: Timestamp {
+    let elapsed = Int64(scheduler.now.uptimeNanoseconds) + wallClockOffset.nanoseconds
+    return Timestamp(microseconds: Self.wallClockAtZero + elapsed / 1000)
+  }
+
+  func random() -> UInt64 { scheduler.dice.next() }
+
+  func runBlocking<Value: Sendable>(_ work: @escaping @Sendable () throws -> Value) -> EventLoopFuture<Value> {
+    let promise = loop.makePromise(of: Value.self)
+    useDisk { promise.completeWith(Result(catching: work)) }
+    return promise.futureResult
+  }
+
+  func sleep(until deadline: NIODeadline) async throws {
+    let sleeper = Sleeper()
+    try await withTaskCancellationHandler {
+      try Task.checkCancellation()
+      try await withCheckedThrowingContinuation { continuation in
+        sleeper.continuation = continuation
+        loop.runOffLoop(at: loop.schedulerTime(of: deadline)) { sleeper.continuation.take()?.resume() }
+      }
+    } onCancel: {
+      sleeper.continuation.take()?.resume(throwing: CancellationError())
+    }
+  }
+
+  func startWriter(
+    of log: Log, maximumQueuedBytes: Int, onEvent: @escaping @Sendable (LogWriterEvent) -> Void
+  ) -> LogWriter {
+    let writer = LogWriter(
+      log: log, maximumQueuedBytes: maximumQueuedBytes, onWork: { self.useDisk { self.writer?.writeQueued() } },
+      onEvent: { self.deliver($0, to: onEvent) })
+    self.writer = writer
+    return writer
+  }
+
+  /// In order, but a little later: the log is ahead of what the event loop knows of it.
+  private func deliver(_ event: LogWriterEvent, to onEvent: @escaping (LogWriterEvent) -> Void) {
+    guard !disk.isStopped else { return }
+    switch event {
+    case .truncated where !isDead: recorder.cover("log truncated")
+    case .reset where !isDead: recorder.cover("snapshot installed")
+    // The replica would end the process, and with it the simulation.
+    case .failed(let error): return isDead ? () : recorder.fail("the log does not fail", "\(error)")
+    default: break
+    }
+    lastWriterEvent = max(lastWriterEvent, scheduler.now + scheduler.duration(microseconds: 0...200))
+    loop.runOffLoop(at: lastWriterEvent) { onEvent(event) }
+  }
+}

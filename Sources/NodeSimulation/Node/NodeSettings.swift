@@ -1,0 +1,32 @@
+import CommitLog
+import NIOCore
+import Raft
+import Simulation
+
+/// How the nodes of a run are set up, drawn from its seed. Times and sizes are small, so that a short run has many elections and
+/// segments.
+struct NodeSettings {
+  var nodes: Int
+  var raft = Raft.Settings()
+  var log: Log.Configuration
+  /// Of topics that have none of their own.
+  var retention = RetentionPolicy()
+  var retentionInterval = TimeAmount.seconds(1)
+  var diskMicroseconds: ClosedRange<Int>
+  var networkMicroseconds: ClosedRange<Int>
+  /// A wall clock is so far ahead or behind at most.
+  var clockErrorMilliseconds: Int
+
+  init(_ dice: inout Dice) {
+    nodes = [1, 3, 3, 3, 3, 3, 3, 5][dice.below(8)]
+    raft.electionTimeout = .milliseconds(dice.within(150...300))
+    raft.heartbeatInterval = raft.electionTimeout / 3
+    raft.maximumMessageBytes = [512, 4096, 1 << 20][dice.below(3)]
+    log = Log.Configuration(
+      maximumStoreBytes: [4096, 8192, 16384][dice.below(3)], maximumIndexBytes: 512, preallocationBytes: 4096,
+      zeroedAheadBytes: 0, tailCacheBytes: [0, 2048, 1 << 20, 1 << 20][dice.below(4)])
+    diskMicroseconds = 100...[1000, 5000, 20000][dice.below(3)]
+    networkMicroseconds = 50...[500, 3000, 10000][dice.below(3)]
+    clockErrorMilliseconds = [0, 20, 300][dice.below(3)]
+  }
+}

@@ -1,0 +1,13 @@
+/// A further part of a run, with tasks on each node, faults and checks of its own.
+protocol Scenario: AnyObject {
+  /// On the loop of a new server. Start tasks with ``Server/run(until:_:)``.
+  func nodeStarted(_ node: Node, _ server: Server)
+  /// Called now and then while faults are injected.
+  func injectFault()
+  /// Ends all of its faults.
+  func heal()
+  /// What it still waits for after the clients have finished; nil: nothing.
+  var unfinished: String? { get }
+  /// All nodes are up and have the same log. Report with ``Recorder/fail(_:_:)``.
+  func check()
+}

@@ -1,0 +1,110 @@
+import Basics
+import CommitLog
+import Logging
+import NIOCore
+import Raft
+
+@testable import Logd
+
+/// The real server in a simulated process: what `NodeService` wires, without gRPC, HTTP, gossip and TLS.
+final class Server {
+  /// When a task beside the replica is cancelled and awaited.
+  enum Stage {
+    /// First of all, as merges are.
+    case beforeHandOver
+    /// After the last client has left, as the archive is.
+    case beforeLogCloses
+  }
+
+  private static let drainTimeout = TimeAmount.milliseconds(500)
+
+  let process: SimulatedProcess
+  let log: Log
+  let replica: Replica
+  let logger: Logger
+  private let connections: NIOLoopBound<KafkaConnections>
+  private let handlers: KafkaHandlers
+  private let timers: [RepeatedTask]
+  private var tasks: [(end: Stage, task: Task<Void, Never>)] = []
+  private(set) var isStopping = false
+
+  /// Call it on the process's loop.
+  init(
+    host: Int, process: SimulatedProcess, log: Log, settings: NodeSettings, peers: PeerNetwork,
+    forwarder: any KafkaForwarder, logger: Logger
+  ) throws {
+    let replica = try Replica.start(
+      name: NodeID(Self.name(of: host)), log: log,
+      configuration: Replica.Configuration(maximumRecordBytes: 2048, raft: settings.raft), environment: process,
+      metrics: ReplicaMetrics(), health: ClusterHealth(), logger: logger)
+    replica.begin(
+      address: Self.peerAddress(of: host), transport: peers.attach(process, as: replica.peer, at: host, events: replica)
+    )
+    let gate = Gate(
+      access: nil, limiter: nil, addresses: ClientAddresses(path: nil, ownHost: Self.name(of: host)),
+      environment: process, logger: logger)
+    let broker = Broker(log: replica, cluster: replica, gate: gate, logger: logger)
+    let addresses = KafkaAddresses()
+    addresses.listen(at: HostPort(host: Self.name(of: host), port: 9092), rack: nil)
+    addresses.update((0..<settings.nodes).map { (Self.name(of: $0), ["kafka": Self.kafkaAddress(of: $0)]) })
+    handlers = KafkaHandlers(
+      broker: broker, addresses: addresses,
+      settings: KafkaHandlers.Settings(electionTimeout: settings.raft.electionTimeout, retention: settings.retention),
+      forwarder: forwarder, tracer: nil, logger: logger)
+    connections = NIOLoopBound(KafkaConnections(handlers), eventLoop: process.loop)
+    connections.value.startChecks()
+    timers = replica.startPeriodicTasks(retention: settings.retention, every: settings.retentionInterval)
+    (self.process, self.log, self.replica, self.logger) = (process, log, replica, logger)
+  }
+
+  static func name(of host: Int) -> String { "node-\(host)" }
+
+  static func kafkaAddress(of host: Int) -> String { "\(name(of: host)):9092" }
+
+  static func peerAddress(of host: Int) -> String { "\(name(of: host)):8400" }
+
+  var status: Raft.Status { process.loop.enter { replica.nodeStatus.raft } }
+
+  /// - Returns: false when the server no longer listens.
+  func accept(_ channel: any Channel) -> Bool {
+    !isStopping && (try? connections.value.accept(channel)) != nil
+  }
+
+  /// For another member. A malformed request gets no answer.
+  func serve(_ request: ForwardedRequest, completion: @escaping (ByteBuffer) -> Void) {
+    try? handlers.serve(request, forwardedBy: Caller(identity: nil, address: nil), completion: completion)
+  }
+
+  /// Runs a task beside the replica.
+  func run(until end: Stage, _ body: @escaping @Sendable () async -> Void) { tasks.append((end, process.spawn(body))) }
+
+  /// Stops in the order of the real server. Later calls do nothing.
+  ///
+  /// - Parameter exited: runs on the loop, with the error that closing the log ended in.
+  func stop(exited: @escaping ((any Error)?) -> Void) {
+    guard !isStopping else { return }
+    isStopping = true
+    let (loop, done) = (process.loop, process.loop.makePromise(of: Void.self))
+    loop.enter {
+      done.futureResult.assumeIsolated().whenComplete { [timers] result in
+        for timer in timers { timer.cancel() }
+        loop.isClosed = true
+        if case .failure(let error) = result { exited(error) } else { exited(nil) }
+      }
+    }
+    process.spawn { [replica, connections, tasks] in
+      func end(_ stage: Stage) async {
+        for (end, task) in tasks where end == stage { task.cancel() }
+        for (end, task) in tasks where end == stage { await task.value }
+      }
+      do {
+        await end(.beforeHandOver)
+        await replica.handOver()
+        try await loop.flatSubmit { connections.value.drain(within: Self.drainTimeout) }.get()
+        await end(.beforeLogCloses)
+        try await replica.shutDown()
+        done.succeed()
+      } catch { done.fail(error) }
+    }
+  }
+}

@@ -1,0 +1,134 @@
+import NIOCore
+package import Simulation
+
+/// One run: real nodes and simulated clients under faults, all on the calling thread and all from one seed.
+///
+/// The cluster forms, faults are injected, everything heals, the clients must finish within a bound, and the nodes must agree.
+package final class World {
+  /// A broken promise.
+  package struct Failure: Error, CustomStringConvertible {
+    package let seed: UInt64
+    package let check: String
+    package let what: String
+    package let time: VirtualTime
+
+    package var description: String { "seed \(seed) at \(time) s: \(check): \(what)" }
+  }
+
+  package struct Outcome: Equatable, Sendable {
+    /// Of the times of all events, the bytes that clients received, and the log.
+    package let fingerprint: UInt64
+    package let events: Int
+    package let time: VirtualTime
+    /// How often each situation was reached.
+    package let coverage: [String: Int]
+  }
+
+  private static let faultMilliseconds = 2000...4000
+  /// From the end of the faults. Longer than the server's own timeouts for members, transactions and repairs.
+  private static let progressTimeout = TimeAmount.seconds(90)
+  /// Far more than a run needs: it ends one in which virtual time stands still.
+  private static let maximumEvents = 2_000_000
+  private static let pollInterval = TimeAmount.milliseconds(20)
+
+  private let scheduler: Scheduler
+  private let recorder: Recorder
+  private let cluster: Cluster
+  private let scenarios: [any Scenario]
+  private let nemesis: Nemesis
+  private var workload: (any ClientWorkload)?
+  /// Says what the run waits for.
+  private var unfinished: () -> String? = { "the cluster has not formed" }
+  private var isComplete = false
+
+  private init(seed: UInt64, transcript: Transcript?) {
+    scheduler = Scheduler(seed: seed)
+    recorder = Recorder(scheduler, transcript: transcript)
+    cluster = Cluster(NodeSettings(&scheduler.dice), scheduler, recorder)
+    scenarios = []
+    nemesis = Nemesis(cluster, scenarios: scenarios)
+  }
+
+  package static func run(seed: UInt64, transcript: Transcript? = nil) throws(Failure) -> Outcome {
+    let world = World(seed: seed, transcript: transcript)
+    defer { world.takeApart() }
+    let outcome = world.run()
+    guard let found = world.recorder.violation else { return outcome }
+    throw Failure(seed: seed, check: found.check, what: found.what, time: found.time)
+  }
+
+  private func run() -> Outcome {
+    recorder.note("\(cluster.settings)")
+    cluster.onStart = { [scenarios] node, server in for scenario in scenarios { scenario.nodeStarted(node, server) } }
+    cluster.onExit = nemesis.restartLater
+    for node in cluster.nodes { cluster.start(node) }
+    Founder(cluster: cluster).form(then: beginFaults)
+    let faultsEnd = TimeAmount.milliseconds(Int64(Self.faultMilliseconds.upperBound))
+    scheduler.schedule(in: faultsEnd + Self.progressTimeout) { [self] in
+      recorder.fail("progress after the faults", unfinished() ?? "")
+    }
+    var events = 0
+    while !isComplete, recorder.violation == nil, scheduler.runNext() {
+      events += 1
+      recorder.mix(scheduler.now.uptimeNanoseconds)
+      if events == Self.maximumEvents { recorder.fail("no livelock", "\(events) events; \(unfinished() ?? "")") }
+    }
+    return Outcome(fingerprint: recorder.fingerprint, events: events, time: recorder.time, coverage: recorder.coverage)
+  }
+
+  private func beginFaults() {
+    recorder.note("the cluster has formed")
+    let workload = KafkaWorkload(world: self)
+    self.workload = workload
+    unfinished = { workload.unfinished }
+    workload.start()
+    nemesis.start()
+    scheduler.schedule(in: scheduler.duration(milliseconds: Self.faultMilliseconds)) { [self] in
+      recorder.note("the faults are over")
+      nemesis.heal()
+      workload.finish { self.scheduler.schedule(in: .zero, self.awaitAgreement) }
+    }
+  }
+
+  private func awaitAgreement() {
+    let agreement = Agreement(cluster: cluster)
+    unfinished = { [scenarios] in agreement.unfinished ?? scenarios.lazy.compactMap(\.unfinished).first }
+    guard unfinished() == nil else { return scheduler.schedule(in: Self.pollInterval, awaitAgreement) }
+    agreement.check()
+    for scenario in scenarios { scenario.check() }
+    isComplete = true
+  }
+
+  /// Lets every process shut down, so that its promises are completed and its memory is freed.
+  private func takeApart() {
+    scheduler.hasEnded = true
+    (cluster.onStart, cluster.onExit) = (nil, nil)
+    for node in cluster.nodes { cluster.end(node, .kill) }
+    while scheduler.runNext() {}
+    (workload, unfinished) = (nil, { nil })
+  }
+}
+
+extension World: ClientWorld {
+  var now: NIODeadline { scheduler.now }
+
+  var bootstrapServers: [String] { cluster.nodes.map { Server.kafkaAddress(of: $0.host) } }
+
+  func random(below bound: Int) -> Int { scheduler.dice.below(bound) }
+
+  func schedule(in delay: TimeAmount, _ action: @escaping () -> Void) { scheduler.schedule(in: delay, action) }
+
+  func connect(
+    to address: String, receive: @escaping (ByteBuffer) -> Void, closed: @escaping () -> Void
+  ) -> any ClientConnection {
+    let host = bootstrapServers.firstIndex(of: address)
+    if host == nil { fail("metadata names the nodes", "a client was sent to \(address)") }
+    return cluster.clients.connect(to: host ?? 0, receive: receive, closed: closed)
+  }
+
+  func note(_ text: @autoclosure () -> String) { recorder.note(text()) }
+
+  func cover(_ situation: String) { recorder.cover(situation) }
+
+  func fail(_ check: String, _ what: String) { recorder.fail(check, what) }
+}
