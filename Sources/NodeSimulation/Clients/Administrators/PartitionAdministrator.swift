@@ -1,0 +1,62 @@
+import KafkaProtocol
+
+/// Adds partitions to `orders`, and deletes its oldest records.
+final class PartitionAdministrator {
+  private static let maximumPartitions = 4
+
+  private let context: ClientContext
+  private let client: KafkaClient
+
+  init(_ context: ClientContext) {
+    self.context = context
+    client = KafkaClient("partitions", context)
+  }
+
+  func start() {
+    context.pause { [self] in
+      guard !context.isFinishing else { return client.close() }
+      let partitions = context.records.partitions.filter { $0.belongs(to: .orders) }
+      switch context.random(in: 0...5) {
+      case 0 where partitions.count < Self.maximumPartitions: grow(to: Int32(partitions.count + 1))
+      case 1: deleteRecords(of: context.pick(partitions))
+      default: start()
+      }
+    }
+  }
+
+  private func grow(to count: Int32) {
+    let topic = WorkloadTopic.orders.rawValue
+    let request = CreatePartitionsRequest.with { $0.topics = [.with { ($0.name, $0.partitions) = (topic, count) }] }
+    client.retry(request, to: .anyNode) { [self] _, error, isRetry in
+      guard error == .none || error == .invalidPartitions && isRetry else {
+        client.unexpected(error, from: .createPartitions)
+        return start()
+      }
+      client.describeExisting(topic) { [self] result in
+        context.reporter.require(
+          result.partitions.count == count, "acknowledged topics exist",
+          "\(topic) has \(result.partitions.count) partitions, not \(count)")
+        context.world.cover("a topic gains a partition")
+        context.records.add(PartitionKey(.orders, count - 1))
+        start()
+      }
+    }
+  }
+
+  private func deleteRecords(of partition: PartitionKey) {
+    // Half at most: the audit should have records left to compare.
+    let offset = Int64(context.random(in: 0...Int(context.records.knownEnd(of: partition)) / 2))
+    context.records.deletionRequested(in: partition, before: offset)
+    var request = DeleteRecordsRequest()
+    request.topics = partition.listing(.with { ($0.index, $0.offset) = (partition.index, offset) })
+    client.retry(request, to: .anyNode) { [self] _, error, _ in
+      if error == .none {
+        if offset > 0 { context.world.cover("records are deleted") }
+        context.records.deletionAcknowledged(in: partition, before: offset)
+      } else {
+        client.unexpected(error, from: .deleteRecords)
+      }
+      start()
+    }
+  }
+}

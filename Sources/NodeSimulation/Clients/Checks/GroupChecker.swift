@@ -1,0 +1,75 @@
+import KafkaProtocol
+
+/// Compares what is said about groups: their committed offsets, and the owners of their partitions.
+final class GroupChecker {
+  struct Key: Hashable {
+    var group: String
+    var partition: PartitionKey
+  }
+
+  private struct Commit {
+    var key: Key
+    var offset: Int64
+    var transaction: SentTransaction?
+    var isRefused = false
+  }
+
+  private struct Ownership: Hashable {
+    var key: Key
+    var generation: Int32
+  }
+
+  private let reporter: CheckReporter
+  /// In the order in which they were sent. Each carries its index as metadata, so a fetched offset names its commit.
+  private var commits: [Commit] = []
+  /// The newest commit that was acknowledged or fetched.
+  private var newest: [Key: Int] = [:]
+  private var owners: [Ownership: String] = [:]
+  /// Those that a commit was sent for.
+  private(set) var keys: [Key] = []
+
+  init(_ reporter: CheckReporter) { self.reporter = reporter }
+
+  /// - Returns: the commit's number, which is its metadata.
+  func makeCommit(_ key: Key, offset: Int64, in transaction: SentTransaction? = nil) -> Int {
+    if !keys.contains(key) { keys.append(key) }
+    commits.append(Commit(key: key, offset: offset, transaction: transaction))
+    return commits.count - 1
+  }
+
+  func acknowledged(_ number: Int) {
+    let key = commits[number].key
+    newest[key] = max(number, newest[key] ?? number)
+  }
+
+  func refused(_ number: Int) { commits[number].isRefused = true }
+
+  /// The oldest commit that an OffsetFetch may return if it is sent now.
+  func oldestAllowed(_ key: Key) -> Int? {
+    let committed = commits.lastIndex { $0.key == key && $0.transaction?.isCommitted == true }
+    return [newest[key], committed].compactMap { $0 }.max()
+  }
+
+  func fetched(_ result: OffsetFetchRequest.PartitionResult, for key: Key, oldestAllowed: Int?) {
+    var event: String { "group \(key.group) has offset \(result.offset) in \(key.partition)" }
+    let number = result.metadata.flatMap { Int($0) }
+    if let oldestAllowed, number ?? -1 < oldestAllowed {
+      return reporter.fail(
+        "committed offsets never go back",
+        "\(event) from commit \(number ?? -1), after \(commits[oldestAllowed].offset) from commit \(oldestAllowed)")
+    }
+    guard result.offset >= 0 else { return }
+    guard let number, commits.indices.contains(number), commits[number].key == key,
+      commits[number].offset == result.offset, !commits[number].isRefused
+    else { return reporter.fail("offsets are those committed", "\(event), which was refused or never sent") }
+    commits[number].transaction?.resolve(isCommitted: true, reporter, because: event)
+    acknowledged(number)
+  }
+
+  func assigned(_ key: Key, to member: String, generation: Int32) {
+    let owner = owners.updateValue(member, forKey: Ownership(key: key, generation: generation)) ?? member
+    reporter.require(
+      owner == member, "a partition has one owner",
+      "\(owner) and \(member) own \(key.partition) in generation \(generation) of \(key.group)")
+  }
+}

@@ -1,0 +1,94 @@
+import KafkaProtocol
+import NIOCore
+
+/// A client's connection to one node. A request that times out closes it, and fails all others on it.
+final class BrokerConnection {
+  private struct Pending {
+    var correlation: Int32
+    /// Gets the response after its correlation ID, or nil.
+    var complete: (ByteBuffer?) -> Void
+  }
+
+  private let context: ClientContext
+  private let client: String
+  private let address: String
+  private var socket: (any ClientConnection)?
+  private var pending: [Pending] = []
+  private var correlation: Int32 = 0
+  /// Requests that wait for the answer to ApiVersions, as those of every real client do; nil once it has come. So a node accepts a
+  /// client's connections in the order in which the client uses them.
+  private var held: [ByteBuffer]?
+
+  var isClosed: Bool { socket == nil }
+
+  init(to address: String, client: String, _ context: ClientContext) {
+    (self.context, self.client, self.address) = (context, client, address)
+    socket = context.world.connect(
+      to: address, receive: { [weak self] in self?.receive($0) }, closed: { [weak self] in self?.fail("closed") })
+    send(ApiVersionsRequest.with { $0.software = "librdkafka" }, timeout: .milliseconds(400)) { [weak self] response in
+      guard let self, response != nil else { return }
+      for request in held ?? [] { socket?.send(request) }
+      held = nil
+    }
+    held = []
+  }
+
+  /// - Parameter completion: gets nil if no answer came, so the outcome is unknown.
+  func send<Request: KafkaRequest>(
+    _ request: Request, timeout: TimeAmount, _ completion: @escaping (Request.Response?) -> Void
+  ) {
+    correlation += 1
+    let (api, correlation) = (Request.api, correlation)
+    let header = RequestHeader(api: api, version: api.versions.upperBound, correlation: correlation, client: client)
+    var frame = ByteBuffer()
+    do throws(MalformedFields) {
+      let body = try header.encode(request, for: api)
+      frame.writeInteger(Int32(body.readableBytes))
+      frame.writeImmutableBuffer(body)
+    } catch { preconditionFailure("writing \(request) cannot fail: \(error)") }
+    pending.append(
+      Pending(correlation: correlation) { [context, address] bytes in
+        do throws(MalformedFields) { completion(try bytes.map(Request.decodeResponse)) } catch {
+          context.world.fail("responses are well-formed", "\(api.name) from \(address): \(error)")
+        }
+      })
+    if held == nil { socket?.send(frame) } else { held?.append(frame) }
+    context.world.schedule(in: timeout) { [weak self] in
+      guard let self, pending.contains(where: { $0.correlation == correlation }) else { return }
+      fail("\(api.name) timed out")
+    }
+  }
+
+  /// No completion runs afterwards.
+  func close() {
+    socket?.close()
+    (socket, pending) = (nil, [])
+  }
+
+  private func receive(_ response: ByteBuffer) {
+    var response = response
+    guard let expected = pending.first?.correlation, response.readInteger(as: Int32.self) == expected else {
+      return context.world.fail("responses are in order", "\(client) got a response from \(address) out of turn")
+    }
+    pending.removeFirst().complete(response)
+  }
+
+  private func fail(_ reason: String) {
+    let failed = pending
+    context.world.note("\(client) loses its connection to \(address) with \(failed.count) requests: \(reason)")
+    close()
+    for request in failed { request.complete(nil) }
+  }
+}
+
+extension KafkaRequest {
+  fileprivate static func decodeResponse(_ bytes: ByteBuffer) throws(MalformedFields) -> Response {
+    let version = api.versions.upperBound
+    var reader = FieldReader(bytes, version: version, isFlexible: api.isFlexible(version))
+    if reader.isFlexible, api != .apiVersions { try reader.codeTags() }
+    var response = Response()
+    try reader.code(&response)
+    guard reader.bytes.readableBytes == 0 else { throw MalformedFields("\(reader.bytes.readableBytes) bytes are left") }
+    return response
+  }
+}

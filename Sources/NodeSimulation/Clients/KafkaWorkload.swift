@@ -1,0 +1,62 @@
+import NIOCore
+
+/// A mix of Kafka's clients, drawn from the world's random numbers, and the checks of what they are told.
+///
+/// If the world has lowered `TopicProducers.maximumPairs` when it makes the workload, short-lived producers fill that table.
+final class KafkaWorkload: ClientWorkload {
+  private let context: ClientContext
+
+  init(world: any ClientWorld) { context = ClientContext(world) }
+
+  func start() { create(WorkloadTopic.allCases[...], KafkaClient("setup", context)) }
+
+  func finish(_ done: @escaping () -> Void) {
+    // Without a history to compare with, clients may wait for topics that are gone.
+    context.finish { [context] in if context.reporter.isEnabled { FinalAudit(context, done: done).start() } }
+    if !context.reporter.isEnabled { context.world.schedule(in: .zero, done) }
+  }
+
+  var unfinished: String { context.running.map { "\($0.name) (\($0.activity()))" }.joined(separator: ", ") }
+
+  /// Call it before acknowledged writes are lost on purpose, as when the only node's disk is put back from a copy. The clients go on
+  /// writing, but nothing is checked any more.
+  func expectLoss() { context.reporter.isEnabled = false }
+
+  /// Starts to fill a topic of its own. The caller has to delete it before the workload can finish.
+  ///
+  /// - Parameter onFull: runs when a write is refused for the disk, or `maximumBytes` are written.
+  func fillRunawayTopic(recordBytes: Int, maximumBytes: Int, onFull: @escaping () -> Void) -> RunawayTopic {
+    RunawayTopic(context, recordBytes: recordBytes, maximumBytes: maximumBytes, onFull: onFull)
+  }
+
+  private func create(_ topics: ArraySlice<WorkloadTopic>, _ client: KafkaClient) {
+    guard let topic = topics.first else {
+      startClients()
+      return client.close()
+    }
+    let next = { [self] in
+      for index in 0..<topic.initialPartitions { context.records.add(PartitionKey(topic, index)) }
+      create(topics.dropFirst(), client)
+    }
+    guard topic != .log else { return next() }
+    client.create(topic.rawValue, partitions: topic.initialPartitions, settings: topic.settings, then: next)
+  }
+
+  /// Each run leaves some kinds out, so that the others meet more often.
+  private func startClients() {
+    let isCrowded = context.isProducerTableSmall
+    for _ in 0..<context.random(in: (isCrowded ? 2 : 1)...2) {
+      IdempotentProducer(context, lifetime: isCrowded ? 2 : context.pick([5, .max])).start()
+    }
+    if context.oneIn(2) { PlainProducer(context).start() }
+    for number in 0..<context.pick([0, 1, 1, 2]) { TransactionalProducer(.init("billing-\(number)"), context).start() }
+    let members = context.pick([0, 0, 1, 2, 3])
+    for number in 0..<members {
+      GroupConsumer(group: "readers", instance: context.oneIn(4) ? "static-\(number)" : nil, context).start()
+    }
+    if members == 0 || context.oneIn(3) { SoloConsumer(context).start() }
+    if context.oneIn(2) { PartitionAdministrator(context).start() }
+    if context.oneIn(3) { SettingsAdministrator(context).start() }
+    if context.oneIn(3) { TopicRecycler(context).start() }
+  }
+}
