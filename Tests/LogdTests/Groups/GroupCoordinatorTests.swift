@@ -66,20 +66,22 @@ import Testing
           offsets[number] = .init(offset: 1, metadata: String(repeating: "m", count: 4096))
         }
         if let refusal = coordinator.admit(offsets, of: group, by: GroupClient(user: user)) { return answer(refusal) }
-        func finish<Value>(_ result: Result<Value, ProduceError>) {
+        func finish(_ result: Result<Command.Answer, Command.Failure>) {
           if case .failure(let error) = result { Issue.record(error) }
           replica.confirmEnd { _ in answer(nil) }
         }
-        guard let transaction else { return replica.change(.offsets(offsets), of: group) { finish($0) } }
-        replica.transact(.move(transaction, group: group, offsets), of: "t") { finish($0) }
+        guard let transaction else { return coordinator.submit(.offsets(offsets), of: group, finish) }
+        replica.submit(.transaction("t", .move(transaction, group: group, offsets)), completion: finish)
       }
     }
 
-    func transact(_ request: TransactionRequest) async throws -> ProducerEpoch {
-      let result: Result<ProducerEpoch, ProduceError> = try await ask { _, answer in
-        replica.transact(request, of: "t", completion: answer)
-      }
-      return try result.get()
+    func submit(_ command: Command) async throws -> Command.Answer {
+      try await ask { _, answer in replica.submit(command, completion: answer) }.get()
+    }
+
+    @discardableResult
+    func transact(_ request: TransactionRequest) async throws -> ProducerEpoch? {
+      if case .producer(let producer) = try await submit(.transaction("t", request)) { producer } else { nil }
     }
 
     /// All in one turn.
@@ -114,7 +116,10 @@ import Testing
     func expire(_ group: String, afterDays days: Int) async throws -> [String] {
       let _: Bool = try await ask { coordinator, answer in
         coordinator.expire(at: Timestamp.now.advanced(by: .seconds(days * 86_400)))
-        replica.commit([.transactionChange(.none, timestamp: .now)]) { _ in replica.confirmEnd { _ in answer(true) } }
+        // Any entry will do: once it is committed, so is all that expiry has proposed.
+        replica.submit(.transaction("t", .start(current: nil, timeoutMilliseconds: 600_000, unusedID: 1))) { _ in
+          replica.confirmEnd { _ in answer(true) }
+        }
       }
       return try await ask { _, answer in
         let offsets = replica.groups?.groups[group]?.offsets ?? [:]
@@ -127,13 +132,8 @@ import Testing
     try await ReplicaTests().withReplica(.init(maximumRecordBytes: 1 << 20)) { replica in
       let leader = try await Leader(replica)
       for name in [try TopicName("orders"), try TopicName("audits")] {
-        let result: Result<Void, TopicChangeError> = try await leader.ask { _, answer in
-          replica.change(
-            .create(
-              id: TopicID(high: .random(in: 0 ... .max), low: 1), name: name, partitions: 200, settings: TopicSettings()
-            ), completion: answer)
-        }
-        try result.get()
+        let id = replica.environment.randomTopicID()
+        _ = try await leader.submit(.topic(.create(id: id, name: name, partitions: 200, settings: TopicSettings())))
       }
       try await body(leader)
     }
@@ -160,12 +160,13 @@ import Testing
 
   @Test func `Offsets in an open transaction count until it aborts`() async throws {
     try await withLeader { leader in
-      let producer = try await leader.transact(.start(current: nil, timeoutMilliseconds: 600_000, unusedID: 1))
-      _ = try await leader.transact(.add(producer, []))
+      let producer = try #require(
+        try await leader.transact(.start(current: nil, timeoutMilliseconds: 600_000, unusedID: 1)))
+      try await leader.transact(.add(producer, []))
       #expect(try await leader.commit("g0", by: "ann", in: producer) == nil)
       let next = try await Leader(leader.replica)
       for group in 1..<4 { #expect(try await (next.commit("g\(group)", by: "ann") == nil) == (group < 3)) }
-      _ = try await next.transact(.end(producer, commits: false))
+      try await next.transact(.end(producer, commits: false))
       try await eventually("the space is free") { try await next.commit("g3", by: "ann") == nil ? () : nil }
     }
   }
