@@ -1,0 +1,70 @@
+"""Runs one table of operations and failures through gRPC's log.v1, log.v2 and admin services, HTTP and Kafka's protocol, and compares the
+answers with those that were recorded in Golden/protocols.txt. Golden/protocols-changes.txt has the rows that have changed on purpose.
+
+usage: protocol_table.py LOGD LOGCTL [--print]
+Prints the rows that differ, and fails if there are any. With --print, it prints the table instead.
+"""
+
+import contextlib
+import os
+import pathlib
+import signal
+import subprocess
+import sys
+import tempfile
+
+GOLDEN = pathlib.Path(__file__).resolve().parents[1] / "Golden"
+PROTOS = GOLDEN.parents[2] / "Proto"
+SEPARATOR = " => "
+
+
+def answers(logd, logctl, folder):
+    sources = [*PROTOS.glob("log/*/*.proto"), *PROTOS.glob("proglog/admin/v1/*.proto")]
+    subprocess.run([sys.executable, "-m", "grpc_tools.protoc", "-I", PROTOS, "--python_out", folder, *sources], check=True)
+    sys.path.insert(0, str(folder))
+    # kafka_support wants it, but this table starts its own nodes.
+    os.environ["BROKERS"] = ""
+    import protocol_cases
+    from protocol_clients import Node
+
+    def certs(*arguments):
+        subprocess.run([logctl, "certs", *arguments, "--dir", folder], check=True, capture_output=True)
+
+    certs("init")
+    certs("issue", "--profile", "node", "--name", "n5", "--ip", f"{Node.NETWORK}.5")
+    certs("issue", "--profile", "admin", "--name", "admin")
+    for user in protocol_cases.USERS:
+        certs("issue", "--profile", "client", "--name", user)
+    with contextlib.ExitStack() as nodes:
+        return protocol_cases.run(lambda *arguments: nodes.enter_context(Node(logd, folder, *arguments)), folder)
+
+
+def rows(name):
+    return dict(line.split(SEPARATOR, 1) for line in (GOLDEN / name).read_text().splitlines() if line and not line.startswith("#"))
+
+
+def differences(found):
+    recorded, changes = rows("protocols.txt"), rows("protocols-changes.txt")
+    for name, answer in changes.items():
+        if recorded.get(name) in (None, answer):
+            yield f"{name}\n  is listed as a change, but is none"
+    expected = {**recorded, **changes}
+    for name in {**expected, **found}:
+        if expected.get(name) != found.get(name):
+            yield f"{name}\n  expected {expected.get(name)}\n  found    {found.get(name)}"
+
+
+def main(logd, logctl, option=None):
+    # So that the nodes are stopped.
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
+    with tempfile.TemporaryDirectory() as folder:
+        found = answers(logd, logctl, pathlib.Path(folder))
+    if option == "--print":
+        print("\n".join(name + SEPARATOR + answer for name, answer in found.items()))
+    elif report := "\n".join(differences(found)):
+        print(report)
+        sys.exit(1)
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
