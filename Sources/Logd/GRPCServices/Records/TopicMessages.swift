@@ -9,6 +9,7 @@ enum TopicMessages {
   static func decodeProduceRequest(_ message: ByteBuffer, now: Timestamp) throws(MalformedMessage) -> AppendRequest {
     var reader = ProtobufReader(message)
     var request = AppendRequest()
+    var producerFields: ProducerFields?
     var traceParent: String?
     var traceState: String?
     while let field = try reader.next() {
@@ -16,13 +17,14 @@ enum TopicMessages {
       case .bytes(number: 1, let bytes): request.topic = try text(bytes, "topic")
       case .varint(number: 2, let value): request.partition = UInt32(truncatingIfNeeded: value)
       case .bytes(number: 3, let bytes): request.records.append(try record(bytes, now: now))
-      case .bytes(number: 4, let bytes): request.producer = try producer(bytes)
+      case .bytes(number: 4, let bytes): producerFields = try Self.producerFields(bytes, over: producerFields)
       case .bytes(number: 5, let bytes): traceParent = String(buffer: bytes)
       case .bytes(number: 6, let bytes): traceState = String(buffer: bytes)
       case .varint(number: 3, _): throw MalformedMessage("records is not a list of messages")
       default: break
       }
     }
+    if let producerFields { request.producer = try producer(producerFields) }
     request.trace = traceParent.flatMap { TraceContext(parent: $0, state: traceState) }
     guard !request.records.isEmpty else { throw MalformedMessage("records is empty: send at least one") }
     guard request.producer == nil || request.partition != nil else {
@@ -72,10 +74,14 @@ enum TopicMessages {
     return header
   }
 
-  /// `Producer{uint64 id = 1; uint32 epoch = 2; uint32 sequence = 3}`.
-  private static func producer(_ message: ByteBuffer) throws(MalformedMessage) -> TopicProducer {
+  private typealias ProducerFields = (id: UInt64, epoch: UInt64, sequence: UInt64)
+
+  /// `Producer{uint64 id = 1; uint32 epoch = 2; uint32 sequence = 3}`, merged into an earlier occurrence of the field, as protobuf asks.
+  private static func producerFields(
+    _ message: ByteBuffer, over earlier: ProducerFields?
+  ) throws(MalformedMessage) -> ProducerFields {
     var reader = ProtobufReader(message)
-    var (id, epoch, sequence): (UInt64, UInt64, UInt64) = (0, 0, 0)
+    var (id, epoch, sequence) = earlier ?? (0, 0, 0)
     while let field = try reader.next() {
       switch field {
       case .varint(number: 1, let value): id = value
@@ -84,6 +90,11 @@ enum TopicMessages {
       default: break
       }
     }
+    return (id, epoch, sequence)
+  }
+
+  private static func producer(_ fields: ProducerFields) throws(MalformedMessage) -> TopicProducer {
+    let (id, epoch, sequence) = fields
     guard id > 0, let id = Int64(exactly: id) else {
       throw MalformedMessage("producer.id is \(id): choose one at random from 1 to \(Int64.max)")
     }
@@ -96,7 +107,7 @@ enum TopicMessages {
     return TopicProducer(id: id, epoch: epoch, sequence: sequence)
   }
 
-  /// `ProduceResponse{repeated Place ranges = 1 {uint32 partition = 1; uint64 offset = 2; uint32 count = 3}; bool is_duplicate = 2}`.
+  /// `ProduceResponse{repeated Place places = 1 {uint32 partition = 1; uint64 offset = 2; uint32 count = 3}; bool is_duplicate = 2}`.
   static func writeProduceResponse(
     _ ranges: [(partition: UInt32, offset: Offset, count: UInt32)], isDuplicate: Bool, to buffer: inout ByteBuffer
   ) {
