@@ -2,6 +2,7 @@ import FuzzSupport
 
 let logdTargets: [FuzzTarget] = [
   .produceRequest, .consumeRequest, .logResponses, .httpBodies, .configurationFile, .settings,
+  .topicProduceRequest, .topicConsumeRequest, .topicResponses,
   .peerGreeting, .peerFrames,
   .kafkaLogin,
 ]
