@@ -55,7 +55,7 @@ struct TopicsAPI {
     let body = try await answers.body(request, context)
     let example = #"{"records": [{"key": "…", "value": "…"}]}"#
     let decoded = try RecordMessages.decode(TopicJSON.ProduceBody.self, body, expected: example)
-    var message = AppendRequest()
+    var message = TopicAppend()
     message.topic = topic
     message.partition = try decoded.partition ?? request.uri.queryParameters["partition"].map { try Self.partition($0) }
     switch (decoded.record, decoded.records) {

@@ -3,7 +3,7 @@ import NIOCore
 import Telemetry
 
 /// Decoded records for a topic.
-struct AppendRequest: Sendable {
+struct TopicAppend: Sendable {
   var topic = ""
   /// nil: by the key of each record.
   var partition: UInt32?
@@ -38,7 +38,7 @@ final class Appender: Sendable {
   ///   - trace: the request's, if it is being traced.
   ///   - handedOver: runs once the log has the records or has refused them: what is appended from then on comes after them.
   func append(
-    _ request: AppendRequest, by caller: Caller, trace: TraceContext?, handedOver: @escaping () -> Void = {},
+    _ request: TopicAppend, by caller: Caller, trace: TraceContext?, handedOver: @escaping () -> Void = {},
     completion: @escaping Completion
   ) {
     topicAdmin.findOrCreate(request.topic, for: caller) { [self] found in
@@ -55,7 +55,7 @@ final class Appender: Sendable {
   }
 
   private func append(
-    _ request: AppendRequest, to topic: CatalogTopic, by user: String?, _ trace: TraceContext?,
+    _ request: TopicAppend, to topic: CatalogTopic, by user: String?, _ trace: TraceContext?,
     _ completion: @escaping Completion
   ) throws(BrokerError) {
     if topic.settings.needsKeys, request.records.contains(where: { $0.key == nil }) { throw .notWritten(.keysMissing) }
@@ -66,7 +66,7 @@ final class Appender: Sendable {
 
   /// To the partition that the request names, or by the keys.
   private func writes(
-    of request: AppendRequest, to topic: CatalogTopic, by user: String?
+    of request: TopicAppend, to topic: CatalogTopic, by user: String?
   ) throws(BrokerError) -> [TopicWrite] {
     if let index = request.partition {
       let partition = try topic.number(at: Int(index))
@@ -83,7 +83,7 @@ final class Appender: Sendable {
 
   /// Its records have a value only, so that every client of `log.v1` can read them.
   private func appendToLog(
-    _ request: AppendRequest, _ trace: TraceContext?, _ completion: @escaping Completion
+    _ request: TopicAppend, _ trace: TraceContext?, _ completion: @escaping Completion
   ) throws(BrokerError) {
     guard request.partition ?? 0 == 0 else { throw .valuesOnly }
     let count = UInt32(request.records.count)

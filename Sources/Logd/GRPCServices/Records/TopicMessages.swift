@@ -6,9 +6,9 @@ import Telemetry
 /// are those of Proto/log/v2/log.proto.
 enum TopicMessages {
   /// - Parameter now: of records that bring no time.
-  static func decodeProduceRequest(_ message: ByteBuffer, now: Timestamp) throws(MalformedMessage) -> AppendRequest {
+  static func decodeProduceRequest(_ message: ByteBuffer, now: Timestamp) throws(MalformedMessage) -> TopicAppend {
     var reader = ProtobufReader(message)
-    var request = AppendRequest()
+    var request = TopicAppend()
     var producerFields: ProducerFields?
     var traceParent: String?
     var traceState: String?

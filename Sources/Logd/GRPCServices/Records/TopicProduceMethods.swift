@@ -20,18 +20,18 @@ final class TopicProduceMethods: ProduceMethods {
 
   func decode(
     _ message: ByteBuffer
-  ) throws(MalformedMessage) -> (contents: AppendRequest, trace: TraceContext?) {
+  ) throws(MalformedMessage) -> (contents: TopicAppend, trace: TraceContext?) {
     let request = try TopicMessages.decodeProduceRequest(message, now: .now)
     return (request, request.trace)
   }
 
-  func admit(_ request: AppendRequest, bytes: Int, from caller: Caller) throws(BrokerError) -> TimeAmount {
+  func admit(_ request: TopicAppend, bytes: Int, from caller: Caller) throws(BrokerError) -> TimeAmount {
     try gate.permit(.produce, on: .topic(request.topic), to: caller)
     return try gate.charge(.produce, bytes: bytes, on: request.topic, to: caller)
   }
 
   func append(
-    _ request: AppendRequest, from caller: Caller, for call: RPCCall, trace: TraceContext?,
+    _ request: TopicAppend, from caller: Caller, for call: RPCCall, trace: TraceContext?,
     handedOver: @escaping () -> Void, completion: @escaping (Result<AppendedToTopic, ProduceRefusal>) -> Void
   ) {
     appender.append(request, by: caller, trace: trace, handedOver: handedOver) { result in
