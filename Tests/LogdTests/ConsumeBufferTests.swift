@@ -50,7 +50,8 @@ import Testing
     let entries = zip(
       [ofLog, RecordBatch(topics: [(PartitionNumber(1), other.finish())]), ofLog], [0, 1, 1] as [UInt64])
     var (buffer, sent) = (ConsumeBuffer(shape: shape, from: Offset(0)), ByteBuffer())
-    buffer.add(entries.map { $0.stamped(index: LogIndex(1), term: Term(1), baseOffset: Offset($1), appendTime: .now) })
+    buffer.add(
+      entries.map { .log($0.stamped(index: LogIndex(1), term: Term(1), baseOffset: Offset($1), appendTime: .now)) })
     for _ in 0..<2 { if case .nothing = try buffer.prepare() { buffer.writeAnswer(to: &sent) } }
     #expect(buffer.next == Offset(2) && !String(buffer: sent).contains("secret"))
   }
@@ -96,7 +97,7 @@ import Testing
     var place = ConsumeBuffer(shape: .batches(ConsumeLimits(records: 0, bytes: 0)), from: Offset(15))
     let nothing = RecordBatch.noOperation(timestamp: .now)
       .stamped(index: LogIndex(9), term: Term(2), baseOffset: Offset(18), appendTime: .now)
-    place.add(Self.batches + [nothing])
+    place.add((Self.batches + [nothing]).map { .log($0) })
     var buffer = ByteBuffer()
     place.writeAnswer(to: &buffer)
     let answer = try Log_V1_ConsumeResponse(serializedBytes: Array(buffer.readableBytesView))

@@ -21,6 +21,8 @@ extension PartialLog {
   var batchLimits: ProducerBatch.Limits { .init(maximumRecordBytes: 1, maximumBatchBytes: 1) }
   var termAsLeader: Term? { nil }
   var refusalToProduce: ProduceError? { .shuttingDown }
+  var leaderStatus: LeaderStatus { LeaderStatus(term: Term(0), knowsMembers: false) }
+  var dataDirectory: String { "" }
   var topics: TopicTable? { nil }
   var groups: GroupTable? { nil }
   var transactions: TransactionTable? { nil }
@@ -51,6 +53,10 @@ extension PartialLog {
   }
 
   func proposeTurn() {}
+
+  func whenLed(_ action: @escaping () -> Void) {}
+
+  func surveyDisk(updating previous: DiskSurvey) -> EventLoopFuture<DiskSurvey>? { nil }
 
   func extent(of partition: PartitionNumber, _ isolation: Isolation) -> LogExtent? { nil }
 

@@ -49,7 +49,9 @@ import Testing
     try await replica.eventLoop.flatSubmit {
       let places = contents.map { contents in
         let promise = replica.eventLoop.makePromise(of: Result<UInt64, ProduceError>.self)
-        replica.append(contents) { result in promise.succeed(result.map(\.place.offset.rawValue)) }
+        Partition(log: replica, number: .log, isolation: .readCommitted).append(contents) { result in
+          promise.succeed(result.map(\.first.offset.rawValue))
+        }
         return promise.futureResult
       }
       return EventLoopFuture.whenAllSucceed(places, on: replica.eventLoop)

@@ -82,12 +82,10 @@ struct RecordMessagesTests {
 
   @Test("a record that is no text comes as base64, under another name")
   func binaryAmongText() throws {
-    var batch = RecordBatch.Builder()
-    batch.append([0xFF, 0xFE] as [UInt8], timestamp: .now)
-    let record = try #require(try batch.finish().records.first { _ in true })
-    let text = RecordMessages.Record(record, .text)
+    let record = TopicRecord(value: ByteBuffer(bytes: [0xFF, 0xFE]), timestamp: .now)
+    let text = RecordMessages.Record(record, at: Offset(0), .text)
     #expect(text.value == nil && text.base64 == "//4=")
-    let base64 = RecordMessages.Record(record, .base64)
+    let base64 = RecordMessages.Record(record, at: Offset(0), .base64)
     #expect(base64.value == "//4=" && base64.base64 == nil)
   }
 

@@ -107,7 +107,7 @@ enum AdminField {
     guard address.host != "0.0.0.0", address.host != "::" else {
       throw .invalidField(
         "rpc_addr",
-        "other nodes cannot reach \(text); start the node with --\(SettingKey.advertiseRPCAddress.rawValue)")
+        "other nodes cannot reach \(text); start the node with --advertise-rpc-addr")
     }
     return address.description
   }

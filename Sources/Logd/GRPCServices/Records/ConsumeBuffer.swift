@@ -52,7 +52,8 @@ struct ConsumeBuffer: ConsumeBuffering {
   /// Takes what was read from `next` on.
   mutating func add(_ read: [StoredRecords]) {
     batches.reserveCapacity(batches.count + read.count)
-    for case .log(let batch) in read where batch.nextOffset > next { batches.append(batch) }
+    // Entries of other topics count no records, and are not this consumer's to see.
+    for case .log(let batch) in read where batch.count > 0 && batch.nextOffset > next { batches.append(batch) }
     // Asking for it again and again would hold up the event loop for ever.
     precondition(!batches.isEmpty, "a read at offset \(next) gave \(read.count) batches, and none of them holds it")
   }
