@@ -38,7 +38,7 @@ extension FuzzTarget {
       ]
     },
     run: { input in
-      func decode(_ bytes: [UInt8]) -> AppendRequest? {
+      func decode(_ bytes: [UInt8]) -> TopicAppend? {
         try? TopicMessages.decodeProduceRequest(ByteBuffer(bytes: bytes), now: arrival)
       }
       let request = decode(input)
@@ -145,7 +145,7 @@ extension FuzzTarget {
       && request.records.allSatisfy { $0.timestampMilliseconds.magnitude <= Int64.max / 1000 }
   }
 
-  private static func isSame(_ request: AppendRequest, _ generated: Log_V2_ProduceRequest) -> Bool {
+  private static func isSame(_ request: TopicAppend, _ generated: Log_V2_ProduceRequest) -> Bool {
     let producer = request.producer.map { producer in
       Log_V2_Producer.with {
         ($0.id, $0.epoch, $0.sequence) = (UInt64(producer.id), UInt32(producer.epoch), UInt32(producer.sequence))

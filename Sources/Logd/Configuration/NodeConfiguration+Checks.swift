@@ -180,40 +180,6 @@ extension String {
   }
 }
 
-/// The files that the settings name, read as the node reads them when it starts.
-struct NamedFiles {
-  let configuration: NodeConfiguration
-  let settings: RawSettings
-
-  init(_ configuration: NodeConfiguration, _ settings: RawSettings) {
-    (self.configuration, self.settings) = (configuration, settings)
-  }
-
-  /// - Throws: what is wrong with the first that cannot be used.
-  func check(_ logger: Logger) async throws(ConfigurationError) {
-    do {
-      _ = try await NodeSecurity.load(configuration, logger: logger)
-      if let path = configuration.gossipKeyringFile { _ = try KeyringFile.load(path) }
-      if let path = configuration.clientAddressesFile {
-        let addresses = ClientAddresses(path: path, ownHost: configuration.nodeName)
-        if case .failed(let error, _) = addresses.reload() { throw error }
-      }
-      if let path = configuration.kafka.addressesFile { try check(ClientAddresses(path: path, ownHost: "").file) }
-      if let path = configuration.kafka.usersFile { try check(PasswordUsers.file(at: path)) }
-      if let path = configuration.limitsFile { try check(UsageLimiter(path: path).file) }
-      _ = try configuration.files.locateArchive()
-    } catch {
-      let failure = NodeFailure(error, configuration)
-      let origin = failure.setting.map { settings.origin(of: $0) }
-      throw ConfigurationError(origin: origin ?? "the settings", problem: failure.text, allowed: "")
-    }
-  }
-
-  private func check<Contents>(_ file: EditedFile<Contents>?) throws {
-    if case .failed(let error, _) = file?.reload() { throw error }
-  }
-}
-
 /// A setting that cannot be used: where it came from, what is wrong with it and what is allowed.
 package struct ConfigurationError: Error, Equatable, CustomStringConvertible {
   /// `--rpc-port`, `LOGD_RPC_PORT`, `logd.yaml:3 (rpc-port)`, …

@@ -90,14 +90,6 @@ extension GossipAddress {
   private var isLoopbackOfIPv6: Bool { host.dropLast().allSatisfy { $0 == 0 } && host.last == 1 }
 }
 
-/// Who makes nodes members of the cluster.
-package enum MembershipMode: String, CaseIterable, Sendable {
-  /// The leader adds whoever it sees in gossip, and promotes it once it has caught up.
-  case auto
-  /// Nobody but an administrator; gossip only tells who is there.
-  case managed
-}
-
 /// What a node says of itself in gossip, from one look at itself to the next.
 struct MembershipState {
   private var memory = MembershipMemory()

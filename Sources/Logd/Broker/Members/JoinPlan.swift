@@ -100,7 +100,7 @@ enum JoinWait: Equatable, CustomStringConvertible {
     case .files(let id): "\(id) does not have all merged files yet"
     case .nameInUse(let member):
       "another node named \(member.peer.id) is a member and answers (at \(member.address), incarnation "
-        + "\(member.peer.incarnation.hexadecimal)); give one of them another --\(SettingKey.nodeName.rawValue)"
+        + "\(member.peer.incarnation.hexadecimal)); give one of them another --node-name"
     }
   }
 }

@@ -85,3 +85,7 @@ extension StoredRecords {
     }
   }
 }
+
+extension AbortSearch {
+  fileprivate var stored: [StoredRecords] { batches.map { $1 ? .aborted($0) : .topic($0) } }
+}

@@ -116,28 +116,6 @@ extension RPCStatus {
 }
 
 extension RPCStatus {
-  init(_ error: TopicLookupError) {
-    let message = error.description
-    self =
-      switch error {
-      case .invalidName: RPCStatus(.invalidArgument, message, details: [Self.errorInfo("INVALID_TOPIC")])
-      case .unknown(.unknownName(let name, let nearest)):
-        RPCStatus(
-          .notFound, message,
-          details: [Self.errorInfo("UNKNOWN_TOPIC", ["topic": "\(name)", "nearest": nearest.map { "\($0)" } ?? ""])])
-      case .unknown(let refusal): RPCStatus(refusal)
-      case .unknownPartition(let place, let topic, let count):
-        RPCStatus(
-          .notFound, message,
-          details: [
-            Self.errorInfo(
-              "UNKNOWN_PARTITION", ["topic": "\(topic)", "partition": "\(place)", "partitions": "\(count)"])
-          ])
-      case .unsupported: RPCStatus(.failedPrecondition, message, details: [Self.errorInfo("TOPICS_UNSUPPORTED")])
-      case .unconfirmed(let error): RPCStatus(error)
-      }
-  }
-
   init(_ refusal: TopicRefusal, metadata: [String: String] = [:]) {
     let (code, reason): (RPCStatus.Code, String) =
       switch refusal {
