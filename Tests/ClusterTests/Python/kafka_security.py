@@ -157,7 +157,7 @@ class Security(unittest.TestCase):
             self.assertEqual(ann.ask("DescribeGroups", 0, groups=[name]).groups[0].error_code, 0 if is_group else 30)
             self.assertEqual(ann.ask("Metadata", 1, name=name).topics[0].error_code, 29 if is_group else 3)
         logctl("topics", "create", "brief", *ADMIN)
-        self.addCleanup(ann.ask, "DeleteTopics", 1, topic_names=["brief"], timeout_ms=10_000)
+        self.addCleanup(ann.ask, "DeleteTopics", 1, topic_names=["brief"])
         producer, errors = Producer(settings(transactional_id="apart", **login())), []
         producer.init_transactions()
         producer.begin_transaction()

@@ -89,6 +89,11 @@ extension ReplicationTests {
             let listed = try await run("/usr/bin/kcat", ["-b", node.host, "-L", "-m", "60", "-t", topic] + options)
             #expect(listed.output.contains("topic \"\(topic)\" with \(partitions) partitions"), "\(listed)")
           }
+          try await eventually("\(node.host) names the client in the administration log") {
+            node.log.lines(containing: "create topic new-\(number) with 4 partitions on its first use").first {
+              LogdProcess.logLine("administration: done", in: String($0))?["subject"] == "ann"
+            }
+          }
         }
       }
     }

@@ -72,7 +72,7 @@ struct KafkaCluster: Hashable, Sendable {
     return all.filter { name, address in known[name] != nil || all.values.count { $0 == address } == 1 }
   }
 
-  /// The follower that a consumer is to read from (KIP-392), in its own rack if a member is there; nil: whoever is asked.
+  /// The follower that a consumer is to read from (KIP-392), in its own rack if a member is there; nil: the member that it asked.
   ///
   /// A consumer without a rack stays: some clients ignore being sent on, and those that stop at the end expect the leader's.
   ///
