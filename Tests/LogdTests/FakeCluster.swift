@@ -170,7 +170,7 @@ final class FakeNode: ClusterControl {
     _ order: ForceNewCluster,
     completion: @escaping (Result<ForceNewCluster.Outcome, ForceNewCluster.Refusal>) -> Void
   ) {
-    switch order.step(nodeStatus, patience: .seconds(1)) {
+    switch order.step(nodeStatus, electionTimeout: .seconds(1)) {
     case .refused(let refusal): completion(.failure(refusal))
     case .done(let outcome): completion(.success(outcome))
     case .begin(let outcome):

@@ -58,6 +58,24 @@ import Testing
     }.get()
   }
 
+  private func read(_ replica: Replica, from offset: UInt64, maximumBytes: Int) async throws -> [RecordBatch] {
+    try await replica.eventLoop.flatSubmit {
+      replica.batches(of: .log, from: Offset(offset), maximumBytes: maximumBytes)
+    }
+    .get().compactMap(Self.logBatch)
+  }
+
+  private func readCached(_ replica: Replica, from offset: UInt64, maximumBytes: Int) async throws -> [RecordBatch]? {
+    try await replica.eventLoop.submit {
+      replica.cachedBatches(of: .log, from: Offset(offset), maximumBytes: maximumBytes)
+    }
+    .get()?.compactMap(Self.logBatch)
+  }
+
+  private static func logBatch(_ stored: StoredRecords) -> RecordBatch? {
+    if case .log(let batch) = stored { batch } else { nil }
+  }
+
   private func value(_ bytes: Int) -> ByteBuffer { ByteBuffer(repeating: 7, count: bytes) }
 
   @Test("what a producer sends as a batch is a batch of its own, in order with records before and after it")
@@ -74,13 +92,13 @@ import Testing
         to: replica)
       #expect(try offsets.map { try $0.get() } == [0, 1, 2, 4, 5])
       #expect(try await append([.batch(compressed.buffer)], to: replica).map { try $0.get() } == [8])
-      let batches = try await replica.read(from: Offset(0), maximumBytes: .max).get()
+      let batches = try await read(replica, from: 0, maximumBytes: .max)
       #expect(batches.map(\.count) == [2, 2, 1, 3, 3])
       #expect(batches[3].payload == encoded.payload)
       #expect(batches[3].producer == encoded.producer)
       #expect(batches[4].payload == compressed.payload)
       #expect(batches[4].codec == .gzip)
-      let cached = try await replica.eventLoop.submit { replica.readCached(from: Offset(3), maximumBytes: .max) }.get()
+      let cached = try await readCached(replica, from: 3, maximumBytes: .max)
       #expect(cached == Array(batches[1...]))
     }
   }
@@ -135,9 +153,10 @@ import Testing
   func noTailCache() async throws {
     try await withReplica(log: .init(tailCacheBytes: 0)) { replica in
       _ = try await append([.record(value(1))], to: replica)
-      let cached = try await replica.eventLoop.submit { replica.readCached(from: Offset(0), maximumBytes: 1) }.get()
+      let cached = try await readCached(replica, from: 0, maximumBytes: 1)
       #expect(cached == nil)
-      #expect(try await replica.read(from: Offset(0), maximumBytes: 1).get().count == 1)
+      #expect(try await read(replica, from: 0, maximumBytes: 1).count == 1)
+      #expect(try await read(replica, from: 1, maximumBytes: 1).isEmpty)
     }
   }
 }

@@ -17,7 +17,7 @@ package protocol ClusterControl: AnyObject, Sendable {
 
   /// Hands leadership over.
   ///
-  /// - Parameter target: nil: whoever is the most caught up.
+  /// - Parameter target: nil: the member that is the most caught up.
   func transferLeadership(to target: NodeID?, completion: @escaping (Result<Void, ChangeRefusal>) -> Void)
 
   /// Begins a version of the cluster. It has succeeded when that is committed.

@@ -3,7 +3,7 @@ package import Raft
 /// The way to the other nodes: messages may be lost, and are when there is no connection or too much waits for one. Confined to the
 /// event loop of the replica.
 package protocol PeerTransport: AnyObject {
-  /// Who this node is to others. Its cluster is set, once it is known, before members are.
+  /// How this node introduces itself. Its cluster is set, once it is known, before members are.
   var identity: PeerIdentity { get set }
 
   /// The cluster of those who are connected; nil: nobody is.
@@ -32,7 +32,7 @@ package protocol PeerEvents: AnyObject {
   func disconnected(_ peer: Peer)
 }
 
-/// Who this node is to others.
+/// How this node introduces itself.
 package struct PeerIdentity: Sendable {
   package var peer: Peer
   /// nil: it is in no cluster yet, and takes the first that names it.

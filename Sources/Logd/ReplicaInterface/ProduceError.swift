@@ -29,7 +29,7 @@ package enum ProduceError: Error, Sendable {
   case noTopics
   /// The partition's topic was deleted.
   case partitionDeleted
-  /// There is no room for more of consumer groups.
+  /// The table of consumer groups is full.
   case groupsFull
   case transaction(TransactionRefusal)
   /// No other producer can be remembered for a while, of any team or of this one; the text says which.
@@ -75,7 +75,7 @@ extension ProduceError: CustomStringConvertible {
 extension ProduceError {
   static let keysMissing = invalidBatch("the topic is compacted, so every record needs a key")
 
-  /// Who can help instead.
+  /// The node to ask instead.
   var leader: LeaderHint? {
     switch self {
     case .notLeader(let leader): leader

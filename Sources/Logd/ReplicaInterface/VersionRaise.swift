@@ -4,7 +4,7 @@ package import Raft
 /// Whether a cluster may begin a version. There is no way back, and a member that cannot do it would be of no use from then on.
 package struct VersionRaise: Hashable, Sendable {
   package var version: ClusterVersion
-  /// What the members said of themselves, to whoever asks for this.
+  /// The newest version of each member, as it told the administrator.
   package var supported: [Peer: ClusterVersion]
 
   package init(version: ClusterVersion, supported: [Peer: ClusterVersion]) {

@@ -3,7 +3,6 @@ import CoreMetrics
 import Logging
 package import NIOCore
 import Raft
-import Synchronization
 
 /// Reading what is committed.
 extension Replica: ReplicatedLog {
@@ -137,12 +136,7 @@ extension Replica {
     }
   }
 
-  func recordExtent() {
-    let extent = state.views.logExtent
-    readableStart.store(extent.start.rawValue, ordering: .releasing)
-    readableEnd.store(extent.end.rawValue, ordering: .releasing)
-    metrics.extent(extent, queuedBytes: state.proposals.pendingBytes)
-  }
+  func recordExtent() { metrics.extent(state.views.logExtent, queuedBytes: state.proposals.pendingBytes) }
 
   /// Finds out whether this node falls behind, and answers the readers that would wait in vain. Call it once a second.
   func reviewReaders() {

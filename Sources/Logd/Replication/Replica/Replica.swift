@@ -3,7 +3,6 @@ import DequeModule
 package import Logging
 package import NIOCore
 package import Raft
-import Synchronization
 package import Telemetry
 
 /// The log of one node, as its APIs and its cluster see it: the shell around a ``RaftCore``. It admits or refuses calls; what
@@ -53,9 +52,6 @@ package final class Replica: Sendable {
   let storage = StorageQueue()
   let housekeeping: Housekeeping
   private let boundState: NIOLoopBound<ReplicaState>
-  /// What can be read, for every thread; written on the loop alone, the start first.
-  let readableStart: Atomic<UInt64>
-  let readableEnd: Atomic<UInt64>
 
   var state: ReplicaState { boundState.value }
 
@@ -74,8 +70,6 @@ package final class Replica: Sendable {
     self.health = health
     housekeeping = Housekeeping(log: log, storage: storage, environment: environment, logger: logger)
     boundState = NIOLoopBound(state, eventLoop: environment.eventLoop)
-    readableStart = Atomic(state.views.proposed.start.rawValue)
-    readableEnd = Atomic(state.views.end.nextOffset.rawValue)
     let largest = max(
       configuration.maximumProducerBatchBytes,
       RecordBatch.Builder().byteCount(appending: configuration.maximumRecordBytes))

@@ -108,7 +108,7 @@ struct ProgressMetrics {
     record(status.followers, of: status.lastIndex.rawValue)
   }
 
-  /// Who leads no more knows nothing of the others: their figures go.
+  /// A former leader knows nothing of the others, so their gauges are removed.
   private mutating func record(_ present: [Raft.Status.Follower], of lastIndex: UInt64) {
     let names = Set(present.map(\.peer.id))
     for (id, gone) in followers where !names.contains(id) {
