@@ -1,3 +1,4 @@
+import CommitLog
 import KafkaProtocol
 import NIOCore
 import Raft
@@ -49,6 +50,7 @@ extension KafkaHandlers {
     guard !call.isEnded else { return }
     switch leaderWatch.value.contact {
     case .led: next()
+    case .electing where PlantedNodeFault.epochWithoutLeader.isPlanted: next()
     case .electing: leaderWatch.value.hold(call) { self.whenLed(call, next) }
     case .lost: sendAway(call)
     }

@@ -3,6 +3,8 @@ import KafkaProtocol
 
 /// Creates a topic, writes to it, reads it, and deletes it while writes are under way; then it creates it again.
 final class TopicRecycler {
+  private typealias Acknowledgement = (id: Int, offset: Int64)
+
   private static let partition = PartitionKey(topic: "scratch", index: 0)
 
   private let context: ClientContext
@@ -13,6 +15,8 @@ final class TopicRecycler {
   private var recordCount = 0
   /// Records that were read. Each is sent once, so no later topic can have it.
   private var readRecords: Set<Int> = []
+  /// Acknowledged records that the next read has to find.
+  private var expected: [Acknowledgement] = []
 
   init(_ context: ClientContext) {
     self.context = context
@@ -20,7 +24,7 @@ final class TopicRecycler {
   }
 
   func start() {
-    guard !context.isFinishing else {
+    guard !context.isFinishing || !expected.isEmpty else {
       writer.close()
       return client.close()
     }
@@ -28,12 +32,15 @@ final class TopicRecycler {
       client.describeExisting(Self.partition.topic) { [self] topic in
         context.reporter.require(!deletedIDs.contains(topic.id), "deleted topics stay deleted", "\(topic.id) is back")
         if !deletedIDs.isEmpty { context.world.cover("a deleted topic is created again") }
-        write { self.verify(topic.id, acknowledged: $0) }
+        write { [self] acknowledgement in
+          if let acknowledgement { expected.append(acknowledgement) }
+          verify(topic.id)
+        }
       }
     }
   }
 
-  private func write(_ completion: @escaping ((id: Int, offset: Int64)?) -> Void) {
+  private func write(_ completion: @escaping (Acknowledgement?) -> Void) {
     recordCount += 1
     let id = recordCount
     writer.send(ProduceRequest([TopicRecord(id: id)], to: Self.partition), to: .leader) { response in
@@ -41,7 +48,7 @@ final class TopicRecycler {
     }
   }
 
-  private func verify(_ topic: KafkaID, acknowledged: (id: Int, offset: Int64)?) {
+  private func verify(_ topic: KafkaID) {
     let anyNode = { [context] in context.pick(context.world.bootstrapServers) }
     client.scan([Self.partition], at: anyNode) { [self] scans in
       var found: [Int: Int64] = [:]
@@ -52,15 +59,16 @@ final class TopicRecycler {
           "\(Self.partition) has record \(id) of its predecessor at offset \(offset)")
         found[id] = offset
       }
-      if let (id, offset) = acknowledged {
+      for (id, offset) in expected {
         context.reporter.require(
           found[id] == offset, "no record is lost", "\(Self.partition) lacks record \(id) at offset \(offset)")
       }
-      context.pause { self.delete(topic) }
+      expected = []
+      context.pause { self.delete(topic, end: scans[0].offsets.upperBound) }
     }
   }
 
-  private func delete(_ topic: KafkaID) {
+  private func delete(_ topic: KafkaID, end: Int64) {
     var remaining = 4
     func finishOne() {
       remaining -= 1
@@ -72,7 +80,14 @@ final class TopicRecycler {
         finishOne()
       }
       for _ in 1..<remaining {
-        context.world.schedule(in: context.milliseconds(0...20)) { self.write { _ in finishOne() } }
+        context.world.schedule(in: context.milliseconds(0...20)) { [self] in
+          write { [self] acknowledgement in
+            // The old topic cannot have taken it there, so a late CreateTopics must have made the next one already.
+            if let acknowledgement, acknowledgement.offset < end { expected.append(acknowledgement) }
+            if acknowledgement == nil { context.world.cover("a write meets the deletion of its topic") }
+            finishOne()
+          }
+        }
       }
     }
   }

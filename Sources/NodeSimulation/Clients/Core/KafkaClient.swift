@@ -167,9 +167,16 @@ final class KafkaClient {
   /// everything that was acknowledged before this call.
   func withCurrentNode(_ next: @escaping (Route) -> Void) {
     let node = Route.node(context.pick(context.world.bootstrapServers))
-    send(ListOffsetsRequest([PartitionKey(.log, 0)], time: ListOffsetsRequest.latest), to: node) { [self] response in
-      if response.map(ListOffsetsRequest.error) == KafkaErrorCode.none { return next(node) }
-      backOff { self.withCurrentNode(next) }
+    let partition = context.pick(context.records.partitions)
+    let knownEnd = context.records.knownEnd(of: partition)
+    send(ListOffsetsRequest([partition], time: ListOffsetsRequest.latest), to: node) { [self] response in
+      guard let response, ListOffsetsRequest.error(in: response) == .none else {
+        return backOff { self.withCurrentNode(next) }
+      }
+      context.reporter.require(
+        response.offset(of: partition) >= knownEnd, "reads are linearizable",
+        "\(partition) ends at \(response.offset(of: partition)) at \(node), and had reached \(knownEnd)")
+      next(node)
     }
   }
 }
