@@ -41,6 +41,7 @@ test-long: ## Run the tests in full, then all that repeats for hours: what a rel
 	$(MAKE) test-release
 	$(MAKE) simulate WHAT=log SEEDS=20000
 	$(MAKE) simulate WHAT=cluster SEEDS=100000
+	$(MAKE) simulate WHAT=node SEEDS=20000
 	$(MAKE) simulate WHAT=merge SEEDS=100000
 	$(MAKE) simulate WHAT=gossip SEEDS=2000
 	$(MAKE) simulate WHAT=operator SEEDS=100000
@@ -67,7 +68,7 @@ kafka-faults: ## Run Kafka's clients through ROUNDS faults (default 300); Java t
 scale: ## Measure the operator with RESOURCES ProgLogs (default 1000) at rest for SECONDS (default 600), and after a 410
 	@hack/scale $(or $(RESOURCES),1000) $(or $(SECONDS),600)
 
-simulate: ## Simulate WHAT=log (power lost at every storage operation), cluster, merge, gossip or operator; SEEDS=N; FIRST=N
+simulate: ## Simulate WHAT=log (power lost at every storage operation), cluster, node, merge, gossip or operator; SEEDS=N; FIRST=N
 ifeq ($(WHAT),operator)
 	PROGLOG_TRACES=1 swift build -c release -Xswiftc -enable-testing --scratch-path .build/traces --product OperatorTraces
 	.build/traces/release/OperatorTraces $(if $(SEEDS),--seeds $(SEEDS)) $(if $(FIRST),--first $(FIRST))

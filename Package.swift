@@ -339,6 +339,9 @@ let allTargets: [Target] =
     .testTarget(
       name: "SimulationTests", dependencies: ["Simulation", "Raft", "CommitLog", nioCore], swiftSettings: swiftSettings),
     .testTarget(
+      name: "NodeSimulationTests", dependencies: ["CommitLog", "NodeSimulation", "Simulation", "TestSupport"],
+      swiftSettings: swiftSettings),
+    .testTarget(
       name: "RPCServerTests",
       dependencies: [
         "RPCServer", "ProgLogAPI", "TestSupport", nioCore, nioPosix, nioEmbedded, nioHTTP1, nioHTTP2, nioHPACK, nioTLS,

@@ -36,13 +36,21 @@ struct NodeCommand: AsyncParsableCommand {
   @Option(help: "In a debug build, plant this fault in the nodes.")
   var plant: PlantedNodeFault?
 
+  @Option(
+    help: "In a debug build, the pairs of producer and partition that a node remembers, so that clients fill the table."
+  )
+  var producerPairs: Int?
+
   @Flag(help: .hidden)
   var worker = false
 
   func validate() throws {
     guard processes > 0 else { throw ValidationError("--processes must be at least 1") }
+    guard producerPairs ?? 1 > 0 else { throw ValidationError("--producer-pairs must be at least 1") }
     #if !DEBUG
-    guard plant == nil else { throw ValidationError("--plant needs a debug build: see hack/quick") }
+    guard debugArguments.isEmpty else {
+      throw ValidationError("--plant and --producer-pairs need a debug build: see hack/quick")
+    }
     #endif
   }
 
@@ -52,16 +60,18 @@ struct NodeCommand: AsyncParsableCommand {
     let tally = try await runWorkers()
     print(tally.report)
     for (seed, text) in tally.failures.sorted(by: { $0.seed < $1.seed }) {
-      print("FAILED: \(text)\nreplay with: simulate node --seed \(seed) \(plantArguments.joined(separator: " "))")
+      print("FAILED: \(text)\nreplay with: simulate node --seed \(seed) \(debugArguments.joined(separator: " "))")
     }
     if !tally.failures.isEmpty { throw ExitCode.failure }
   }
 
-  private var plantArguments: [String] { plant.map { ["--plant", $0.rawValue] } ?? [] }
+  private var debugArguments: [String] {
+    (plant.map { ["--plant", $0.rawValue] } ?? []) + (producerPairs.map { ["--producer-pairs", "\($0)"] } ?? [])
+  }
 
   private func run(seed: UInt64, transcript: Transcript? = nil) throws -> World.Outcome {
     #if DEBUG
-    try PlantedNodeFault.$planted.withValue(plant) { try World.run(seed: seed, transcript: transcript) }
+    try World.run(seed: seed, planting: plant, producerPairs: producerPairs, transcript: transcript)
     #else
     try World.run(seed: seed, transcript: transcript)
     #endif
@@ -116,7 +126,7 @@ struct NodeCommand: AsyncParsableCommand {
   private func output(of seeds: Range<UInt64>) async throws -> String {
     let arguments = ["node", "--worker", "--first", "\(seeds.lowerBound)", "--seeds", "\(seeds.count)"]
     let (status, output, errors) = try await TestSupport.run(
-      "/proc/self/exe", arguments + plantArguments + (keepGoing ? ["--keep-going"] : []),
+      "/proc/self/exe", arguments + debugArguments + (keepGoing ? ["--keep-going"] : []),
       environment: ["SWIFT_BACKTRACE": "enable=no"], within: Self.workerTimeLimit)
     guard status != 0 else { return output }
     var tally = NodeTally()

@@ -11,6 +11,7 @@ final class Nemesis {
     case powerLoss = "loss of power"
     case powerLossEverywhere = "loss of power everywhere"
     case stopDuringWrite = "stop planned for a write"
+    case lostVolume = "lost volume"
     case restart
     case pause
     case isolation
@@ -27,6 +28,7 @@ final class Nemesis {
 
   private let cluster: Cluster
   private let scheduler: Scheduler
+  private let members: MemberAdministrator
   private let scenarios: [any Scenario]
   /// Each run has only some kinds, so that rare combinations are common in some runs ("swarm testing").
   private let kinds: [Fault]
@@ -35,9 +37,10 @@ final class Nemesis {
   private var remedies: [(() -> Void)?] = []
   private var isActive = false
 
-  init(_ cluster: Cluster, scenarios: [any Scenario]) {
+  init(_ cluster: Cluster, members: MemberAdministrator, scenarios: [any Scenario]) {
     let scheduler = cluster.scheduler
     (self.cluster, self.scheduler, self.scenarios) = (cluster, scheduler, scenarios)
+    self.members = members
     kinds = Fault.allCases.filter { _ in scheduler.chance(percent: 50) }
     longestGapMilliseconds = [400, 800, 1600][scheduler.dice.below(3)]
   }
@@ -85,6 +88,7 @@ final class Nemesis {
     case .powerLoss: cluster.end(node, .powerLoss)
     case .powerLossEverywhere: for node in cluster.nodes { cluster.end(node, .powerLoss) }
     case .stopDuringWrite: planStop(of: node)
+    case .lostVolume: members.replaceVolume(of: node)
     case .restart: cluster.stop(node)
     case .pause:
       guard let loop = node.server?.process.loop else { return }

@@ -1,6 +1,10 @@
 import NIOCore
 package import Simulation
 
+#if DEBUG
+package import CommitLog
+#endif
+
 /// One run: real nodes and simulated clients under faults, all on the calling thread and all from one seed.
 ///
 /// The cluster forms, faults are injected, everything heals, the clients must finish within a bound, and the nodes must agree.
@@ -35,6 +39,7 @@ package final class World {
   private let recorder: Recorder
   private let cluster: Cluster
   private let scenarios: [any Scenario]
+  private let members: MemberAdministrator
   private let nemesis: Nemesis
   private var workload: (any ClientWorkload)?
   /// Says what the run waits for.
@@ -46,7 +51,8 @@ package final class World {
     recorder = Recorder(scheduler, transcript: transcript)
     cluster = Cluster(NodeSettings(&scheduler.dice), scheduler, recorder)
     scenarios = []
-    nemesis = Nemesis(cluster, scenarios: scenarios)
+    members = MemberAdministrator(cluster)
+    nemesis = Nemesis(cluster, members: members, scenarios: scenarios)
   }
 
   package static func run(seed: UInt64, transcript: Transcript? = nil) throws(Failure) -> Outcome {
@@ -57,12 +63,25 @@ package final class World {
     throw Failure(seed: seed, check: found.check, what: found.what, time: found.time)
   }
 
+  #if DEBUG
+  /// - Parameter producerPairs: lowers the bound of the table of producers, so that a few clients fill it.
+  package static func run(
+    seed: UInt64, planting fault: PlantedNodeFault?, producerPairs: Int? = nil, transcript: Transcript? = nil
+  ) throws -> Outcome {
+    try PlantedNodeFault.$planted.withValue(fault) {
+      try TopicProducers.$maximumPairs.withValue(producerPairs ?? TopicProducers.maximumPairs) {
+        try run(seed: seed, transcript: transcript)
+      }
+    }
+  }
+  #endif
+
   private func run() -> Outcome {
     recorder.note("\(cluster.settings)")
     cluster.onStart = { [scenarios] node, server in for scenario in scenarios { scenario.nodeStarted(node, server) } }
     cluster.onExit = nemesis.restartLater
     for node in cluster.nodes { cluster.start(node) }
-    Founder(cluster: cluster).form(then: beginFaults)
+    members.formCluster(then: beginFaults)
     let faultsEnd = TimeAmount.milliseconds(Int64(Self.faultMilliseconds.upperBound))
     scheduler.schedule(in: faultsEnd + Self.progressTimeout) { [self] in
       recorder.fail("progress after the faults", unfinished() ?? "")
@@ -92,7 +111,9 @@ package final class World {
 
   private func awaitAgreement() {
     let agreement = Agreement(cluster: cluster)
-    unfinished = { [scenarios] in agreement.unfinished ?? scenarios.lazy.compactMap(\.unfinished).first }
+    unfinished = { [members, scenarios] in
+      members.unfinished ?? agreement.unfinished ?? scenarios.lazy.compactMap(\.unfinished).first
+    }
     guard unfinished() == nil else { return scheduler.schedule(in: Self.pollInterval, awaitAgreement) }
     agreement.check()
     for scenario in scenarios { scenario.check() }

@@ -1,0 +1,68 @@
+import CommitLog
+import NodeSimulation
+import Simulation
+import TestSupport
+import Testing
+
+/// A seed takes most of a second unoptimised; `make simulate WHAT=node` runs them by the ten thousand.
+@Suite("Simulated nodes with Kafka's clients")
+struct NodeSimulationTests {
+  /// Few enough for the clients to fill the table of producers.
+  private static let fewProducerPairs = 8
+
+  /// Seeds that find each fault. A change of the server changes every run, so the search goes on from there.
+  private static let plantedFaults: [(fault: PlantedNodeFault, seed: UInt64)] = [
+    (.retryOfAbortedBatch, 0), (.producerNotRemembered, 0), (.staleSettings, 0), (.epochWithoutLeader, 0),
+    (.offsetsOfCommittedRecords, 0), (.writesToDeletedTopics, 0), (.retriesOfCommittedBatchesOnly, 0),
+    (.leaderKnowsCommittedOnly, 0), (.startWithoutState, 0),
+  ]
+
+  @Test("no promise to a client is broken, and the runs meet the situations that could break one")
+  func promises() throws {
+    var missing: Set = [
+      "kill", "power loss", "graceful stop", "crash in the middle of a write", "crash during recovery", "fault: pause",
+      "fault: one-way partition", "fault: leadership transfer", "log truncated", "member replaced",
+      "request arrived after its client had left", "request forwarded to the leader", "a transaction commits offsets",
+      "a transaction aborts", "a transaction times out", "a member is removed from its group",
+      "a producer is fenced by its successor", "a retry is acknowledged with the offset of its first copy",
+      "a write is answered with an unknown outcome", "a deleted topic is created again",
+    ]
+    let least: UInt64 = TestLength.isFull ? 200 : 12
+    for seed in 0..<least + 100 where seed < least || !missing.isEmpty {
+      missing.subtract(try World.run(seed: seed).coverage.keys)
+    }
+    #expect(missing.isEmpty)
+  }
+
+  @Test("a full table of producers breaks no promise", arguments: 100..<102 as Range<UInt64>)
+  func fullProducerTable(seed: UInt64) throws {
+    _ = try World.run(seed: seed, planting: nil, producerPairs: Self.fewProducerPairs)
+  }
+
+  @Test("a seed replays exactly, with or without a transcript, and another seed is another run")
+  func replay() throws {
+    let outcomes = try [200, 201].map { seed in
+      let (first, second) = (Transcript(), Transcript())
+      let outcome = try World.run(seed: seed, transcript: first)
+      #expect(try World.run(seed: seed, transcript: second) == outcome)
+      #expect(try World.run(seed: seed) == outcome)
+      #expect(first.lines == second.lines && first.lines.count > 20)
+      return outcome
+    }
+    #expect(outcomes[0].fingerprint != outcomes[1].fingerprint)
+  }
+
+  @Test("a fault planted in the server is found", arguments: plantedFaults)
+  func planted(fault: PlantedNodeFault, from first: UInt64) throws {
+    let pairs = fault == .producerNotRemembered ? Self.fewProducerPairs : nil
+    for seed in first..<first + 200 {
+      do { _ = try World.run(seed: seed, planting: fault, producerPairs: pairs) } catch let failure as World.Failure {
+        print("\(fault) is found after \(seed - first + 1) seeds: \(failure)")
+        // Else the failure says nothing about the fault.
+        _ = try World.run(seed: seed, planting: nil, producerPairs: pairs)
+        return
+      }
+    }
+    Issue.record("\(fault) is not found")
+  }
+}
