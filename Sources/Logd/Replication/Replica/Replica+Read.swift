@@ -127,12 +127,13 @@ extension Replica {
         self.apply(
           self.state.views.located(
             LogEnd(nextIndex: index.advanced(by: 1), nextOffset: batch.nextOffset, lastTerm: batch.term)))
+        self.step(.timer)
       case .success, .failure:
         // It was cut off or removed meanwhile, or the disk fails: the next step of the core asks again, unless more is known then.
+        // A step from here would read again at once, for as long as the disk fails.
         self.logger.warning("cannot read the last committed batch", metadata: ["index": "\(index)"])
         self.state.views.notLocated()
       }
-      self.step(.timer)
     }
   }
 
