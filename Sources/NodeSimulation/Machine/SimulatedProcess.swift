@@ -32,6 +32,7 @@ final class SimulatedProcess: NodeEnvironment, TaskExecutor, @unchecked Sendable
   private(set) var isDead = false
   /// Runs when the disk has stopped at a planned step.
   var onDiskStopped: (() -> Void)?
+  var onDeath: [() -> Void] = []
 
   init(
     _ scheduler: Scheduler, _ recorder: Recorder, disk: SimulatedDisk, diskMicroseconds: ClosedRange<Int>,
@@ -48,6 +49,8 @@ final class SimulatedProcess: NodeEnvironment, TaskExecutor, @unchecked Sendable
   func die() {
     isDead = true
     onDiskStopped = nil
+    for action in onDeath { action() }
+    onDeath = []
     loop.resume()
   }
 

@@ -4,8 +4,12 @@ protocol Scenario: AnyObject {
   func nodeStarted(_ node: Node, _ server: Server)
   /// Called now and then while faults are injected.
   func injectFault()
+  /// Whether the other nodes keep all data in spite of its faults.
+  func survivesLoss(of node: Node) -> Bool
   /// Ends all of its faults.
   func heal()
+  /// The clients have left, and their checks have passed.
+  func clientsFinished()
   /// What it still waits for after the clients have finished; nil: nothing.
   var unfinished: String? { get }
   /// All nodes are up and have the same log. Report with ``Recorder/fail(_:_:)``.

@@ -88,7 +88,7 @@ final class Nemesis {
     case .powerLoss: cluster.end(node, .powerLoss)
     case .powerLossEverywhere: for node in cluster.nodes { cluster.end(node, .powerLoss) }
     case .stopDuringWrite: planStop(of: node)
-    case .lostVolume: members.replaceVolume(of: node)
+    case .lostVolume: if scenarios.allSatisfy({ $0.survivesLoss(of: node) }) { members.replaceVolume(of: node) }
     case .restart: cluster.stop(node)
     case .pause:
       guard let loop = node.server?.process.loop else { return }

@@ -50,7 +50,7 @@ package final class World {
     scheduler = Scheduler(seed: seed)
     recorder = Recorder(scheduler, transcript: transcript)
     cluster = Cluster(NodeSettings(&scheduler.dice), scheduler, recorder)
-    scenarios = []
+    scenarios = [FilesScenario(cluster)]
     members = MemberAdministrator(cluster)
     nemesis = Nemesis(cluster, members: members, scenarios: scenarios)
   }
@@ -105,7 +105,10 @@ package final class World {
     scheduler.schedule(in: scheduler.duration(milliseconds: Self.faultMilliseconds)) { [self] in
       recorder.note("the faults are over")
       nemesis.heal()
-      workload.finish { self.scheduler.schedule(in: .zero, self.awaitAgreement) }
+      workload.finish { [self] in
+        for scenario in scenarios { scenario.clientsFinished() }
+        scheduler.schedule(in: .zero, awaitAgreement)
+      }
     }
   }
 

@@ -1,11 +1,11 @@
 import Archive
-import NIOCore
+package import NIOCore
 import Synchronization
 import TestSupport
 
 /// Object storage that refuses calls, loses answers and lists late.
-final class SimulatedStore: ObjectStore {
-  struct Unavailable: Error {}
+package final class SimulatedStore: ObjectStore {
+  package struct Unavailable: Error { package init() {} }
 
   private struct State {
     var random: SeededGenerator
@@ -16,16 +16,23 @@ final class SimulatedStore: ObjectStore {
 
   private let state: Mutex<State>
 
-  init(seed: UInt64) { state = Mutex(State(random: SeededGenerator(seed: seed))) }
+  package init(seed: UInt64) { state = Mutex(State(random: SeededGenerator(seed: seed))) }
 
-  var isReliable: Bool {
+  package var isReliable: Bool {
     get { state.withLock { $0.isReliable } }
     set { state.withLock { ($0.isReliable, $0.unlisted) = (newValue, []) } }
   }
 
+  /// A reliable store with the objects that this one has now.
+  package var snapshot: SimulatedStore {
+    let (copy, objects) = (SimulatedStore(seed: 0), state.withLock { $0.objects })
+    copy.state.withLock { ($0.objects, $0.isReliable) = (objects, true) }
+    return copy
+  }
+
   var keys: [String] { state.withLock { $0.objects.keys.sorted() } }
 
-  func put(_ key: String, bytes: UInt64, read: (Range<UInt64>) async throws -> ByteBuffer) async throws {
+  package func put(_ key: String, bytes: UInt64, read: (Range<UInt64>) async throws -> ByteBuffer) async throws {
     let content = try await read(0..<bytes)
     try call { state in
       guard state.objects[key] ?? content == content else { throw BrokenPromise("\(key) gets another content") }
@@ -35,7 +42,7 @@ final class SimulatedStore: ObjectStore {
     }
   }
 
-  func get(_ key: String, _ range: Range<UInt64>) async throws -> ByteBuffer {
+  package func get(_ key: String, _ range: Range<UInt64>) async throws -> ByteBuffer {
     try call { state in
       guard let part = state.objects[key]?.slice().getSlice(at: Int(range.lowerBound), length: range.count) else {
         throw BrokenPromise("\(key) is needed, and not in the archive")
@@ -44,7 +51,7 @@ final class SimulatedStore: ObjectStore {
     }
   }
 
-  func list(_ prefix: String) throws -> [String: UInt64] {
+  package func list(_ prefix: String) throws -> [String: UInt64] {
     try call { state in
       defer { state.unlisted = [] }
       return state.objects.filter { [state] in $0.key.hasPrefix(prefix) && !state.unlisted.contains($0.key) }.mapValues
@@ -52,7 +59,7 @@ final class SimulatedStore: ObjectStore {
     }
   }
 
-  func delete(_ key: String) throws { try call { $0.objects[key] = nil } }
+  package func delete(_ key: String) throws { try call { $0.objects[key] = nil } }
 
   /// One call in ten fails, before its effect or after.
   private func call<Result: Sendable>(_ effect: (inout State) throws -> Result) throws -> Result {

@@ -1,0 +1,91 @@
+import Archive
+import CommitLog
+import Simulation
+
+@testable import Logd
+
+/// Restores the archive, and compares the result with the leader's log.
+struct BackupDrill {
+  private static let check = "a restore has the log's history"
+
+  let technician: Technician
+  let store: SimulatedStore
+
+  private var cluster: Cluster { technician.cluster }
+
+  /// Puts the only node's disk back from a copy and writes other records, so that the archive has a history that the log lacks.
+  func rollBack(_ node: Node) async throws {
+    let partition = try await technician.createTopic("rolled-back").partition
+    let copy = node.disk.image
+    try await technician.produce(records: cluster.scheduler.dice.within(1...9), bytes: 100, to: partition)
+    try await technician.wait { uploadObstacle }
+    cluster.end(node, .kill)
+    node.disk = SimulatedDisk(seed: cluster.scheduler.dice.next(), image: copy)
+    cluster.recorder.note("the disk of \(node.name) is put back from a copy")
+    cluster.recorder.cover("disk put back under an archive")
+    try await technician.produce(records: cluster.scheduler.dice.within(1...12), bytes: 100, to: partition)
+  }
+
+  /// The same state, which has the checksums of the merged files, and the same entries after those files.
+  func restore() async throws {
+    try await technician.wait { uploadObstacle ?? baseObstacle }
+    guard let source = cluster.leader?.server?.log, let index = newestFolder else { return }
+    let (state, end) = (source.derivedState, source.flushedEnd)
+    let first = max(state.topics.neededFrom, source.start.nextIndex)
+    let expected = try entries(of: source, from: first)
+    var configuration = cluster.settings.log
+    configuration.initialIncarnation = LogIncarnation(high: 1, low: 1)
+    let log = try Log(directory: Node.directory, configuration: configuration, fileSystem: SimulatedDisk(seed: 0))
+    var timeouts = Restore.Timeouts()
+    // The store no longer fails, and waiting for it would take real time.
+    timeouts.outage = .zero
+    let problem: String?
+    do {
+      let outcome = try await Restore(index, in: store.snapshot, to: nil, timeouts: timeouts).run(into: log)
+      problem =
+        if let fault = outcome.faults.first {
+          fault
+        } else if log.flushedEnd != end {
+          "it ends at \(log.flushedEnd), and the log at \(end)"
+        } else if log.derivedState != state {
+          "it has another state"
+        } else if try entries(of: log, from: first) != expected {
+          "it has other entries"
+        } else {
+          nil
+        }
+    } catch { problem = "\(error)" }
+    if let problem { cluster.recorder.fail(Self.check, problem) }
+    cluster.recorder.cover("archive restored")
+  }
+
+  private var newestFolder: ArchiveIndex? {
+    ArchiveIndex.all(in: (try? store.list("")) ?? [:]).max { $0.folder.number < $1.folder.number }
+  }
+
+  /// Goes by what the leader tells its administrators.
+  private var uploadObstacle: String? {
+    if let obstacle = Agreement(cluster: cluster).unfinished { return obstacle }
+    guard let leader = cluster.leader?.server else { return "no node leads" }
+    let status = leader.process.loop.enter { leader.replica.nodeStatus.archive }
+    guard let status, status.until != nil, status.wantedFrom >= leader.log.flushedEnd.nextIndex else {
+      return "the archive does not catch up: \(status.map { "\($0)" } ?? "it has no status")"
+    }
+    return nil
+  }
+
+  /// After a gap, the newest entries are of no use before the next base.
+  private var baseObstacle: String? {
+    do {
+      return try newestFolder?.backup(at: nil) == nil ? "the archive is empty" : nil
+    } catch { return "\(error)" }
+  }
+
+  private func entries(of log: Log, from first: LogIndex) throws -> [RecordBatch] {
+    var entries: [RecordBatch] = []
+    while case let next = first.advanced(by: entries.count), next < log.flushedEnd.nextIndex {
+      entries += try log.readStored(from: next, maximumBytes: 1 << 20)
+    }
+    return entries
+  }
+}

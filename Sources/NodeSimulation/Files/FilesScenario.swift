@@ -1,0 +1,182 @@
+import Archive
+import CommitLog
+import NIOCore
+import Raft
+import Simulation
+
+@testable import Logd
+
+/// Runs the real merges, fetches, scrub, repair, holds and archive on every node, with faults and checks of their own.
+///
+/// What loses records on purpose, or needs the disks to hold still, happens after the clients have left.
+///
+/// Unchecked: a run has one thread, which ``Scheduler`` enforces.
+final class FilesScenario: Scenario, @unchecked Sendable {
+  private enum Fault: CaseIterable { case flippedBit, fullDisk, failingStore, hold, erasureRequest }
+
+  private static let observationInterval = TimeAmount.milliseconds(50)
+
+  private let cluster: Cluster
+  private let network: FileNetwork
+  private let technician: Technician
+  private let rot: BitRot
+  private let holds: HoldChecker
+  /// nil: this run has no archive.
+  private let store: SimulatedStore?
+  private let faults: [Fault]
+  private let fillsDisks: Bool
+  private var settings = FileSettings()
+  private var isHealed = false
+
+  init(_ cluster: Cluster) {
+    let scheduler = cluster.scheduler
+    self.cluster = cluster
+    (network, technician) = (FileNetwork(cluster), Technician(cluster))
+    (rot, holds) = (BitRot(cluster), HoldChecker(cluster))
+    store = scheduler.chance(percent: 50) ? SimulatedStore(seed: scheduler.dice.next()) : nil
+    store?.isReliable = true
+    faults = Fault.allCases.filter { scheduler.chance(percent: $0 == .flippedBit ? 50 : 40) }
+    fillsDisks = scheduler.chance(percent: 10)
+    settings.scrubInterval = .seconds(3)
+    settings.archiveURL = store.map { _ in "s3://simulated" }
+    settings.archiveInterval = .milliseconds(scheduler.dice.within(100...600))
+    settings.archiveRetention = .seconds(scheduler.chance(percent: 50) ? 2 : 60)
+    // A sweep frees what a deleted topic has held whether or not the disks are full.
+    if !fillsDisks, scheduler.chance(percent: 30) {
+      settings.eraseWithin = ErasureSchedule.leastMargin + (store == nil ? .zero : settings.archiveRetention)
+    }
+    observe()
+  }
+
+  private func observe() {
+    holds.observe()
+    cluster.scheduler.schedule(in: Self.observationInterval, observe)
+  }
+
+  // MARK: Nodes
+
+  func nodeStarted(_ node: Node, _ server: Server) {
+    let process = server.process
+    let files = NodeFiles(
+      server.replica, settings: settings, retention: cluster.settings.retention,
+      retentionInterval: Duration(cluster.settings.retentionInterval),
+      environment: SimulatedFileEnvironment(process: process), members: network.client(of: process, at: node.host),
+      logger: server.logger)
+    network.serve(files, of: process, at: node.host)
+    run(on: server, until: .beforeHandOver) { await files.run(until: $0) }
+    guard let store else { return }
+    let connection = StoreConnection(store: store, process: process) { [self] in
+      cluster.recorder.fail("an object never changes", $0)
+    }
+    let archiving = Archiving(files: files, threads: nil) { try await $0(connection) }
+    run(on: server, until: .beforeLogCloses) { await archiving.run(until: $0) }
+  }
+
+  /// Tells the service to stop, as the server does, and does not cancel it: the archive has its last upload to make.
+  private func run(
+    on server: Server, until stage: Server.Stage,
+    _ service: @escaping @Sendable (_ stop: () async -> Void) async -> Void
+  ) {
+    let process = server.process
+    let (stop, ended) = (process.loop.makePromise(of: Void.self), process.loop.makePromise(of: Void.self))
+    process.spawn {
+      await service { try? await stop.futureResult.get() }
+      ended.succeed()
+    }
+    // The service may be waiting for a disk that has stopped, until the replica shuts down.
+    process.onDeath.append {
+      stop.succeed()
+      ended.succeed()
+    }
+    server.run(until: stage) {
+      await withTaskCancellationHandler {
+        try? await ended.futureResult.get()
+      } onCancel: {
+        stop.succeed()
+      }
+    }
+  }
+
+  // MARK: Faults
+
+  func injectFault() {
+    let scheduler = cluster.scheduler
+    switch scheduler.dice.pick(faults) {
+    case .flippedBit: rot.flip()
+    case .fullDisk:
+      guard let node = scheduler.dice.pick(cluster.nodes) else { return }
+      cluster.recorder.note("another process fills the disk of \(node.name)")
+      cluster.recorder.cover("fault: full disk")
+      node.disk.capacityBytes = node.disk.usedBytes + scheduler.dice.below(4) * 4096
+      scheduler.schedule(in: scheduler.duration(milliseconds: 100...1500)) { [self] in
+        if !isHealed { node.disk.capacityBytes = nil }
+      }
+    case .failingStore:
+      guard let store else { return }
+      cluster.recorder.cover("fault: failing store")
+      store.isReliable.toggle()
+    case .hold:
+      guard let leader = cluster.leader, let server = leader.server, let files = network.files(at: leader.host) else {
+        return
+      }
+      holds.changeHold(with: files, at: server)
+    case .erasureRequest:
+      guard let leader = cluster.leader, let server = leader.server, let files = network.files(at: leader.host) else {
+        return
+      }
+      cluster.recorder.cover("erasure requested")
+      server.process.loop.enter { files.requestErasure(before: server.status.commitIndex.advanced(by: 1)) }
+    case nil: break
+    }
+  }
+
+  func survivesLoss(of node: Node) -> Bool { !faults.contains(.flippedBit) || rot.victims.contains { $0 === node } }
+
+  func heal() {
+    isHealed = true
+    store?.isReliable = true
+    for node in cluster.nodes { node.disk.capacityBytes = nil }
+  }
+
+  // MARK: The end
+
+  func clientsFinished() {
+    technician.start { [self] in
+      try await technician.wait { rot.unrepaired }
+      if fillsDisks { try await RunawayDrill(technician: technician).run() }
+      guard let store else { return }
+      let drill = BackupDrill(technician: technician, store: store)
+      if cluster.nodes.count == 1 { try await drill.rollBack(cluster.nodes[0]) }
+      try await drill.restore()
+    }
+  }
+
+  var unfinished: String? { technician.activity ?? cluster.nodes.lazy.compactMap(unsettledFiles).first }
+
+  /// A node ends with the files of the manifest and no others, and without the segments that they have replaced.
+  private func unsettledFiles(of node: Node) -> String? {
+    guard let log = node.server?.log else { return "\(node.name) is down" }
+    let state = log.derivedState
+    if let point = state.manifest.pending { return "merge \(point.index) does not end" }
+    if let damage = log.damage.first { return "\(node.name) has not repaired segment \(damage.segment)" }
+    let names = ((try? node.disk.names(inDirectory: Node.directory)) ?? []).filter {
+      MergedFile.point(inName: $0) != nil
+    }
+    guard names == state.manifest.files.map(\.name).sorted(), log.merged.files == state.manifest.files,
+      log.merged.lacking.isEmpty, log.isContiguous
+    else { return "\(node.name) has \(names) instead of \(state.manifest.files.map(\.name))" }
+    return log.hasSegment(before: state.topics.neededFrom) ? "\(node.name) keeps segments that were merged" : nil
+  }
+
+  func check() {
+    for node in cluster.nodes {
+      guard let log = node.server?.log else { continue }
+      do {
+        for file in try log.dataFiles { if let damage = try log.verify(file) { throw damage } }
+      } catch { cluster.recorder.fail("all files are sound", "\(node.name): \(error)") }
+    }
+    if cluster.leader?.server?.log.derivedState.manifest.generation ?? LogIndex(0) > LogIndex(0) {
+      cluster.recorder.cover("merge finished")
+    }
+  }
+}
