@@ -19,6 +19,10 @@ struct FetchedRecords {
     var upcoming = (result.abortedTransactions ?? []).sorted { $0.firstOffset < $1.firstOffset }[...]
     var (aborting, next): (Set<Int64>, Int64) = ([], start)
     while bytes.readableBytes > 0 {
+      if let end = bytes.readEmptyBatch() {
+        next = max(next, end)
+        continue
+      }
       let batch = try TopicBatch(decoding: &bytes, mayHaveHoles: true)
       next = max(next, Int64(batch.nextOffset.rawValue))
       while let first = upcoming.first, first.firstOffset < next { aborting.insert(upcoming.removeFirst().producer) }
@@ -34,5 +38,20 @@ struct FetchedRecords {
       }
     }
     offsets = start..<next
+  }
+}
+
+extension ByteBuffer {
+  /// Takes a batch without records, which stands for offsets that compaction has emptied and which no producer may send.
+  ///
+  /// - Returns: the offset after it; nil: the next batch is another.
+  fileprivate mutating func readEmptyBatch() -> Int64? {
+    let (lastOffsetDeltaPosition, countPosition, headerBytes) = (23, 57, 61)
+    guard getInteger(at: readerIndex + countPosition, as: Int32.self) == 0,
+      let base = getInteger(at: readerIndex, as: Int64.self),
+      let delta = getInteger(at: readerIndex + lastOffsetDeltaPosition, as: Int32.self)
+    else { return nil }
+    moveReaderIndex(forwardBy: headerBytes)
+    return base + Int64(delta) + 1
   }
 }
