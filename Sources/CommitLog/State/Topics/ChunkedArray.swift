@@ -23,7 +23,7 @@ struct ChunkedArray<Element: Hashable & Sendable>: RandomAccessCollection, Hasha
   }
 }
 
-extension RandomAccessCollection where Index == Int {
+extension RandomAccessCollection where Self.Index == Int {
   /// The first place whose element is not before what is looked for, in a collection that is sorted by that.
   func sortedIndex(where isBefore: (Element) -> Bool) -> Int {
     var low = startIndex

@@ -61,13 +61,6 @@ package struct MergedFile: Hashable, Sendable {
   package var bytes: UInt64
   /// Of its directory, which has the checksums of all the rest.
   package var checksum: UInt32
-
-  package var name: String { Store.name(point, suffix: "-\(number)-\(String(checksum, radix: 16))\(Self.suffix)") }
-
-  /// nil for the name of any other file.
-  package static func point(inName name: some StringProtocol) -> LogIndex? {
-    name.hasSuffix(suffix) ? UInt64(name.prefix { $0 != "-" }).map { LogIndex($0) } : nil
-  }
 }
 
 /// Partitions whose records live about equally long share files, so that most files expire as a whole.
