@@ -49,7 +49,7 @@ struct PolicyWarnings: Sendable {
     case literalName
     case repeatedLine
     /// Each cause has its own remedy, and a denial must not be hidden behind a permission.
-    case neverAsked(RuleReach.Miss, isAllow: Bool)
+    case neverAsked(RuleMiss, isAllow: Bool)
     case ignoredDenial
     case textAfterStar
     case roleWithoutEffect
@@ -66,4 +66,13 @@ struct PolicyWarnings: Sendable {
       all.append(PolicyWarning(first: place))
     }
   }
+}
+
+/// The part of a line that keeps it from matching.
+enum RuleMiss: Equatable {
+  case subject
+  case object
+  case action
+  /// The matcher fails for this line whatever the request is.
+  case everything
 }

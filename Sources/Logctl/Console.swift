@@ -4,6 +4,11 @@ import ProgLogClient
 /// The reader of standard output went away.
 struct OutputClosed: Error {}
 
+/// Adds context to another error, which decides the exit code.
+protocol WrappingError: Error {
+  var cause: any Error { get }
+}
+
 /// A system call's failure.
 struct SystemError: Error, CustomStringConvertible {
   let action: String
@@ -94,8 +99,8 @@ enum FailureCode: Int32, CaseIterable {
   case notWorking = 6
 
   init(_ error: any Error) {
-    if let stopped = error as? ImportRun.Stopped {
-      self.init(stopped.cause)
+    if let wrapper = error as? any WrappingError {
+      self.init(wrapper.cause)
       return
     }
     switch error as? AdminError {

@@ -6,7 +6,6 @@ package import Telemetry
 
 /// Exports a program's spans in the background. Nothing ever waits for it.
 package final class SpanExport: Service {
-  static let userAgent = "proglog/\(BuildVersion.current)"
 
   package let tracer: SpanTracer
   private let exporters: [any SpanExporter]

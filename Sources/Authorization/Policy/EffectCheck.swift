@@ -48,7 +48,7 @@ struct EffectCheck {
 
   // MARK: Lines that no request matches
 
-  private func error(on miss: RuleReach.Miss, of rule: PolicyRule, _ objects: ObjectAdvice?) -> PolicyError {
+  private func error(on miss: RuleMiss, of rule: PolicyRule, _ objects: ObjectAdvice?) -> PolicyError {
     let loss = rule.isAllow ? "allows nobody anything" : "denies nobody anything"
     switch miss {
     case .subject:

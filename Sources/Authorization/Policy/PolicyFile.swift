@@ -2,8 +2,6 @@
 struct PolicyFile: Sendable {
   /// In bytes. Some 30,000 lines: far beyond what people write, and read in a fraction of a second.
   static let maximumBytes = 1024 * 1024
-  /// In bytes. Common names have 64 characters at most; URIs may be longer.
-  static let maximumFieldBytes = 512
   private static let ruleKind = "p"
   private static let roleKind = "g"
 
@@ -82,9 +80,10 @@ struct PolicyFile: Sendable {
     guard !field.text.isEmpty else {
       throw error(line, at: field.start, "a field is empty", "give it a value, or remove its comma")
     }
-    guard field.text.count <= Self.maximumFieldBytes else {
+    guard field.text.count <= RequestField.maximumBytes else {
       throw error(
-        line, at: field.start, "a field has \(field.text.count) bytes", "names have at most \(Self.maximumFieldBytes)")
+        line, at: field.start, "a field has \(field.text.count) bytes",
+        "names have at most \(RequestField.maximumBytes)")
     }
     if let remark = field.remark {
       warnings.add(remark.kind, error(line, at: remark.place, remark.problem, remark.advice))

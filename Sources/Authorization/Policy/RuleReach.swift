@@ -3,15 +3,6 @@
 /// The server asks about `*` and about topics with every action, about groups with `consume`, and about transactional
 /// IDs with `produce`.
 struct RuleReach {
-  /// The part of a line that keeps it from matching.
-  enum Miss: Equatable {
-    case subject
-    case object
-    case action
-    /// The matcher fails for this line whatever the request is.
-    case everything
-  }
-
   /// A value of a request, as far as it is known before there is one.
   private enum Value {
     case anything
@@ -38,7 +29,7 @@ struct RuleReach {
     roles = Set(links.map { Array($0.role.utf8) })
   }
 
-  func miss(of rule: PolicyRule) -> Miss? {
+  func miss(of rule: PolicyRule) -> RuleMiss? {
     func isCalled(by subject: Value) -> Bool {
       mayMatch(rule, subject, .log, Value.knownActions) || mayMatchOtherObjects(rule, subject)
     }

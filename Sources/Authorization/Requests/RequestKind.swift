@@ -104,6 +104,9 @@ enum RequestField: Int, Sendable, CaseIterable {
   case subject
   case object
   case action
+
+  /// Of a name in a request or a policy. Common names have 64 characters at most; URIs may be longer.
+  static let maximumBytes = 512
 }
 
 /// Who is at the other end of a connection, as its certificate says.
@@ -126,7 +129,7 @@ package struct Identity: Sendable, Hashable {
   /// which would forge lines of a log.
   package init?(subject: Subject, profile: Profile) {
     let bytes = subject.text.utf8
-    guard (1...PolicyFile.maximumFieldBytes).contains(bytes.count), !bytes.contains(where: { $0 < 0x20 || $0 == 0x7F })
+    guard (1...RequestField.maximumBytes).contains(bytes.count), !bytes.contains(where: { $0 < 0x20 || $0 == 0x7F })
     else { return nil }
     self.subject = subject
     self.profile = profile

@@ -4,7 +4,7 @@ import ProgLogClient
 /// Appends what is not in the log yet, a batch at a time: a record that fails is the last, and whoever goes on knows where.
 struct ImportRun {
   /// It ended before its end.
-  struct Stopped: Error, CustomStringConvertible {
+  struct Stopped: WrappingError, CustomStringConvertible {
     let cause: any Error
     let records: UInt64
     let total: UInt64

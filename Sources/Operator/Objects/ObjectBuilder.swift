@@ -121,22 +121,3 @@ struct OperatorDefaults: Sendable, Hashable {
   /// Where the operator's own pods run; nil: unknown.
   var operatorNamespace: String?
 }
-
-/// An object as it is to be applied: the fields that are ours, and no others.
-struct DesiredObject: Sendable, Hashable {
-  var type: ResourceType
-  var object: KubernetesObject
-  /// As ``ObjectReference/namespace``.
-  var foreignNamespace: String?
-
-  var reference: ObjectReference { ObjectReference(type: type, name: object.name, namespace: foreignNamespace) }
-}
-
-struct ObjectReference: Sendable, Hashable, CustomStringConvertible {
-  var type: ResourceType
-  var name: String
-  /// Of a team; nil: the ProgLog's own.
-  var namespace: String?
-
-  var description: String { "\(type.kind) \(namespace.map { "\($0)/" } ?? "")\(name)" }
-}

@@ -99,11 +99,3 @@ extension Situation {
       && report.hasRoom && report.problem == nil && deletedClaim(ordinal) == nil
   }
 }
-
-extension Reconciler {
-  /// - Parameter status: as this pass has written it.
-  func untilLeaderMoves(_ status: JSONValue, at time: Int64) -> Duration? {
-    let move = LeaderMove(status: status["leaderZone"])
-    return move.target == nil ? nil : move.due.map { .seconds(max(1, $0 - time)) }
-  }
-}

@@ -28,7 +28,7 @@ extension Planner {
       }
       if claim.annotations[Names.commonMetadataAnnotation] != builder.commonFingerprint {
         return Step(
-          action: .change(desired), object: reference, reason: .specChanged, because: Self.otherCommonMetadata)
+          action: .change(desired), object: reference, reason: .specChanged, because: Step.otherCommonMetadata)
       }
       let isOwned =
         claim.metadata["ownerReferences"]?.array?.contains { $0["uid"]?.string == builder.identity.uid } ?? false
@@ -39,8 +39,6 @@ extension Planner {
         because: "spec.storage.retention.whenDeleted is \(policy.rawValue)")
     }
   }
-
-  static let otherCommonMetadata = "spec.commonLabels or spec.commonAnnotations changed since it was last written"
 
   /// Claims of servers that are gone for good, by `retention.whenScaled`. A kept one is used again when the log grows, by
   /// a server that is added as if it were new (openbao-operator#341).

@@ -10,6 +10,8 @@ import Synchronization
 /// it has seen enough, it calls `endWaiting`, adds TLS if that is what it is, calls `attach(to:)`, and replays to the pipeline what
 /// it had buffered.
 package final class RPCServer: Sendable {
+  package typealias Configuration = RPCServerConfiguration
+
   /// Why a connection or a server could not be set up.
   package enum SetupError: Error, Equatable {
     /// `maximumConnections` are open. The connection is closed before the server's SETTINGS: to a client that is a

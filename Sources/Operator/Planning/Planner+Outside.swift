@@ -45,16 +45,3 @@ extension Planner {
     return []
   }
 }
-
-extension Reconciler {
-  /// Routes, the certificate's Secret and its arrival in the pods are not watched.
-  func untilOutsideIsPolled(_ steps: [Step]) -> Duration? {
-    steps.compactMap { step -> Duration? in
-      switch step.reason {
-      case .routePending, .externalCertificatePending: Self.trustInterval
-      case .routeUnsupported, .routeNotAccepted, .externalCertificateInvalid: Self.foreignObjectInterval
-      default: nil
-      }
-    }.min()
-  }
-}

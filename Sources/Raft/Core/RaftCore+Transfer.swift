@@ -1,14 +1,3 @@
-/// Leadership on its way to another node (thesis §3.10).
-struct Transfer: Hashable, Sendable {
-  var request: RequestID
-  var target: Peer
-  /// Then this node leads on, if it still leads.
-  var deadline: Instant
-  var hasAsked = false
-  /// This node leads no more; the new leader is not known yet.
-  var hasLeft = false
-}
-
 extension RaftCore {
   mutating func beginTransfer(to id: NodeID?, _ request: RequestID) {
     do throws(ChangeRefusal) {

@@ -87,17 +87,6 @@ package struct StreamDecoder: Sendable {
   }
 }
 
-/// A message of memberlist over TCP: one to open a stream, and one that answers it.
-package enum StreamMessage: Hashable, Sendable {
-  case ping(Ping)
-  case ack(Ack)
-  case pushPull(PushPull)
-  /// As in a packet, for what is too long for one.
-  case user([UInt8])
-  /// Why the other side does not answer.
-  case error(String)
-}
-
 extension MemberlistCodec {
   /// Compressed where that is shorter, as memberlist does it; not encrypted.
   package static func encode(stream message: StreamMessage) -> [UInt8] {

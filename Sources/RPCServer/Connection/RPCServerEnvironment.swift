@@ -4,7 +4,7 @@ package import Tracing
 
 /// What all connections of a server share.
 struct RPCServerEnvironment: Sendable {
-  let configuration: RPCServer.Configuration
+  let configuration: RPCServerConfiguration
   let router: RPCRouter
   let interceptors: [RPCInterceptor]
   let observer: (any RPCObserver)?

@@ -149,6 +149,8 @@ struct Step: Sendable, Hashable {
 }
 
 extension Step {
+  static let otherCommonMetadata = "spec.commonLabels or spec.commonAnnotations changed since it was last written"
+
   /// Whether the operator may take the step now.
   var isExecutable: Bool { heldBackBy == nil && !isWaiting && !isRefused }
   var isRefused: Bool { action == .refuse }

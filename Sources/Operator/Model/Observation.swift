@@ -68,20 +68,6 @@ enum MemberAnswer: Sendable, Hashable {
   var report: NodeReport? { if case .report(let report) = self { report } else { nil } }
 }
 
-/// What API discovery found, where versions of Kubernetes differ.
-struct Capabilities: Sendable, Hashable {
-  /// `policy/v1` from 1.21, `policy/v1beta1` before; nil: the cluster has no disruption budgets.
-  var disruptionBudget: ResourceType? = .disruptionBudget
-  /// `unhealthyPodEvictionPolicy` of disruption budgets: 1.27 and later.
-  var hasUnhealthyPodEviction = true
-  /// `kubernetes.io/metadata.name` on every namespace: 1.21 and later.
-  var hasNamespaceNames = true
-  /// The Prometheus operator's.
-  var hasPodMonitors = false
-  /// The definitions of ProgLogTopic and ProgLogUser are installed.
-  var hasTeams = false
-}
-
 extension KubernetesObject {
   /// The status of one of its conditions: `True`, `False` or `Unknown`.
   func condition(_ type: String) -> JSONValue? {

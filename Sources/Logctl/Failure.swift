@@ -1,0 +1,33 @@
+import ArgumentParser
+import Glibc
+import ProgLogClient
+
+/// How a command ends that fails.
+enum Failure {
+  /// Runs `body`, and ends the process with one line and the failure's code when it fails.
+  static func ending(_ body: () async throws -> Void) async throws {
+    do {
+      try await body()
+    } catch is OutputClosed {
+      // Whoever read the output has enough: `logctl consume | head`.
+    } catch let code as ExitCode {
+      // What is to be said has been.
+      throw code
+    } catch {
+      Console.complain(self.text(error))
+      throw ExitCode(FailureCode(error).rawValue)
+    }
+  }
+
+  /// What the client library calls its settings, and what they are called here.
+  private static let options = [
+    ("ClientSecurity.tls", "--tls-ca-file, --tls-cert-file and --tls-key-file"),
+    ("TLSFiles.authorities", "--tls-ca-file"), ("TLSFiles.certificate", "--tls-cert-file"),
+    ("TLSFiles.privateKey", "--tls-key-file"), ("TLSFiles.serverName", "--tls-server-name"),
+  ]
+
+  /// An error in the words of this program.
+  static func text(_ error: any Error) -> String {
+    self.options.reduce("\(error)") { text, option in text.replacing(option.0, with: option.1) }
+  }
+}
