@@ -101,12 +101,12 @@ package struct ArchiveIndex: Sendable {
   }
 
   mutating func add(_ piece: Piece) {
-    let place = (pieces.lastIndex { $0.entries.lowerBound <= piece.entries.lowerBound } ?? -1) + 1
+    let slot = (pieces.lastIndex { $0.entries.lowerBound <= piece.entries.lowerBound } ?? -1) + 1
     // No slice may be alive when its array changes: that would copy the whole array for each piece.
-    let isKnown = pieces[..<place].reversed().prefix { $0.entries.lowerBound == piece.entries.lowerBound }
+    let isKnown = pieces[..<slot].reversed().prefix { $0.entries.lowerBound == piece.entries.lowerBound }
       .contains { $0.entries == piece.entries && $0.until == piece.until }
     guard !isKnown else { return }
-    pieces.insert(piece, at: place)
+    pieces.insert(piece, at: slot)
     pieceBytes &+= piece.bytes
     var run = Run(entries: piece.entries, latest: piece)
     let first = (runs.lastIndex { $0.entries.upperBound < piece.entries.lowerBound } ?? -1) + 1

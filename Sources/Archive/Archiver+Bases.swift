@@ -13,7 +13,7 @@ extension Archiver {
   /// - Parameter now: not before the last entry of `committed` was appended.
   package func uploadBase(_ committed: CommittedState, now: Timestamp) async throws {
     let (folder, manifest, needed) = (folder, committed.state.manifest, committed.state.topics.neededFrom)
-    guard state.withLock({ isBaseDue($0, manifest, now: now) }) else { return }
+    guard state.withLock({ needsBase($0, manifest, now: now) }) else { return }
     let (start, checkpoint) = try await threads.run { [log] in try log.checkpoint(before: needed) }
     guard start.nextIndex <= (needed.rawValue == 0 ? committed.end.nextIndex : needed) else { return }
     let stored = state.withLock { $0.index.files }
@@ -76,7 +76,7 @@ extension Archiver {
     }
   }
 
-  private func isBaseDue(_ state: State, _ manifest: Manifest, now: Timestamp) -> Bool {
+  private func needsBase(_ state: State, _ manifest: Manifest, now: Timestamp) -> Bool {
     let (index, start) = (state.index, log.start.nextIndex)
     func canBeContinued(_ base: ArchiveIndex.Base) -> Bool {
       index.gap(from: base.entries.lowerBound).lowerBound >= start

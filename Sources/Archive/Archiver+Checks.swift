@@ -18,16 +18,16 @@ extension Archiver {
   ///
   /// - Parameter end: behind committed entries.
   package func check(before end: LogIndex, now: Timestamp) async throws {
-    let (isDue, newest) = state.withLock { state in
+    let (isListingScheduled, newest) = state.withLock { state in
       state.checksSinceListing += 1
       return (
         state.checksSinceListing * Self.objectsPerListing >= state.index.objectCount,
         state.index.bases.last.map { state.index.key($0.name) }
       )
     }
-    var isListingDue = isDue
-    if !isDue, let newest { isListingDue = try await store.list(newest).isEmpty }
-    if isListingDue { try await reconcile(before: end) }
+    var needsListing = isListingScheduled
+    if !isListingScheduled, let newest { needsListing = try await store.list(newest).isEmpty }
+    if needsListing { try await reconcile(before: end) }
     try await scrub(before: end, now: now)
   }
 
@@ -114,29 +114,29 @@ extension Archiver {
     let (index, files) = (index, log.merged.files)
     let (folder, count) = (index.folder, index.bases.count + index.pieces.count + files.count)
     // Leaders that change often would never get past the first objects.
-    var cursor = state.withLock { $0.scrub } ?? ScrubCursor(place: Int(now.microseconds.magnitude % (1 << 31)))
+    var cursor = state.withLock { $0.scrub } ?? ScrubCursor(objectNumber: Int(now.microseconds.magnitude % (1 << 31)))
     defer { update(folder) { $0.scrub = cursor } }
     var bytes: UInt64 = 0
     for _ in 0..<min(count, Self.scrubObjects) where bytes < Self.scrubBytes {
-      let (place, position) = (cursor.place % count, cursor.position)
-      cursor.place = place
+      let (objectNumber, position) = (cursor.objectNumber % count, cursor.position)
+      cursor.objectNumber = objectNumber
       // First, so that an object that cannot be had does not hold up the others.
       cursor.moveToNextObject()
-      if place < index.bases.count {
-        bytes += index.bases[place].bytes
-        _ = try await readOrDiscard(index.bases[place], from: folder)
-      } else if place < index.bases.count + index.pieces.count {
-        let piece = index.pieces[place - index.bases.count]
+      if objectNumber < index.bases.count {
+        bytes += index.bases[objectNumber].bytes
+        _ = try await readOrDiscard(index.bases[objectNumber], from: folder)
+      } else if objectNumber < index.bases.count + index.pieces.count {
+        let piece = index.pieces[objectNumber - index.bases.count]
         bytes += piece.bytes
         guard let entries = try await readOrDiscard(piece, from: folder) else { continue }
         guard try await compare(entries, from: folder, before: end) else { return }
       } else {
-        let file = files[place - index.bases.count - index.pieces.count]
+        let file = files[objectNumber - index.bases.count - index.pieces.count]
         guard index.files[file.name] == file.bytes, position < file.bytes else { continue }
         let part = position..<min(file.bytes, position + UInt64(limits.pieceBytes))
         bytes += UInt64(part.count)
         try await scrub(file, part, in: folder)
-        if part.upperBound < file.bytes { cursor = ScrubCursor(place: place, position: part.upperBound) }
+        if part.upperBound < file.bytes { cursor = ScrubCursor(objectNumber: objectNumber, position: part.upperBound) }
       }
     }
   }

@@ -59,10 +59,10 @@ extension Archiver {
     for entries in try await group.map(width: limits.width, { try await self.readOrDiscard($0, from: folder) }) {
       guard let entries else { return }
       for entry in entries {
-        let place = Int(entry.index.rawValue - group[0].entries.lowerBound.rawValue)
-        if place == joined.count { joined.append(entry) }
+        let slot = Int(entry.index.rawValue - group[0].entries.lowerBound.rawValue)
+        if slot == joined.count { joined.append(entry) }
         // Joining would hide that the chain is broken.
-        guard joined[place] == entry else { return try await beginPeriod(after: folder, differingAt: entry.index) }
+        guard joined[slot] == entry else { return try await beginPeriod(after: folder, differingAt: entry.index) }
       }
     }
     try await put(ArchiveIndex.Piece(joining: group), joined, to: folder)

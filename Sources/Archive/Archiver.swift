@@ -104,7 +104,7 @@ package final class Archiver: Sendable {
     let gap = state.withLock { $0.index.gap(from: start) }
     guard gap.lowerBound < end else {
       try await uploadPendingBase(to: folder)
-      if state.withLock({ $0.index.isTimeDue(time) }) {
+      if state.withLock({ $0.index.needsEmptyPiece(time) }) {
         try await put(ArchiveIndex.Piece(entries: end..<end, until: time), [], to: folder)
       }
       return true

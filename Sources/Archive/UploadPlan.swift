@@ -33,7 +33,7 @@ struct UploadPlan: Equatable {
     together = Array(together.prefix(max(1, close.count)))
     guard together.count > 1, let last = together.last else { return }
     afterwards = ArchiveIndex.Piece(entries: last.entries.upperBound..<last.entries.upperBound, until: last.until)
-    for place in together.indices { together[place].until = min(together[place].until, reached) }
+    for slot in together.indices { together[slot].until = min(together[slot].until, reached) }
   }
 }
 
@@ -42,7 +42,7 @@ extension ArchiveIndex {
   static let idlePause = Duration.seconds(300)
 
   /// Whether a piece without entries is due, when the archive has all entries. The pauses double while the log is idle.
-  func isTimeDue(_ time: Timestamp) -> Bool {
+  func needsEmptyPiece(_ time: Timestamp) -> Bool {
     guard let told = runs.last?.latest.until, told >= bases.last?.time ?? told else { return true }
     let written = pieces.last { !$0.entries.isEmpty }?.until ?? told
     let idle = Duration.microseconds(max(0, told.microseconds - written.microseconds))

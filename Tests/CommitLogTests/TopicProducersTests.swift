@@ -166,8 +166,8 @@ struct TopicProducersTests {
     #expect(producers.states == Self.full.states)
     #expect(
       verdict(producers, .max, at: 1299).description
-        == "65536 pairs of idempotent producer and partition were active in the last 300 s, and there is no room for "
-        + "another one: try again in 1 s, or use fewer producers")
+        == "65536 pairs of idempotent producer and partition were active in the last 300 s, which is the limit: "
+        + "try again in 1 s, or use fewer producers")
   }
 
   @Test("a leader whose clock is wrong keeps nobody out for long")

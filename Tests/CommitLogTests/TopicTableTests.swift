@@ -214,6 +214,6 @@ extension TopicName {
 extension TopicTable {
   /// As ``DerivedState`` does for the batches of an entry.
   mutating func append(to partition: PartitionNumber, nextOffset: Offset, bytes: Int) {
-    append(at: places(of: [partition])[0], nextOffset: nextOffset, bytes: bytes)
+    append(at: rowIndices(of: [partition])[0], nextOffset: nextOffset, bytes: bytes)
   }
 }

@@ -75,13 +75,13 @@ struct AWSSettings {
     let profile = try profile()
     let ignores = variable("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS") ?? profile["ignore_configured_endpoint_urls"]
     guard ignores?.lowercased() != "true" else { return nil }
-    let place = "profile [\(profile.name)] in \(profile.configPath)"
+    let origin = "profile [\(profile.name)] in \(profile.configPath)"
     // Going on without the section would send to Amazon what is meant for another service.
     if let name = profile["services"], profile.services == nil {
-      throw ArchiveError("\(place) has services = \(name), but there is no section [services \(name)]; add it")
+      throw ArchiveError("\(origin) has services = \(name), but there is no section [services \(name)]; add it")
     }
     guard let text = profile.services?["\(service).endpoint_url"] ?? profile["endpoint_url"] else { return nil }
-    return try Endpoint(text, from: "endpoint_url of \(place)")
+    return try Endpoint(text, from: "endpoint_url of \(origin)")
   }
 
   /// The values of an INI file that are not empty, by section.

@@ -28,11 +28,11 @@ enum CredentialSource: Hashable {
     }
   }
 
-  private static func keys(in place: String, _ value: (String) throws -> String?) throws -> CredentialSource? {
-    func read(_ name: String) throws -> String? { try Credentials.checked(value(name), as: "\(name) in \(place)") }
+  private static func keys(in origin: String, _ value: (String) throws -> String?) throws -> CredentialSource? {
+    func read(_ name: String) throws -> String? { try Credentials.checked(value(name), as: "\(name) in \(origin)") }
     guard let id = try read("AWS_ACCESS_KEY_ID") else { return nil }
     guard let secret = try read("AWS_SECRET_ACCESS_KEY") else {
-      throw ArchiveError("\(place) has AWS_ACCESS_KEY_ID, but no AWS_SECRET_ACCESS_KEY")
+      throw ArchiveError("\(origin) has AWS_ACCESS_KEY_ID, but no AWS_SECRET_ACCESS_KEY")
     }
     return .keys(Credentials(id: id, secret: secret, token: try read("AWS_SESSION_TOKEN")))
   }
@@ -63,17 +63,17 @@ enum CredentialSource: Hashable {
     if let role = profile["role_arn"], let path = profile["web_identity_token_file"] {
       return try webIdentity(role: role, tokenFile: path, session: profile["role_session_name"], settings, location)
     }
-    let place = "profile [\(profile.name)] in \(profile.configPath)"
+    let origin = "profile [\(profile.name)] in \(profile.configPath)"
     func refuse(_ names: String...) throws {
       guard let name = names.first(where: { profile[$0] != nil }) else { return }
       throw ArchiveError(
-        "\(place) has \(name), which is not supported; use another profile with "
+        "\(origin) has \(name), which is not supported; use another profile with "
           + "credential_process = aws configure export-credentials --profile \(profile.name)")
     }
     try refuse("role_arn")
     if let command = profile["credential_process"] {
       guard let words = command.shellWords, let program = words.first else {
-        throw ArchiveError("credential_process of \(place) ends within quotes or with a backslash; correct it")
+        throw ArchiveError("credential_process of \(origin) ends within quotes or with a backslash; correct it")
       }
       return .issuer(.process(program, arguments: Array(words.dropFirst())))
     }

@@ -11,11 +11,11 @@ extension RecordBatch {
   ) {
     let bytes = batches.reduce(0) { $0 + BatchLayout.stampBytes + $1.batch.byteCount }
     var buffer = Self.version2(capacity: bytes)
-    for (place, (partition, batch)) in batches.enumerated() {
+    for (number, (partition, batch)) in batches.enumerated() {
       buffer.writeMultipleIntegers(UInt32(0), partition.rawValue, endianness: .little)
       let start = buffer.writerIndex
       buffer.writeImmutableBuffer(batch.buffer)
-      guard let offset = baseOffsets?[place] else { continue }
+      guard let offset = baseOffsets?[number] else { continue }
       precondition(
         offset.rawValue <= UInt64(Int64.max) - UInt64(batch.count),
         "no offsets are left for \(batch.count) records from \(offset)")

@@ -1,6 +1,6 @@
 package import NIOCore
 
-/// A record and its place in the log. The value is a slice of the batch's bytes.
+/// A record and its offset in the log. The value is a slice of the batch's bytes.
 package struct Record: Hashable, Sendable {
   package let offset: Offset
   package let value: ByteBuffer

@@ -67,7 +67,7 @@ extension TopicRecordError: CustomStringConvertible {
     case .length: "its length is invalid or reaches beyond the batch"
     case .attributes(let attributes): "its attributes are \(hex(attributes)) instead of 0"
     case .timestamp: "its timestamp is invalid"
-    case .offsetDelta(let delta?): "its offset delta is \(delta), which is not its place"
+    case .offsetDelta(let delta?): "its offset delta is \(delta), which is not its index in the batch"
     case .offsetDelta(nil): "its offset delta is invalid"
     case .key: "its key has an invalid length"
     case .value: "its value has an invalid length"

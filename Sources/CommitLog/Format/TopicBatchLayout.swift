@@ -4,7 +4,7 @@ enum TopicBatchLayout {
   /// Of what follows the length itself.
   static let length = 8
   static let leaderEpoch = 12
-  /// At the same place in all of Kafka's formats.
+  /// At the same position in all of Kafka's formats.
   static let magic = 16
   /// CRC32C of everything after it.
   static let checksum = 17

@@ -148,7 +148,7 @@ package struct LogInspector: Sendable {
       let store = try Store.open(in: directory, base: base, incarnation: metadata.incarnation, .reading)
       report.base = store.header.base
       report.bytes = try limit(of: store).rawValue
-      checkPlace(of: store, after: previous, &report)
+      checkContinuity(of: store, after: previous, &report)
       try scan(store, from: startState(of: store, after: previous, &report), isLast: base == bases.last, &report)
     } catch {
       report.add(error)
@@ -156,7 +156,7 @@ package struct LogInspector: Sendable {
     return report
   }
 
-  private func checkPlace(of store: Store, after previous: SegmentReport?, _ report: inout SegmentReport) {
+  private func checkContinuity(of store: Store, after previous: SegmentReport?, _ report: inout SegmentReport) {
     let header = store.header
     if let end = previous?.end, end != header.base {
       report.add(
@@ -180,19 +180,19 @@ package struct LogInspector: Sendable {
   private func startState(
     of store: Store, after previous: SegmentReport?, _ report: inout SegmentReport
   ) throws(LogError) -> DerivedState {
-    let place = FilePosition(UInt64(StoreHeader.bytes))
+    let location = FilePosition(UInt64(StoreHeader.bytes))
     let computed = previous?.derived
     do throws(LogError) {
       let checkpoint = try store.checkpoint()
       if let computed, checkpoint != computed {
-        report.add(.damage, store.file.path, place, "the checkpoint does not match the batches before it")
+        report.add(.damage, store.file.path, location, "the checkpoint does not match the batches before it")
       }
       return checkpoint
     } catch {
       guard let computed, CRC32C.checksum(of: computed.encoded()) == store.header.checkpointChecksum else {
         throw error
       }
-      report.add(.repairable, store.file.path, place, "the checkpoint is damaged, but can be rebuilt")
+      report.add(.repairable, store.file.path, location, "the checkpoint is damaged, but can be rebuilt")
       return computed
     }
   }
@@ -223,9 +223,9 @@ package struct LogInspector: Sendable {
 
   private func judge(_ cut: CutIntent, in store: Store, _ report: inout SegmentReport) throws(LogError) {
     if let damage = try cut.damage(of: store) { return report.add(damage) }
-    let place = directory.path(of: CutIntent.name)
+    let location = directory.path(of: CutIntent.name)
     report.add(
-      .note, place, FilePosition(0),
+      .note, location, FilePosition(0),
       "truncating the log at byte \(cut.position) of \(store.file.path) is unfinished; opening the log will finish it")
   }
 

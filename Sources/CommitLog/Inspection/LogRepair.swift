@@ -99,8 +99,8 @@ package struct LogRepair {
     if let base = Store.baseIndex(ofName: name, suffix: Index.suffix) {
       let store = try Store.open(in: directory, base: base, incarnation: inspector.metadata.incarnation)
       _ = try Index.make(of: store, in: directory)
-    } else if let place = reports.firstIndex(where: { $0.file == finding.file }), place > 0,
-      let state = reports[place - 1].derived
+    } else if let number = reports.firstIndex(where: { $0.file == finding.file }), number > 0,
+      let state = reports[number - 1].derived
     {
       let file = try directory.open(name, .existing)
       try file.write([state.encoded()], at: UInt64(StoreHeader.bytes))

@@ -51,8 +51,8 @@ extension Log {
   ) throws(LogError) -> (batches: [MergedBatch.Contents], end: Offset)? {
     var (found, bytes, next) = ([MergedBatch.Contents](), 0, offset)
     prefetch(partition, from: offset, maximumBytes: maximumBytes, in: catalog)
-    for place in catalog.places(of: partition, from: offset) {
-      let (file, stored) = catalog[place]
+    for location in catalog.locations(of: partition, from: offset) {
+      let (file, stored) = catalog[location]
       guard stored.run.offsets.lowerBound <= next else { break }
       let wantsMore: Bool
       do throws(LogError) {
@@ -77,11 +77,11 @@ extension Log {
   /// A small partition has a little in many files. The disk gets all those reads at once, instead of two for each file in turn.
   private func prefetch(_ partition: PartitionNumber, from offset: Offset, maximumBytes: Int, in catalog: MergedCatalog)
   {
-    var room = maximumBytes
-    for place in catalog.places(of: partition, from: offset) {
-      let (file, stored) = catalog[place]
-      room -= Int(stored.run.bytes)
-      guard room >= 0 else { return }
+    var budget = maximumBytes
+    for location in catalog.locations(of: partition, from: offset) {
+      let (file, stored) = catalog[location]
+      budget -= Int(stored.run.bytes)
+      guard budget >= 0 else { return }
       // The read reports what fails.
       try? merged.reading(file) { $0.prefetch(stored) }
     }
@@ -93,8 +93,8 @@ extension Log {
   ) throws(LogError) -> Offset? {
     guard catalog.missing.isEmpty, isContiguous(with: catalog) else { throw .notFetchedYet }
     var found: Offset?
-    for place in catalog.places(of: partition, from: Offset(0)) where found == nil {
-      let (file, stored) = catalog[place]
+    for location in catalog.locations(of: partition, from: Offset(0)) where found == nil {
+      let (file, stored) = catalog[location]
       guard stored.run.times.upperBound >= time else { continue }
       _ = try merged.reading(file) { (reader) throws(LogError) in
         try reader.forEachBatch(of: stored, from: Offset(0)) { batch in

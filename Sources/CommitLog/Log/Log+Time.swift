@@ -8,7 +8,7 @@ extension Log {
   package func offset(at time: Timestamp, now: Timestamp = .now) throws(LogError) -> Offset {
     try withCatalog { (catalog) throws(LogError) in
       if let offset = try mergedOffset(of: .log, at: time, in: catalog) { return offset }
-      return try place(at: time, now: now).offset
+      return try locate(at: time, now: now).offset
     }
   }
 
@@ -27,7 +27,7 @@ extension Log {
   ) throws(LogError) -> Offset? {
     while true {
       let view = try self.view()
-      let index = try place(at: time, now: now).index
+      let index = try locate(at: time, now: now).index
       guard index < view.flushed.nextIndex,
         let first = view.segments.lastIndex(where: { $0.base.nextIndex <= index })
       else { return nil }
@@ -71,7 +71,7 @@ extension Log {
   }
 
   /// Where an entry is.
-  private struct Place {
+  private struct Location {
     var index: LogIndex
     var offset: Offset
 
@@ -79,12 +79,12 @@ extension Log {
     init(_ end: LogEnd) { (index, offset) = (end.nextIndex, end.nextOffset) }
   }
 
-  private func place(at time: Timestamp, now: Timestamp) throws(LogError) -> Place {
+  private func locate(at time: Timestamp, now: Timestamp) throws(LogError) -> Location {
     while true {
       let view = try self.view()
-      guard view.flushed != view.start else { return Place(view.start) }
+      guard view.flushed != view.start else { return Location(view.start) }
       if view.maximumAppendTime <= now.believable {
-        return try read(.time(time), maximumBytes: 0).first.map { Place($0) } ?? Place(view.flushed)
+        return try read(.time(time), maximumBytes: 0).first.map { Location($0) } ?? Location(view.flushed)
       }
       let found = try search(for: time, limit: now.believable, in: view)
       if let found, try self.view().truncations == view.truncations { return found }
@@ -92,14 +92,14 @@ extension Log {
   }
 
   /// nil: a segment was removed meanwhile.
-  private func search(for time: Timestamp, limit: Timestamp, in view: View) throws(LogError) -> Place? {
+  private func search(for time: Timestamp, limit: Timestamp, in view: View) throws(LogError) -> Location? {
     let times = try times(of: view, limit: limit)
     // Where batches begin of which nobody knows the time, up to the next that has one.
-    var unknown: Place?
-    for (place, segment) in view.segments.enumerated().dropFirst(times.segment(before: time))
+    var unknown: Location?
+    for (number, segment) in view.segments.enumerated().dropFirst(times.segment(before: time))
     where segment.base.nextIndex < view.flushed.nextIndex {
-      if times.isUnknown(segment: place) {
-        unknown = unknown ?? Place(segment.base)
+      if times.isUnknown(segment: number) {
+        unknown = unknown ?? Location(segment.base)
         continue
       }
       guard let files = try segment.open() else { return nil }
@@ -111,9 +111,9 @@ extension Log {
         case .batch(let batch, _):
           guard batch.index < view.flushed.nextIndex else { break walk }
           if batch.appendTime > limit {
-            unknown = unknown ?? Place(batch)
+            unknown = unknown ?? Location(batch)
           } else if batch.appendTime >= time {
-            return unknown ?? Place(batch)
+            return unknown ?? Location(batch)
           } else {
             unknown = nil
           }
@@ -122,7 +122,7 @@ extension Log {
         }
       }
     }
-    return unknown ?? Place(view.flushed)
+    return unknown ?? Location(view.flushed)
   }
 
   package var segments: [SegmentSummary] {
@@ -136,11 +136,11 @@ extension Log {
     let view = try view()
     let isBelievable = view.maximumAppendTime <= now.believable
     let ends = isBelievable ? nil : try times(of: view, limit: now.believable).ends
-    return view.segments.indices.map { place in
-      let segment = view.segments[place]
-      let next = place + 1 < view.segments.count ? view.segments[place + 1] : nil
+    return view.segments.indices.map { number in
+      let segment = view.segments[number]
+      let next = number + 1 < view.segments.count ? view.segments[number + 1] : nil
       let latest = next?.header.maximumAppendTime ?? view.maximumAppendTime
-      let known = latest <= now.believable ? latest : ends?[place]
+      let known = latest <= now.believable ? latest : ends?[number]
       return SegmentSummary(
         start: segment.base, end: next?.base ?? view.flushed, bytes: segment.readableEnd.rawValue,
         maximumAppendTime: known == Timestamp(microseconds: .min) ? nil : known)
@@ -205,7 +205,7 @@ struct SegmentTimes: Equatable {
   }
 
   /// Whether nothing tells when the batches of a segment were appended, so that there is no use in reading it.
-  func isUnknown(segment place: Int) -> Bool { times[place] == nil && times[place + 1] == nil }
+  func isUnknown(segment number: Int) -> Bool { times[number] == nil && times[number + 1] == nil }
 
   /// The last segment that was begun before that time, or the first.
   func segment(before time: Timestamp) -> Int {

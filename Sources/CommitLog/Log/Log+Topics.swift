@@ -45,22 +45,22 @@ extension Log {
   private func collect(
     _ partition: PartitionNumber, _ offset: Offset, _ maximumBytes: Int, in view: View
   ) throws(LogError) -> [TopicBatch]? {
-    guard let place = try segment(of: partition, holding: offset, in: view) else { return nil }
-    let segment = view.segments[place]
+    guard let number = try segment(of: partition, holding: offset, in: view) else { return nil }
+    let segment = view.segments[number]
     guard let files = try segment.open() else { return nil }
     let found = try files.read(partition, from: offset, maximumBytes: maximumBytes, to: segment.readableEnd)
     if !found.isEmpty { return found }
     if PlantedMergeFault.damageReadsAsEnd.isPlanted { return [] }
     // The search went by single rows of checkpoints, which have no checksum of their own.
-    for neighbour in view.segments[place...].prefix(2) { try neighbour.open()?.store.verifyCheckpoint() }
+    for neighbour in view.segments[number...].prefix(2) { try neighbour.open()?.store.verifyCheckpoint() }
     if let damage = knownDamage(of: segment) { throw damage }
-    if place == 0, let start = try files.store.nextOffset(of: partition), offset < start {
+    if number == 0, let start = try files.store.nextOffset(of: partition), offset < start {
       if PlantedMergeFault.absenceIsAFact.isPlanted { return [TopicBatch(emptyBefore: start)] }
       throw .notFetchedYet
     }
     // The next segment knows whether the record must have been here, once all of this one is flushed.
-    guard place + 1 < view.segments.count, view.segments[place + 1].base.nextIndex <= view.flushed.nextIndex,
-      let next = try view.segments[place + 1].open()
+    guard number + 1 < view.segments.count, view.segments[number + 1].base.nextIndex <= view.flushed.nextIndex,
+      let next = try view.segments[number + 1].open()
     else {
       try files.verifyBatch(of: partition, at: offset, to: segment.readableEnd)
       return []
@@ -104,33 +104,35 @@ extension OpenSegment {
   fileprivate func verifyBatch(
     of partition: PartitionNumber, at offset: Offset, to limit: FilePosition
   ) throws(LogError) {
-    guard let place = partitions.batches(of: partition, from: offset, limit: 1).first, place.position < limit else {
+    guard let location = partitions.batches(of: partition, from: offset, limit: 1).first, location.position < limit
+    else {
       return
     }
-    var reader = PlacedBatchReader(store, to: limit)
-    guard try reader.read(partition, [place], maximumBytes: .max)?.baseOffset != place.offset else { return }
-    throw store.damaged(at: place.position, "the batch at offset \(place.offset) of partition \(partition) is invalid")
+    var reader = LocatedBatchReader(store, to: limit)
+    guard try reader.read(partition, [location], maximumBytes: .max)?.baseOffset != location.offset else { return }
+    throw store.damaged(
+      at: location.position, "the batch at offset \(location.offset) of partition \(partition) is invalid")
   }
 
   /// None when the store has no such batch where the index says, which is then wrong, or has nothing of it.
   fileprivate func read(
     _ partition: PartitionNumber, from offset: Offset, maximumBytes: Int, to limit: FilePosition
   ) throws(LogError) -> [TopicBatch] {
-    let places = partitions.batches(of: partition, from: offset, limit: Self.batchesAtOnce).prefix {
+    let locations = partitions.batches(of: partition, from: offset, limit: Self.batchesAtOnce).prefix {
       $0.position < limit
     }
-    var reader = PlacedBatchReader(store, to: limit)
+    var reader = LocatedBatchReader(store, to: limit)
     var found: [TopicBatch] = []
     var bytes = 0
     var next: Offset?
-    for (number, place) in places.enumerated() {
-      let room = found.isEmpty ? .max : maximumBytes - bytes
-      guard let batch = try reader.read(partition, places[(places.startIndex + number)...], maximumBytes: room),
-        batch.baseOffset == place.offset, next.map({ $0 == place.offset }) ?? (place.offset <= offset),
+    for (number, location) in locations.enumerated() {
+      let budget = found.isEmpty ? .max : maximumBytes - bytes
+      guard let batch = try reader.read(partition, locations[(locations.startIndex + number)...], maximumBytes: budget),
+        batch.baseOffset == location.offset, next.map({ $0 == location.offset }) ?? (location.offset <= offset),
         batch.nextOffset > offset
       else { break }
       // The others are likely to be about as large.
-      if found.isEmpty { reader.prefetch(places.prefix(max(0, maximumBytes) / batch.byteCount)) }
+      if found.isEmpty { reader.prefetch(locations.prefix(max(0, maximumBytes) / batch.byteCount)) }
       found.append(batch)
       bytes += batch.byteCount
       next = batch.nextOffset
@@ -140,7 +142,7 @@ extension OpenSegment {
 }
 
 /// Reads scattered batches of a store, several at once where they are close.
-private struct PlacedBatchReader {
+private struct LocatedBatchReader {
   /// Batches that are no further apart are read together: reading that much takes no longer than another call.
   private static let gapBytes: UInt64 = 64 << 10
   /// Most batches of small records are whole in this.
@@ -157,22 +159,22 @@ private struct PlacedBatchReader {
   }
 
   /// Asks the disk at once for all that would take a read of their own, the first one aside.
-  func prefetch(_ places: ArraySlice<PlacedBatch>) {
-    let positions = places.lazy.map(\.position.rawValue)
+  func prefetch(_ locations: ArraySlice<BatchLocation>) {
+    let positions = locations.lazy.map(\.position.rawValue)
     for (before, position) in zip(positions, positions.dropFirst()) where position > before + Self.gapBytes {
       file.prefetch(at: position, count: Self.leastBytes)
     }
   }
 
-  /// The batch at the first of the places, the others being those that will be read next. nil when it is not there, or too large.
+  /// The batch at the first of the locations, the others being those that will be read next. nil when it is not there, or too large.
   mutating func read(
-    _ partition: PartitionNumber, _ places: ArraySlice<PlacedBatch>, maximumBytes: Int
+    _ partition: PartitionNumber, _ locations: ArraySlice<BatchLocation>, maximumBytes: Int
   ) throws(LogError) -> TopicBatch? {
-    guard let position = places.first?.position.rawValue else { return nil }
+    guard let position = locations.first?.position.rawValue else { return nil }
     let least = BatchLayout.stampBytes + TopicBatchLayout.payload
     var needed = least
     while true {
-      let bytes = try bytes(at: position, count: needed, places)
+      let bytes = try bytes(at: position, count: needed, locations)
       guard bytes.readableBytes >= least else { return nil }
       let whole = bytes.withUnsafeReadableBytes { TopicParts.length(of: $0) }
       guard whole >= least, whole - BatchLayout.stampBytes <= maximumBytes, position + UInt64(whole) <= limit else {
@@ -193,12 +195,12 @@ private struct PlacedBatchReader {
 
   /// At least `count` bytes from there on, unless the store ends before.
   private mutating func bytes(
-    at position: UInt64, count: Int, _ places: ArraySlice<PlacedBatch>
+    at position: UInt64, count: Int, _ locations: ArraySlice<BatchLocation>
   ) throws(LogError) -> ByteBuffer {
     let held = Int(windowStart) + window.readableBytes - Int(position)
     if position < windowStart || held < count {
       var end = position
-      for next in places.lazy.map(\.position.rawValue) {
+      for next in locations.lazy.map(\.position.rawValue) {
         // A damaged index may say anything, so that they need not ascend.
         guard next >= end, next - end <= Self.gapBytes, next - position < UInt64(StoreCursor.scanWindow) else { break }
         end = next

@@ -98,7 +98,7 @@ extension LogState {
   /// The longest prefix that the last segment has room for.
   private func fitting(_ batches: ArraySlice<RecordBatch>) -> Run {
     let limit = largestStore - UInt64(SyncMark.bytes)
-    let room = active.index.room
+    let freeEntries = active.index.freeEntries
     // No batch is too large for an empty segment.
     let isEmpty = accepted.nextIndex == lastSegment.base.nextIndex
     var run = Run(indexBuilder: indexBuilder, end: owesMark ? end.advanced(by: SyncMark.bytes) : end)
@@ -107,7 +107,7 @@ extension LogState {
       let entry = builder.entry(for: batch, at: run.end)
       let next = run.end.advanced(by: batch.byteCount)
       let fits = (next.rawValue <= limit && !batch.beginsSegment) || (isEmpty && run.batches.isEmpty)
-      guard fits, entry == nil || run.entries.count < room else { break }
+      guard fits, entry == nil || run.entries.count < freeEntries else { break }
       if let entry { run.entries.append(entry) }
       run.batches.append(batch)
       run.indexBuilder = builder
@@ -130,9 +130,9 @@ extension LogState {
     try writeZeros(from: run.end, to: zeroedEnd)
     wrote(to: zeroedEnd)
     for entry in run.entries where !active.index.append(entry) {
-      preconditionFailure("\(active.store.file.path): no room in its index for \(entry), though there was for the run")
+      preconditionFailure("\(active.store.file.path): its index is too full for \(entry), though the run fitted")
     }
-    addPlaces(of: run)
+    addLocations(of: run)
     indexBuilder = run.indexBuilder
     end = run.end
     owesMark = false
@@ -142,17 +142,17 @@ extension LogState {
     }
   }
 
-  private func addPlaces(of run: Run) {
-    var places: [PartitionIndex.Place] = []
+  private func addLocations(of run: Run) {
+    var locations: [PartitionIndex.Location] = []
     var position = FilePosition(run.end.rawValue - run.batches.reduce(0) { $0 + UInt64($1.byteCount) })
-    places.reserveCapacity(run.batches.reduce(0) { $0 + $1.topicPartCount })
+    locations.reserveCapacity(run.batches.reduce(0) { $0 + $1.topicPartCount })
     for entry in run.batches {
       for part in entry.topicParts {
-        places.append((part.partition, part.batch.baseOffset, position.advanced(by: part.position)))
+        locations.append((part.partition, part.batch.baseOffset, position.advanced(by: part.position)))
       }
       position = position.advanced(by: entry.byteCount)
     }
-    if !places.isEmpty { active.partitions.append(places) }
+    if !locations.isEmpty { active.partitions.append(locations) }
   }
 
   /// Where zeros that are written behind a small run end, over the zeros that are read there anyway.

@@ -182,15 +182,15 @@ extension LogState {
     }
     // A process that was killed leaves batches in the page cache that no sync has seen, and after a sync that failed they
     // look clean without being on the disk (the PostgreSQL fsync bug of 2018). Written again they are dirty for sure.
-    let firstInDoubt =
+    let firstUnconfirmed =
       replay.markedEnd.map { FilePosition($0.rawValue - UInt64(SyncMark.bytes)) } ?? store.firstPosition
-    try store.rewrite(from: firstInDoubt, to: replay.scanned)
+    try store.rewrite(from: firstUnconfirmed, to: replay.scanned)
     try store.file.sync()
     let index = try Index.createOrHold(
       in: directory, header: store.header, entries: replay.entries, maximumBytes: configuration.maximumIndexBytes)
     // For the index, and for a note of a cut whose remover was killed before it synced: it must not come back.
     try directory.sync()
-    let files = OpenSegment(store: store, index: index, partitions: PartitionIndex(replay.places))
+    let files = OpenSegment(store: store, index: index, partitions: PartitionIndex(replay.locations))
     let end = replay.scanned
     return LogState(
       directory: directory, configuration: configuration, incarnation: store.header.incarnation, cache: cache,

@@ -10,7 +10,7 @@ extension LogState {
     /// For the index of what stays.
     let entries: [IndexEntry]
     let indexBuilder: IndexBuilder
-    let places: PartitionPlaces
+    let locations: BatchLocations
     let store: Store
   }
 
@@ -36,7 +36,7 @@ extension LogState {
     }
     return Cut(
       segments: last + 1, position: replay.position, end: replay.end, derived: replay.derived, entries: replay.entries,
-      indexBuilder: replay.indexBuilder, places: replay.places, store: store)
+      indexBuilder: replay.indexBuilder, locations: replay.locations, store: store)
   }
 
   /// The segment that is the last one after a cut: the one that holds the index. Where a segment was begun for a new format it goes with
@@ -80,7 +80,7 @@ extension LogState {
     try CutIntent.remove(in: directory)
     let index = try Index.createOrHold(
       in: directory, header: cut.store.header, entries: cut.entries, maximumBytes: configuration.maximumIndexBytes)
-    active = OpenSegment(store: cut.store, index: index, partitions: PartitionIndex(cut.places))
+    active = OpenSegment(store: cut.store, index: index, partitions: PartitionIndex(cut.locations))
     lastSegment.replaceFiles(active)
     cache.forget(lastSegment)
     indexBuilder = cut.indexBuilder

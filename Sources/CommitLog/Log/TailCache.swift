@@ -57,11 +57,11 @@ struct TailCache {
   private mutating func unsort(_ batch: RecordBatch, _ remove: (inout CircularBuffer<PartitionBatch>) -> Void) {
     sortedCount -= 1
     for part in batch.topicParts {
-      guard let place = partitions.index(forKey: part.partition) else {
+      guard let slot = partitions.index(forKey: part.partition) else {
         preconditionFailure("the cache lacks partition \(part.partition) of entry \(batch.index)")
       }
-      remove(&partitions.values[place])
-      if partitions.values[place].isEmpty { partitions.remove(at: place) }
+      remove(&partitions.values[slot])
+      if partitions.values[slot].isEmpty { partitions.remove(at: slot) }
     }
   }
 
@@ -81,11 +81,11 @@ struct TailCache {
   /// Flushed batches in order, the first one holding the key: as many as fit in `maximumBytes`, but one at least. nil when the
   /// key is not here.
   func read(_ key: LogKey, maximumBytes: Int) -> [RecordBatch]? {
-    guard let first = place(of: key) else { return nil }
+    guard let first = position(of: key) else { return nil }
     var found: [RecordBatch] = []
     var bytes = 0
-    for place in batches.indices[first...] {
-      let batch = batches[place]
+    for slot in batches.indices[first...] {
+      let batch = batches[slot]
       bytes += batch.byteCount
       guard batch.index < flushed, found.isEmpty || bytes <= maximumBytes else { break }
       found.append(batch)
@@ -104,8 +104,8 @@ struct TailCache {
     else { return nil }
     var found: [TopicBatch] = []
     var bytes = 0
-    for place in first..<batches.count {
-      let next = batches[offset: place]
+    for slot in first..<batches.count {
+      let next = batches[offset: slot]
       bytes += next.batch.byteCount
       guard next.index < flushed, found.isEmpty || bytes <= maximumBytes else { break }
       found.append(next.batch)
@@ -113,7 +113,7 @@ struct TailCache {
     return found.isEmpty ? nil : found
   }
 
-  private func place(of key: LogKey) -> CircularBuffer<RecordBatch>.Index? {
+  private func position(of key: LogKey) -> CircularBuffer<RecordBatch>.Index? {
     guard let oldest = batches.first else { return nil }
     switch key {
     case .index(let index):
@@ -138,7 +138,7 @@ struct TailCache {
     }
   }
 
-  /// What a batch keeps alive, which may be more than its own bytes, and what its partitions' places take.
+  /// What a batch keeps alive, which may be more than its own bytes, and what its partitions' entries take.
   private static func cost(_ batch: RecordBatch) -> Int {
     max(batch.buffer.storageCapacity, batch.byteCount) + batch.topicPartCount * MemoryLayout<PartitionBatch>.stride
   }

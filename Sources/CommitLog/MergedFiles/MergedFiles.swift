@@ -126,7 +126,7 @@ package final class MergedFiles: Sendable {
 /// Where one set of merged files has the records of each partition.
 final class MergedCatalog: Sendable {
   /// A row in the directory of a file.
-  struct Place {
+  struct Location {
     var file: UInt32
     var row: UInt32
   }
@@ -138,29 +138,31 @@ final class MergedCatalog: Sendable {
   /// Of each file; empty for one that is missing.
   let directories: [[StoredRun]]
   /// In the order of their offsets.
-  private let places: [PartitionNumber: [Place]]
+  private let locations: [PartitionNumber: [Location]]
 
   init(_ files: [MergedFile], runs: [MergedFile: [StoredRun]], end: LogIndex?) {
     let directories = files.map { runs[$0] ?? [] }
-    var places: [PartitionNumber: [Place]] = [:]
+    var locations: [PartitionNumber: [Location]] = [:]
     for (file, rows) in directories.enumerated() {
       for (row, stored) in rows.enumerated() {
-        places[stored.run.partition, default: []].append(Place(file: UInt32(file), row: UInt32(row)))
+        locations[stored.run.partition, default: []].append(Location(file: UInt32(file), row: UInt32(row)))
       }
     }
-    func start(_ place: Place) -> Offset { directories[Int(place.file)][Int(place.row)].run.offsets.lowerBound }
-    self.places = places.mapValues { $0.sorted { start($0) < start($1) } }
+    func start(_ location: Location) -> Offset {
+      directories[Int(location.file)][Int(location.row)].run.offsets.lowerBound
+    }
+    self.locations = locations.mapValues { $0.sorted { start($0) < start($1) } }
     (self.files, self.directories, self.end) = (files, directories, end)
     missing = files.filter { runs[$0] == nil }
   }
 
-  subscript(place: Place) -> (file: MergedFile, stored: StoredRun) {
-    (files[Int(place.file)], directories[Int(place.file)][Int(place.row)])
+  subscript(location: Location) -> (file: MergedFile, stored: StoredRun) {
+    (files[Int(location.file)], directories[Int(location.file)][Int(location.row)])
   }
 
   /// The runs of a partition that end behind `offset`.
-  func places(of partition: PartitionNumber, from offset: Offset) -> ArraySlice<Place> {
-    let all = places[partition] ?? []
+  func locations(of partition: PartitionNumber, from offset: Offset) -> ArraySlice<Location> {
+    let all = locations[partition] ?? []
     return all[all.sortedIndex { self[$0].stored.run.offsets.upperBound <= offset }...]
   }
 }

@@ -175,7 +175,7 @@ struct Survivors {
       ? batch.field(at: TopicBatchLayout.maximumTimestamp)
       : batch.field(at: TopicBatchLayout.firstTimestamp) &+ frame.timestampDelta
     let rest = bytes[frame.fields..<frame.end]
-    let complete = hasRoom(for: rest.count, at: offset, batch.leaderEpoch, appendTime) ? [] : flush()
+    let complete = canHold(for: rest.count, at: offset, batch.leaderEpoch, appendTime) ? [] : flush()
     var open =
       joined
       ?? Joined(
@@ -204,7 +204,7 @@ struct Survivors {
     return complete
   }
 
-  private func hasRoom(for bytes: Int, at offset: Offset, _ leaderEpoch: Int32, _ time: Timestamp) -> Bool {
+  private func canHold(for bytes: Int, at offset: Offset, _ leaderEpoch: Int32, _ time: Timestamp) -> Bool {
     guard let joined else { return true }
     let isNear =
       offset.rawValue - joined.offsets.lowerBound.rawValue < Int32.max || PlantedMergeFault.narrowDifference.isPlanted

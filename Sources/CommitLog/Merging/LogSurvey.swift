@@ -46,7 +46,9 @@ package struct LogSurvey: Sendable {
   /// Whether the entry comes before the segment that is being written.
   package func isSealed(_ index: LogIndex) -> Bool { segments.last.map { index < $0.entries.lowerBound } ?? false }
 
-  func source(ofSegment place: Int) -> PartitionHistory.Source { place == segments.count - 1 ? .tail : .segment(place) }
+  func source(ofSegment number: Int) -> PartitionHistory.Source {
+    number == segments.count - 1 ? .tail : .segment(number)
+  }
 
   /// Brings the survey up to date. Checkpoints are read only for segments that it did not know as sealed.
   ///
@@ -62,16 +64,16 @@ package struct LogSurvey: Sendable {
     else { throw .elsewhere(why: "its segments do not begin with entry \(needed)") }
     let known = Dictionary(segments.dropLast().map { ($0.entries, $0) }) { $1 }
     var found: [Segment] = []
-    for (place, segment) in all.enumerated() where segment.base.nextIndex <= end.nextIndex {
-      let next = all.dropFirst(place + 1).first.flatMap { $0.base.nextIndex <= end.nextIndex ? $0 : nil }
+    for (number, segment) in all.enumerated() where segment.base.nextIndex <= end.nextIndex {
+      let next = all.dropFirst(number + 1).first.flatMap { $0.base.nextIndex <= end.nextIndex ? $0 : nil }
       let entries = segment.base.nextIndex..<(next?.base ?? end).nextIndex
       guard next == nil || entries.upperBound > needed else { continue }
-      let last = summaries[place].maximumAppendTime ?? now
+      let last = summaries[number].maximumAppendTime ?? now
       // A clock that was behind must not make records older than those before them.
       let before = segment.header.maximumAppendTime
       let first = max(try segment.firstAppendTime() ?? last, before <= last ? before : Timestamp(microseconds: .min))
       var summary = Segment(
-        entries: entries, bytes: summaries[place].bytes, times: min(first, last)...last,
+        entries: entries, bytes: summaries[number].bytes, times: min(first, last)...last,
         shares: known[entries]?.shares ?? [],
         hasDeletedTopic: known[entries]?.hasDeletedTopic ?? false)
       if known[entries] == nil {

@@ -84,7 +84,7 @@ package struct MergePlanner {
   private var newStarts: [PartitionNumber: Offset] = [:]
   /// The first sealed segment that has records behind those starts.
   private var firstNeeded = Int.max
-  private var isTailDue = false
+  private var isTailOverdue = false
   private var marks: [PartitionNumber: CleanMark] = [:]
   private var compactions: [PartitionNumber: MergeJob.Compaction] = [:]
   private var tallies: [PartitionHistory.Source: Tally] = [:]
@@ -113,7 +113,7 @@ package struct MergePlanner {
       next = MergePlanner(survey, limits, now: now)
       entries.append(.topicChange(starts, timestamp: now))
     }
-    if isTailDue || isTailWasteful || next.tallies[.tail]?.needsErasing == true {
+    if isTailOverdue || isTailWasteful || next.tallies[.tail]?.needsErasing == true {
       // First, for any entry before it would make the segment young again.
       entries.insert(.mergeChange(.endSegment, timestamp: now), at: 0)
     }
@@ -157,12 +157,12 @@ package struct MergePlanner {
     }
   }
 
-  /// The places of the sealed segments that are needed, and that nobody waits for.
+  /// The indices of the sealed segments that are needed, and that nobody waits for.
   private var availableSegments: [Int] {
-    survey.segments.indices.dropLast().filter { place in
-      let end = survey.segments[place].entries.upperBound
+    survey.segments.indices.dropLast().filter { index in
+      let end = survey.segments[index].entries.upperBound
       return end > topics.neededFrom
-        && (end <= limits.wantedFrom || survey.segments.count - place > Self.waitingSegments
+        && (end <= limits.wantedFrom || survey.segments.count - index > Self.waitingSegments
           || limits.erasure?.waitsForReaders == false)
     }
   }
@@ -175,11 +175,11 @@ package struct MergePlanner {
       guard isForced || storedOffsets > tallies[source]?.liveOffsets ?? 0 else { return }
       tallies[source, default: Tally()].needsErasing = true
     }
-    for (place, file) in survey.files.enumerated() where file.file.point < target.index {
-      check(.file(place), storedOffsets: file.runs.reduce(0) { $0 + $1.storedOffsets })
+    for (index, file) in survey.files.enumerated() where file.file.point < target.index {
+      check(.file(index), storedOffsets: file.runs.reduce(0) { $0 + $1.storedOffsets })
     }
-    for (place, segment) in survey.segments.enumerated() {
-      let (source, first) = (survey.source(ofSegment: place), segment.entries.lowerBound)
+    for (index, segment) in survey.segments.enumerated() {
+      let (source, first) = (survey.source(ofSegment: index), segment.entries.lowerBound)
       if first < target.forcedBefore {
         check(source, storedOffsets: 0, isForced: true)
       } else if first < target.index {
@@ -207,11 +207,11 @@ package struct MergePlanner {
     let expiries = [history.expiry(by: limits.retention, now: now), history.settings.followsCluster ? crowdedOut : nil]
     let start = history.start(expiry: expiries.compactMap(\.self).max())
     if start > history.start || number == .log { newStarts[number] = start }
-    for case (let run, .segment(let place)) in history.runs where run.offsets.upperBound > start {
-      firstNeeded = min(firstNeeded, place)
+    for case (let run, .segment(let index)) in history.runs where run.offsets.upperBound > start {
+      firstNeeded = min(firstNeeded, index)
       break
     }
-    isTailDue = isTailDue || history.isTailDue(by: limits.retention, now: now)
+    isTailOverdue = isTailOverdue || history.isTailOverdue(by: limits.retention, now: now)
   }
 
   private var starts: TopicChange {
@@ -225,14 +225,14 @@ package struct MergePlanner {
 
   /// Runs that ended before this time must go for the rest to fit the cluster's limit in bytes.
   private var crowdedOut: Timestamp? {
-    guard var room = limits.retention.maximumBytes else { return nil }
+    guard var budget = limits.retention.maximumBytes else { return nil }
     var bytesByEnd: [Timestamp: UInt64] = [:]
     for (_, history) in PartitionHistories(survey) where history.settings.followsCluster {
       for (run, _) in history.runs { bytesByEnd[run.times.upperBound, default: 0] += run.bytes }
     }
     for (end, bytes) in bytesByEnd.sorted(by: { $0.key > $1.key }) {
-      guard bytes <= room else { return end.advanced(by: .microseconds(1)) }
-      room -= bytes
+      guard bytes <= budget else { return end.advanced(by: .microseconds(1)) }
+      budget -= bytes
     }
     return nil
   }
@@ -283,14 +283,14 @@ package struct MergePlanner {
       for number in taken.lazy.flatMap(\.partitions) { job.compactions[number] = compactions[number] }
       return true
     }
-    for places in dueFiles(smallBelow: job.fileBytes / UInt64(Self.smallFiles), under: pressure)
-    where take(places.map { .file($0) }, within: budget) {
-      job.files += places.map { survey.files[$0].file }
+    for indices in filesToMerge(smallBelow: job.fileBytes / UInt64(Self.smallFiles), under: pressure)
+    where take(indices.map { .file($0) }, within: budget) {
+      job.files += indices.map { survey.files[$0].file }
     }
     var read: UInt64 = 0
-    for place in dueSegments(under: pressure) {
-      guard read < Self.segmentsAtOnce * limits.segmentBytes, take([.segment(place)], within: .max) else { break }
-      let segment = survey.segments[place]
+    for index in segmentsToMerge(under: pressure) {
+      guard read < Self.segmentsAtOnce * limits.segmentBytes, take([.segment(index)], within: .max) else { break }
+      let segment = survey.segments[index]
       let earliest = job.entries.isEmpty ? segment.times.lowerBound : job.appendTimes.lowerBound
       job.appendTimes = earliest...max(earliest, segment.times.upperBound)
       job.entries = job.entries.lowerBound..<segment.entries.upperBound
@@ -299,33 +299,33 @@ package struct MergePlanner {
     return job.files.isEmpty && job.entries.isEmpty ? nil : job
   }
 
-  /// Places of files, in groups that are merged together or not at all. The oldest come first, so that each gets its turn.
-  private func dueFiles(smallBelow smallBytes: UInt64, under pressure: DiskSpace.Pressure) -> [[Int]] {
-    var due: [[Int]] = []
+  /// Indices of files, in groups that are merged together or not at all. The oldest come first, so that each gets its turn.
+  private func filesToMerge(smallBelow smallBytes: UInt64, under pressure: DiskSpace.Pressure) -> [[Int]] {
+    var groups: [[Int]] = []
     var small: [[Int]: [Int]] = [:]
-    for (place, file) in survey.files.enumerated() {
-      let tally = tallies[.file(place)] ?? Tally()
+    for (index, file) in survey.files.enumerated() {
+      let tally = tallies[.file(index)] ?? Tally()
       guard tally.partitions.isEmpty || !file.isDamaged else { continue }
       let all = file.runs.reduce(0) { $0 + $1.bytes }
       let waste = all - min(all, tally.live) + tally.dirty
       let isRequired = tally.partitions.isEmpty || tally.isOverdue || tally.needsErasing
       if isRequired || Self.isWorthMerging(waste, of: all, under: pressure) {
-        due.append([place])
+        groups.append([index])
       } else if file.file.bytes < smallBytes {
         // Sizes within a factor of eight: a byte is then written again only a few times.
         small[[Int(file.file.retentionClass.rawValue), file.file.bytes.leadingZeroBitCount / 3], default: []].append(
-          place)
+          index)
       }
     }
-    return due + small.values.filter { $0.count >= Self.smallFiles }.sorted { $0[0] < $1[0] }
+    return groups + small.values.filter { $0.count >= Self.smallFiles }.sorted { $0[0] < $1[0] }
   }
 
   /// Segments leave from the front only. So they are judged together, and stay as they are unless enough is to be gained.
-  private func dueSegments(under pressure: DiskSpace.Pressure) -> [Int] {
+  private func segmentsToMerge(under pressure: DiskSpace.Pressure) -> [Int] {
     var (all, waste, scattered): (UInt64, UInt64, UInt64) = (0, 0, 0)
     var (lastUseful, lastToErase, isOverdue) = (-1, -1, false)
-    for place in availableSegments {
-      let (segment, tally) = (survey.segments[place], tallies[.segment(place)] ?? Tally())
+    for index in availableSegments {
+      let (segment, tally) = (survey.segments[index], tallies[.segment(index)] ?? Tally())
       let records = segment.recordBytes
       // The headers of entries alone are no reason; entries without records are, where they take most of it.
       let stored = records * Self.wasteShare < segment.bytes ? segment.bytes : records
@@ -333,14 +333,14 @@ package struct MergePlanner {
       all += stored
       waste += gain
       if isScattered { scattered += segment.bytes }
-      if gain > 0 || isScattered || tally.isOverdue { lastUseful = place }
-      if tally.needsErasing { lastToErase = place }
+      if gain > 0 || isScattered || tally.isOverdue { lastUseful = index }
+      if tally.needsErasing { lastToErase = index }
       isOverdue = isOverdue || tally.isOverdue
     }
     // Several at once give each partition a longer run.
     if scattered > (Self.segmentsAtOnce - 1) * limits.segmentBytes { waste += scattered }
-    let isDue = isOverdue || Self.isWorthMerging(waste, of: all, under: pressure)
-    return availableSegments.filter { $0 <= max(isDue ? lastUseful : -1, lastToErase) }
+    let shouldMerge = isOverdue || Self.isWorthMerging(waste, of: all, under: pressure)
+    return availableSegments.filter { $0 <= max(shouldMerge ? lastUseful : -1, lastToErase) }
   }
 
   /// The partitions of a single topic are mostly read together.

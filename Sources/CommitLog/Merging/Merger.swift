@@ -9,11 +9,11 @@ struct Merger {
     var run: Run
     /// nil for a run in the segments.
     var stored: (file: MergedFile, run: StoredRun)?
-    var places: [RawPlace] = []
+    var locations: [RawLocation] = []
   }
 
   /// Where a segment has a batch. Sorting these instead of the batches keeps memory small.
-  private struct RawPlace {
+  private struct RawLocation {
     var time: Timestamp
     var store: UInt32
     var position: UInt32
@@ -42,7 +42,7 @@ struct Merger {
     var writer = MergedFileWriter(point, in: log.directory)
     for (number, partition) in order {
       let live = (inputs[number] ?? []).compactMap { input in
-        input.run.suffix(from: partition.start).map { Input(run: $0, stored: input.stored, places: input.places) }
+        input.run.suffix(from: partition.start).map { Input(run: $0, stored: input.stored, locations: input.locations) }
       }.sorted { $0.run.offsets.lowerBound < $1.run.offsets.lowerBound }
       guard let dirtyStart = live.map(\.run.cleanedThrough).min() else { continue }
       let compactor = try point.job.compactions[number].map { compaction in
@@ -93,7 +93,7 @@ struct Merger {
       try pace(batch.buffer.readableBytes)
       if batch.offsets.overlaps(offsets) { try body(batch) }
     }
-    for place in input.places { try pass(read(place, of: input.run.partition)) }
+    for location in input.locations { try pass(read(location, of: input.run.partition)) }
     guard let (file, stored) = input.stored else { return }
     let blocks = try log.merged.reading(file) { (reader) throws(LogError) in try reader.blocks(of: stored) }
     for block in blocks where block.nextOffset > offsets.lowerBound {
@@ -104,12 +104,12 @@ struct Merger {
     }
   }
 
-  private func read(_ place: RawPlace, of partition: PartitionNumber) throws -> MergedBatch {
-    var bytes = try stores[Int(place.store)].file.read(at: UInt64(place.position), count: Int(place.bytes))
+  private func read(_ location: RawLocation, of partition: PartitionNumber) throws -> MergedBatch {
+    var bytes = try stores[Int(location.store)].file.read(at: UInt64(location.position), count: Int(location.bytes))
     let contents: MergedBatch.Contents =
       try partition == .log
       ? .log(RecordBatch(decoding: &bytes)) : .topic(TopicParts.Part(decoding: &bytes, at: 0).batch)
-    return MergedBatch(contents: contents, appendTime: place.time)
+    return MergedBatch(contents: contents, appendTime: location.time)
   }
 
   private func fileInputs() throws -> [Input] {
@@ -123,14 +123,14 @@ struct Merger {
     var inputs: [PartitionNumber: Input] = [:]
     var (next, time) = (point.job.entries.lowerBound, point.job.appendTimes.lowerBound)
     let partitions = point.partitions
-    func add(_ partition: PartitionNumber, _ offsets: Range<Offset>, _ place: RawPlace) {
+    func add(_ partition: PartitionNumber, _ offsets: Range<Offset>, _ location: RawLocation) {
       guard let start = partitions[partition]?.start, offsets.upperBound > start, !offsets.isEmpty else { return }
       var run =
         inputs[partition]?.run
         ?? Run(partition: partition, offsets: offsets, times: time...time, cleanedThrough: offsets.lowerBound)
       (run.offsets, run.times) = (run.offsets.lowerBound..<offsets.upperBound, run.times.lowerBound...time)
       inputs[partition, default: Input(run: run)].run = run
-      inputs[partition]?.places.append(place)
+      inputs[partition]?.locations.append(location)
     }
     while next < point.job.entries.upperBound {
       // Each replica has its own borders between segments.
@@ -143,13 +143,13 @@ struct Merger {
         try pace(entry.byteCount)
         guard entry.index == next else { continue }
         (next, time) = (next.advanced(by: 1), min(max(time, entry.appendTime), point.job.appendTimes.upperBound))
-        var place = RawPlace(
+        var location = RawLocation(
           time: time, store: UInt32(stores.count), position: UInt32(position.rawValue), bytes: UInt32(entry.byteCount))
-        add(.log, entry.baseOffset..<entry.nextOffset, place)
+        add(.log, entry.baseOffset..<entry.nextOffset, location)
         for part in entry.topicParts {
-          place.position = UInt32(position.advanced(by: part.position).rawValue)
-          place.bytes = UInt32(BatchLayout.stampBytes + part.batch.byteCount)
-          add(part.partition, part.batch.baseOffset..<part.batch.nextOffset, place)
+          location.position = UInt32(position.advanced(by: part.position).rawValue)
+          location.bytes = UInt32(BatchLayout.stampBytes + part.batch.byteCount)
+          add(part.partition, part.batch.baseOffset..<part.batch.nextOffset, location)
         }
       }
       guard next > first else { throw store.damaged(at: cursor.position, "entry \(next) cannot be read") }

@@ -19,12 +19,12 @@ struct PartitionHistories: Sequence, IteratorProtocol {
         PartitionHistory($0.settings, start: partition.startOffset)
       }
     }
-    for (place, file) in survey.files.enumerated() {
+    for (index, file) in survey.files.enumerated() {
       for (row, run) in file.runs.enumerated() {
         if PlantedMergeFault.deletedTopicStays.isPlanted, all[run.partition] == nil {
           all[run.partition] = PartitionHistory(TopicSettings(), start: Offset(0))
         }
-        merged[run.partition, default: []].append((place, row))
+        merged[run.partition, default: []].append((index, row))
       }
     }
     (self.survey, rest, cursors) = (survey, all.sorted { $0.key < $1.key }[...], survey.segments.map { _ in 0 })
@@ -33,16 +33,16 @@ struct PartitionHistories: Sequence, IteratorProtocol {
   mutating func next() -> (number: PartitionNumber, history: PartitionHistory)? {
     guard let (number, empty) = rest.popFirst() else { return nil }
     var history = empty
-    let runs = (merged[number] ?? []).map { (run: survey.files[$0.file].runs[$0.row], place: $0.file) }
-    for (run, place) in runs.sorted(by: { $0.run.offsets.lowerBound < $1.run.offsets.lowerBound }) {
-      history.append(run, in: .file(place), isSound: !survey.files[place].isDamaged)
+    let runs = (merged[number] ?? []).map { (run: survey.files[$0.file].runs[$0.row], index: $0.file) }
+    for (run, index) in runs.sorted(by: { $0.run.offsets.lowerBound < $1.run.offsets.lowerBound }) {
+      history.append(run, in: .file(index), isSound: !survey.files[index].isDamaged)
     }
-    for (place, segment) in survey.segments.enumerated() {
-      while cursors[place] < segment.shares.count, segment.shares[cursors[place]].partition <= number {
-        let share = segment.shares[cursors[place]]
-        cursors[place] += 1
+    for (index, segment) in survey.segments.enumerated() {
+      while cursors[index] < segment.shares.count, segment.shares[cursors[index]].partition <= number {
+        let share = segment.shares[cursors[index]]
+        cursors[index] += 1
         guard share.partition == number else { continue }
-        history.append(segment.run(of: share), in: survey.source(ofSegment: place), isSound: true)
+        history.append(segment.run(of: share), in: survey.source(ofSegment: index), isSound: true)
       }
     }
     return (number, history)

@@ -1,7 +1,7 @@
 /// The runs that one partition still has, and what its settings make of them.
 struct PartitionHistory {
   enum Source: Hashable {
-    /// Places in the survey.
+    /// Indices in the survey.
     case file(Int)
     case segment(Int)
     /// The segment that is being written.
@@ -41,8 +41,8 @@ struct PartitionHistory {
   /// Where it is to start. As in Kafka, a limit in bytes removes a run only if the rest still has that many.
   func start(expiry: Timestamp?) -> Offset {
     var start = start
-    for (place, (run, source)) in runs.enumerated() where run.bytes > 0 {
-      let isSurplus = settings.keptBytes.map { bytes - bytesBefore[place + 1] >= $0 } ?? false
+    for (index, (run, source)) in runs.enumerated() where run.bytes > 0 {
+      let isSurplus = settings.keptBytes.map { bytes - bytesBefore[index + 1] >= $0 } ?? false
       guard source != .tail, isSurplus || expiry.map({ run.times.upperBound < $0 }) == true else { break }
       start = run.offsets.upperBound
     }
@@ -50,7 +50,7 @@ struct PartitionHistory {
   }
 
   /// Whether its records in the last segment have waited too long. Nothing else ends a segment that few write to.
-  func isTailDue(by cluster: RetentionPolicy, now: Timestamp) -> Bool {
+  func isTailOverdue(by cluster: RetentionPolicy, now: Timestamp) -> Bool {
     guard let (run, source) = runs.last, source == .tail else { return false }
     let deadlines = [expiry(by: cluster, now: now), settings.needsKeys ? compactionDeadline(now: now) : nil]
     return deadlines.contains { deadline in deadline.map { run.times.lowerBound < $0 } ?? false }

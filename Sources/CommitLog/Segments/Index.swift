@@ -114,7 +114,7 @@ final class Index: Sendable {
   }
 
   /// Entries that it still takes.
-  var room: Int { state.withLock { $0.capacity - $0.count } }
+  var freeEntries: Int { state.withLock { $0.capacity - $0.count } }
   /// False when there is no room.
   func append(_ entry: IndexEntry) -> Bool {
     state.withLock { mapping in
@@ -225,11 +225,11 @@ struct IndexBuilder {
     // Compressed batches may claim more records than 32 bits can count; those are found by a walk from the entry before.
     guard let relativeOffset = UInt32(exactly: batch.baseOffset.rawValue - base.nextOffset.rawValue),
       let relativeIndex = UInt32(exactly: batch.index.rawValue - base.nextIndex.rawValue),
-      let place = UInt32(exactly: position.rawValue)
+      let narrowPosition = UInt32(exactly: position.rawValue)
     else { return nil }
     lastPosition = position
     return IndexEntry(
-      relativeOffset: relativeOffset, relativeIndex: relativeIndex, position: place,
+      relativeOffset: relativeOffset, relativeIndex: relativeIndex, position: narrowPosition,
       maximumAppendTime: maximumAppendTime)
   }
 }

@@ -60,8 +60,8 @@ final class SegmentCache: Sendable {
 
   func used(_ segment: Segment) {
     let evicted: Segment? = segments.withLock { segments in
-      if let place = segments.lastIndex(where: { $0 === segment }) {
-        segments.remove(at: place)
+      if let slot = segments.lastIndex(where: { $0 === segment }) {
+        segments.remove(at: slot)
         segments.append(segment)
         return nil
       }

@@ -11,17 +11,17 @@ final class PartitionIndex: Sendable {
   /// "PLP" and the format version.
   private static let magic: UInt32 = 0x01_50_4C_50
 
-  /// 192 KiB of places: several for each of a thousand partitions.
+  /// 192 KiB of locations: several for each of a thousand partitions.
   private static let maximumUnsorted = 8192
 
-  typealias Place = (partition: PartitionNumber, offset: Offset, position: FilePosition)
+  typealias Location = (partition: PartitionNumber, offset: Offset, position: FilePosition)
 
   private let content: Mutex<Content>
   /// Not in `content` yet. One at a time, each would miss the processor's cache on the way to its partition. Locked first.
-  private let unsorted = Mutex<[Place]>([])
+  private let unsorted = Mutex<[Location]>([])
 
   private enum Content {
-    case growing(PartitionPlaces)
+    case growing(BatchLocations)
     case sealed(any MemoryMap, runs: Int)
   }
 
@@ -30,11 +30,11 @@ final class PartitionIndex: Sendable {
   }
 
   /// Of a segment that gets more batches.
-  convenience init(_ places: PartitionPlaces = PartitionPlaces()) {
-    self.init(.growing(places))
+  convenience init(_ locations: BatchLocations = BatchLocations()) {
+    self.init(.growing(locations))
   }
 
-  func append(_ batches: [Place]) {
+  func append(_ batches: [Location]) {
     unsorted.withLock { $0 += batches }
     sortIn(atLeast: Self.maximumUnsorted)
   }
@@ -42,8 +42,8 @@ final class PartitionIndex: Sendable {
   private func sortIn(atLeast count: Int = 1) {
     unsorted.withLock { batches in
       guard batches.count >= count else { return }
-      change { places in
-        for batch in batches { places.append(batch.partition, offset: batch.offset, position: batch.position) }
+      change { locations in
+        for batch in batches { locations.append(batch.partition, offset: batch.offset, position: batch.position) }
       }
       batches = []
     }
@@ -54,25 +54,25 @@ final class PartitionIndex: Sendable {
     change { $0.truncate(from: position) }
   }
 
-  private func change(_ body: (inout PartitionPlaces) -> Void) {
+  private func change(_ body: (inout BatchLocations) -> Void) {
     content.withLock { content in
-      guard case .growing(var places) = content else { preconditionFailure("a sealed segment gets no more batches") }
+      guard case .growing(var locations) = content else { preconditionFailure("a sealed segment gets no more batches") }
       // Held twice, it would be copied.
-      content = .growing(PartitionPlaces())
-      body(&places)
-      content = .growing(places)
+      content = .growing(BatchLocations())
+      body(&locations)
+      content = .growing(locations)
     }
   }
 
   /// The batches of a partition from the last one on that begins at `offset` or before; at most `limit`. All after it when it is
   /// before the first.
-  func batches(of partition: PartitionNumber, from offset: Offset, limit: Int) -> [PlacedBatch] {
+  func batches(of partition: PartitionNumber, from offset: Offset, limit: Int) -> [BatchLocation] {
     sortIn()
     return content.withLock { content in
       switch content {
-      case .growing(let places): places.batches(of: partition, from: offset, limit: limit)
+      case .growing(let locations): locations.batches(of: partition, from: offset, limit: limit)
       case .sealed(let memory, let runs):
-        SealedPlaces(bytes: UnsafeRawBufferPointer(memory.bytes), runs: runs)
+        SealedLocations(bytes: UnsafeRawBufferPointer(memory.bytes), runs: runs)
           .batches(of: partition, from: offset, limit: limit)
       }
     }
@@ -81,26 +81,26 @@ final class PartitionIndex: Sendable {
   /// Writes the file, when there is room for it: without, it is made anew when it is missed. Nothing to sync, for the same reason.
   func seal(in directory: Directory, header: StoreHeader) throws(LogError) {
     sortIn()
-    let places = content.withLock { content -> PartitionPlaces? in
-      guard case .growing(let places) = content else { return nil }
-      return places
+    let locations = content.withLock { content -> BatchLocations? in
+      guard case .growing(let locations) = content else { return nil }
+      return locations
     }
-    guard let places else { return }
+    guard let locations else { return }
     do throws(LogError) {
-      try Self.write(places, in: directory, header)
+      try Self.write(locations, in: directory, header)
     } catch {
       guard case .noSpace = error else { throw error }
     }
   }
 
   private static func write(
-    _ places: PartitionPlaces, in directory: Directory, _ header: StoreHeader
+    _ locations: BatchLocations, in directory: Directory, _ header: StoreHeader
   ) throws(LogError) {
     let name = Store.name(header.base.nextIndex, suffix: suffix)
     // Removed first: a reader may still have the old one mapped, which must not shrink under it.
     try directory.remove(name)
     do throws(LogError) {
-      try directory.open(name, .created).write([encoded(places, header)], at: 0)
+      try directory.open(name, .created).write([encoded(locations, header)], at: 0)
     } catch {
       do throws(LogError) { try directory.remove(name) } catch {}
       throw error
@@ -127,7 +127,7 @@ final class PartitionIndex: Sendable {
       let runs = head.getInteger(at: 48, endianness: .little, as: UInt32.self),
       let entries = head.getInteger(at: 52, endianness: .little, as: UInt32.self),
       head == Self.head(store.header, runs: runs, entries: entries),
-      length == UInt64(headerBytes + Int(runs) * SealedPlaces.runBytes + Int(entries) * PartitionPlaces.Entry.bytes)
+      length == UInt64(headerBytes + Int(runs) * SealedLocations.runBytes + Int(entries) * BatchLocations.Entry.bytes)
     else { return nil }
     return PartitionIndex(.sealed(try file.map(length: Int(length)), runs: Int(runs)))
   }
@@ -135,9 +135,9 @@ final class PartitionIndex: Sendable {
   /// Reads the store, for a segment that gets no more batches.
   static func make(of store: Store, in directory: Directory) throws(LogError) -> PartitionIndex {
     var cursor = store.scan(to: FilePosition(try store.file.size()))
-    var places = PartitionPlaces()
-    while case .batch(let entry, let position) = try cursor.next() { places.add(entry, at: position) }
-    let index = PartitionIndex(places)
+    var locations = BatchLocations()
+    while case .batch(let entry, let position) = try cursor.next() { locations.add(entry, at: position) }
+    let index = PartitionIndex(locations)
     // Of a damaged store it has only the front, and must not outlive the damage.
     guard case .end = try cursor.next() else { return index }
     try index.seal(in: directory, header: store.header)
@@ -145,11 +145,11 @@ final class PartitionIndex: Sendable {
   }
 
   /// The bytes of the file.
-  static func encoded(_ places: PartitionPlaces, _ header: StoreHeader) -> ByteBuffer {
-    let runs = places.sortedRuns
-    var buffer = head(header, runs: UInt32(runs.count), entries: UInt32(places.count))
+  static func encoded(_ locations: BatchLocations, _ header: StoreHeader) -> ByteBuffer {
+    let runs = locations.sortedRuns
+    var buffer = head(header, runs: UInt32(runs.count), entries: UInt32(locations.count))
     buffer.reserveCapacity(
-      headerBytes + runs.count * SealedPlaces.runBytes + places.count * PartitionPlaces.Entry.bytes)
+      headerBytes + runs.count * SealedLocations.runBytes + locations.count * BatchLocations.Entry.bytes)
     var first: UInt32 = 0
     for run in runs {
       buffer.writeMultipleIntegers(
@@ -172,7 +172,7 @@ final class PartitionIndex: Sendable {
   }
 
   /// The mapped file behind its header: the runs, then the entries of all of them.
-  private struct SealedPlaces {
+  private struct SealedLocations {
     static let runBytes = 24
 
     let bytes: UnsafeRawBufferPointer
@@ -196,7 +196,7 @@ final class PartitionIndex: Sendable {
       T(littleEndian: bytes.loadUnaligned(fromByteOffset: position, as: T.self))
     }
 
-    func batches(of partition: PartitionNumber, from offset: Offset, limit: Int) -> [PlacedBatch] {
+    func batches(of partition: PartitionNumber, from offset: Offset, limit: Int) -> [BatchLocation] {
       let reached = SortedSearch.lastIndex(below: runs) { number in
         let run = runNumbered(number)
         return (run.partition, run.base) <= (partition, offset)
@@ -212,27 +212,27 @@ final class PartitionIndex: Sendable {
       return run.partition == partition ? batches(of: run, from: run.base, limit: limit) : []
     }
 
-    private func batches(of run: Run, from offset: Offset, limit: Int) -> [PlacedBatch] {
+    private func batches(of run: Run, from offset: Offset, limit: Int) -> [BatchLocation] {
       let start = PartitionIndex.headerBytes + runs * Self.runBytes
       // Pages that were lost in a crash may claim anything.
-      let available = (bytes.count - start) / PartitionPlaces.Entry.bytes
+      let available = (bytes.count - start) / BatchLocations.Entry.bytes
       guard run.first <= available, run.count <= available - run.first, offset >= run.base else { return [] }
       func entry(_ number: Int) -> (offset: UInt32, position: UInt32) {
-        let place = start + (run.first + number) * PartitionPlaces.Entry.bytes
-        return (integer(at: place), integer(at: place + 4))
+        let position = start + (run.first + number) * BatchLocations.Entry.bytes
+        return (integer(at: position), integer(at: position + 4))
       }
       let distance = offset.rawValue - run.base.rawValue
       let first = SortedSearch.lastIndex(below: run.count) { UInt64(entry($0).offset) <= distance } ?? 0
       return (first..<first + min(run.count - first, limit)).map { number in
         let entry = entry(number)
-        return PlacedBatch(
+        return BatchLocation(
           offset: Offset(run.base.rawValue &+ UInt64(entry.offset)), position: FilePosition(UInt64(entry.position)))
       }
     }
   }
 }
 
-extension PartitionPlaces {
+extension BatchLocations {
   /// The batches of an entry that stands there in a store.
   mutating func add(_ entry: RecordBatch, at position: FilePosition) {
     for part in entry.topicParts {

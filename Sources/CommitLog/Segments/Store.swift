@@ -143,11 +143,11 @@ final class Store: Sendable {
     var high = Int(try file.read(at: start, count: 4).getInteger(at: 0, endianness: .little, as: UInt32.self) ?? 0)
     while low < high {
       let middle = (low + high) / 2
-      let place = start + UInt64(TopicTable.headerBytes + middle * TopicPartition.encodedBytes)
-      var bytes = try file.read(at: place, count: TopicPartition.encodedBytes)
+      let location = start + UInt64(TopicTable.headerBytes + middle * TopicPartition.encodedBytes)
+      var bytes = try file.read(at: location, count: TopicPartition.encodedBytes)
       let row: TopicPartition
       do throws(TopicFormatError) { row = try TopicPartition(from: &bytes) } catch {
-        throw damaged(at: FilePosition(place), "the row of a partition is not valid: \(error)")
+        throw damaged(at: FilePosition(location), "the row of a partition is not valid: \(error)")
       }
       if row.number == partition { return row.nextOffset }
       if row.number < partition { low = middle + 1 } else { high = middle }
@@ -226,10 +226,10 @@ final class Store: Sendable {
       var candidate = 0
       while candidate + SyncMark.bytes <= bytes.count {
         if bytes.loadUnaligned(fromByteOffset: candidate, as: UInt32.self).littleEndian == SyncMark.magic {
-          let place = FilePosition(position).advanced(by: candidate)
+          let location = FilePosition(position).advanced(by: candidate)
           let slice = ByteBuffer(bytes: bytes[candidate..<candidate + SyncMark.bytes])
-          if SyncMark(slice, at: place, seed: seed) != nil {
-            found = place
+          if SyncMark(slice, at: location, seed: seed) != nil {
+            found = location
             return false
           }
         }

@@ -91,7 +91,7 @@ struct Replay {
   private(set) var derived: DerivedState
   private(set) var indexBuilder: IndexBuilder
   private(set) var entries: [IndexEntry] = []
-  private(set) var places = PartitionPlaces()
+  private(set) var locations = BatchLocations()
   /// After the last batch.
   private(set) var end: LogEnd
   private(set) var position: FilePosition
@@ -130,7 +130,7 @@ struct Replay {
     if case .batch(let batch, let start) = step {
       derived.apply(batch)
       if let entry = indexBuilder.entry(for: batch, at: start) { entries.append(entry) }
-      places.add(batch, at: start)
+      locations.add(batch, at: start)
       end = end.after(batch)
       position = cursor.position
     }

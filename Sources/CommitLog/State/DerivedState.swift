@@ -72,8 +72,8 @@ package struct DerivedState: Hashable, Sendable {
   }
 
   private mutating func applyTopics(of entry: RecordBatch) {
-    for (part, place) in zip(entry.topicParts, topics.places(of: entry.partitions)) {
-      topics.append(at: place, nextOffset: part.batch.nextOffset, bytes: part.batch.byteCount)
+    for (part, row) in zip(entry.topicParts, topics.rowIndices(of: entry.partitions)) {
+      topics.append(at: row, nextOffset: part.batch.nextOffset, bytes: part.batch.byteCount)
       if part.batch.isTransactional,
         let committed = transactions.apply(part.batch, to: part.partition, at: entry.appendTime)
       {

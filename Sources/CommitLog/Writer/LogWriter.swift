@@ -14,7 +14,7 @@ package final class LogWriter: Sendable {
     case setClusterID(String)
     case beginCluster(String)
     case clusterHasBegun
-    case probeRoom(bytes: Int)
+    case probeSpace(bytes: Int)
   }
 
   private enum Phase {
@@ -123,7 +123,7 @@ package final class LogWriter: Sendable {
 
   /// Asks whether the disk has room for that many bytes; ``LogWriterEvent/probed(hasRoom:)`` answers.
   package func submitRoomProbe(bytes: Int) throws(LogWriterError) {
-    try enqueue(.probeRoom(bytes: bytes), bytes: 0)
+    try enqueue(.probeSpace(bytes: bytes), bytes: 0)
   }
 
   private func enqueue(_ work: Work, bytes: Int) throws(LogWriterError) {
@@ -238,7 +238,7 @@ package final class LogWriter: Sendable {
       if isNoted { onEvent(.clusterBeginning) }
     case .clusterHasBegun:
       try noteCluster({ (log) throws(LogError) in try log.clusterHasBegun() }, or: { .clusterBegunRefused($0) })
-    case .probeRoom(let bytes): onEvent(.probed(hasRoom: log.hasRoom(for: bytes)))
+    case .probeSpace(let bytes): onEvent(.probed(hasRoom: log.hasRoom(for: bytes)))
     }
   }
 

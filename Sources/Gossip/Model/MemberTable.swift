@@ -102,9 +102,9 @@ struct MemberTable: Sendable {
   }
 
   func check() {
-    precondition(positions.count == records.count, "\(records.count) members at \(positions.count) places")
+    precondition(positions.count == records.count, "\(records.count) members at \(positions.count) positions")
     for (position, record) in records.enumerated() {
-      precondition(positions[record.name] == position, "\(record.name) is not at its place \(position)")
+      precondition(positions[record.name] == position, "\(record.name) is not at position \(position)")
       precondition(
         (record.state == .suspect) == (record.suspicion != nil),
         "\(record.name) is \(record.state), without a suspicion")

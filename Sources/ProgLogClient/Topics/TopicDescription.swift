@@ -64,7 +64,7 @@ extension TopicDescription {
     for partition in topic.partitions {
       guard partition.partition == UInt32(partitions.count), partition.startOffset <= partition.endOffset else {
         throw .protocolViolation(
-          "it described topic \(topic.name) with partition \(partition.partition) in place \(partitions.count), from "
+          "it described topic \(topic.name) with partition \(partition.partition) at index \(partitions.count), from "
             + "offset \(partition.startOffset) to \(partition.endOffset)")
       }
       partitions.append(

@@ -11,10 +11,10 @@ struct Ballot: Hashable, Sendable {
 /// Elections (paper §5.2, §5.4.1; thesis §9.6).
 extension RaftCore {
   /// Half a time-out apart: many times what an election takes, so that votes are seldom split (paper §9.3), and no longer to wait for
-  /// than that. Who has no room for records lets the others go first; and who led in vain lets all of them try, more than once.
+  /// than that. Who has no space for records lets the others go first; and who led in vain lets all of them try, more than once.
   mutating func resetElectionTimer() {
     let timeout = settings.electionTimeout.nanoseconds
-    let shortest = wasNotFollowed ? 4 * timeout : room == .available ? timeout : 2 * timeout
+    let shortest = wasNotFollowed ? 4 * timeout : space == .available ? timeout : 2 * timeout
     setElectionTimer(from: shortest, spread: timeout / 2)
   }
 
@@ -35,7 +35,7 @@ extension RaftCore {
   /// who still hears it grants a pre-vote. So this costs nothing, and an election begins without the wait for a time-out.
   mutating func leaderMayBeGone() {
     following.heardLeader = nil
-    guard room == .available else { return }
+    guard space == .available else { return }
     let heartbeat = settings.heartbeatInterval.nanoseconds
     let hurried = now.instant + settings.heartbeatInterval + .nanoseconds(random.next(upperBound: heartbeat))
     electionDeadline = min(electionDeadline, hurried)
@@ -58,8 +58,8 @@ extension RaftCore {
   private var configuration: Configuration? { configurations.newest?.configuration }
 
   var canCampaign: Bool {
-    // Without room for a first entry no term could be used.
-    guard room.takesEntries, lostThrough == nil, let newest = configurations.newest else { return false }
+    // Without space for a first entry no term could be used.
+    guard space.takesEntries, lostThrough == nil, let newest = configurations.newest else { return false }
     if newest.configuration.isVoter(peer) { return true }
     // Who is on its way out may be the only one with the entry that says so, and the others cannot win against its log
     // (thesis §4.2.2). Its own vote does not count.
@@ -170,7 +170,7 @@ extension RaftCore {
 
   mutating func handleTimeoutNow(from sender: Peer) {
     // Who hands over wants somebody who takes records.
-    guard role == .follower, leader == sender, room == .available, canCampaign else { return }
+    guard role == .follower, leader == sender, space == .available, canCampaign else { return }
     startElection(isTransfer: true)
   }
 

@@ -38,7 +38,7 @@ extension RaftCore {
   mutating func handle(_ request: AppendRequest, from sender: Peer) {
     guard request.isContiguous else { return }
     hear(sender)
-    guard room.takesEntries, mayHold(request) else { return }
+    guard space.takesEntries, mayHold(request) else { return }
 
     // What is committed here is the leader's already (paper §5.4.3): a stale request cuts nothing off (nats#7424).
     let known = committedHere
@@ -49,7 +49,7 @@ extension RaftCore {
       return reject(request.previous, to: sender)
     }
     let fitting = fitting(batches)
-    // Accepting makes the leader send the rest. So a follower with no room for any of it stays silent, and is asked again later.
+    // Accepting makes the leader send the rest. So a follower with no space for any of it stays silent, and is asked again later.
     let isAccepted = !fitting.isEmpty || batches.isEmpty
     if isAccepted { take(fitting) }
     let last = fitting.count == batches.count ? request.last.index : fitting.last?.index ?? previous
@@ -58,9 +58,9 @@ extension RaftCore {
     commit(through: min(request.commitIndex, following.matched))
   }
 
-  /// What can be taken: up to the first new records, when there is no room for any.
+  /// What can be taken: up to the first new records, when there is no space for any.
   private func fitting(_ batches: ArraySlice<RecordBatch>) -> ArraySlice<RecordBatch> {
-    guard room != .available else { return batches }
+    guard space != .available else { return batches }
     return batches.prefix { $0.kind != .records || log.contains(EntryID(index: $0.index, term: $0.term)) }
   }
 
@@ -92,7 +92,7 @@ extension RaftCore {
   mutating func handle(_ install: InstallSnapshot, from sender: Peer) {
     hear(sender)
     // It takes the place of the whole log, and has no records.
-    guard room.takesEntries else { return }
+    guard space.takesEntries else { return }
     let snapshot = install.snapshot
     let last = snapshot.last
     following.owesAcknowledgement = true

@@ -28,7 +28,7 @@ extension RaftCore {
     case .leader:
       precondition(leader == peer, "a leader follows \(leader.map(\.description) ?? "nobody")")
       precondition(vote == peer, "a leader voted for \(vote.map(\.description) ?? "nobody")")
-      precondition(room.takesEntries, "a node leads without room for entries")
+      precondition(space.takesEntries, "a node leads without space for entries")
     case .candidate: precondition(vote == peer && leader == nil, "a candidate voted for another or has a leader")
     case .preCandidate, .follower: precondition(leader != peer, "a \(role) follows itself")
     }

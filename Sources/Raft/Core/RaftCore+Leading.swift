@@ -31,7 +31,7 @@ extension RaftCore {
     becomeFollower(term: term, leader: nil)
   }
 
-  /// A leader without room for records asks another to take over, now one, now the other: who has no room either passes it over.
+  /// A leader without space for records asks another to take over, now one, now the other: who has no space either passes it over.
   mutating func offerLeadership() {
     guard let leadership, transfer == nil, hasCommittedInTerm, let configuration = configurations.newest?.configuration
     else { return }

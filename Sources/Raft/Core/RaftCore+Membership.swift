@@ -144,7 +144,7 @@ extension RaftCore {
   /// The first and only configuration that no leader made. The entry is the first of its term, so it is committed like any other.
   /// A log without configuration that has entries was written before there were clusters; it is kept.
   mutating func bootstrap(_ clusterID: String, address: String, _ request: RequestID) {
-    guard configurations.newest == nil, leader == nil, room == .available, lostThrough == nil else {
+    guard configurations.newest == nil, leader == nil, space == .available, lostThrough == nil else {
       return actions.append(.changed(request, .failure(.alreadyBootstrapped)))
     }
     beginAlone(clusterID, address: address, request)
@@ -157,7 +157,7 @@ extension RaftCore {
   ///
   /// Refused with `changeInProgress` while that cannot be.
   mutating func forceNewCluster(_ clusterID: String, address: String, _ request: RequestID) {
-    guard configurations.newest != nil, leadership == nil, leader == nil, room == .available else {
+    guard configurations.newest != nil, leadership == nil, leader == nil, space == .available else {
       return actions.append(.changed(request, .failure(.changeInProgress)))
     }
     beginAlone(clusterID, address: address, request)

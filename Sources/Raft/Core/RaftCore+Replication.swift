@@ -13,13 +13,13 @@ extension RaftCore {
   private func proposalRefusal(_ batches: [RecordBatch]) -> ProposalRefusal? {
     guard let leadership else { return .notLeader(hint: leader) }
     if let transfer, !has(.transferAcceptsProposals) { return .transferring(to: transfer.target) }
-    if room != .available, batches.contains(where: { $0.kind == .records }) { return .noRoom }
+    if space != .available, batches.contains(where: { $0.kind == .records }) { return .noRoom }
     let bytes = batches.reduce(0) { $0 + $1.byteCount }
     // Each term would add as much as may wait, until this disk is full, too.
     if wasNotFollowed, batches.contains(where: { $0.kind == .records }) {
       return .overloaded(uncommittedBytes: leadership.uncommittedBytes)
     }
-    // Retention is proposed at every check. While a lack of room stops commits, those entries would fill the disks.
+    // Retention is proposed at every check. While a lack of space stops commits, those entries would fill the disks.
     if let retention = leadership.retention, retention > commitIndex, batches.allSatisfy({ $0.kind == .retention }) {
       return .overloaded(uncommittedBytes: leadership.uncommittedBytes)
     }
@@ -38,9 +38,9 @@ extension RaftCore {
   mutating func appendAsLeader(_ unstamped: consuming [RecordBatch]) {
     var batches = consume unstamped
     var end = log.end
-    for place in batches.indices {
-      batches[place].stamp(index: end.nextIndex, term: term, baseOffset: end.nextOffset, appendTime: now.time)
-      end = LogEnd(nextIndex: end.nextIndex.following, nextOffset: batches[place].nextOffset, lastTerm: term)
+    for number in batches.indices {
+      batches[number].stamp(index: end.nextIndex, term: term, baseOffset: end.nextOffset, appendTime: now.time)
+      end = LogEnd(nextIndex: end.nextIndex.following, nextOffset: batches[number].nextOffset, lastTerm: term)
     }
     append(batches)
     leadership?.proposed(batches)

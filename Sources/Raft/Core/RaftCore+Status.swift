@@ -48,7 +48,7 @@ extension RaftCore {
       configuration: configurations.newest,
       isConfigurationCommitted: configurations.newest.map { $0.index <= commitIndex } ?? false,
       hasCommittedInTerm: hasCommittedInTerm, uncommittedBytes: leadership?.uncommittedBytes ?? 0,
-      transferTarget: transfer?.target, hasRoom: room == .available, lostThrough: lostThrough?.index,
+      transferTarget: transfer?.target, hasRoom: space == .available, lostThrough: lostThrough?.index,
       followers: leadership?.followers.map { follower in
         Status.Follower(
           peer: follower.peer, match: follower.match, next: follower.next, inflightBytes: follower.inflightBytes,

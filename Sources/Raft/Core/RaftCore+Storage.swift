@@ -1,12 +1,12 @@
 import CommitLog
 
 /// Whether the log takes batches.
-enum Room: Hashable, Sendable {
+enum LogSpace: Hashable, Sendable {
   case available
-  /// It refused some. What the cluster needs besides records is small, and has room that the log keeps for it: so this node votes
-  /// and follows, and leads if nobody with room does, for what is there shall be read and what is due be removed.
+  /// It refused some. What the cluster needs besides records is small, and has space that the log keeps for it: so this node votes
+  /// and follows, and leads if nobody with space does, for what is there shall be read and what is due be removed.
   case reserved(nextProbe: Instant)
-  /// That is used up, too: this node neither leads nor takes entries until there is room again.
+  /// That is used up, too: this node neither leads nor takes entries until there is space again.
   case missing(nextProbe: Instant)
 
   /// For entries without records, at least.
@@ -74,9 +74,9 @@ extension RaftCore {
     following.matched = min(following.matched, log.lastIndex)
     // Term and vote were among the writes that are void.
     submittedHardState = durability.hardState
-    let isFirstRefusal = room == .available && !has(.idleWithoutRoom)
+    let isFirstRefusal = space == .available && !has(.idleWithoutRoom)
     let nextProbe = now.instant + settings.electionTimeout
-    room = isFirstRefusal ? .reserved(nextProbe: nextProbe) : .missing(nextProbe: nextProbe)
+    space = isFirstRefusal ? .reserved(nextProbe: nextProbe) : .missing(nextProbe: nextProbe)
     if role != .follower { becomeFollower(term: term, leader: nil) }
     if isFirstRefusal {
       alignLog()
@@ -84,17 +84,17 @@ extension RaftCore {
     }
   }
 
-  mutating func probeRoom() {
+  mutating func probeSpace() {
     let nextProbe = now.instant + settings.electionTimeout
-    room = room.takesEntries ? .reserved(nextProbe: nextProbe) : .missing(nextProbe: nextProbe)
+    space = space.takesEntries ? .reserved(nextProbe: nextProbe) : .missing(nextProbe: nextProbe)
     actions.append(.probeStorage)
     offerLeadership()
   }
 
   mutating func roomReturned() {
-    guard room != .available else { return }
-    let isBehind = !room.takesEntries
-    room = .available
+    guard space != .available else { return }
+    let isBehind = !space.takesEntries
+    space = .available
     if isBehind { alignLog() }
     // Nothing came in meanwhile: if the leader is gone, too, somebody has to ask.
     if leader == nil {

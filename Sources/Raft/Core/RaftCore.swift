@@ -35,10 +35,10 @@ package struct RaftCore: Sendable {
   var leadership: Leadership?
   var transfer: Transfer?
   var forwardedReads: ForwardedReads
-  var room = Room.available
+  var space = LogSpace.available
   /// It led, a quorum took nothing of its log, and nothing was committed since.
   var wasNotFollowed = false
-  /// What the log is to be replaced by once there is room.
+  /// What the log is to be replaced by once there is space.
   var refusedReset: Snapshot?
   /// How far the log had come before the disk lost its end; nil: nothing is known to be missing.
   var lostThrough: EntryID?
@@ -157,13 +157,13 @@ package struct RaftCore: Sendable {
   package var deadline: Instant {
     var deadline = leadership?.deadline ?? electionDeadline
     if let transfer { deadline = min(deadline, transfer.deadline) }
-    if let nextProbe = room.nextProbe { deadline = min(deadline, nextProbe) }
+    if let nextProbe = space.nextProbe { deadline = min(deadline, nextProbe) }
     if let expiry = forwardedReads.firstExpiry { deadline = min(deadline, expiry) }
     return deadline
   }
 
   private mutating func runTimers() {
-    if let nextProbe = room.nextProbe, nextProbe <= now.instant { probeRoom() }
+    if let nextProbe = space.nextProbe, nextProbe <= now.instant { probeSpace() }
     if let transfer, transfer.deadline <= now.instant { endTransfer(.failure(.transferTimedOut)) }
     for request in forwardedReads.takeExpired(at: now.instant) {
       actions.append(.readIndex(request, .failure(.notLeader(hint: leader))))
@@ -186,7 +186,7 @@ package struct RaftCore: Sendable {
   /// What is said rests on term and vote, so it waits for them (paper §5.1: "responding to RPCs"). That is only so around
   /// elections. Messages may be lost, so a disk that hangs does not make them pile up.
   private mutating func releaseOutbox() {
-    let isUnsafe = has(.voteAnsweredBeforeDurable) || (has(.voteAfterWriteError) && room != .available)
+    let isUnsafe = has(.voteAnsweredBeforeDurable) || (has(.voteAfterWriteError) && space != .available)
     guard durability.hardState == HardState(term: term, vote: vote) || isUnsafe else {
       if outbox.count > Self.maximumHeldMessages { outbox.removeFirst(outbox.count - Self.maximumHeldMessages) }
       return

@@ -40,7 +40,7 @@ package enum Event: Sendable {
   /// The log takes nothing at the moment, most likely for want of space; it ends here, and no write that was asked for
   /// will be carried out.
   case refused(end: LogEnd)
-  /// The log may have room again.
+  /// The log may have space again.
   case roomReturned
   /// Batches that were asked for, in order from the asked index on; none when they could not be read now.
   case fetched(FetchID, [RecordBatch])

@@ -179,7 +179,7 @@ extension MessageCodec {
     switch head {
     case .message(let message): return message
     case .append(var request, let count):
-      // No room is reserved for them: the number is a stranger's.
+      // No capacity is reserved for them: the number is untrusted.
       for _ in 0..<count {
         do throws(BatchError) {
           request.batches.append(try RecordBatch(decoding: &frame).detached())

@@ -24,7 +24,7 @@ struct ChunkedArray<Element: Hashable & Sendable>: RandomAccessCollection, Hasha
 }
 
 extension RandomAccessCollection where Self.Index == Int {
-  /// The first place whose element is not before what is looked for, in a collection that is sorted by that.
+  /// The first index whose element is not before what is looked for, in a collection that is sorted by that.
   func sortedIndex(where isBefore: (Element) -> Bool) -> Int {
     var low = startIndex
     var high = endIndex

@@ -8,8 +8,8 @@ package struct TopicName: Comparable, Hashable, Sendable, CustomStringConvertibl
 
   package init(_ text: String) throws(TopicNameError) {
     guard text != "." && text != ".." else { throw .dots(text) }
-    for (place, scalar) in text.unicodeScalars.enumerated() where !Self.isAllowed(scalar) {
-      throw .character(scalar, position: place + 1, name: text)
+    for (index, scalar) in text.unicodeScalars.enumerated() where !Self.isAllowed(scalar) {
+      throw .character(scalar, position: index + 1, name: text)
     }
     guard !text.isEmpty else { throw .empty }
     guard text.utf8.count <= Self.maximumLength else { throw .tooLong(length: text.utf8.count) }

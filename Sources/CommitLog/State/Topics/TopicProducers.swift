@@ -211,7 +211,7 @@ extension TopicProducers.Verdict: CustomStringConvertible {
     case .gap(let expected): "batches of the producer are missing before this one: sequence \(expected) is next"
     case .full(let wait):
       "\(TopicProducers.maximumPairs) pairs of idempotent producer and partition were active in the last "
-        + "\(TopicProducers.protection.components.seconds) s, and there is no room for another one: try again in "
+        + "\(TopicProducers.protection.components.seconds) s, which is the limit: try again in "
         + "\(wait.components.seconds + (wait.components.attoseconds > 0 ? 1 : 0)) s, or use fewer producers"
     }
   }

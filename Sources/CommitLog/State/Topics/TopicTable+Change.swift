@@ -18,7 +18,7 @@ extension TopicTable {
       }
       guard !(1..<count ~= partitions) else { return .refused(.fewerPartitions(topic, wanted: partitions)) }
       return verdict(onPartitions: partitions, insteadOf: count)
-    case .delete(let id): return place(of: id) == nil ? .done : .next
+    case .delete(let id): return topicIndex(of: id) == nil ? .done : .next
     case .moveStarts(let log, let index, let starts): return verdict(onStarts: starts, log, index)
     }
   }
@@ -52,27 +52,27 @@ extension TopicTable {
     guard case .next = verdict(on: change) else { return }
     switch change {
     case .create(let id, let name, let partitions, let settings):
-      let place = topics.count
-      let numbers = addRows(partitions, topic: place)
-      byName.insert(UInt32(place), at: namePlace(of: name))
-      byID.insert(UInt32(place), at: idPlace(of: id))
+      let slot = topics.count
+      let numbers = addRows(partitions, topic: slot)
+      byName.insert(UInt32(slot), at: indexByName(of: name))
+      byID.insert(UInt32(slot), at: indexByID(of: id))
       topics.append(Topic(id: id, name: name, partitions: Topic.Partitions(numbers), settings: settings))
     case .alter(let id, let partitions, let settings):
-      guard let place = place(of: id) else { return }
-      var topic = topics[place]
+      guard let slot = topicIndex(of: id) else { return }
+      var topic = topics[slot]
       if let partitions {
-        topic.partitions.append(contentsOf: addRows(partitions - topic.partitions.count, topic: place))
+        topic.partitions.append(contentsOf: addRows(partitions - topic.partitions.count, topic: slot))
       }
       topic.settings = settings ?? topic.settings
-      topics[place] = topic
+      topics[slot] = topic
     case .delete(let id):
-      if let place = place(of: id) { remove(topicAt: place) }
+      if let slot = topicIndex(of: id) { remove(topicAt: slot) }
     case .moveStarts(let log, let index, let starts):
       logStart = max(logStart, log)
       neededFrom = max(neededFrom, index)
       for (number, start) in starts {
-        guard let place = place(of: number) else { continue }
-        rows[place].partition.startOffset = max(rows[place].partition.startOffset, start)
+        guard let slot = rowIndex(of: number) else { continue }
+        rows[slot].partition.startOffset = max(rows[slot].partition.startOffset, start)
       }
     }
   }
@@ -86,13 +86,13 @@ extension TopicTable {
 
   /// In time that grows with the table, for which all else is faster.
   private mutating func remove(topicAt removed: Int) {
-    func moved(_ place: UInt32) -> UInt32? {
-      place == removed ? nil : place > removed ? place - 1 : place
+    func moved(_ slot: UInt32) -> UInt32? {
+      slot == removed ? nil : slot > removed ? slot - 1 : slot
     }
     byName = byName.compactMap(moved)
     byID = byID.compactMap(moved)
     var rest = ChunkedArray<Topic>()
-    for place in topics.indices where place != removed { rest.append(topics[place]) }
+    for slot in topics.indices where slot != removed { rest.append(topics[slot]) }
     topics = rest
     var kept = ChunkedArray<Row>()
     for row in rows { if let topic = moved(row.topic) { kept.append(Row(partition: row.partition, topic: topic)) } }

@@ -60,11 +60,11 @@ extension TopicTable {
   private mutating func readTopics(_ count: Int, from buffer: inout ByteBuffer) throws(TopicFormatError) {
     var last = PartitionNumber.log
     var partitionsFound = 0
-    for place in 0..<count {
+    for index in 0..<count {
       let id = try TopicID(from: &buffer)
       let name = try TopicName(from: &buffer)
       let settings = try TopicSettings(from: &buffer)
-      let partitions = try readPartitions(ofTopicAt: place, from: &buffer)
+      let partitions = try readPartitions(ofTopicAt: index, from: &buffer)
       guard name != .log, partitions[0] > last else { throw .invalid("topic \"\(name)\" is out of order") }
       last = partitions[0]
       partitionsFound += partitions.count
@@ -84,7 +84,7 @@ extension TopicTable {
   }
 
   private mutating func readPartitions(
-    ofTopicAt place: Int, from buffer: inout ByteBuffer
+    ofTopicAt index: Int, from buffer: inout ByteBuffer
   ) throws(TopicFormatError) -> [PartitionNumber] {
     guard let count = buffer.readInteger(endianness: .little, as: UInt32.self) else { throw .incomplete }
     guard 1...Self.maximumPartitionsOfTopic ~= Int(count) else { throw .invalid("a topic has \(count) partitions") }
@@ -92,10 +92,10 @@ extension TopicTable {
     for _ in 0..<count {
       guard let number = buffer.readInteger(endianness: .little, as: UInt32.self).map(PartitionNumber.init(rawValue:))
       else { throw .incomplete }
-      guard number > numbers.last ?? .log, let row = self.place(of: number), rows[row].topic == Self.noTopic else {
+      guard number > numbers.last ?? .log, let row = self.rowIndex(of: number), rows[row].topic == Self.noTopic else {
         throw .invalid("partition number \(number) is not there, out of order or in two topics")
       }
-      rows[row].topic = UInt32(place)
+      rows[row].topic = UInt32(index)
       numbers.append(number)
     }
     return numbers

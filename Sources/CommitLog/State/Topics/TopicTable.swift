@@ -11,7 +11,7 @@ package struct TopicTable: Hashable, Sendable {
 
   struct Row: Hashable, Sendable {
     var partition: TopicPartition
-    /// Place of its topic in `topics`.
+    /// Index of its topic in `topics`.
     var topic: UInt32
   }
 
@@ -19,7 +19,7 @@ package struct TopicTable: Hashable, Sendable {
   var rows = ChunkedArray<Row>()
   /// As they were created, which is the order of their first partitions.
   var topics = ChunkedArray<Topic>()
-  /// Places in `topics`, sorted by name and by id. A dictionary of names would cost more than the topics do.
+  /// Indices in `topics`, sorted by name and by id. A dictionary of names would cost more than the topics do.
   var byName: [UInt32] = []
   var byID: [UInt32] = []
   /// The number of the next partition that is created.
@@ -44,34 +44,34 @@ package struct TopicTable: Hashable, Sendable {
   }
 
   package func topic(named name: TopicName) -> Topic? {
-    let place = namePlace(of: name)
-    guard place < byName.count else { return nil }
-    let topic = topics[Int(byName[place])]
+    let index = indexByName(of: name)
+    guard index < byName.count else { return nil }
+    let topic = topics[Int(byName[index])]
     return topic.name == name ? topic : nil
   }
 
   package func topic(_ id: TopicID) -> Topic? {
-    place(of: id).map { topics[$0] }
+    topicIndex(of: id).map { topics[$0] }
   }
 
   package func topic(of partition: PartitionNumber) -> Topic? {
-    place(of: partition).map { topics[Int(rows[$0].topic)] }
+    rowIndex(of: partition).map { topics[Int(rows[$0].topic)] }
   }
 
   /// nil for `log`, and when its topic was deleted.
   package func partition(_ number: PartitionNumber) -> TopicPartition? {
-    place(of: number).map { rows[$0].partition }
+    rowIndex(of: number).map { rows[$0].partition }
   }
 
   /// Whether the partition exists; that of `log` always does.
   package func contains(_ number: PartitionNumber) -> Bool {
     // Until a topic is deleted there are no gaps, and no row has to be loaded.
-    rows.count + 1 == nextNumber.rawValue ? number < nextNumber : number == .log || place(of: number) != nil
+    rows.count + 1 == nextNumber.rawValue ? number < nextNumber : number == .log || rowIndex(of: number) != nil
   }
 
   /// What the next record of each partition gets; 0 for one that does not exist.
   package func nextOffsets(of numbers: [PartitionNumber]) -> [Offset] {
-    places(of: numbers).map { $0.map { rows[$0].partition.nextOffset } ?? Offset(0) }
+    rowIndices(of: numbers).map { $0.map { rows[$0].partition.nextOffset } ?? Offset(0) }
   }
 
   /// The partition that users call so, `log` included.
@@ -109,49 +109,49 @@ package struct TopicTable: Hashable, Sendable {
   /// A partition that does not exist is passed over. Only a defect lets a batch follow the deletion of its topic; the log has it
   /// on every replica then, and a cluster that goes on without those records is better than one that never starts again.
   /// For the same reason the next offset never falls.
-  mutating func append(at place: Int?, nextOffset: Offset, bytes: Int) {
-    guard let place else { return }
-    var row = rows[place]
+  mutating func append(at index: Int?, nextOffset: Offset, bytes: Int) {
+    guard let index else { return }
+    var row = rows[index]
     row.partition.nextOffset = max(row.partition.nextOffset, nextOffset)
     row.partition.bytes &+= UInt64(bytes)
-    rows[place] = row
+    rows[index] = row
   }
 
-  // MARK: Places
+  // MARK: Indices
 
   /// In one tight loop the processor loads many rows at once; between other work it waits for each.
-  func places(of partitions: [PartitionNumber]) -> [Int?] {
-    let shift = shiftToPlace
-    return partitions.map { place(of: $0, guess: Int($0.rawValue) + shift) }
+  func rowIndices(of partitions: [PartitionNumber]) -> [Int?] {
+    let shift = shiftToRow
+    return partitions.map { rowIndex(of: $0, guess: Int($0.rawValue) + shift) }
   }
 
-  func place(of partition: PartitionNumber) -> Int? {
-    place(of: partition, guess: Int(partition.rawValue) + shiftToPlace)
+  func rowIndex(of partition: PartitionNumber) -> Int? {
+    rowIndex(of: partition, guess: Int(partition.rawValue) + shiftToRow)
   }
 
   /// Numbers have no gaps behind the last deleted topic, so counting from the end mostly saves the search.
-  private var shiftToPlace: Int { rows.count - 1 - Int(rows.last?.partition.number.rawValue ?? 0) }
+  private var shiftToRow: Int { rows.count - 1 - Int(rows.last?.partition.number.rawValue ?? 0) }
 
   @inline(__always)
-  private func place(of partition: PartitionNumber, guess: Int) -> Int? {
+  private func rowIndex(of partition: PartitionNumber, guess: Int) -> Int? {
     if rows.indices.contains(guess), rows[guess].partition.number == partition { return guess }
-    let place = rows.sortedIndex { $0.partition.number < partition }
-    return place < rows.count && rows[place].partition.number == partition ? place : nil
+    let index = rows.sortedIndex { $0.partition.number < partition }
+    return index < rows.count && rows[index].partition.number == partition ? index : nil
   }
 
-  func place(of id: TopicID) -> Int? {
-    let place = idPlace(of: id)
-    guard place < byID.count, topics[Int(byID[place])].id == id else { return nil }
-    return Int(byID[place])
+  func topicIndex(of id: TopicID) -> Int? {
+    let index = indexByID(of: id)
+    guard index < byID.count, topics[Int(byID[index])].id == id else { return nil }
+    return Int(byID[index])
   }
 
   /// Where it is in `byName`, or would be.
-  func namePlace(of name: TopicName) -> Int {
+  func indexByName(of name: TopicName) -> Int {
     byName.sortedIndex { topics[Int($0)].name < name }
   }
 
   /// Where it is in `byID`, or would be.
-  func idPlace(of id: TopicID) -> Int {
+  func indexByID(of id: TopicID) -> Int {
     byID.sortedIndex { topics[Int($0)].id < id }
   }
 }

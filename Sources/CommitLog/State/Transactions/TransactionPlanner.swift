@@ -32,7 +32,7 @@ package enum TransactionRefusal: Error, Hashable, Sendable, CustomStringConverti
     case .timeout(let milliseconds):
       "transaction.timeout.ms is \(milliseconds); use 1 to \(TransactionPlanner.timeouts.upperBound)"
     case .tooLarge: "the transaction has more partitions or offsets than one entry of the log can hold; split it"
-    case .full: "there is no room for more transactional IDs or group offsets; use fewer, or delete unused groups"
+    case .full: "the limit on transactional IDs or group offsets is reached; use fewer, or delete unused groups"
     }
   }
 }
@@ -107,7 +107,7 @@ package struct TransactionPlanner {
       }
     } else {
       let session = Session(name: name, producer: producer, timeoutMilliseconds: timeout, since: now)
-      entries = try makeRoom(for: session.encodedBytes, sparing: name)
+      entries = try freeCapacity(for: session.encodedBytes, sparing: name)
     }
     return (entries + [entry(.start(name: name, producer, previous: current, timeoutMilliseconds: timeout))], producer)
   }
@@ -119,11 +119,11 @@ package struct TransactionPlanner {
     let change = entry(.add(name: session.name, partitions: partitions, offsets: offsets))
     let endBytes = BatchLayout.topicsPayload + grown.partitions.count * Self.markerBytes
     guard max(change.byteCount, endBytes) <= maximumEntryBytes else { throw .tooLarge }
-    return try makeRoom(for: grown.encodedBytes - session.encodedBytes, sparing: session.name) + [change]
+    return try freeCapacity(for: grown.encodedBytes - session.encodedBytes, sparing: session.name) + [change]
   }
 
   /// Some programs use a new name for each transaction. The longest idle ones go early, but none whose producer may still be retrying.
-  private func makeRoom(for bytes: Int, sparing name: String) throws(TransactionRefusal) -> [RecordBatch] {
+  private func freeCapacity(for bytes: Int, sparing name: String) throws(TransactionRefusal) -> [RecordBatch] {
     var missing = state.transactions.byteCount + bytes - TransactionTable.maximumBytes
     guard missing > 0 else { return [] }
     let idle = state.transactions.sessions.values.filter {

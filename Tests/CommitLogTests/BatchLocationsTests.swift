@@ -3,47 +3,49 @@ import Testing
 
 @testable import CommitLog
 
-@Suite struct PartitionPlacesTests {
+@Suite struct BatchLocationsTests {
   private let orders = PartitionNumber(3)
   private let audits = PartitionNumber(7)
 
-  private func places(_ batches: [(PartitionNumber, UInt64, UInt64)]) -> PartitionPlaces {
-    var places = PartitionPlaces()
+  private func locations(_ batches: [(PartitionNumber, UInt64, UInt64)]) -> BatchLocations {
+    var locations = BatchLocations()
     for (partition, offset, position) in batches {
-      places.append(partition, offset: Offset(offset), position: FilePosition(position))
+      locations.append(partition, offset: Offset(offset), position: FilePosition(position))
     }
-    return places
+    return locations
   }
 
-  private func found(_ places: PartitionPlaces, _ partition: PartitionNumber, _ offset: UInt64) -> [UInt64] {
-    places.batches(of: partition, from: Offset(offset), limit: 10).map(\.position.rawValue)
+  private func found(_ locations: BatchLocations, _ partition: PartitionNumber, _ offset: UInt64) -> [UInt64] {
+    locations.batches(of: partition, from: Offset(offset), limit: 10).map(\.position.rawValue)
   }
 
   @Test func `A lookup begins with the batch that holds the offset`() {
-    let places = places([(orders, 0, 100), (audits, 50, 200), (orders, 5, 300), (orders, 6, 400), (audits, 51, 500)])
-    #expect(found(places, orders, 0) == [100, 300, 400])
-    #expect(found(places, orders, 4) == [100, 300, 400])
-    #expect(found(places, orders, 5) == [300, 400])
-    #expect(found(places, orders, 99) == [400])
-    #expect(found(places, audits, 51) == [500])
-    #expect(found(places, PartitionNumber(8), 0) == [])
+    let locations = locations([
+      (orders, 0, 100), (audits, 50, 200), (orders, 5, 300), (orders, 6, 400), (audits, 51, 500),
+    ])
+    #expect(found(locations, orders, 0) == [100, 300, 400])
+    #expect(found(locations, orders, 4) == [100, 300, 400])
+    #expect(found(locations, orders, 5) == [300, 400])
+    #expect(found(locations, orders, 99) == [400])
+    #expect(found(locations, audits, 51) == [500])
+    #expect(found(locations, PartitionNumber(8), 0) == [])
   }
 
   @Test func `Offsets may be further apart than 32 bits can count`() {
     let far = UInt64(1) << 33
-    let places = places([(orders, 0, 100), (orders, far, 200), (orders, far + 1, 300), (orders, 2 * far, 400)])
-    #expect(found(places, orders, 5) == [100])
-    #expect(found(places, orders, far) == [200, 300])
-    #expect(found(places, orders, 2 * far + 7) == [400])
-    #expect(places.count == 4)
+    let locations = locations([(orders, 0, 100), (orders, far, 200), (orders, far + 1, 300), (orders, 2 * far, 400)])
+    #expect(found(locations, orders, 5) == [100])
+    #expect(found(locations, orders, far) == [200, 300])
+    #expect(found(locations, orders, 2 * far + 7) == [400])
+    #expect(locations.count == 4)
   }
 
   @Test func `A cut forgets what is behind it`() {
-    var places = places([(orders, 0, 100), (audits, 0, 200), (orders, 5, 300), (audits, 1, 400)])
-    places.truncate(from: FilePosition(300))
-    #expect(places == self.places([(orders, 0, 100), (audits, 0, 200)]))
-    places.append(orders, offset: Offset(5), position: FilePosition(300))
-    #expect(found(places, orders, 5) == [300])
+    var locations = locations([(orders, 0, 100), (audits, 0, 200), (orders, 5, 300), (audits, 1, 400)])
+    locations.truncate(from: FilePosition(300))
+    #expect(locations == self.locations([(orders, 0, 100), (audits, 0, 200)]))
+    locations.append(orders, offset: Offset(5), position: FilePosition(300))
+    #expect(found(locations, orders, 5) == [300])
   }
 }
 

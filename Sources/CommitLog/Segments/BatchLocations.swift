@@ -4,7 +4,7 @@ import NIOCore
 ///
 /// Partitions share the log, so that the batches of one of them are scattered through a store. A sparse index would leave readers
 /// to go through everybody else's.
-struct PartitionPlaces: Equatable {
+struct BatchLocations: Equatable {
   /// Where a batch is, relative to its ``Run``.
   struct Entry: Hashable {
     /// Of the batch's first record.
@@ -30,23 +30,23 @@ struct PartitionPlaces: Equatable {
   private(set) var count = 0
 
   mutating func append(_ partition: PartitionNumber, offset: Offset, position: FilePosition) {
-    guard let place = UInt32(exactly: position.rawValue) else {
+    guard let narrowPosition = UInt32(exactly: position.rawValue) else {
       preconditionFailure("a batch at byte \(position), behind the end of the largest store")
     }
     count += 1
     // In place: taken out and put back, the entries would be copied each time.
     let isAppended = runs[partition, default: Run(partition: partition, base: offset, entries: [])].append(
-      offset, at: place)
+      offset, at: narrowPosition)
     guard !isAppended else { return }
     if let full = runs[partition] { earlier.append(full) }
-    runs[partition] = Run(partition: partition, base: offset, entries: [Entry(offset: 0, position: place)])
+    runs[partition] = Run(partition: partition, base: offset, entries: [Entry(offset: 0, position: narrowPosition)])
   }
 
   /// Forgets the batches from that position on.
   mutating func truncate(from position: FilePosition) {
     var all = sortedRuns
     for index in all.indices { all[index].entries.removeAll { UInt64($0.position) >= position.rawValue } }
-    self = PartitionPlaces()
+    self = BatchLocations()
     for run in all where !run.entries.isEmpty {
       if let before = runs.updateValue(run, forKey: run.partition) { earlier.append(before) }
       count += run.entries.count
@@ -59,7 +59,7 @@ struct PartitionPlaces: Equatable {
   }
 
   /// The batches of a partition from the last one on that begins at `offset` or before; at most `limit`.
-  func batches(of partition: PartitionNumber, from offset: Offset, limit: Int) -> [PlacedBatch] {
+  func batches(of partition: PartitionNumber, from offset: Offset, limit: Int) -> [BatchLocation] {
     guard let newest = runs[partition] else { return [] }
     if offset >= newest.base { return newest.batches(from: offset, limit: limit) }
     let run = earlier.filter { $0.partition == partition }.last { $0.base <= offset }
@@ -68,12 +68,12 @@ struct PartitionPlaces: Equatable {
 }
 
 /// Where a store has a batch of a partition.
-struct PlacedBatch: Hashable {
+struct BatchLocation: Hashable {
   var offset: Offset
   var position: FilePosition
 }
 
-extension PartitionPlaces.Run {
+extension BatchLocations.Run {
   /// False when the offset is too far from the first one.
   fileprivate mutating func append(_ offset: Offset, at position: UInt32) -> Bool {
     guard let distance = UInt32(exactly: offset.rawValue - base.rawValue) else { return false }
@@ -81,11 +81,11 @@ extension PartitionPlaces.Run {
     return true
   }
 
-  fileprivate func batches(from offset: Offset, limit: Int) -> [PlacedBatch] {
+  fileprivate func batches(from offset: Offset, limit: Int) -> [BatchLocation] {
     let distance = offset.rawValue - base.rawValue
     let first = SortedSearch.lastIndex(below: entries.count) { UInt64(entries[$0].offset) <= distance } ?? 0
     return entries[first...].prefix(limit).map {
-      PlacedBatch(offset: base.advanced(by: $0.offset), position: FilePosition(UInt64($0.position)))
+      BatchLocation(offset: base.advanced(by: $0.offset), position: FilePosition(UInt64($0.position)))
     }
   }
 }
