@@ -73,13 +73,19 @@ let hummingbird = Target.Dependency.product(name: "Hummingbird", package: "hummi
 let asyncHTTPClient = Target.Dependency.product(name: "AsyncHTTPClient", package: "async-http-client")
 let yams = Target.Dependency.product(name: "Yams", package: "Yams")
 
+/// The layers of `logd`, which are tested and fuzzed together.
+let serverTargets: [Target.Dependency] = [
+  "ConfigFiles", "ReplicaInterface", "Replication", "Broker", "Transport", "Peers", "KafkaServer", "GRPCServices",
+  "HTTPAPI", "Logd",
+]
+
 /// What the harnesses of each folder of Fuzzing/ decode with.
 let fuzzers: [(folder: String, dependencies: [Target.Dependency])] = [
   ("CommitLog", ["CommitLog", "Compression", "RecordCompression", nioCore]),
   ("Archive", ["Archive", "CommitLog", nioCore]),
   ("KafkaProtocol", ["KafkaProtocol", nioCore]),
   ("RPCServer", ["Compression", "RPCServer", nioCore, nioEmbedded, nioHTTP2, nioHPACK, logging]),
-  ("Logd", ["Basics", "Logd", "CommitLog", "Raft", "ProgLogAPI", nioCore, swiftProtobuf]),
+  ("Logd", ["Basics", "CommitLog", "Raft", "ProgLogAPI", "Telemetry", nioCore, swiftProtobuf] + serverTargets),
   ("KubernetesClient", ["KubernetesClient", nioCore]),
   ("Clients", ["ProgLogClient", "Logctl", "ProgLogAPI", grpcCore, swiftProtobuf]),
   ("Operator", ["Operator", "KubernetesClient", nioCore]),
@@ -104,10 +110,10 @@ let fuzzTargets: [Target] =
         name: "FuzzCorpusTests",
         dependencies: [
           "FuzzSupport", "Archive", "Basics", "Compression", "RecordCompression", "CommitLog", "KafkaProtocol", "Raft",
-          "RPCServer", "Logd",
+          "RPCServer",
           "ProgLogAPI", "KubernetesClient", "ProgLogClient", "Logctl", "Operator", "Gossip", "Certificates",
           "Authorization", asn1, x509, nioCore, nioEmbedded, nioHTTP2, nioHPACK, logging, swiftProtobuf, grpcCore,
-        ], path: "Fuzzing",
+        ] + serverTargets, path: "Fuzzing",
         exclude: ["Corpus", "Driver", "Support"] + fuzzers.map { "\($0.folder)/Fuzzer.swift" },
         swiftSettings: swiftSettings)
     ])
@@ -252,16 +258,67 @@ let allTargets: [Target] =
         "Basics", asyncHTTPClient, nioCore, nioPosix, nioHTTP1, nioSSL, yams, logging, metrics, tracing,
       ],
       swiftSettings: swiftSettings),
+    // Files of settings that may change while a node runs.
+    .target(name: "ConfigFiles", dependencies: ["Basics", yams], swiftSettings: swiftSettings),
+    // What a replica offers to the layers above it, and needs of its machine.
+    .target(
+      name: "ReplicaInterface", dependencies: ["CommitLog", "ConfigFiles", "Raft", "Telemetry", nioCore],
+      swiftSettings: swiftSettings),
+    // The replica, and its work on files; no sockets, protobuf or settings.
+    .target(
+      name: "Replication",
+      dependencies: [
+        "Archive", "Basics", "CommitLog", "Raft", "ReplicaInterface", "Telemetry", nioCore, nioPosix, collections,
+        logging, metrics, tracing,
+      ], swiftSettings: swiftSettings + plantedBugs),
+    // Every rule that does not depend on the protocol.
+    .target(
+      name: "Broker",
+      dependencies: [
+        "Authorization", "Basics", "Certificates", "CommitLog", "ConfigFiles", "KafkaProtocol", "Raft",
+        "ReplicaInterface", "Telemetry", nioCore, logging, metrics, tracing, yams,
+      ], swiftSettings: swiftSettings),
+    // What the ports of a node share: TLS, and frames behind a length.
+    .target(
+      name: "Transport", dependencies: ["Basics", "Certificates", nioCore, nioTLS, logging, metrics],
+      swiftSettings: swiftSettings),
+    // Connections between nodes.
+    .target(
+      name: "Peers",
+      dependencies: [
+        "Basics", "Certificates", "CommitLog", "Raft", "ReplicaInterface", "Transport", nioCore, nioPosix, logging,
+        metrics,
+      ], swiftSettings: swiftSettings),
+    // The three servers of protocols. They decode, call the broker and encode.
+    .target(
+      name: "KafkaServer",
+      dependencies: [
+        "Authorization", "Basics", "Broker", "Certificates", "CommitLog", "ConfigFiles", "KafkaProtocol", "Raft",
+        "RecordCompression", "ReplicaInterface", "Telemetry", "Transport", nioCore, nioPosix, crypto, cryptoExtras,
+        collections, logging, metrics, tracing, serviceLifecycle, yams,
+      ], swiftSettings: swiftSettings),
+    .target(
+      name: "GRPCServices",
+      dependencies: [
+        "Archive", "Authorization", "Basics", "Broker", "CommitLog", "ConfigFiles", "ProgLogAPI", "ProgLogClient",
+        "RPCServer", "Raft", "ReplicaInterface", "Telemetry", "Transport", nioCore, swiftProtobuf, logging, metrics,
+        tracing,
+      ], swiftSettings: swiftSettings),
+    .target(
+      name: "HTTPAPI",
+      dependencies: [
+        "Authorization", "Broker", "Certificates", "CommitLog", "Compression", "ReplicaInterface", "Telemetry",
+        "Transport", nioCore, logging, tracing, serviceLifecycle, hummingbird,
+      ], swiftSettings: swiftSettings),
+    // Settings, membership and wiring.
     .target(
       name: "Logd",
       dependencies: [
-        "Archive", "Compression", "RecordCompression", "CommitLog", "Raft", "Gossip", "KafkaProtocol", "ProgLogAPI",
-        "RPCServer",
-        "ProgLogClient", "Certificates", "Authorization", "Telemetry", "TraceExport", "Basics", nioCore, nioPosix,
-        nioTLS, crypto, cryptoExtras,
-        swiftProtobuf, collections, argumentParser, logging, metrics, tracing, serviceLifecycle, unixSignals,
-        hummingbird, yams,
-      ], swiftSettings: swiftSettings + plantedBugs),
+        "Archive", "Authorization", "Basics", "Broker", "Certificates", "CommitLog", "ConfigFiles", "GRPCServices",
+        "Gossip", "HTTPAPI", "KafkaServer", "Peers", "ProgLogAPI", "ProgLogClient", "RPCServer", "Raft",
+        "ReplicaInterface", "Replication", "Telemetry", "TraceExport", "Transport", nioCore, nioPosix, swiftProtobuf,
+        argumentParser, logging, metrics, tracing, serviceLifecycle, unixSignals, hummingbird, yams,
+      ], swiftSettings: swiftSettings),
     .target(
       name: "Logctl",
       dependencies: [
@@ -300,7 +357,8 @@ let allTargets: [Target] =
     .target(
       name: "NodeSimulation",
       dependencies: [
-        "Archive", "Basics", "CommitLog", "KafkaProtocol", "Logd", "Raft", "Simulation", "TestSupport", nioCore,
+        "Archive", "Basics", "Broker", "CommitLog", "KafkaProtocol", "KafkaServer", "Raft", "ReplicaInterface",
+        "Replication", "Simulation", "TestSupport", nioCore,
         collections, logging,
       ], swiftSettings: swiftSettings + plantedBugs),
     .executableTarget(
@@ -370,11 +428,11 @@ let allTargets: [Target] =
     .testTarget(
       name: "LogdTests",
       dependencies: [
-        "Authorization", "Basics", "Certificates", "Logd", "Logctl", "CommitLog", "Gossip", "KafkaProtocol", "Raft",
+        "Authorization", "Basics", "Certificates", "Logctl", "CommitLog", "Gossip", "KafkaProtocol", "Raft",
         "ProgLogAPI", "ProgLogClient", "RPCServer", "Telemetry", "TestSupport", nioCore, nioPosix, nioEmbedded,
         swiftProtobuf,
         grpcCore, grpcTransport, logging, tracing, serviceLifecycle,
-      ], exclude: ["Peers/Golden"],
+      ] + serverTargets, exclude: ["Peers/Golden"],
       swiftSettings: swiftSettings),
     .testTarget(
       name: "LogctlTests",

@@ -5,6 +5,8 @@ import NIOCore
 import ProgLogAPI
 import SwiftProtobuf
 
+@testable import Broker
+@testable import GRPCServices
 @testable import Logd
 
 // Our own coding of protobuf beside the generated one: where both read a message, they must read the same.

@@ -3,7 +3,9 @@ import FuzzSupport
 import NIOCore
 
 @testable import Logd
+@testable import Peers
 @testable import Raft
+@testable import Transport
 
 extension FuzzTarget {
   /// The first byte: bit 0 puts the checksum right, bit 1 takes the rest for an answer, else it is a hello.

@@ -1,6 +1,8 @@
 import FuzzSupport
 import NIOCore
 
+@testable import Broker
+@testable import HTTPAPI
 @testable import Logd
 
 extension FuzzTarget {

@@ -1,5 +1,6 @@
 import FuzzSupport
 
+@testable import KafkaServer
 @testable import Logd
 
 extension FuzzTarget {

@@ -6,6 +6,8 @@ import ProgLogAPI
 import SwiftProtobuf
 import Telemetry
 
+@testable import Broker
+@testable import GRPCServices
 @testable import Logd
 
 // Our own coding of log.v2 beside the generated one. Where both read a message, they must read the same. They may disagree on odd encodings,

@@ -8,6 +8,8 @@ import NIOPosix
 import RPCServer
 import Testing
 
+@testable import Broker
+@testable import GRPCServices
 @testable import Logd
 
 @Suite("Access control of gRPC", .timeLimit(.minutes(1)))

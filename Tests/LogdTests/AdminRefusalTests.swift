@@ -4,8 +4,11 @@ import RPCServer
 import SwiftProtobuf
 import Testing
 
+@testable import Broker
+@testable import GRPCServices
 @testable import Logd
 @testable import Raft
+@testable import ReplicaInterface
 
 /// What an administrator is told when something is not done.
 @Suite struct AdminRefusalTests {

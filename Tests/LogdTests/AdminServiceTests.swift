@@ -7,6 +7,8 @@ import Testing
 
 @testable import Logd
 @testable import Raft
+@testable import ReplicaInterface
+@testable import Transport
 
 /// The admin API as its client sees it, on real connections.
 @Suite(.timeLimit(.minutes(1))) struct AdminServiceTests {

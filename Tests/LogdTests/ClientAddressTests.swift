@@ -2,7 +2,10 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import Broker
+@testable import ConfigFiles
 @testable import Logd
+@testable import ReplicaInterface
 
 @Suite struct ClientAddressTests {
   private static let text = """

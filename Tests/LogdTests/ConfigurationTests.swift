@@ -3,6 +3,7 @@ import CommitLog
 import Logging
 import Testing
 
+@testable import ConfigFiles
 @testable import Logd
 
 @Suite struct ConfigurationTests {

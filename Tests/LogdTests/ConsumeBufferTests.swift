@@ -4,7 +4,10 @@ import ProgLogAPI
 import SwiftProtobuf
 import Testing
 
+@testable import Broker
+@testable import GRPCServices
 @testable import Logd
+@testable import ReplicaInterface
 
 /// What a consumer is answered, out of batches at 10…12, 13…14 (compressed) and 15…17, of records with 10 bytes each.
 @Suite struct ConsumeBufferTests {

@@ -9,7 +9,9 @@ import RPCServer
 import Synchronization
 import Testing
 
+@testable import GRPCServices
 @testable import Logd
+@testable import ReplicaInterface
 
 /// Reads at and behind the end of a log that may lack what its leader has. It begins at 10.
 @Suite("Consuming at the log's end", .timeLimit(.minutes(1)))

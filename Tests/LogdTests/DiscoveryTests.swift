@@ -1,8 +1,10 @@
 import CommitLog
 import Testing
 
+@testable import Broker
 @testable import Logd
 @testable import Raft
+@testable import ReplicaInterface
 
 /// What a leader does about the nodes that it sees in gossip.
 @Suite struct DiscoveryTests {

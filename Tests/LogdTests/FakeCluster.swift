@@ -6,8 +6,12 @@ import ProgLogClient
 import RPCServer
 import Synchronization
 
+@testable import Broker
+@testable import GRPCServices
 @testable import Logd
 @testable import Raft
+@testable import ReplicaInterface
+@testable import Transport
 
 /// A cluster in memory behind real admin services: what its leader is asked for is done at once, by a few of the core's
 /// rules.

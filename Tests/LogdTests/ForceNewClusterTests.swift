@@ -9,8 +9,11 @@ import SwiftProtobuf
 import TestSupport
 import Testing
 
+@testable import GRPCServices
 @testable import Logd
 @testable import Raft
+@testable import ReplicaInterface
+@testable import Replication
 
 @Suite(.timeLimit(.minutes(1))) struct ForceNewClusterTests {
   private static let peer = Peer(id: NodeID("a"), incarnation: LogIncarnation(high: 0, low: 1))

@@ -2,7 +2,9 @@ import Logging
 import NIOCore
 import NIOPosix
 
+@testable import Broker
 @testable import Logd
+@testable import Replication
 
 extension Gate {
   /// Without limits, and with the addresses that members give themselves.

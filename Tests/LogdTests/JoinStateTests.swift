@@ -3,6 +3,7 @@ import Testing
 
 @testable import Logd
 @testable import Raft
+@testable import ReplicaInterface
 
 /// What a node does to become a member.
 @Suite struct JoinStateTests {

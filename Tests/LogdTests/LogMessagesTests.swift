@@ -5,6 +5,8 @@ import SwiftProtobuf
 import TestSupport
 import Testing
 
+@testable import Broker
+@testable import GRPCServices
 @testable import Logd
 
 /// The hand-written coding of the hot messages against generated code.

@@ -3,7 +3,9 @@ import Gossip
 import Raft
 import Testing
 
+@testable import Broker
 @testable import Logd
+@testable import ReplicaInterface
 
 /// What a node tells others of itself in gossip.
 @Suite struct MembershipTests {

@@ -3,7 +3,11 @@ import NIOCore
 import NIOPosix
 import Telemetry
 
+@testable import Broker
+@testable import GRPCServices
 @testable import Logd
+@testable import ReplicaInterface
+@testable import Replication
 
 /// A log for tests that implements only what its test needs: it has no topics, and refuses every write.
 protocol PartialLog: ReplicatedLog {

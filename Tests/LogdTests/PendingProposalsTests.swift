@@ -3,6 +3,7 @@ import NIOCore
 import Testing
 
 @testable import Logd
+@testable import Replication
 
 @Suite struct PendingProposalsTests {
   private func queue(_ indexes: ClosedRange<UInt64>) -> PendingProposals<String> {

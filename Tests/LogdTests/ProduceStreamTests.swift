@@ -10,7 +10,9 @@ import RPCServer
 import Telemetry
 import Testing
 
+@testable import GRPCServices
 @testable import Logd
+@testable import ReplicaInterface
 
 /// ProduceStream against a log whose answers the test decides, through a real server.
 @Suite struct ProduceStreamTests {

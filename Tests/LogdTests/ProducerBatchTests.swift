@@ -3,6 +3,7 @@ import NIOCore
 import Testing
 
 @testable import Logd
+@testable import ReplicaInterface
 
 @Suite struct ProducerBatchTests {
   private static let limits = ProducerBatch.Limits(

@@ -2,7 +2,9 @@ import CommitLog
 import NIOCore
 import Testing
 
+@testable import Broker
 @testable import Logd
+@testable import ReplicaInterface
 
 @Suite struct ReadCursorTests {
   private static let extent = LogExtent(start: Offset(10), end: Offset(13))

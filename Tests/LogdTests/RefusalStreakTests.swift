@@ -1,6 +1,7 @@
 import Testing
 
 @testable import Logd
+@testable import Replication
 
 @Suite struct RefusalStreakTests {
   private func isLasting(

@@ -6,7 +6,10 @@ import Raft
 import TestSupport
 import Testing
 
+@testable import Broker
 @testable import Logd
+@testable import ReplicaInterface
+@testable import Replication
 
 /// A replica with a real log.
 @Suite struct ReplicaTests {

@@ -1,8 +1,10 @@
 import CommitLog
 import Testing
 
+@testable import Broker
 @testable import Logd
 @testable import Raft
+@testable import ReplicaInterface
 
 /// Settings that the nodes of a cluster should have alike.
 @Suite("Shared settings")

@@ -3,6 +3,8 @@ import FoundationEssentials
 import TestSupport
 import Testing
 
+@testable import Broker
+@testable import ConfigFiles
 @testable import Logd
 
 @Suite("valid-certificates.yaml")

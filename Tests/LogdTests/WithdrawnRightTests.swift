@@ -11,7 +11,10 @@ import SwiftProtobuf
 import TestSupport
 import Testing
 
+@testable import Broker
+@testable import GRPCServices
 @testable import Logd
+@testable import Replication
 
 @Suite("Streams of a user whose right is withdrawn", .timeLimit(.minutes(1)))
 struct WithdrawnRightTests {

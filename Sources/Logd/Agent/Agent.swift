@@ -6,6 +6,8 @@ import Hummingbird
 import Logging
 import NIOCore
 import NIOPosix
+import Peers
+import ReplicaInterface
 import ServiceLifecycle
 import Telemetry
 import TraceExport

@@ -1,4 +1,6 @@
 import Basics
+import HTTPAPI
+import Transport
 
 /// The commands to try next, for a person who has started a node in a terminal.
 struct Banner {

@@ -1,5 +1,6 @@
 import Archive
 import NIOPosix
+import Replication
 import ServiceLifecycle
 
 /// Merges, repairs and scrubs until the group stops.

@@ -1,10 +1,12 @@
 import Basics
 import Glibc
+import HTTPAPI
 import Hummingbird
 import HummingbirdCore
 import Logging
 import NIOCore
 import ServiceLifecycle
+import Transport
 
 /// One HTTP server of a node.
 struct HTTPListener<Context: RequestContext>: Service where Context.Source == ApplicationRequestContextSource {

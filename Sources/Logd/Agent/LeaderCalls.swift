@@ -1,5 +1,8 @@
+import Broker
 import CommitLog
 import FoundationEssentials
+import GRPCServices
+import KafkaServer
 import Logging
 import NIOCore
 import ProgLogAPI

@@ -1,5 +1,8 @@
 import Archive
+import Broker
+import ConfigFiles
 import Gossip
+import KafkaServer
 import Logging
 
 /// The files that the settings name, read as the node reads them when it starts.

@@ -1,17 +1,26 @@
 import Archive
 import Basics
+import Broker
 import Certificates
 import CommitLog
+import ConfigFiles
+import GRPCServices
 import Gossip
+import HTTPAPI
 import Hummingbird
+import KafkaServer
 import Logging
 import NIOCore
 import NIOPosix
+import Peers
 import ProgLogClient
 import RPCServer
 import Raft
+import ReplicaInterface
+import Replication
 import ServiceLifecycle
 import Telemetry
+import Transport
 
 /// The node proper: opens the log, then serves it until it is told to stop.
 struct NodeService: Service {

@@ -1,12 +1,15 @@
 import Basics
+import Broker
 import CoreMetrics
 import Glibc
 import Gossip
 import Logging
 import NIOCore
 import NIOPosix
+import Peers
 import RPCServer
 import Synchronization
+import Transport
 
 /// One port for peers and gRPC: the first bytes tell. With TLS, both are behind it, each with certificates of its own kind.
 struct PortMultiplexer: Sendable {

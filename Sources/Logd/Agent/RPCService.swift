@@ -1,11 +1,18 @@
 import Basics
+import Broker
+import GRPCServices
+import KafkaServer
 import Logging
 import NIOCore
+import Peers
 import ProgLogAPI
 import RPCServer
 import Raft
+import ReplicaInterface
+import Replication
 import ServiceLifecycle
 import Telemetry
+import Transport
 
 /// The RPC port of a node: its gRPC API, and the way of other nodes to it.
 struct RPCService: Service {

@@ -1,4 +1,6 @@
+import Broker
 import Raft
+import ReplicaInterface
 
 /// What a node that is to be a member of a cluster does about it.
 ///

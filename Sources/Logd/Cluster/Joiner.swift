@@ -3,6 +3,7 @@ import NIOCore
 import ProgLogAPI
 package import ProgLogClient
 package import Raft
+package import ReplicaInterface
 import ServiceLifecycle
 
 /// Makes a node a member of its cluster: asks the nodes that it was given, and whom they name as the leader, one step

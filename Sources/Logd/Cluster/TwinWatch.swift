@@ -1,3 +1,4 @@
+import Peers
 import ServiceLifecycle
 
 /// Ends a node that runs from a copy of another's directory: both would vote as one member.

@@ -1,4 +1,6 @@
 import Archive
+import ConfigFiles
+import Replication
 
 extension FileSettings {
   /// With the region and the endpoint that the environment names.

@@ -1,4 +1,5 @@
 import Basics
+import ConfigFiles
 
 /// How Kafka's clients reach a node.
 struct KafkaSettings: Hashable, Sendable {

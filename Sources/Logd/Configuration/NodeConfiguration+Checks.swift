@@ -1,8 +1,10 @@
 import Basics
 import Certificates
 import CommitLog
+import ConfigFiles
 import Gossip
 import Logging
+import Replication
 import Telemetry
 
 extension NodeConfiguration {

@@ -1,8 +1,13 @@
 package import Basics
+package import Broker
 package import CommitLog
+import ConfigFiles
+package import HTTPAPI
 package import Logging
 import Raft
+import Replication
 package import Telemetry
+package import Transport
 
 /// What a node runs with, checked. Sizes are bytes. What a property begins with is the setting's default.
 package struct NodeConfiguration: Sendable, Equatable {

@@ -1,6 +1,9 @@
 import Authorization
+package import Broker
 import Certificates
+import ConfigFiles
 import Logging
+package import Transport
 
 /// What protects the APIs of a node: both, or neither.
 package struct NodeSecurity: Sendable {

@@ -1,3 +1,4 @@
+import ConfigFiles
 import Yams
 
 /// The settings as they were written, each with where: flags win over the environment, which wins over the file.

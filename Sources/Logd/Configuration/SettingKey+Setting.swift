@@ -1,4 +1,5 @@
 import CommitLog
+import Replication
 
 extension SettingKey {
   /// What each setting is, in the order of the help: whoever adds one is asked for it here.

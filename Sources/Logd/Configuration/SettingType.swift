@@ -1,4 +1,5 @@
 import Basics
+import ConfigFiles
 import Logging
 import Telemetry
 

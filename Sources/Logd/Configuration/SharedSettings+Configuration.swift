@@ -1,4 +1,6 @@
 import CommitLog
+import ReplicaInterface
+import Replication
 
 extension SharedSettings {
   init(_ configuration: NodeConfiguration) {
@@ -23,6 +25,6 @@ extension SharedSettings {
     values[SettingKey.eraseWithin.rawValue] = text(configuration.files.erasure?.deadline ?? .zero)
     // No setting: it tells the operator that this release knows narrow actions, valid certificates and separate limits.
     values["acl-version"] = "2"
-    self.values = values
+    self.init(values: values)
   }
 }

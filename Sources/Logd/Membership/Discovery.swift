@@ -1,4 +1,6 @@
+import Broker
 import Raft
+import ReplicaInterface
 
 /// *Gossip proposes, Raft disposes*: what a leader does about the nodes that it sees in gossip.
 ///

@@ -1,8 +1,10 @@
 import Basics
+import Broker
 import Gossip
 import Logging
 import NIOCore
 import NIOPosix
+import Peers
 import Synchronization
 
 /// The nodes that a node joins by: until they have led it to a cluster, and again when it finds itself alone.

@@ -1,7 +1,10 @@
 import Basics
+import Broker
 import CommitLog
+import ConfigFiles
 import Gossip
 import Raft
+import ReplicaInterface
 
 /// What a node says of itself in gossip, as Serf's tags. An agent of Serf that is no node of ours has none of them, and is no
 /// member of any log.

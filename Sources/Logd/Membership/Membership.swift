@@ -1,9 +1,13 @@
 import Basics
+import Broker
 import Gossip
+import KafkaServer
 import Logging
 import NIOCore
 import NIOPosix
+import Peers
 import Raft
+import ReplicaInterface
 
 /// How a node takes part in gossip, from its settings.
 struct Membership {

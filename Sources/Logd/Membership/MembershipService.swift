@@ -1,9 +1,13 @@
+import Broker
+import GRPCServices
 import Gossip
+import KafkaServer
 import Logging
 import NIOCore
 import NIOPosix
 import RPCServer
 import Raft
+import ReplicaInterface
 import ServiceLifecycle
 
 /// A node among others: tells them of itself, finds out who is there, and, where it leads, makes members of them.

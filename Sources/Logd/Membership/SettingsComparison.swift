@@ -1,4 +1,6 @@
+import Broker
 import Raft
+import ReplicaInterface
 
 /// Finds members whose settings differ from this node's by what they say in gossip: a few bytes each.
 struct SettingsComparison {

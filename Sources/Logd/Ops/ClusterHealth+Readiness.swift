@@ -1,3 +1,5 @@
+import ReplicaInterface
+
 extension ClusterHealth {
   package var readiness: ProbeAnswer {
     switch current {

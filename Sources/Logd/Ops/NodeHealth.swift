@@ -1,3 +1,4 @@
+package import ReplicaInterface
 import Synchronization
 
 /// Where a node stands in its life, as its probes tell it.

@@ -1,3 +1,4 @@
+import HTTPAPI
 import Hummingbird
 import NIOCore
 import Telemetry

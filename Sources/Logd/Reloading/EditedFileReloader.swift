@@ -1,4 +1,5 @@
 import Certificates
+import ConfigFiles
 import CoreMetrics
 import Logging
 import NIOPosix

@@ -1,8 +1,10 @@
 import Authorization
+import Broker
 import Certificates
 import FoundationEssentials
 import Logging
 import NIOPosix
+import Transport
 
 /// Takes up new certificates and new rules while the node runs. Connections that are open keep what they began with; rules are for
 /// every call from then on. What is wrong changes nothing.

@@ -1,8 +1,7 @@
 import CommitLog
 import NIOCore
+import ReplicaInterface
 import Simulation
-
-@testable import Logd
 
 /// One run of a node, from its start to its exit or crash: its clocks, threads and tasks, all on the scheduler's queue.
 ///

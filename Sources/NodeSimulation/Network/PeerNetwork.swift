@@ -1,8 +1,7 @@
 import CommitLog
 import NIOCore
 import Raft
-
-@testable import Logd
+import ReplicaInterface
 
 /// The connections between nodes. Messages keep their order on a connection; what is lost on one ends in its reset.
 final class PeerNetwork {

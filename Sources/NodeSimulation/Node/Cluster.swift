@@ -2,9 +2,8 @@ import CommitLog
 import Logging
 import NIOCore
 import Raft
+import Replication
 import Simulation
-
-@testable import Logd
 
 /// A machine, which outlives the processes on it.
 final class Node {

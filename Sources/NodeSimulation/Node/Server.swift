@@ -1,10 +1,12 @@
 import Basics
+import Broker
 import CommitLog
+import KafkaServer
 import Logging
 import NIOCore
 import Raft
-
-@testable import Logd
+import ReplicaInterface
+import Replication
 
 /// The real server in a simulated process: what `NodeService` wires, without gRPC, HTTP, gossip and TLS.
 final class Server {

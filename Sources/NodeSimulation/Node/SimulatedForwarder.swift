@@ -1,6 +1,5 @@
+import KafkaServer
 import NIOCore
-
-@testable import Logd
 
 /// Carries Kafka's requests from a member to the leader, in place of gRPC.
 ///

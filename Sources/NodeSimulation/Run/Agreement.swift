@@ -1,7 +1,6 @@
 import CommitLog
 import Raft
-
-@testable import Logd
+import Replication
 
 /// Checks that the nodes end with the same entries and the same state.
 struct Agreement {

@@ -1,9 +1,9 @@
 import CommitLog
 import NIOCore
 import Raft
+import Replication
 import Simulation
 
-@testable import Logd
 
 /// Makes every node a voter, as the operator does: when the cluster is formed, and after a node has lost its volume.
 final class MemberAdministrator {

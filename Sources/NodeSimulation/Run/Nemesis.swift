@@ -1,8 +1,7 @@
 import NIOCore
 import Raft
+import Replication
 import Simulation
-
-@testable import Logd
 
 /// Injects faults, each of which ends after a while, and restarts the nodes that are down.
 final class Nemesis {

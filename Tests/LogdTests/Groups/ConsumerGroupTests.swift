@@ -3,6 +3,7 @@ import KafkaProtocol
 import NIOCore
 import Testing
 
+@testable import Broker
 @testable import Logd
 
 @Suite struct ConsumerGroupTests {

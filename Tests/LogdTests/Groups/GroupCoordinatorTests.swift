@@ -6,7 +6,10 @@ import Synchronization
 import TestSupport
 import Testing
 
+@testable import Broker
 @testable import Logd
+@testable import ReplicaInterface
+@testable import Replication
 
 /// The coordinator on a real log, which has the topics `orders` and `audits` with 200 partitions each.
 @Suite(.timeLimit(.minutes(2))) struct GroupCoordinatorTests {

@@ -1,7 +1,9 @@
 import CommitLog
 import Testing
 
+@testable import Broker
 @testable import Logd
+@testable import ReplicaInterface
 
 @Suite struct GroupUsageTests {
   private let limits = UsageLimits(topics: ["*": .init(), "shop.*": .init(), "shop.eu.*": .init(), "bank": .init()])

@@ -8,7 +8,10 @@ import Synchronization
 import TestSupport
 import Testing
 
+@testable import Broker
 @testable import Logd
+@testable import ReplicaInterface
+@testable import Replication
 
 /// The broker's groups and transactions on a real log, which has the topics `orders` and `secret` with one partition each.
 @Suite(.timeLimit(.minutes(1))) struct GroupsTests {
@@ -180,7 +183,7 @@ import Testing
       }
       #expect(errors.map { $0?.description } == ["ann not permitted to consume to other", nil])
       let operations = [
-        "set offsets of group billing in orders", "delete offsets of group billing in orders", "delete group billing",
+        "delete offsets of group billing in orders", "delete group billing",
         "delete group billing",
       ]
       #expect(node.auditLines == operations.map { "administration: done, ann, \($0)" })

@@ -4,6 +4,7 @@ import NIOEmbedded
 import NIOHTTPTypes
 import Testing
 
+@testable import HTTPAPI
 @testable import Logd
 
 @Suite("HTTP: connections of clients that stall")

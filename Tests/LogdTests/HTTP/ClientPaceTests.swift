@@ -1,5 +1,6 @@
 import Testing
 
+@testable import HTTPAPI
 @testable import Logd
 
 @Suite("HTTP: clients that stall")

@@ -2,6 +2,8 @@ import CommitLog
 import NIOCore
 import Testing
 
+@testable import Broker
+@testable import HTTPAPI
 @testable import Logd
 
 @Suite("HTTP: what requests say")

@@ -1,5 +1,6 @@
 import Testing
 
+@testable import KafkaServer
 @testable import Logd
 
 @Suite struct ConnectionBudgetTests {

@@ -1,7 +1,9 @@
 import CommitLog
 import Testing
 
+@testable import KafkaServer
 @testable import Logd
+@testable import ReplicaInterface
 
 @Suite struct EpochSearchTests {
   private typealias Batch = (offsets: Range<UInt64>, epoch: Int32)

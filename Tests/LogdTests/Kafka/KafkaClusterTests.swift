@@ -3,8 +3,10 @@ import CommitLog
 import KafkaProtocol
 import Testing
 
+@testable import KafkaServer
 @testable import Logd
 @testable import Raft
+@testable import ReplicaInterface
 
 @Suite struct KafkaClusterTests {
   private static let peers = ["log-0", "log-1", "log-2"].map { name in

@@ -2,6 +2,8 @@ import Authorization
 import Foundation
 import Testing
 
+@testable import ConfigFiles
+@testable import KafkaServer
 @testable import Logd
 
 @Suite struct LoginTests {

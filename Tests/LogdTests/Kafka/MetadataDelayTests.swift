@@ -1,6 +1,7 @@
 import NIOCore
 import Testing
 
+@testable import KafkaServer
 @testable import Logd
 
 @Suite struct MetadataDelayTests {

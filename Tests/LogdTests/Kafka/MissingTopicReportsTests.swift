@@ -2,6 +2,7 @@ import CommitLog
 import NIOCore
 import Testing
 
+@testable import KafkaServer
 @testable import Logd
 
 @Suite struct MissingTopicReportsTests {

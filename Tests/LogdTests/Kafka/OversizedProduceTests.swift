@@ -2,6 +2,7 @@ import KafkaProtocol
 import NIOCore
 import Testing
 
+@testable import KafkaServer
 @testable import Logd
 
 @Suite struct OversizedProduceTests {

@@ -2,6 +2,7 @@ import CommitLog
 import KafkaProtocol
 import Testing
 
+@testable import KafkaServer
 @testable import Logd
 
 @Suite struct RefusedBatchesTests {

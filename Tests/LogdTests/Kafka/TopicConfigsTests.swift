@@ -1,6 +1,7 @@
 import CommitLog
 import Testing
 
+@testable import KafkaServer
 @testable import Logd
 
 @Suite struct TopicConfigsTests {

@@ -2,6 +2,8 @@ import CommitLog
 import NIOCore
 import Testing
 
+@testable import Broker
+@testable import ConfigFiles
 @testable import Logd
 
 @Suite("Limits for users and topics")

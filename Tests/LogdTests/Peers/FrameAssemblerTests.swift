@@ -3,6 +3,7 @@ import TestSupport
 import Testing
 
 @testable import Logd
+@testable import Transport
 
 @Suite("Peers: frames out of reads")
 struct FrameAssemblerTests {

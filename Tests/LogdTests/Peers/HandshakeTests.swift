@@ -2,6 +2,8 @@ import Raft
 import Testing
 
 @testable import Logd
+@testable import Peers
+@testable import ReplicaInterface
 
 @Suite("Peers: what a hello is answered with")
 struct HandshakeTests {

@@ -4,6 +4,7 @@ import TestSupport
 import Testing
 
 @testable import Logd
+@testable import Peers
 
 @Suite("Peers: greetings as bytes")
 struct HelloCodecTests {

@@ -7,6 +7,7 @@ import TestSupport
 import Testing
 
 @testable import Logd
+@testable import Peers
 
 @Suite("Peers: names of hosts")
 struct HostLookupTests {

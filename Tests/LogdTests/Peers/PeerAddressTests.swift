@@ -1,7 +1,9 @@
 import Testing
 
 @testable import Logd
+@testable import Peers
 @testable import Raft
+@testable import ReplicaInterface
 
 @Suite("Peers: where members are")
 struct PeerAddressTests {

@@ -4,6 +4,7 @@ import NIOEmbedded
 import Testing
 
 @testable import Logd
+@testable import Peers
 @testable import Raft
 
 @Suite("Peers: one connection")

@@ -7,7 +7,9 @@ import TestSupport
 import Testing
 
 @testable import Logd
+@testable import Peers
 @testable import Raft
+@testable import ReplicaInterface
 
 @Suite("Peers on sockets", .timeLimit(.minutes(5)))
 struct PeerHubTests {

@@ -1,6 +1,7 @@
 import Testing
 
 @testable import Logd
+@testable import Peers
 
 @Suite("Peers: the way to a member")
 struct PeerLinkStateTests {

@@ -5,6 +5,7 @@ import Raft
 import Testing
 
 @testable import Logd
+@testable import Peers
 
 @Suite("Peers: the values that decide")
 struct PeerValueTests {

@@ -8,6 +8,7 @@ import TestSupport
 import Testing
 
 @testable import Logd
+@testable import Peers
 
 @Suite("One port for peers and gRPC", .timeLimit(.minutes(5)))
 struct PortTests {

@@ -4,6 +4,7 @@ import TestSupport
 import Testing
 
 @testable import Logd
+@testable import Peers
 @testable import Raft
 
 @Suite("Peers that do not read", .timeLimit(.minutes(5)))

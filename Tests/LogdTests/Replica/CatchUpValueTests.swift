@@ -3,6 +3,7 @@ import NIOCore
 import Testing
 
 @testable import Logd
+@testable import Replication
 
 /// Whether a node gets what its leader has.
 @Suite("Catching up")

@@ -4,6 +4,7 @@ import Testing
 
 @testable import Logd
 @testable import Raft
+@testable import ReplicaInterface
 
 @Suite("Plans of commands") struct CommandPlanTests {
   enum Outcome: Equatable {

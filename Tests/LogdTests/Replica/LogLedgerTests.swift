@@ -2,6 +2,7 @@ import CommitLog
 import Testing
 
 @testable import Logd
+@testable import Replication
 
 @Suite("Log ledger") struct LogLedgerTests {
   private static let time = Timestamp(microseconds: 0)

@@ -5,6 +5,7 @@ import Tracing
 
 @testable import CommitLog
 @testable import Logd
+@testable import Replication
 
 @Suite("What becomes of a followed request")
 struct ProposalTracesTests {

@@ -2,6 +2,7 @@ import CommitLog
 import Testing
 
 @testable import Logd
+@testable import Replication
 
 @Suite("Readable log") struct ReadableLogTests {
   /// A log in which each batch has ten records: index 1 is offsets 0 to 9.

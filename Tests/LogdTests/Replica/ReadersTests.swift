@@ -5,6 +5,8 @@ import NIOPosix
 import Testing
 
 @testable import Logd
+@testable import ReplicaInterface
+@testable import Replication
 
 @Suite("Readers") struct ReadersTests {
   /// Readers of a log with one topic, to which entries are committed by hand.

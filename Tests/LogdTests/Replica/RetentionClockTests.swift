@@ -2,6 +2,7 @@ import CommitLog
 import Testing
 
 @testable import Logd
+@testable import Replication
 
 @Suite("The clock of retention")
 struct RetentionClockTests {

@@ -3,6 +3,8 @@ import NIOCore
 import Testing
 
 @testable import Logd
+@testable import ReplicaInterface
+@testable import Replication
 
 @Suite("Open topics") struct OpenTopicsTests {
   private let orders = PartitionNumber(1)

@@ -1,7 +1,10 @@
 import CommitLog
 import Testing
 
+@testable import Broker
 @testable import Logd
+@testable import ReplicaInterface
+@testable import Replication
 
 @Suite struct ProducerSharesTests {
   private static func pair(_ producer: Int, _ partition: UInt32) -> ProducerShares.Pair {

@@ -3,6 +3,7 @@ import NIOCore
 import Testing
 
 @testable import Logd
+@testable import Replication
 
 @Suite("Readable topics") struct ReadableTopicsTests {
   private let orders = PartitionNumber(1)

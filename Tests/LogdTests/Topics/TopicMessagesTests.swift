@@ -4,6 +4,8 @@ import ProgLogAPI
 import SwiftProtobuf
 import Testing
 
+@testable import Broker
+@testable import GRPCServices
 @testable import Logd
 
 /// The messages that are coded by hand, against generated code.

@@ -3,6 +3,7 @@ import Testing
 
 @testable import Logd
 @testable import Raft
+@testable import ReplicaInterface
 
 @Suite("Raising the cluster's version") struct VersionRaiseTests {
   private static func peer(_ name: String, _ life: UInt64 = 1) -> Peer {

@@ -6,7 +6,9 @@ import Synchronization
 import TestSupport
 
 @testable import Logd
+@testable import Peers
 @testable import Raft
+@testable import ReplicaInterface
 
 /// A node that is nothing but its port: peers and gRPC's health service, on loopback.
 struct PeerNode: Sendable {

@@ -2,6 +2,7 @@ import CommitLog
 import NIOCore
 
 @testable import Logd
+@testable import Peers
 @testable import Raft
 
 /// Peers and messages for tests.

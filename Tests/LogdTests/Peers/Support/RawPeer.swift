@@ -4,6 +4,7 @@ import Synchronization
 import TestSupport
 
 @testable import Logd
+@testable import Peers
 @testable import Raft
 
 /// A connection whose bytes a test makes by hand.

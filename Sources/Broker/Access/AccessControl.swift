@@ -1,0 +1,170 @@
+package import Authorization
+import Basics
+package import Certificates
+import CommitLog
+package import ConfigFiles
+import CoreMetrics
+import FoundationEssentials
+package import Logging
+package import NIOCore
+import Synchronization
+
+/// Who may do what, for every API of a node. Without TLS there is none: nobody shows who they are.
+package final class AccessControl: Sendable {
+  /// What to answer to a request.
+  package enum Answer: Equatable, Sendable {
+    case permitted
+    case unauthenticated(String)
+    case denied(PermissionDenied)
+    /// A request that no table knows is closed to all.
+    case unknown
+  }
+
+  /// Between lines about denials.
+  private static let interval = TimeAmount.seconds(1)
+
+  /// nil: there are no rules, so that none permits anything.
+  package let policy: ReloadablePolicy?
+  /// nil: every certificate of the CA is accepted.
+  package let validCertificates: EditedFile<ValidCertificates>?
+  private let subjectSource: SubjectSource
+  private let logger: Logger
+  private let throttle = Mutex(LogThrottle(interval: AccessControl.interval))
+  private let permitted: [RequestKind: Counter]
+  private let denied: [RequestKind: Counter]
+  private let unauthenticated = Counter(label: "proglog_access_unauthenticated_total")
+  private let revoked = Counter(label: "proglog_access_revoked_total")
+
+  package init(policy: ReloadablePolicy?, subject: SubjectSource, logger: Logger) {
+    self.policy = policy
+    validCertificates = policy.map { ValidCertificates.file(besidePolicy: $0.files.policyPath) }
+    subjectSource = subject
+    self.logger = logger
+    permitted = Self.counters("permitted")
+    denied = Self.counters("denied")
+  }
+
+  private static func counters(_ decision: String) -> [RequestKind: Counter] {
+    Dictionary(
+      uniqueKeysWithValues: RequestKind.allCases.map { kind in
+        let labels = [("request", "\(kind)"), ("decision", decision)]
+        return (kind, Counter(label: "proglog_access_decisions_total", dimensions: labels))
+      })
+  }
+
+  /// Who the owner of a certificate is to the rules; nil: they cannot know it by any name.
+  package func caller(_ certificate: CertificateIdentity) -> Principal? {
+    let subject = try? certificate.subject(subjectSource)
+    switch certificate.role {
+    case .node:
+      let identity = Identity(subject: Subject(subject ?? "a node without a name"), profile: .node)
+      return identity.map { Principal(identity: $0, nodeName: certificate.commonName) }
+    case .admin:
+      return Identity(subject: Subject(subject ?? "an administrator without a name"), profile: .admin)
+        .map { Principal(identity: $0) }
+    case .client, .server:
+      var identity = subject.flatMap { Identity(subject: Subject($0), profile: .client) }
+      identity?.certifiedFrom = Int64(certificate.notBefore.timeIntervalSince1970)
+      return identity.map { Principal(identity: $0) }
+    }
+  }
+
+  /// Nothing is counted or logged.
+  package func permits(
+    _ kind: RequestKind, on object: Object, as objectKind: ObjectKind = .topic, to identity: Identity?
+  ) -> Bool {
+    guard let identity, validCertificates?.contents.refusal(of: identity) == nil,
+      case .permitted = kind.verdict(on: identity, by: policy?.current, object: object, as: objectKind)
+    else { return false }
+    return true
+  }
+
+  /// Why the certificate of a caller is no longer accepted, which is counted; nil if it is.
+  func revocation(of identity: Identity) -> String? {
+    guard let reason = validCertificates?.contents.refusal(of: identity) else { return nil }
+    revoked.increment()
+    return reason
+  }
+
+  /// - Parameters:
+  ///   - kind: nil: no table knows the request.
+  ///   - object: what the request is about; nil: the log as a whole.
+  package func answer(
+    _ kind: RequestKind?, on object: Object? = nil, as objectKind: ObjectKind = .topic, of identity: Identity?,
+    from address: SocketAddress?
+  ) -> Answer {
+    guard let identity else { return .unauthenticated(refuseNameless()) }
+    if let reason = revocation(of: identity) {
+      if throttle.withLock({ $0.admit(at: .now()) }) != nil {
+        logger.notice("\(reason)", metadata: ["peer": "\(address.map { "\($0)" } ?? "unknown")"])
+      }
+      return .unauthenticated(reason)
+    }
+    guard let kind else { return .unknown }
+    switch kind.verdict(on: identity, by: policy?.current, object: object, as: objectKind) {
+    case .permitted:
+      permitted[kind]?.increment()
+      return .permitted
+    case .denied(let refusal, let decision):
+      denied[kind]?.increment()
+      report(refusal, decision, address)
+      return .denied(refusal)
+    case .unauthenticated: return .unauthenticated("the caller is not authenticated")
+    case .unknownMethod: return .unknown
+    }
+  }
+
+  /// - Returns: why.
+  private func refuseNameless() -> String {
+    unauthenticated.increment()
+    let name = subjectSource == .uri ? "URI" : "common name"
+    return "the certificate has no \(name) that identifies its owner in the rules"
+  }
+
+  private func report(_ refusal: PermissionDenied, _ decision: Decision?, _ address: SocketAddress?) {
+    guard let leftOut = throttle.withLock({ $0.admit(at: .now()) }) else { return }
+    var metadata: Logger.Metadata = [
+      "subject": "\(refusal.subject)", "action": "\(refusal.action)", "object": "\(refusal.object)",
+      "peer": "\(address.map { "\($0)" } ?? "unknown")", "why": "\(decision.map { "\($0)" } ?? "there are no rules")",
+    ]
+    if leftOut > 0 { metadata["left_out"] = "\(leftOut)" }
+    logger.notice("permission denied", metadata: metadata)
+  }
+}
+
+/// What a client is called in the rules of who may do what.
+package enum AccessSubject: String, CaseIterable, Sendable {
+  /// The common name of its certificate.
+  case commonName = "cn"
+  /// The first URI among the other names of its certificate.
+  case uri
+}
+
+/// Where the rules of who may do what are.
+package struct AccessFiles: Hashable, Sendable {
+  /// casbin's model.conf.
+  package var model: String
+  /// casbin's policy.csv.
+  package var policy: String
+
+  package init(model: String, policy: String) {
+    self.model = model
+    self.policy = policy
+  }
+}
+
+extension AccessPolicy {
+  /// Tells of lines that are in force and probably do not do what their author believes.
+  package func report(to logger: Logger) {
+    for warning in warnings {
+      logger.warning("a rule may not work as intended", metadata: ["rule": "\(warning)"])
+    }
+  }
+}
+
+extension Object {
+  /// Rules of before there were topics are about `*`, which is the log that was there.
+  init(topic: String) {
+    self = topic == TopicName.log.rawValue ? .log : Object(topic)
+  }
+}

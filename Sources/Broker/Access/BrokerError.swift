@@ -1,0 +1,74 @@
+package import Authorization
+package import CommitLog
+package import ReplicaInterface
+
+/// Why the broker did not do something. Each protocol has one exhaustive `switch` from it to its own codes.
+package enum BrokerError: Error, Sendable {
+  case unauthenticated(String)
+  case denied(PermissionDenied)
+  /// A request that no table knows is closed to all.
+  case noAccessRule
+  case overLimit(UsageRefusal)
+  case invalidName(TopicNameError)
+  /// The topic is missing, or the topics do not allow a change.
+  case topic(TopicRefusal)
+  case unknownPartition(Int, topic: TopicName, count: Int)
+  /// The cluster has this version, which has no topics but `log`.
+  case unsupported(ClusterVersion)
+  case version(VersionRaise.Refusal)
+  /// This node cannot tell whether something is missing.
+  case unconfirmed(EndUnconfirmed)
+  /// Topic `log` has neither keys nor headers.
+  case valuesOnly
+  case batch(BatchRefusal)
+  case notWritten(ProduceError)
+  case coordinator(CoordinatorError)
+  case outOfRange(Offset, LogExtent)
+  /// The topic was deleted while it was read.
+  case partitionDeleted
+  /// The disk failed, or a batch is damaged. The error is nil if the record was not found though the partition has its offset.
+  case unreadable(Offset, (any Error)?)
+  case timeNotFound(any Error)
+
+  init(_ failure: Command.Failure) {
+    self =
+      switch failure {
+      case .topic(let refusal): .topic(refusal)
+      case .unsupported(let version): .unsupported(version)
+      case .version(let refusal): .version(refusal)
+      case .notWritten(let error): .notWritten(error)
+      }
+  }
+}
+
+extension BrokerError: CustomStringConvertible {
+  package var description: String {
+    switch self {
+    case .unauthenticated(let reason): reason
+    case .denied(let refusal): "\(refusal)"
+    case .noAccessRule: "this server has no access rule for this request"
+    case .overLimit(let refusal): refusal.description
+    case .invalidName(let error): "topic: \(error)"
+    case .topic(let refusal): "\(refusal)"
+    case .unknownPartition(let index, let topic, let count):
+      "topic \"\(topic)\" has no partition \(index): "
+        + (count == 1 ? "its only partition is 0" : "its partitions are 0 to \(count - 1)")
+    case .unsupported(let version):
+      "this cluster has version \(version), which has no topics but \"log\": once all its nodes run this release, raise it "
+        + "with 'logctl cluster upgrade'"
+    case .version(let refusal): refusal.description
+    case .unconfirmed(let error): error.description
+    case .valuesOnly:
+      "records of topic \"\(TopicName.log)\" have a value, and neither key nor headers, and its only partition is 0; "
+        + "create another topic for these"
+    case .batch(let refusal): refusal.description
+    case .notWritten(let error): error.description
+    case .coordinator(let error): error.description
+    case .outOfRange(let offset, let extent):
+      LogError.outOfRange(requested: offset, start: extent.start, end: extent.end).description
+    case .partitionDeleted: ProduceError.partitionDeleted.description
+    case .unreadable(let offset, nil): "the record at \(offset) could not be found; try again"
+    case .unreadable(_, let error?), .timeNotFound(let error): "\(error)"
+    }
+  }
+}

@@ -1,0 +1,12 @@
+package import CommitLog
+package import ReplicaInterface
+
+extension Broker {
+  package var leaderStatus: LeaderStatus { catalog.log.leaderStatus }
+
+  /// nil while this node does not lead.
+  package var termAsLeader: Term? { catalog.log.termAsLeader }
+
+  /// Runs `action` once this node follows a leader or leads.
+  package func whenLed(_ action: @escaping () -> Void) { catalog.log.whenLed(action) }
+}

@@ -1,0 +1,33 @@
+package import Logging
+package import ReplicaInterface
+
+/// Every rule that does not depend on the protocol. A handler decodes a request, calls this, and encodes the answer.
+///
+/// Make and call it on the environment's event loop; completions run there.
+package final class Broker: Sendable {
+  package let environment: any NodeEnvironment
+  package let cluster: any ClusterControl
+  package let gate: Gate
+  package let catalog: Catalog
+  package let groups: Groups
+  package let transactions: Transactions
+  package let topicAdmin: TopicAdmin
+  package let diskUsage: DiskUsage
+  package let appender: Appender
+
+  /// - Parameter autoCreation: nil: a topic that a client names first is an error.
+  package init(
+    log: any ReplicatedLog, cluster: any ClusterControl, gate: Gate, autoCreation: TopicAutoCreator.Settings? = nil,
+    logger: Logger
+  ) {
+    environment = log.environment
+    self.cluster = cluster
+    self.gate = gate
+    catalog = Catalog(log: log, gate: gate)
+    groups = Groups(log: log, cluster: cluster, gate: gate, catalog: catalog, logger: logger)
+    transactions = Transactions(log: log, gate: gate, catalog: catalog, groups: groups)
+    topicAdmin = TopicAdmin(catalog: catalog, autoCreation: autoCreation, logger: logger)
+    diskUsage = DiskUsage(log: log)
+    appender = Appender(catalog: catalog, topicAdmin: topicAdmin)
+  }
+}

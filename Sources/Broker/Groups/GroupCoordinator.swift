@@ -1,0 +1,338 @@
+import CommitLog
+import KafkaProtocol
+import Logging
+import NIOCore
+import ReplicaInterface
+
+/// The coordinator of all groups, on the node that leads: carries out what each ``ConsumerGroup`` says. It runs on the log's event loop.
+///
+/// What it knows is of one term. Another leader begins with what the log has, and members go on there as they were.
+final class GroupCoordinator {
+  private static let tickInterval = TimeAmount.milliseconds(100)
+  /// Kafka's `offsets.retention.minutes`.
+  private static let retention = Duration.seconds(7 * 24 * 3600)
+  /// Between looks for groups and offsets that nobody has used for so long.
+  private static let expiryInterval = TimeAmount.minutes(10)
+  /// Between counts of the teams' bytes: how long it takes until a team can use space that was freed.
+  private static let countInterval = TimeAmount.seconds(1)
+  /// Of the name that a client gives itself, in characters.
+  private static let longestClient = 255
+
+  enum Readiness {
+    case ready
+    case notCoordinator
+    /// This node leads, but may not have all that was committed.
+    case loading
+  }
+
+  private enum Waiting {
+    case join((JoinGroupRequest.Response) -> Void)
+    case sync((SyncGroupRequest.Response) -> Void)
+
+    func refuse(_ error: KafkaErrorCode) {
+      switch self {
+      case .join(let answer):
+        var response = JoinGroupRequest.Response()
+        response.error = error
+        answer(response)
+      case .sync(let answer):
+        var response = SyncGroupRequest.Response()
+        response.error = error
+        answer(response)
+      }
+    }
+  }
+
+  private let log: any ReplicatedLog
+  private let control: any ClusterControl
+  private let quota: GroupQuota
+  private let logger: Logger
+  /// In which this node leads, and knows all that the leaders before it had committed.
+  private var term: Term?
+  private var groups: [String: ConsumerGroup] = [:]
+  private var waiting: [ConsumerGroup.Call: (group: String, answer: Waiting)] = [:]
+  private var lastCall: ConsumerGroup.Call = 0
+  private var timer: Scheduled<Void>?
+  private var nextExpiry = NIODeadline.distantPast
+  private var nextCount = NIODeadline.distantPast
+
+  init(log: any ReplicatedLog, control: any ClusterControl, limiter: UsageLimiter? = nil, logger: Logger) {
+    self.log = log
+    quota = GroupQuota(log: log, limiter: limiter, logger: logger)
+    self.control = control
+    self.logger = logger
+  }
+
+  /// Calls `next` once this node knows all groups; with why not where another one leads.
+  func prepare(_ next: @escaping (Readiness) -> Void) {
+    guard let leading = log.termAsLeader else {
+      reset()
+      return next(.notCoordinator)
+    }
+    if term == leading { return next(.ready) }
+    log.confirmEnd { result in
+      guard case .success = result, self.log.termAsLeader == leading else { return next(.loading) }
+      if self.term != leading {
+        self.reset()
+        self.term = leading
+        self.load()
+      }
+      next(.ready)
+    }
+  }
+
+  /// The same for an answer that has to reflect all that was acknowledged before.
+  func confirm(_ next: @escaping (Readiness) -> Void) {
+    guard log.termAsLeader != nil else { return prepare(next) }
+    log.confirmEnd { result in
+      if case .success = result { self.prepare(next) } else { next(.loading) }
+    }
+  }
+
+  private var now: NIODeadline { log.environment.now }
+
+  private func load() {
+    for name in (log.groups?.groups ?? [:]).keys.sorted() {
+      guard let stored = storedGroup(named: name) else { continue }
+      quota[ownerOf: name] = stored.owner
+      if !stored.group.isEmpty { groups[name] = stored.group }
+    }
+    quota.count(groups, now: self.now)
+    startTimer()
+  }
+
+  /// As the log has it; nil: it has none.
+  private func storedGroup(named name: String) -> StoredGroup? {
+    guard let known = log.groups?.groups[name] else { return nil }
+    do throws(MalformedFields) { return try StoredGroup(decoding: known.generation, now: self.now) } catch {
+      logger.error("a consumer group has to rebalance from scratch", metadata: ["group": "\(name)", "why": "\(error)"])
+      return StoredGroup()
+    }
+  }
+
+  /// Members ask for the coordinator again, and go on there.
+  private func reset() {
+    guard term != nil else { return }
+    term = nil
+    groups = [:]
+    quota.reset()
+    timer?.cancel()
+    timer = nil
+    let asked = waiting.sorted { $0.key < $1.key }.map(\.value)
+    waiting = [:]
+    for (_, answer) in asked {
+      answer.refuse(.notCoordinator)
+    }
+  }
+
+  // MARK: Requests
+
+  func join(
+    _ request: JoinGroupRequest, version: Int16, client: GroupClient,
+    _ answer: @escaping (JoinGroupRequest.Response) -> Void
+  ) {
+    var client = client
+    client.id = String(client.id.unicodeScalars.prefix(Self.longestClient))
+    let (name, id) = (
+      request.group, "\(client.id.isEmpty ? "member" : client.id)-\(log.environment.randomTopicID())"
+    )
+    do throws(GroupRefusal) {
+      try quota.admit(request, as: id, to: groups[name] ?? ConsumerGroup(), by: client)
+    } catch {
+      // Memory is freed as members leave, so the client tries again by itself.
+      if case .share(.memory, _, _) = error { return Waiting.join(answer).refuse(.coordinatorNotAvailable) }
+      // The others are not to wait for it.
+      if !request.member.isEmpty, groups[name] != nil {
+        use(name) { $0.leave(request.member, instance: request.instance, now: self.now).1 }
+      }
+      return Waiting.join(answer).refuse(.groupMaxSizeReached)
+    }
+    // The first member's user replaces one that only set offsets, such as an administrator.
+    if let user = client.user, quota[ownerOf: name] == nil || groups[name]?.members.isEmpty ?? true {
+      quota[ownerOf: name] = user
+    }
+    let call = wait(for: name, .join(answer))
+    use(name) {
+      $0.join(request, version: version, client: client.id, host: client.host, newID: id, call, now: self.now)
+    }
+    startTimer()
+  }
+
+  func sync(_ request: SyncGroupRequest, _ answer: @escaping (SyncGroupRequest.Response) -> Void) {
+    let call = wait(for: request.group, .sync(answer))
+    use(request.group) { $0.sync(request, call, now: self.now) }
+  }
+
+  func heartbeat(_ request: HeartbeatRequest) -> KafkaErrorCode {
+    groups[request.group]?.heartbeat(request, now: self.now) ?? .unknownMemberID
+  }
+
+  func leave(_ member: LeaveGroupRequest.Member, of group: String) -> KafkaErrorCode {
+    guard groups[group] != nil else { return .unknownMemberID }
+    var error = KafkaErrorCode.none
+    use(group) {
+      let (found, actions) = $0.leave(member.id, instance: member.instance, now: self.now)
+      error = found
+      return actions
+    }
+    return error
+  }
+
+  func checkCommit(by member: GroupMember, of name: String) -> KafkaErrorCode {
+    // As in Kafka, a member of a group that is gone is told that its generation is over.
+    guard group(named: name) != nil || member.generation < 0 else { return .illegalGeneration }
+    return (groups[name] ?? ConsumerGroup()).checkCommit(by: member)
+  }
+
+  /// Call it before offsets are written, on their own or in a transaction.
+  ///
+  /// - Returns: why they may not be.
+  func admit(_ offsets: [PartitionNumber: CommittedOffset], of name: String, by client: GroupClient) -> GroupRefusal? {
+    let growth: Int
+    do throws(GroupRefusal) { growth = try quota.admit(.offsets(offsets), of: name, by: client) } catch { return error }
+    if growth > 0, quota[ownerOf: name] == nil, let user = client.user {
+      quota[ownerOf: name] = user
+      storeNotes(of: name)
+    }
+    if groups[name]?.leftTopics.since.isEmpty == false, let names = log.topics?.names(of: offsets.keys) {
+      groups[name]?.leftTopics.committed(to: names.map(\.topic.rawValue))
+    }
+    return nil
+  }
+
+  /// nil: there is no such group.
+  func group(named name: String) -> ConsumerGroup? { groups[name] ?? storedGroup(named: name)?.group }
+
+  /// All names, in order.
+  var names: [String] { Set(groups.keys).union((log.groups?.groups ?? [:]).keys).sorted() }
+
+  /// Delete only a group without members, and ``admit(_:of:by:)`` offsets first.
+  func submit(
+    _ change: GroupChange, of name: String, _ completion: @escaping (Result<Command.Answer, Command.Failure>) -> Void
+  ) {
+    if case .delete = change {
+      groups[name] = nil
+      quota[ownerOf: name] = nil
+    }
+    log.submit(.group(name, change), completion: completion)
+  }
+
+  // MARK: Carrying out
+
+  private func wait(for group: String, _ answer: Waiting) -> ConsumerGroup.Call {
+    lastCall += 1
+    waiting[lastCall] = (group, answer)
+    return lastCall
+  }
+
+  private func use(_ name: String, _ body: (inout ConsumerGroup) -> [ConsumerGroup.Action]) {
+    // Taken out of the dictionary: changed in there, its members would be copied.
+    var group = groups.removeValue(forKey: name) ?? storedGroup(named: name)?.group ?? ConsumerGroup()
+    let actions = body(&group)
+    quota.membersChanged()
+    // One that had members is kept: the log may not have yet that it has none.
+    if !group.isEmpty || group.generation > 0 { groups[name] = group }
+    for action in actions {
+      switch action {
+      case .join(let call, let response):
+        if case .join(let answer)? = waiting.removeValue(forKey: call)?.answer { answer(response) }
+      case .sync(let call, let response):
+        if case .sync(let answer)? = waiting.removeValue(forKey: call)?.answer { answer(response) }
+      case .store: store(group, name)
+      }
+    }
+  }
+
+  private func generation(of group: ConsumerGroup, _ name: String) -> GroupChange {
+    .generation(StoredGroup(group: group, owner: quota[ownerOf: name]).encoded)
+  }
+
+  /// Writes the owner and the left topics, for which no client waits. A group that is rebalancing writes them with its assignments.
+  private func storeNotes(of name: String) {
+    let group = group(named: name) ?? ConsumerGroup()
+    if group.phase == .stable { log.submit(.group(name, generation(of: group, name))) { _ in } }
+  }
+
+  private func store(_ group: ConsumerGroup, _ name: String) {
+    let (change, revision, leading) = (generation(of: group, name), group.revision, term)
+    do throws(GroupRefusal) { try quota.admit(change, of: name, by: nil) } catch {
+      return group.members.isEmpty ? forget(name) : use(name) { $0.refuseStore(now: self.now) }
+    }
+    log.submit(.group(name, change)) { result in
+      guard self.term == leading else { return }
+      switch result {
+      case .success: if self.groups[name] != nil { self.use(name) { $0.stored(revision: revision, now: self.now) } }
+      case .failure(let failure):
+        let error = BrokerError(failure)
+        self.logger.notice("a consumer group could not be stored", metadata: ["group": "\(name)", "why": "\(error)"])
+        // Its members join again, here or elsewhere.
+        self.forget(name)
+      }
+    }
+  }
+
+  private func forget(_ name: String) {
+    groups[name] = nil
+    for (call, (_, answer)) in waiting.filter({ $0.value.group == name }).sorted(by: { $0.key < $1.key }) {
+      waiting[call] = nil
+      answer.refuse(.coordinatorNotAvailable)
+    }
+  }
+
+  // MARK: Time
+
+  private func startTimer() {
+    guard timer == nil else { return }
+    timer = log.environment.eventLoop.assumeIsolated().scheduleTask(in: Self.tickInterval) { [weak self] in
+      self?.timer = nil
+      self?.tick()
+    }
+  }
+
+  private func tick() {
+    guard log.termAsLeader == term else { return reset() }
+    let now = self.now
+    let timedOut = groups.compactMap { name, group in group.deadline.flatMap { $0 <= now ? name : nil } }
+    for name in timedOut.sorted() { use(name) { $0.tick(now) } }
+    if now >= nextExpiry {
+      nextExpiry = now + Self.expiryInterval
+      if control.nodeStatus.mayDelete { expire(at: log.environment.time) }
+    }
+    if now >= nextCount {
+      nextCount = now + Self.countInterval
+      // What was admitted in this turn has to be in the count.
+      log.proposeTurn()
+      quota.count(groups, now: now)
+    }
+    startTimer()
+  }
+
+  /// Deletes the groups that nobody has used for the retention, and the offsets in topics that a group left as long ago.
+  func expire(at now: Timestamp) {
+    log.proposeTurn()
+    for name in log.proposedGroups?.groups.keys.sorted() ?? [] {
+      if groups[name]?.isEmpty == false {
+        expireOffsets(of: name, at: now)
+      } else if let changedAt = log.proposedGroups?.groups[name]?.changedAt,
+        changedAt.advanced(by: Self.retention) < now
+      {
+        submit(.delete, of: name) { _ in }
+      }
+    }
+  }
+
+  private func expireOffsets(of name: String, at now: Timestamp) {
+    guard var group = groups[name], group.phase == .stable, !group.members.isEmpty,
+      let subscribed = group.subscribedTopics,
+      let known = log.proposedGroups?.groups[name].flatMap({ log.topics?.names(of: $0.offsets.keys) })
+    else { return }
+    let (before, left) = (group.leftTopics, Set(known.map(\.topic.rawValue)).subtracting(subscribed))
+    let expired = group.leftTopics.expire(left, now: now, retention: Self.retention)
+    groups[name] = group
+    if group.leftTopics != before { storeNotes(of: name) }
+    let pending = expired.isEmpty ? [] : log.proposedTransactions?.pendingOffsets(of: name) ?? []
+    let numbers = known.filter { expired.contains($0.topic.rawValue) }.flatMap(\.partitions).map(\.number)
+      .filter { !pending.contains($0) }
+    if !numbers.isEmpty { log.submit(.group(name, .forget(numbers))) { _ in } }
+  }
+}

@@ -1,0 +1,104 @@
+import CommitLog
+import ReplicaInterface
+
+/// How many bytes the consumer groups of each team have, and whether they may have more. A value.
+///
+/// A team may use four fifths of what the other teams leave free. So shares need no setting, a team that is alone gets most of the
+/// space, and the team that has the most is refused first.
+struct GroupUsage {
+  enum Team: Hashable, CustomStringConvertible {
+    case named(UsageLimits.Scope)
+    case anonymous
+
+    var description: String {
+      switch self {
+      case .named(let scope): scope.description
+      case .anonymous: "anonymous"
+      }
+    }
+  }
+
+  /// Where groups take space.
+  enum Store: String, CaseIterable {
+    /// Offsets, members and assignments, in ``GroupTable``.
+    case log
+    /// The members in the coordinator, with all protocols that they offer.
+    case memory
+
+    var capacity: Int { self == .log ? GroupTable.maximumBytes : 8 * GroupTable.maximumBytes }
+  }
+
+  private(set) var limits = UsageLimits()
+  /// Users, by the names of their groups.
+  var owners: [String: String] = [:]
+  private(set) var used: [Store: [Team: Int]] = [:]
+  private var totals: [Store: Int] = [:]
+
+  /// - Parameter user: stands in for the owner of a group that has none.
+  func team(of group: String, user: String? = nil) -> Team {
+    limits.team(of: group, user: owners[group] ?? user).map(Team.named) ?? .anonymous
+  }
+
+  /// In bytes.
+  func share(of team: Team, in store: Store) -> Int {
+    let others = totals[store, default: 0] - (used[store]?[team] ?? 0)
+    // Without logins and limits there is no other team to keep space for.
+    if team == .anonymous, others == 0, !limits.namesTeams { return store.capacity }
+    return max(0, store.capacity - others) / 5 * 4
+  }
+
+  /// nil: the team may have `bytes` more.
+  ///
+  /// - Parameter isNewGroup: the last sixteenth of a share is for groups that exist, so that they can rebalance while a program
+  ///   makes up new names.
+  func refusal(of bytes: Int, in store: Store, for team: Team, isNewGroup: Bool) -> GroupRefusal? {
+    let (wanted, whole) = ((used[store]?[team] ?? 0) + bytes, share(of: team, in: store))
+    let limit = isNewGroup ? whole - whole / 16 : whole
+    return bytes <= 0 || wanted <= limit ? nil : .share(store, wanted: wanted, limit: limit)
+  }
+
+  /// Space that is freed shows only at the next ``count(_:limits:)``.
+  mutating func add(_ bytes: Int, in store: Store, for team: Team) {
+    guard bytes > 0 else { return }
+    used[store, default: [:]][team, default: 0] += bytes
+    totals[store, default: 0] += bytes
+  }
+
+  /// Starts again from the bytes that each group has.
+  mutating func count(_ bytes: [Store: [String: Int]], limits: UsageLimits) {
+    (self.limits, used, totals) = (limits, [:], [:])
+    owners = owners.filter { name, _ in bytes.values.contains { $0[name] != nil } }
+    for (store, groups) in bytes {
+      for (name, bytes) in groups { add(bytes, in: store, for: team(of: name)) }
+    }
+  }
+}
+
+/// Why a group may not grow.
+enum GroupRefusal: Error, Equatable, CustomStringConvertible {
+  case share(GroupUsage.Store, wanted: Int, limit: Int)
+  /// A group's members, or the offsets of one commit, are one entry of the log.
+  case tooLarge(wanted: Int, limit: Int)
+
+  /// In metrics.
+  var label: String {
+    switch self {
+    case .share(let store, _, _): "\(store.rawValue)_share"
+    case .tooLarge: "group_too_large"
+    }
+  }
+
+  var description: String {
+    switch self {
+    case .share(.log, let wanted, let limit):
+      "the consumer groups of this team would have \(wanted) bytes in the log, but the limit is \(limit): delete unused groups "
+        + "with 'logctl groups delete', reuse group IDs, or commit less metadata"
+    case .share(.memory, let wanted, let limit):
+      "the consumers of this team would take \(wanted) bytes of the leader's memory, but the limit is \(limit): run fewer "
+        + "consumers, or subscribe each to fewer topics"
+    case .tooLarge(let wanted, let limit):
+      "one change of this group would have \(wanted) bytes, but the limit is \(limit): give it fewer members, topics or "
+        + "metadata, or raise max-batch-bytes"
+    }
+  }
+}

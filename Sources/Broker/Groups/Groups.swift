@@ -1,0 +1,88 @@
+import Authorization
+import CommitLog
+import KafkaProtocol
+import Logging
+import NIOCore
+import ReplicaInterface
+
+/// Consumer groups and their offsets. A group needs `consume` or `consume-group`, and an offset `consume` on its topic too.
+///
+/// A request first waits for the coordinator, and then acts through a ``GroupHandle`` or a ``GroupAdmin``. Between the two, a
+/// handler drops a request whose client has left.
+package final class Groups: Sendable {
+  let log: any ReplicatedLog
+  let gate: Gate
+  let catalog: Catalog
+  private let boundCoordinator: NIOLoopBound<GroupCoordinator>
+
+  init(log: any ReplicatedLog, cluster: any ClusterControl, gate: Gate, catalog: Catalog, logger: Logger) {
+    self.log = log
+    self.gate = gate
+    self.catalog = catalog
+    boundCoordinator = NIOLoopBound(
+      GroupCoordinator(log: log, control: cluster, limiter: gate.limiter, logger: logger),
+      eventLoop: log.environment.eventLoop)
+  }
+
+  var coordinator: GroupCoordinator { boundCoordinator.value }
+
+  /// False once this node knows that the cluster's version has neither groups nor transactions.
+  package var areSupported: Bool { log.topics == nil || log.clusterVersion >= .topics }
+
+  /// Goes on when this node coordinates groups and the caller may use this one.
+  ///
+  /// - Parameter clientID: the name that the client gives itself.
+  package func open(
+    _ name: String, allowingEmptyName: Bool = false, for caller: Caller, clientID: String,
+    _ next: @escaping (Result<GroupHandle, BrokerError>) -> Void
+  ) {
+    guard !name.isEmpty || allowingEmptyName else { return next(.failure(.coordinator(.emptyGroupName))) }
+    do throws(BrokerError) { try permit(name, to: caller) } catch { return next(.failure(error)) }
+    coordinator.prepare { [self] readiness in
+      if let error = error(of: readiness, for: caller) { return next(.failure(error)) }
+      next(.success(GroupHandle(groups: self, name: name, caller: caller, clientID: clientID)))
+    }
+  }
+
+  /// Goes on when this node has all that was acknowledged before, or knows that it cannot answer.
+  package func administer(for caller: Caller, _ next: @escaping (GroupAdmin) -> Void) {
+    confirm(for: caller) { next(GroupAdmin(groups: self, caller: caller, unavailable: $0)) }
+  }
+
+  /// - Parameter next: gets why this node cannot answer as the coordinator.
+  func confirm(for caller: Caller, _ next: @escaping (BrokerError?) -> Void) {
+    coordinator.confirm { next(self.error(of: $0, for: caller)) }
+  }
+
+  private func error(of readiness: GroupCoordinator.Readiness, for caller: Caller) -> BrokerError? {
+    guard readiness != .ready else { return nil }
+    let cause = gate.tailor(.notWritten(log.refusalToProduce ?? .notReady), to: caller)
+    return .coordinator(readiness == .loading ? .loading(cause) : .notCoordinator(cause))
+  }
+
+  func permit(_ name: String, to caller: Caller) throws(BrokerError) {
+    do throws(BrokerError) { try gate.permit(.consume, on: .group(name), to: caller) } catch {
+      throw .coordinator(.groupDenied(error))
+    }
+  }
+
+  /// Call it before offsets are written, on their own or in a transaction.
+  func admit(_ offsets: [PartitionNumber: CommittedOffset], of name: String, by client: GroupClient) -> BrokerError? {
+    coordinator.admit(offsets, of: name, by: client).map { .coordinator(.overQuota($0.description)) }
+  }
+
+  /// - Parameters:
+  ///   - operation: for the administration log; nil: the change leaves no line there.
+  ///   - completion: gets why the change may not be committed.
+  func submit(
+    _ change: GroupChange, of name: String, for caller: Caller, auditing operation: String?,
+    _ completion: @escaping (BrokerError?) -> Void
+  ) {
+    coordinator.submit(change, of: name) { [gate] result in
+      var error: BrokerError?
+      if case .failure(let failure) = result { error = gate.tailor(BrokerError(failure), to: caller) }
+      if let operation { gate.audit(operation, by: caller, refusal: error?.description) }
+      completion(error)
+    }
+  }
+}

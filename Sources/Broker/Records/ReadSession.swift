@@ -1,0 +1,142 @@
+import Authorization
+package import CommitLog
+package import NIOCore
+package import ReplicaInterface
+package import Telemetry
+import Tracing
+
+/// Gets batches for one consumer of gRPC or HTTP: carries out what a ``ReadCursor`` says, within the consumer's rights and limits.
+///
+/// What the log has in memory is returned at once. Use it on the event loop.
+package final class ReadSession {
+  package enum Outcome {
+    /// At least one, from the one that holds the offset.
+    case batches([StoredRecords])
+    /// No record came in time.
+    case timedOut
+    case failed(BrokerError)
+  }
+
+  package let partition: Partition
+  /// Whether a read, a wait or a question to the leader is under way.
+  package private(set) var isPending = false
+  /// Begins the span of a read; nil when tracing is off.
+  package var traceRead: (() -> RecordedSpan?)?
+  private let topic: String
+  private let caller: Caller
+  private let gate: Gate
+  private var cursor: ReadCursor
+  /// Of what was pending, until the next poll.
+  private var outcome: Outcome?
+  private var waiter: ReadWaiter?
+  private var timer: Scheduled<Void>?
+
+  /// Throws if the caller is too far over a limit to be served. It has to be permitted to consume the topic.
+  package init(
+    _ partition: Partition, of topic: String, atEnd: ReadCursor.AtEnd, for caller: Caller, gate: Gate
+  ) throws(BrokerError) {
+    _ = try gate.charge(.consume, bytes: 0, on: topic, to: caller)
+    self.partition = partition
+    self.topic = topic
+    self.caller = caller
+    self.gate = gate
+    cursor = ReadCursor(atEnd: atEnd)
+  }
+
+  /// - Parameter wake: runs once if the result is nil. Poll again then, with the same offset.
+  package func poll(from offset: Offset, maximumBytes: Int, wake: @escaping () -> Void) -> Outcome? {
+    precondition(!isPending, "a consumer at \(offset) polls before it was woken")
+    if let outcome = outcome.take() { return outcome }
+    if cursor.atEnd == .tail {
+      do throws(BrokerError) { try gate.permitAgain(.consume, on: .topic(topic), to: caller) } catch {
+        return .failed(error)
+      }
+    }
+    switch cursor.step(at: offset, in: partition.extent) {
+    case .read: return read(from: offset, maximumBytes: maximumBytes, wake)
+    case .wait(let timeout): wait(for: offset, timeout: timeout, wake)
+    case .confirmEnd: confirmEnd(wake)
+    case .outOfRange(let extent): return .failed(.outOfRange(offset, extent))
+    case .deleted: return .failed(.partitionDeleted)
+    }
+    return nil
+  }
+
+  /// Counts what the consumer is given.
+  ///
+  /// - Returns: how long it has to wait until more is read for it, or its call ends.
+  package func charge(bytes: Int) -> TimeAmount { gate.chargeRead(bytes: bytes, on: topic, to: caller) }
+
+  /// Ends a wait for records without waking.
+  ///
+  /// - Returns: whether there was one.
+  @discardableResult
+  package func stopWaiting() -> Bool {
+    timer.take()?.cancel()
+    guard let waiter = waiter.take() else { return false }
+    partition.cancel(waiter)
+    isPending = false
+    return true
+  }
+
+  private func resume(with outcome: Outcome?, _ wake: () -> Void) {
+    stopWaiting()
+    (self.outcome, isPending) = (outcome, false)
+    wake()
+  }
+
+  private func read(from offset: Offset, maximumBytes: Int, _ wake: @escaping () -> Void) -> Outcome? {
+    let span = traceRead?()
+    if let batches = partition.readCached(from: offset, maximumBytes: maximumBytes) {
+      span?.end(reading: batches, fromMemory: true)
+      return .batches(batches)
+    }
+    isPending = true
+    partition.read(from: offset, maximumBytes: maximumBytes).assumeIsolated().whenComplete { [self] result in
+      span?.end(reading: (try? result.get()) ?? [], fromMemory: false)
+      switch result {
+      case .success(let batches) where !batches.isEmpty: resume(with: .batches(batches), wake)
+      // It was removed meanwhile. The next poll looks at the extent again, which has to be another one.
+      case .success:
+        resume(with: partition.extent?.contains(offset) == true ? .failed(.unreadable(offset, nil)) : nil, wake)
+      case .failure(let error): resume(with: .failed(.unreadable(offset, error)), wake)
+      }
+    }
+    return nil
+  }
+
+  private func wait(for offset: Offset, timeout: TimeAmount?, _ wake: @escaping () -> Void) {
+    isPending = true
+    var giveUp: ((EndUnconfirmed) -> Void)?
+    if let timeout {
+      timer = partition.log.environment.eventLoop.assumeIsolated().scheduleTask(in: timeout) {
+        self.resume(with: .timedOut, wake)
+      }
+    } else {
+      // A node that no longer receives entries sends the client elsewhere.
+      giveUp = { self.resume(with: .failed(.unconfirmed($0)), wake) }
+    }
+    waiter = partition.whenReadable(offset, orElse: giveUp) { self.resume(with: nil, wake) }
+  }
+
+  private func confirmEnd(_ wake: @escaping () -> Void) {
+    isPending = true
+    partition.confirmEnd { [self] result in
+      if case .failure(let error) = result { return resume(with: .failed(.unconfirmed(error)), wake) }
+      cursor.hasConfirmedEnd = true
+      resume(with: nil, wake)
+    }
+  }
+}
+
+extension RecordedSpan {
+  fileprivate func end(reading batches: [StoredRecords], fromMemory: Bool) {
+    updateAttributes { attributes in
+      if case .log(let first)? = batches.first { attributes["proglog.offset"] = Int64(first.baseOffset.rawValue) }
+      attributes["proglog.batches"] = Int64(batches.count)
+      attributes["proglog.bytes"] = Int64(batches.reduce(0) { $0 + $1.byteCount })
+      attributes["proglog.from_memory"] = fromMemory
+    }
+    end()
+  }
+}

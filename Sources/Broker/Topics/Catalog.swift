@@ -1,0 +1,141 @@
+package import Authorization
+package import CommitLog
+package import ReplicaInterface
+
+/// A topic as requests name it, `log` included.
+package struct CatalogTopic: Sendable {
+  package var name: TopicName
+  /// nil for `log`, which is older than IDs.
+  package var id: TopicID?
+  package var partitions: Topic.Partitions
+  package var settings: TopicSettings
+
+  static let log = CatalogTopic(name: .log, id: nil, partitions: .log, settings: TopicSettings())
+
+  /// - Parameter index: as users count: from 0 in each topic.
+  package func number(at index: Int) throws(BrokerError) -> PartitionNumber {
+    guard partitions.indices.contains(index) else {
+      throw .unknownPartition(index, topic: name, count: partitions.count)
+    }
+    return partitions[index]
+  }
+}
+
+extension CatalogTopic {
+  init(_ topic: Topic) {
+    self.init(name: topic.name, id: topic.id, partitions: topic.partitions, settings: topic.settings)
+  }
+}
+
+/// Finds the topics and partitions that requests name. A topic is only called missing when this node has all that the leader
+/// had, for it may have been created a moment ago.
+package final class Catalog: Sendable {
+  let log: any ReplicatedLog
+  let gate: Gate
+
+  init(log: any ReplicatedLog, gate: Gate) {
+    self.log = log
+    self.gate = gate
+  }
+
+  package var batchLimits: ProducerBatch.Limits { log.batchLimits }
+
+  package var clusterVersion: ClusterVersion { log.clusterVersion }
+
+  /// All committed topics but `log`; nil until this node knows them.
+  package var table: TopicTable? { log.topics }
+
+  // MARK: Waiting for the leader
+
+  /// Goes on once this node has all that was acknowledged before, or with why it has not.
+  package func confirmEnd(_ next: @escaping (BrokerError?) -> Void) {
+    log.confirmEnd { [log] result in
+      if case .failure(let error) = result { return next(.unconfirmed(error)) }
+      next(log.topics == nil ? .unconfirmed(.noLeader) : nil)
+    }
+  }
+
+  /// Goes on once this node knows whether these topics exist.
+  ///
+  /// - Parameter next: gets why a topic that is missing here may exist all the same.
+  package func awaitTopics(_ names: [String], _ next: @escaping (BrokerError?) -> Void) {
+    if names.allSatisfy({ lookUp($0) != nil }) { next(nil) } else { confirmEnd(next) }
+  }
+
+  // MARK: Topics
+
+  /// All topics but `log`, with all that was acknowledged before the call, for work off the event loop.
+  package func snapshot(_ next: @escaping (Result<(TopicTable, TransactionTable), BrokerError>) -> Void) {
+    confirmEnd { [log] unconfirmed in
+      guard unconfirmed == nil, let topics = log.topics, let transactions = log.transactions else {
+        return next(.failure(unconfirmed ?? .unconfirmed(.noLeader)))
+      }
+      next(.success((topics, transactions)))
+    }
+  }
+
+  /// As far as this node knows, and without a check of access.
+  package func lookUp(_ name: String) -> CatalogTopic? {
+    if name == TopicName.log.rawValue { return .log }
+    return (try? TopicName(name)).flatMap { log.topics?.topic(named: $0) }.map(CatalogTopic.init)
+  }
+
+  /// The caller checks access first.
+  package func find(_ name: String, for caller: Caller, _ next: @escaping (Result<CatalogTopic, BrokerError>) -> Void) {
+    if let topic = lookUp(name) { return next(.success(topic)) }
+    let parsed: TopicName
+    do throws(TopicNameError) { parsed = try TopicName(name) } catch { return next(.failure(.invalidName(error))) }
+    confirmEnd { [self] unconfirmed in
+      if let unconfirmed { return next(.failure(unconfirmed)) }
+      guard log.clusterVersion >= .topics else { return next(.failure(.unsupported(log.clusterVersion))) }
+      do throws(TopicRefusal) {
+        next(.success(CatalogTopic(try (log.topics ?? TopicTable()).existingTopic(named: parsed))))
+      } catch { next(.failure(gate.tailor(.topic(error), to: caller))) }
+    }
+  }
+
+  // MARK: Partitions
+
+  /// What users call those of the partitions that exist and that the caller is to know of, in order.
+  func names(of numbers: some Sequence<PartitionNumber>, shownTo caller: Caller) -> [(topic: TopicName, indices: [Int])]
+  {
+    (log.topics?.names(of: numbers) ?? []).filter { gate.shows(.topic($0.topic.rawValue), to: caller) }
+      .map { ($0.topic, $0.partitions.map(\.index)) }
+  }
+
+  /// The one partition of topic `log`, without a check of access.
+  package var logPartition: Partition { partition(.log) }
+
+  /// Without a check of access.
+  package func partition(_ number: PartitionNumber, _ isolation: Isolation = .readCommitted) -> Partition {
+    Partition(log: log, number: number, isolation: isolation)
+  }
+
+  /// A partition that the caller may read.
+  package func findPartition(
+    _ index: Int, of topic: String, for caller: Caller, _ next: @escaping (Result<Partition, BrokerError>) -> Void
+  ) {
+    do throws(BrokerError) { try gate.permit(.consume, on: .topic(topic), to: caller) } catch {
+      return next(.failure(error))
+    }
+    find(topic, for: caller) { found in
+      next(Result { () throws(BrokerError) in self.partition(try found.get().number(at: index)) })
+    }
+  }
+
+  /// A partition that the caller may use in that way, for requests that name many. Call ``awaitTopics(_:_:)`` first.
+  ///
+  /// - Parameter unconfirmed: from that call; it is thrown for a partition that is missing.
+  package func partition(
+    _ index: Int, of topic: String, _ isolation: Isolation = .readUncommitted, to kind: RequestKind, for caller: Caller,
+    unconfirmed: BrokerError? = nil
+  ) throws(BrokerError) -> Partition {
+    try gate.permit(kind, on: .topic(topic), to: caller)
+    if let number = (log.topics ?? TopicTable()).number(of: index, in: topic) { return partition(number, isolation) }
+    if let unconfirmed { throw unconfirmed }
+    let name: TopicName
+    do throws(TopicNameError) { name = try TopicName(topic) } catch { throw .invalidName(error) }
+    throw lookUp(topic).map { .unknownPartition(index, topic: name, count: $0.partitions.count) }
+      ?? .topic(.unknownName(name, nearest: nil))
+  }
+}

@@ -1,0 +1,92 @@
+package import CommitLog
+package import NIOCore
+package import ReplicaInterface
+
+/// One partition as a reader or writer with one isolation level sees it. Topic `log` is one like any other, and only this type
+/// and its batches know that it has another format.
+package struct Partition: Sendable {
+  /// Read at a time in search of a transaction's marker, which is seldom far.
+  private static let searchBytes = 256 << 10
+
+  let log: any ReplicatedLog
+  package let number: PartitionNumber
+  package let isolation: Isolation
+
+  /// What this reader can read; nil: the topic was deleted.
+  package var extent: LogExtent? { log.extent(of: number, isolation) }
+  /// Behind the last record, though an open transaction may keep this reader from it for now.
+  package var highWatermark: Offset? { log.extent(of: number, .readUncommitted)?.end }
+  /// In front of the first open transaction.
+  package var stableEnd: Offset? { log.extent(of: number, .readCommitted)?.end }
+
+  private var hidesAborted: Bool { isolation == .readCommitted && number != .log }
+
+  /// As ``read(from:maximumBytes:)``, at once; nil when the batches are not in memory.
+  package func readCached(from offset: Offset, maximumBytes: Int) -> [StoredRecords]? {
+    guard let batches = log.cachedBatches(of: number, from: offset, maximumBytes: maximumBytes) else { return nil }
+    guard hidesAborted else { return batches }
+    return search(in: batches).flatMap { $0.next == nil ? $0.stored : nil }
+  }
+
+  /// Batches from the one that holds `offset` on: about `maximumBytes` of them, at least one. Empty when retention has removed
+  /// the offset meanwhile, or the topic was deleted.
+  package func read(from offset: Offset, maximumBytes: Int) -> EventLoopFuture<[StoredRecords]> {
+    let read = log.batches(of: number, from: offset, maximumBytes: maximumBytes)
+    return hidesAborted ? read.flatMap { finish(search(in: $0)) } : read
+  }
+
+  /// nil: the topic was deleted.
+  private func search(in stored: [StoredRecords]) -> AbortSearch? {
+    guard let end = extent?.end, let aborts = log.transactions?.aborts(in: number) else { return nil }
+    return AbortSearch(stored.compactMap(\.batchOfTopic).prefix { $0.baseOffset < end }, aborts)
+  }
+
+  private func finish(_ search: AbortSearch?) -> EventLoopFuture<[StoredRecords]> {
+    guard let search, let next = search.next else {
+      return log.environment.eventLoop.makeSucceededFuture(search?.stored ?? [])
+    }
+    return log.batches(of: number, from: next, maximumBytes: Self.searchBytes).flatMap { stored in
+      finish(stored.isEmpty ? nil : stored.compactMap(\.batchOfTopic).reduce(into: search) { $0.pass($1) })
+    }
+  }
+
+  /// Decompresses a batch off the event loop.
+  package func open(_ stored: StoredRecords) -> EventLoopFuture<OpenedRecords> {
+    log.environment.runBlocking { try stored.open() }
+  }
+
+  /// The first offset that was appended at `time` or later; the end if none was.
+  package func offset(at time: Timestamp) -> EventLoopFuture<Offset> {
+    log.offset(in: number, at: time).map { min($0, extent?.end ?? $0) }
+  }
+
+  /// Completes when everything that was acknowledged before this call can be read here.
+  package func confirmEnd(completion: @escaping (Result<Void, EndUnconfirmed>) -> Void) {
+    log.confirmEnd(completion: completion)
+  }
+
+  /// Runs `action` when the record at `offset` can be read or the topic is deleted: at once if that is so already.
+  ///
+  /// - Parameter giveUp: runs instead when this node does not receive the leader's entries.
+  package func whenReadable(
+    _ offset: Offset, orElse giveUp: ((EndUnconfirmed) -> Void)?, _ action: @escaping () -> Void
+  ) -> ReadWaiter {
+    log.wait(for: offset, in: number, isolation, orElse: giveUp, action)
+  }
+
+  package func cancel(_ waiter: ReadWaiter) { log.cancel(waiter, in: number) }
+}
+
+extension StoredRecords {
+  /// nil for a batch of `log`.
+  package var batchOfTopic: TopicBatch? {
+    switch self {
+    case .topic(let batch), .aborted(let batch): batch
+    case .log: nil
+    }
+  }
+}
+
+extension AbortSearch {
+  fileprivate var stored: [StoredRecords] { batches.map { $1 ? .aborted($0) : .topic($0) } }
+}

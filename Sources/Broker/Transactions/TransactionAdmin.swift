@@ -1,0 +1,32 @@
+package import CommitLog
+import ReplicaInterface
+
+/// What a caller sees of transactions. Use it in the turn in which ``Transactions`` hands it out.
+package struct TransactionAdmin {
+  let catalog: Catalog
+  let caller: Caller
+  /// Why this node cannot answer as the coordinator.
+  let unavailable: BrokerError?
+
+  /// Those on whose IDs the caller has any right, by ID.
+  package func list(
+    where isWanted: (TransactionTable.Session) -> Bool
+  ) throws(BrokerError) -> [TransactionTable.Session] {
+    if let unavailable { throw unavailable }
+    let sessions = catalog.log.transactions?.sessions.values.filter { isWanted($0) && shows($0.name) }
+    return sessions?.sorted { $0.name < $1.name } ?? []
+  }
+
+  /// - Returns: with the transaction, those of its partitions that the caller is to know of.
+  package func describe(
+    _ name: String
+  ) throws(BrokerError) -> (session: TransactionTable.Session, partitions: [(topic: TopicName, indices: [Int])]) {
+    guard shows(name) else { throw .coordinator(.transactionalIDHidden) }
+    if let unavailable { throw unavailable }
+    guard !name.isEmpty else { throw .coordinator(.emptyTransactionalID) }
+    guard let session = catalog.log.transactions?.sessions[name] else { throw .coordinator(.transactionalIDNotFound) }
+    return (session, catalog.names(of: session.partitions, shownTo: caller))
+  }
+
+  private func shows(_ name: String) -> Bool { catalog.gate.shows(.transactionalID(name), to: caller) }
+}

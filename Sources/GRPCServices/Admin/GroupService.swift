@@ -1,0 +1,89 @@
+package import Broker
+import CommitLog
+import ProgLogAPI
+package import RPCServer
+import ReplicaInterface
+import SwiftProtobuf
+
+/// `proglog.admin.v1.Groups`: the groups of Kafka's clients, for `logctl` and the client library. Served on the event loop that owns the log.
+package struct GroupService: Sendable {
+  package static let name = "proglog.admin.v1.Groups"
+
+  let groups: Groups
+
+  package init(groups: Groups) {
+    self.groups = groups
+  }
+
+  package var methods: [RPCMethod] {
+    [unary("ListGroups", list), unary("CommitOffsets", commit), unary("DeleteGroup", delete)]
+  }
+
+  /// A method that the leader answers, once it knows all groups.
+  private func unary<Request: SwiftProtobuf.Message>(
+    _ method: String, _ answer: @escaping @Sendable (Request, GroupAdmin, RPCCall) throws(BrokerError) -> Void
+  ) -> RPCMethod {
+    .unary(
+      "/\(Self.name)/\(method)",
+      decoding: { (request: Request, call) in
+        groups.administer(for: call.caller) { admin in
+          guard !call.isEnded else { return }
+          if let error = admin.unavailable { return call.finish(RPCStatus(error)) }
+          do throws(BrokerError) { try answer(request, admin, call) } catch { call.finish(RPCStatus(error)) }
+        }
+      })
+  }
+
+  @Sendable private func list(
+    _ request: Proglog_Admin_V1_ListGroupsRequest, _ admin: GroupAdmin, _ call: RPCCall
+  ) throws(BrokerError) {
+    if request.hasName, let status = refusal(ofName: request.name) { return call.finish(status) }
+    let found = try request.hasName ? admin.describe(request.name).map { [$0] } ?? [] : admin.list()
+    call.respond(
+      with: Proglog_Admin_V1_ListGroupsResponse.with { $0.groups = found.map { .init($0, admin.progress(of: $0)) } })
+  }
+
+  @Sendable private func commit(
+    _ request: Proglog_Admin_V1_CommitOffsetsRequest, _ admin: GroupAdmin, _ call: RPCCall
+  ) throws(BrokerError) {
+    if let status = refusal(ofName: request.group) { return call.finish(status) }
+    let offsets = Dictionary(uniqueKeysWithValues: request.offsets.map { (Int($0.key), $0.value) })
+    try admin.setOffsets(offsets, of: request.group, in: request.topic) {
+      finish(call, with: Proglog_Admin_V1_CommitOffsetsResponse(), unless: $0)
+    }
+  }
+
+  @Sendable private func delete(
+    _ request: Proglog_Admin_V1_DeleteGroupRequest, _ admin: GroupAdmin, _ call: RPCCall
+  ) throws(BrokerError) {
+    if let status = refusal(ofName: request.name) { return call.finish(status) }
+    try admin.delete(request.name) { finish(call, with: Proglog_Admin_V1_DeleteGroupResponse(), unless: $0) }
+  }
+
+  /// nil for a name that Kafka's protocol can carry.
+  private func refusal(ofName name: String) -> RPCStatus? {
+    if 1...Int(Int16.max) ~= name.utf8.count { return nil }
+    return RPCStatus(.invalidArgument, "the group's name has \(name.utf8.count) bytes; use 1 to \(Int16.max)")
+  }
+
+  private func finish(_ call: RPCCall, with response: some SwiftProtobuf.Message, unless error: BrokerError?) {
+    guard !call.isEnded else { return }
+    if let error { call.finish(RPCStatus(error)) } else { call.respond(with: response) }
+  }
+}
+
+extension Proglog_Admin_V1_Group {
+  fileprivate init(_ group: GroupDescription, _ progress: [GroupAdmin.Progress]) {
+    self.init()
+    (name, state) = (group.name, group.state)
+    members = group.members.map { member in
+      .with { ($0.id, $0.client, $0.host) = (member.id, member.client, String(member.host.trimmingPrefix("/"))) }
+    }
+    offsets = progress.map { read in
+      .with {
+        ($0.topic, $0.partition, $0.offset) = (read.partition.topic, UInt32(read.partition.index), read.offset.rawValue)
+        ($0.startOffset, $0.endOffset) = (read.extent.start.rawValue, read.extent.end.rawValue)
+      }
+    }
+  }
+}

@@ -1,0 +1,233 @@
+import Authorization
+package import Broker
+import CommitLog
+import NIOCore
+import ProgLogAPI
+package import RPCServer
+import ReplicaInterface
+import SwiftProtobuf
+
+/// `proglog.admin.v1.Topics`, served on the event loop that owns the log.
+package struct TopicAdminService: Sendable {
+  package static let name = "proglog.admin.v1.Topics"
+
+  let broker: Broker
+
+  package init(broker: Broker) {
+    self.broker = broker
+  }
+
+  private var admin: TopicAdmin { broker.topicAdmin }
+
+  package var methods: [RPCMethod] {
+    [
+      unary("ListTopics", list), unary("CreateTopic", create), unary("AlterTopic", alter), unary("DeleteTopic", delete),
+    ]
+  }
+
+  private func unary<Request: SwiftProtobuf.Message>(
+    _ method: String, _ answer: @escaping @Sendable (Request, RPCCall) throws(RPCStatus) -> Void
+  ) -> RPCMethod {
+    .unary("/\(Self.name)/\(method)", decoding: answer)
+  }
+
+  // MARK: Reading
+
+  @Sendable private func list(_ request: Proglog_Admin_V1_ListTopicsRequest, _ call: RPCCall) {
+    // A topic that was created a moment ago is to be there.
+    broker.catalog.confirmEnd { unconfirmed in
+      answer(call) { () throws(RPCStatus) in
+        if let unconfirmed { throw RPCStatus(unconfirmed) }
+        var response = Proglog_Admin_V1_ListTopicsResponse()
+        response.topics = try topics(named: request.names, for: call.caller).map {
+          Proglog_Admin_V1_Topic($0, in: broker.catalog)
+        }
+        return response
+      }
+    }
+  }
+
+  /// - Parameter names: empty: all that the caller may see.
+  private func topics(named names: [String], for caller: Caller) throws(RPCStatus) -> [Topic] {
+    guard !names.isEmpty else {
+      return broker.catalog.table?.topicsByName.filter { broker.gate.shows(.topic($0.name.rawValue), to: caller) } ?? []
+    }
+    return try names.map { name throws(RPCStatus) in
+      do throws(BrokerError) { try admin.permitDescribing(name, to: caller) } catch { throw RPCStatus(error) }
+      return try topic(named: TopicName(field: name), for: caller)
+    }
+  }
+
+  private func topic(named name: TopicName, for caller: Caller) throws(RPCStatus) -> Topic {
+    do throws(BrokerError) { return try admin.topic(named: name, for: caller) } catch {
+      guard case .topic(let refusal) = error else { throw RPCStatus(error) }
+      let version = broker.catalog.clusterVersion
+      guard version >= .topics else {
+        var status = RPCStatus(refusal)
+        status.message += "; \(BrokerError.unsupported(version))"
+        throw status
+      }
+      // A producer chooses partitions before it sends, so it must know how many there will be.
+      throw RPCStatus(refusal, metadata: admin.partitionsOnAppend.map { ["partitions_on_produce": "\($0)"] } ?? [:])
+    }
+  }
+
+  // MARK: Changing
+
+  @Sendable private func create(_ request: Proglog_Admin_V1_CreateTopicRequest, _ call: RPCCall) throws(RPCStatus) {
+    let name = try TopicName(field: request.name)
+    do throws(BrokerError) { try admin.permitCreating(request.name, to: call.caller) } catch { throw RPCStatus(error) }
+    let operation = TopicOperation.create(
+      name, id: broker.environment.randomTopicID(), partitions: request.partitions == 0 ? 1 : Int(request.partitions),
+      settings: try TopicSettings(request.settings, request.cleanup, owner: request.owner))
+    admin.perform(operation, for: call.caller) { result in
+      answer(call) { () throws(RPCStatus) in
+        var response = Proglog_Admin_V1_CreateTopicResponse()
+        response.topic = try message(for: name, after: result, call)
+        return response
+      }
+    }
+  }
+
+  @Sendable private func alter(_ request: Proglog_Admin_V1_AlterTopicRequest, _ call: RPCCall) throws(RPCStatus) {
+    let name = try permittedName(request.name, call)
+    let topic = try topic(named: name, for: call.caller)
+    // What the request leaves out stays as it is.
+    let latest = admin.latestSettings(of: topic)
+    let present = Proglog_Admin_V1_Topic(latest)
+    var settings = try TopicSettings(
+      request.hasSettings ? request.settings : present.settings, request.hasCleanup ? request.cleanup : present.cleanup,
+      owner: request.hasOwner ? request.owner : present.owner)
+    let previous = try TopicSettings(
+      request.hasSettings && request.hasPreviousSettings ? request.previousSettings : present.settings,
+      request.hasCleanup && request.hasPreviousCleanup ? request.previousCleanup : present.cleanup, owner: present.owner
+    )
+    settings.keep(latest, whereUnchangedFrom: previous)
+    let operation = TopicOperation.alter(
+      topic, partitions: request.partitions == 0 ? nil : Int(request.partitions),
+      settings: request.hasSettings || request.hasCleanup || request.hasOwner ? settings : nil)
+    admin.perform(operation, for: call.caller) { result in
+      answer(call) { () throws(RPCStatus) in
+        var response = Proglog_Admin_V1_AlterTopicResponse()
+        response.topic = try message(for: name, after: result, call)
+        return response
+      }
+    }
+  }
+
+  @Sendable private func delete(_ request: Proglog_Admin_V1_DeleteTopicRequest, _ call: RPCCall) throws(RPCStatus) {
+    let name = try permittedName(request.name, call)
+    do throws(TopicRefusal) { try admin.checkDeletable(name) } catch { throw RPCStatus(error) }
+    let id = TopicID(request.id)
+    guard id != nil || request.id.isEmpty else {
+      throw RPCStatus(
+        .invalidArgument,
+        "id: \"\(request.id.prefix(64))\" is not a topic's id; use the 32 hexadecimal digits that ListTopics shows")
+    }
+    admin.deleteIfPresent(name, id: id, for: call.caller) { result in
+      answer(call) { () throws(RPCStatus) in
+        try result.mapError { RPCStatus($0) }.get()
+        return Proglog_Admin_V1_DeleteTopicResponse()
+      }
+    }
+  }
+
+  private func permittedName(_ text: String, _ call: RPCCall) throws(RPCStatus) -> TopicName {
+    let name = try TopicName(field: text)
+    do throws(BrokerError) { try admin.permit(text, to: call.caller) } catch { throw RPCStatus(error) }
+    return name
+  }
+
+  private func message(
+    for name: TopicName, after change: Result<Void, BrokerError>, _ call: RPCCall
+  ) throws(RPCStatus) -> Proglog_Admin_V1_Topic {
+    try change.mapError { RPCStatus($0) }.get()
+    return Proglog_Admin_V1_Topic(try topic(named: name, for: call.caller), in: broker.catalog)
+  }
+
+  private func answer(_ call: RPCCall, with response: () throws(RPCStatus) -> some SwiftProtobuf.Message) {
+    // A call that its client gave up was carried out all the same.
+    guard !call.isEnded else { return }
+    do throws(RPCStatus) { call.respond(with: try response()) } catch { call.finish(error) }
+  }
+}
+
+extension TopicName {
+  init(field text: String) throws(RPCStatus) {
+    do throws(TopicNameError) { self = try TopicName(text) } catch {
+      throw RPCStatus(BrokerError.invalidName(error))
+    }
+  }
+}
+
+extension TopicSettings {
+  /// - Parameter owner: empty: nobody.
+  init(
+    _ message: Proglog_Admin_V1_TopicSettings, _ cleanup: Proglog_Admin_V1_TopicCleanup, owner: String
+  ) throws(RPCStatus) {
+    self.init(
+      retentionMilliseconds: message.hasRetentionMilliseconds ? message.retentionMilliseconds : nil,
+      retentionBytes: message.hasRetentionBytes ? message.retentionBytes : nil, owner: try Self.owner(owner))
+    guard let policy = UInt64(exactly: cleanup.policy.rawValue).flatMap(Cleanup.init) else {
+      throw RPCStatus(.invalidArgument, "cleanup.policy: use DELETE, COMPACT or COMPACT_AND_DELETE")
+    }
+    self.cleanup = policy
+    if cleanup.hasMinimumLagMilliseconds { minimumLagMilliseconds = cleanup.minimumLagMilliseconds }
+    if cleanup.hasMaximumLagMilliseconds { maximumLagMilliseconds = cleanup.maximumLagMilliseconds }
+    if cleanup.hasTombstoneMilliseconds { tombstoneMilliseconds = cleanup.tombstoneMilliseconds }
+  }
+
+  fileprivate mutating func keep(_ current: TopicSettings, whereUnchangedFrom previous: TopicSettings) {
+    if cleanup == previous.cleanup { cleanup = current.cleanup }
+    let numbers: [WritableKeyPath<TopicSettings, UInt64?>] = [
+      \.retentionMilliseconds, \.retentionBytes, \.minimumLagMilliseconds, \.maximumLagMilliseconds,
+      \.tombstoneMilliseconds,
+    ]
+    for number in numbers where self[keyPath: number] == previous[keyPath: number] {
+      self[keyPath: number] = current[keyPath: number]
+    }
+  }
+
+  static func owner(_ text: String) throws(RPCStatus) -> String? {
+    guard text.utf8.count <= maximumOwnerBytes else {
+      throw RPCStatus(
+        .invalidArgument, "owner: it has \(text.utf8.count) bytes, and at most \(maximumOwnerBytes) are possible")
+    }
+    // People read it in terminals.
+    guard !text.unicodeScalars.contains(where: { $0.properties.generalCategory == .control }) else {
+      throw RPCStatus(.invalidArgument, "owner: it contains a control character; write it in plain text")
+    }
+    return text.isEmpty ? nil : text
+  }
+}
+
+extension Proglog_Admin_V1_Topic {
+  /// With nothing but the settings.
+  fileprivate init(_ own: TopicSettings) {
+    self.init()
+    if let age = own.retentionMilliseconds { settings.retentionMilliseconds = age }
+    if let bytes = own.retentionBytes { settings.retentionBytes = bytes }
+    cleanup.policy = .init(rawValue: Int(own.cleanup.rawValue)) ?? .delete
+    if let time = own.minimumLagMilliseconds { cleanup.minimumLagMilliseconds = time }
+    if let time = own.maximumLagMilliseconds { cleanup.maximumLagMilliseconds = time }
+    if let time = own.tombstoneMilliseconds { cleanup.tombstoneMilliseconds = time }
+    owner = own.owner ?? ""
+  }
+
+  init(_ topic: Topic, in catalog: Catalog) {
+    self.init(topic.settings)
+    name = topic.name.rawValue
+    id = "\(topic.id)"
+    partitions = topic.partitions.enumerated().map { index, number in
+      var message = Partition()
+      message.partition = UInt32(index)
+      guard let partition = catalog.table?.partition(number), let extent = catalog.partition(number).extent else {
+        return message
+      }
+      message.startOffset = extent.start.rawValue
+      message.endOffset = extent.end.rawValue
+      message.appendedBytes = partition.bytes
+      return message
+    }
+  }
+}

@@ -1,0 +1,43 @@
+package import CommitLog
+package import NIOCore
+import ProgLogAPI
+package import ProgLogClient
+package import ReplicaInterface
+
+/// Calls the ``FileService`` of other members.
+package struct MemberFilesClient: MemberFiles {
+  /// An entry, or the state of a log, has less.
+  private static let maximumPartBytes = 1 << 30
+
+  private let security: ClientSecurity
+
+  package init(security: ClientSecurity) { self.security = security }
+
+  package func report(from address: String, timeout: Duration) async throws -> MemberReport {
+    MemberReport(try await client(timeout).files(at: NodeAddress(parsing: address)))
+  }
+
+  package func read(
+    _ file: MergedFile, from address: String, timeout: Duration,
+    write: @escaping @Sendable (ByteBuffer, UInt64) async throws -> Void
+  ) async throws {
+    try await client(timeout).readFile(file.name, bytes: file.bytes, at: NodeAddress(parsing: address)) {
+      try await write(ByteBuffer(bytes: $0), $1)
+    }
+  }
+
+  package func read(_ request: LogPart.Request, from address: String, timeout: Duration) async throws -> LogPart {
+    try LogPart(
+      await client(timeout).readLog(
+        request.message, maximumBytes: Self.maximumPartBytes, at: NodeAddress(parsing: address)))
+  }
+
+  package func exchange(
+    _ note: RetentionNote, of cluster: String, with address: String, timeout: Duration
+  ) async throws -> NoteReceipt? {
+    try await client(timeout).exchange(.init(note, of: cluster), at: NodeAddress(parsing: address)).map(
+      NoteReceipt.init)
+  }
+
+  private func client(_ timeout: Duration) -> AdminClient { AdminClient(timeout: timeout, security: security) }
+}

@@ -1,0 +1,45 @@
+import CommitLog
+import FoundationEssentials
+import NIOCore
+import ProgLogAPI
+import ReplicaInterface
+
+/// The answer to `GetFiles`.
+extension MemberReport {
+  init(_ message: Proglog_Admin_V1_GetFilesResponse) {
+    self.init(
+      incarnation: message.incarnation, time: Timestamp(microseconds: message.time), freeBytes: message.freeBytes,
+      diskBytes: message.diskBytes)
+    files.completeAt = message.hasCompleteAt ? LogIndex(message.completeAt) : nil
+    (files.point, files.hasDamagedSegments) = (LogIndex(message.point), message.damagedSegments > 0)
+    var made = ByteBuffer(bytes: message.made)
+    files.outcome = (try? made.readFiles()).map { .made($0) } ?? .failed(message.failure)
+    (fileCount, fileBytes, fileNames) = (Int(message.files), message.fileBytes, message.names)
+    (lackingFileCount, segmentCount) = (Int(message.lackingFiles), Int(message.segments))
+    (damagedSegmentCount, activity) = (Int(message.damagedSegments), message.activity)
+    let (first, end) = (LogIndex(message.firstIndex), LogIndex(message.firstSegmentEnd))
+    firstSegment = end.rawValue > 0 && first <= end ? first..<end : nil
+  }
+
+  var message: Proglog_Admin_V1_GetFilesResponse {
+    var message = Proglog_Admin_V1_GetFilesResponse()
+    (message.incarnation, message.time) = (incarnation, time.microseconds)
+    (message.freeBytes, message.diskBytes) = (freeBytes, diskBytes)
+    if let generation = files.completeAt { message.completeAt = generation.rawValue }
+    message.point = files.point.rawValue
+    switch files.outcome {
+    case .failed(let why): message.failure = why
+    case .made(let made):
+      var bytes = ByteBuffer()
+      bytes.writeFiles(made)
+      message.made = Data(bytes.readableBytesView)
+    }
+    (message.files, message.fileBytes, message.names) = (UInt32(fileCount), fileBytes, fileNames)
+    (message.lackingFiles, message.segments) = (UInt32(lackingFileCount), UInt32(segmentCount))
+    (message.damagedSegments, message.activity) = (UInt32(damagedSegmentCount), activity)
+    if let entries = firstSegment {
+      (message.firstIndex, message.firstSegmentEnd) = (entries.lowerBound.rawValue, entries.upperBound.rawValue)
+    }
+    return message
+  }
+}

@@ -1,0 +1,139 @@
+import Archive
+package import Broker
+import CommitLog
+import NIOCore
+import ProgLogAPI
+package import RPCServer
+import Raft
+package import ReplicaInterface
+import SwiftProtobuf
+
+/// The methods for holds and for erasing on request, served on the event loop of the replica.
+package struct RetentionService: Sendable {
+  /// For a quorum to store a hold: a round that is under way, and the next.
+  private static let sharingTimeout = TimeAmount.seconds(8)
+  private static let pollInterval = TimeAmount.milliseconds(50)
+
+  private let cluster: any ClusterControl
+  private let retention: any RetentionControl
+  private let gate: Gate
+  private let environment: any NodeEnvironment
+
+  package init(broker: Broker, retention: any RetentionControl) {
+    (cluster, self.retention, gate, environment) = (broker.cluster, retention, broker.gate, broker.environment)
+  }
+
+  package var methods: [RPCMethod] {
+    [
+      .unary("/\(AdminService.name)/SetHold", decoding: setHold),
+      .unary("/\(AdminService.name)/EndHold", decoding: endHold),
+      .unary("/\(AdminService.name)/Merge", decoding: merge),
+    ]
+  }
+
+  // MARK: Holds
+
+  @Sendable private func setHold(_ request: Proglog_Admin_V1_SetHoldRequest, _ call: RPCCall) throws(RPCStatus) {
+    let now = retention.retentionTime.microseconds / 1_000_000
+    let until: Int64 =
+      switch request.end {
+      case .until(let time): time
+      case .seconds(let seconds): now + Int64(seconds)
+      case nil: now
+      }
+    guard until > now, until <= now + RetentionHold.maximumSeconds else {
+      throw .invalidField("end", "a hold must end in the future, and within 365 days")
+    }
+    let operation = "hold retention and merges until \(RetentionHold(.requested, until: until).end.rfc3339)"
+    if let refusal = refusal(of: call) { return finish(call, operation, .failure(refusal)) }
+    answer(call, operation, onceShared: retention.changeHold(to: .requested, until: until))
+  }
+
+  @Sendable private func endHold(_ request: Proglog_Admin_V1_EndHoldRequest, _ call: RPCCall) {
+    let (operation, status) = ("end the hold on retention and merges", cluster.nodeStatus.retention)
+    if let refusal = refusal(of: call) { return finish(call, operation, .failure(refusal)) }
+    guard let hold = status.note.hold, request.until == 0 || request.until == hold.until else {
+      return finish(call, operation, .success(.with { $0.retention = .init(status) }))
+    }
+    // An earlier call may have ended it on this node alone.
+    answer(call, operation, onceShared: status.isHeld ? retention.changeHold(to: .resumed, until: hold.until) : hold)
+  }
+
+  private func answer(
+    _ call: RPCCall, _ operation: String, onceShared hold: RetentionHold, by deadline: NIODeadline? = nil
+  ) {
+    let deadline = deadline ?? environment.now + Self.sharingTimeout
+    let status = cluster.nodeStatus
+    let current = status.retention.note.hold
+    if current == hold, let shared = status.retention.shared, shared.hold == hold {
+      return finish(
+        call, operation,
+        .success(.with { ($0.retention, $0.uninformedMembers) = (.init(status.retention), shared.uninformed) }))
+    }
+    if current != hold, current?.state == .outOfSpace {
+      let message = "the disks need the space that a hold would keep; see 'logctl log status', and enlarge them first"
+      return finish(call, operation, .failure(.admin(.failedPrecondition, .noSpace, message)))
+    }
+    guard current == hold, status.knowsHold, environment.now < deadline else {
+      let message =
+        "a quorum has not stored the change: members are down, have a full disk, or run a release without holds"
+      return finish(call, operation, .failure(.admin(.aborted, .lostLeadership, message)))
+    }
+    environment.eventLoop.assumeIsolated().scheduleTask(in: Self.pollInterval) {
+      answer(call, operation, onceShared: hold, by: deadline)
+    }
+  }
+
+  private func finish(_ call: RPCCall, _ operation: String, _ result: Result<Proglog_Admin_V1_HoldResponse, RPCStatus>)
+  {
+    gate.finish(call, operation, result)
+  }
+
+  /// nil on a leader that knows the hold.
+  private func refusal(of call: RPCCall) -> RPCStatus? {
+    let status = cluster.nodeStatus
+    guard status.raft.role.role == .leader else {
+      return RPCStatus(ChangeRefusal.notLeader(hint: status.raft.role.leader), status) {
+        gate.address(of: $0.peer.id.name, registered: $0.address, for: call.caller)
+      }
+    }
+    guard status.knowsHold, status.raft.hasCommittedInTerm else {
+      return .admin(
+        .unavailable, .changeInProgress, "the new leader has yet to hear from a quorum; try again in a moment")
+    }
+    return nil
+  }
+
+  // MARK: Erasing
+
+  @Sendable private func merge(_ request: Proglog_Admin_V1_MergeRequest, _ call: RPCCall) throws(RPCStatus) {
+    let status = cluster.nodeStatus
+    let (operation, end) = ("erase removed records now", status.raft.commitIndex.advanced(by: 1))
+    let index = request.index == 0 ? end : LogIndex(request.index)
+    if let refusal = refusal(of: call) ?? obstacle(toMergingBy: status) {
+      return gate.finish(call, operation, Result<Proglog_Admin_V1_MergeResponse, _>.failure(refusal))
+    }
+    guard index <= end else { throw .invalidField("index", "entry \(index) is beyond the log; send 0 first") }
+    let response = Proglog_Admin_V1_MergeResponse.with {
+      ($0.index, $0.isDone) = (index.rawValue, status.retention.erasedIndex >= index)
+      $0.progress = $0.isDone ? "" : status.retention.erasureProgress ?? "planning"
+      $0.archiveRetentionSeconds = UInt64(retention.archiveRetention?.components.seconds ?? 0)
+    }
+    // The calls that only ask how far it is are not logged.
+    guard request.index == 0 || index > status.retention.requestedIndex else { return call.respond(with: response) }
+    retention.requestErasure(before: index)
+    gate.finish(call, operation, .success(response))
+  }
+
+  private func obstacle(toMergingBy status: NodeStatus) -> RPCStatus? {
+    if status.retention.isHeld, let hold = status.retention.note.hold {
+      return .admin(
+        .failedPrecondition, .held,
+        "retention and merges are on hold until \(hold.end.rfc3339); 'logctl cluster resume' ends the hold")
+    }
+    guard status.clusterVersion < .topics else { return nil }
+    return .admin(
+      .failedPrecondition, .versionRefused,
+      "a cluster of version 1 has nothing to merge: its retention deletes whole segments at once")
+  }
+}

@@ -1,0 +1,33 @@
+import Broker
+import CommitLog
+import NIOCore
+import ReplicaInterface
+
+/// Holds what was read for a consumer, and writes answers from it: what ``ConsumeCall`` needs to know of `log.v1`, and of `log.v2`.
+protocol ConsumeBuffering {
+  /// The offset of the next record to be sent.
+  var next: Offset { get }
+
+  func bytesToRead(forStream: Bool) -> Int
+
+  /// What must be added before an answer can be written. Throws when the records at `next` cannot be read.
+  mutating func prepare() throws -> ConsumeNeed
+  /// Takes what was read from `next` on.
+  mutating func add(_ batches: [StoredRecords])
+  mutating func addDecompressed(_ records: OpenedRecords)
+
+  /// About how many bytes the next answer has.
+  var answerCapacity: Int { get }
+  mutating func writeAnswer(to buffer: inout ByteBuffer)
+  func writeOffsets(of partition: Partition, to buffer: inout ByteBuffer)
+}
+
+/// What a consumer lacks for its next answer.
+enum ConsumeNeed {
+  /// Batches from its next offset on.
+  case batches
+  /// The records of a compressed batch.
+  case decompression(of: StoredRecords)
+  /// An answer can be written.
+  case nothing
+}

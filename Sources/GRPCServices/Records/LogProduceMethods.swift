@@ -1,0 +1,76 @@
+import Authorization
+import Broker
+import CommitLog
+import NIOCore
+import RPCServer
+import ReplicaInterface
+import Telemetry
+import Tracing
+
+/// What `log.v1` appends. A class, for each record's closures hold it.
+final class LogProduceMethods: ProduceMethods {
+  /// A few full batches, so that the disk always has work.
+  static let maximumUnacknowledgedBytes = 4 << 20
+
+  static let topic = TopicName.log.rawValue
+
+  private let partition: Partition
+  private let gate: Gate
+
+  init(partition: Partition, gate: Gate) {
+    self.partition = partition
+    self.gate = gate
+  }
+
+  /// Whether its caller may append was asked when the call began, which for a stream may be long ago.
+  func admit(_ contents: ProduceContents, bytes: Int, from caller: Caller) throws(BrokerError) -> TimeAmount {
+    try gate.permitAgain(.produce, on: .topic(Self.topic), to: caller)
+    return try gate.charge(.produce, bytes: bytes, on: Self.topic, to: caller)
+  }
+
+  func decode(_ message: ByteBuffer) throws(MalformedMessage) -> (contents: ProduceContents, trace: TraceContext?) {
+    let request = try LogMessages.decodeProduceRequest(message)
+    return (request.contents, request.trace)
+  }
+
+  @inline(__always)
+  func append(
+    _ contents: ProduceContents, from caller: Caller, for call: RPCCall, trace: TraceContext?,
+    handedOver: @escaping () -> Void,
+    completion: @escaping (Result<AppendedRecords, ProduceRefusal>) -> Void
+  ) {
+    // The most frequent request, with one closure instead of two.
+    if case .record(let value) = contents {
+      partition.append(value, trace: trace) { result in
+        completion(
+          result.map { AppendedRecords(first: $0, count: nil) }.mapError {
+            ProduceRefusal(.notWritten($0), self.gate, for: call)
+          })
+      }
+      return handedOver()
+    }
+    partition.append(contents, trace: trace, handedOver: handedOver) { result in
+      completion(result.mapError { ProduceRefusal(.notWritten($0), self.gate, for: call) })
+    }
+  }
+
+  func send(_ appended: AppendedRecords, on call: RPCCall) {
+    call.send(capacity: LogMessages.maximumOverheadBytes) { buffer in
+      guard let count = appended.count else {
+        return LogMessages.writeProduceResponse(
+          offset: appended.first.offset, isDuplicate: appended.first.isDuplicate, to: &buffer)
+      }
+      LogMessages.writeProduceResponse(
+        offset: appended.first.offset, count: count, term: appended.first.term,
+        isDuplicate: appended.first.isDuplicate, to: &buffer)
+    }
+  }
+
+  func describe(_ appended: AppendedRecords, on span: any Span) {
+    span.updateAttributes { attributes in
+      attributes["proglog.offset"] = Int64(clamping: appended.first.offset.rawValue)
+      attributes["proglog.records"] = Int64(appended.count ?? 1)
+      if appended.first.isDuplicate { attributes["proglog.duplicate"] = true }
+    }
+  }
+}

@@ -1,0 +1,122 @@
+import Broker
+import NIOCore
+import RPCServer
+import Telemetry
+import Tracing
+
+/// One ProduceStream call: an answer for every request, in their order, and back-pressure by bytes.
+final class ProduceStreamHandler<Methods: ProduceMethods>: RPCCallHandler {
+  private let methods: Methods
+  private let tracer: SpanTracer?
+  private let call: RPCCall
+  private let caller: Caller
+  private var unacknowledgedRequests = 0
+  private var unacknowledgedBytes = 0
+  private var isPaused = false
+  /// A compressed batch is being looked into. What comes after it waits, to be appended after it.
+  private var isHandingOver = false
+  private var requestHasEnded = false
+  /// Requests handed to the log; each has its position in the stream as its number.
+  private var requests = 0
+  /// Why the stream ends early, and at which request; sent once those before it have been answered.
+  private var failure: (request: Int, status: RPCStatus)?
+
+  init(_ methods: Methods, tracer: SpanTracer?, call: RPCCall) {
+    self.methods = methods
+    self.tracer = tracer
+    self.call = call
+    caller = call.caller
+  }
+
+  // Called through a protocol, so that it would otherwise look up its types for each record.
+  @specialized(where Methods == LogProduceMethods)
+  @specialized(where Methods == TopicProduceMethods)
+  func receive(_ message: ByteBuffer) {
+    guard failure == nil else { return }
+    do {
+      let decoded = try methods.decode(message)
+      let bytes = message.readableBytes
+      let wait: TimeAmount
+      do throws(BrokerError) { wait = try methods.admit(decoded.contents, bytes: bytes, from: caller) } catch {
+        fail(at: requests, RPCStatus(error))
+        return finishIfDone()
+      }
+      let request = requests
+      requests += 1
+      unacknowledgedRequests += 1
+      unacknowledgedBytes += bytes
+      isHandingOver = true
+      let span = tracer?.followPart("request", of: call, below: decoded.trace)
+      // A closure that holds only `self` needs no allocation.
+      let handedOver = wait > .zero ? { self.takeNext(after: wait) } : { self.takeNext() }
+      methods.append(decoded.contents, from: caller, for: call, trace: span?.traceContext, handedOver: handedOver) {
+        result in
+        if let span {
+          self.methods.describe(result, on: span)
+          span.end()
+        }
+        self.complete(result, request: request, bytes: bytes)
+      }
+    } catch {
+      fail(at: requests, .malformed(error))
+    }
+    pauseOrResume()
+    finishIfDone()
+  }
+
+  private func takeNext(after wait: TimeAmount) {
+    call.eventLoop.assumeIsolated().scheduleTask(in: wait) { self.takeNext() }
+  }
+
+  private func takeNext() {
+    isHandingOver = false
+    pauseOrResume()
+  }
+
+  func receiveEnd() {
+    requestHasEnded = true
+    finishIfDone()
+  }
+
+  func writabilityChanged() { pauseOrResume() }
+
+  func serverIsDraining() {
+    fail(at: requests, RPCStatus(.unavailable, "the server is shutting down; continue at another one"))
+    finishIfDone()
+  }
+
+  /// The stream ends at its first request that failed, whenever that is known.
+  private func fail(at request: Int, _ status: RPCStatus) {
+    if let failure, failure.request <= request { return }
+    failure = (request, status)
+  }
+
+  private func complete(_ result: Result<Methods.Appended, ProduceRefusal>, request: Int, bytes: Int) {
+    unacknowledgedRequests -= 1
+    unacknowledgedBytes -= bytes
+    guard !call.isEnded else { return }
+    call.settle(by: result)
+    switch result {
+    case .success(let appended):
+      // Clients match answers to requests by their order. What was appended after a request that failed gets none: it would
+      // be taken for the answer of the one that failed.
+      if request < failure?.request ?? .max { methods.send(appended, on: call) }
+    case .failure(let refusal): fail(at: request, refusal.status)
+    }
+    pauseOrResume()
+    finishIfDone()
+  }
+
+  private func pauseOrResume() {
+    let shouldPause =
+      isHandingOver || unacknowledgedBytes >= Methods.maximumUnacknowledgedBytes || !call.isWritable
+    guard shouldPause != isPaused, !call.isEnded else { return }
+    isPaused = shouldPause
+    if shouldPause { call.pauseReading() } else { call.resumeReading() }
+  }
+
+  private func finishIfDone() {
+    guard unacknowledgedRequests == 0, requestHasEnded || failure != nil, !call.isEnded else { return }
+    call.finish(failure?.status ?? .ok)
+  }
+}

@@ -1,0 +1,56 @@
+import Authorization
+import Broker
+import CommitLog
+import NIOCore
+import RPCServer
+import Telemetry
+import Tracing
+
+/// What `log.v2` appends. A class, for each request's closures hold it.
+final class TopicProduceMethods: ProduceMethods {
+  /// Less than for `log.v1`: producers of other topics wait behind it. `make bench BENCH=topics` shows how long.
+  static let maximumUnacknowledgedBytes = 1 << 20
+
+  private let appender: Appender
+  private let gate: Gate
+
+  init(appender: Appender, gate: Gate) {
+    self.appender = appender
+    self.gate = gate
+  }
+
+  func decode(
+    _ message: ByteBuffer
+  ) throws(MalformedMessage) -> (contents: TopicAppend, trace: TraceContext?) {
+    let request = try TopicMessages.decodeProduceRequest(message, now: .now)
+    return (request, request.trace)
+  }
+
+  func admit(_ request: TopicAppend, bytes: Int, from caller: Caller) throws(BrokerError) -> TimeAmount {
+    try gate.permit(.produce, on: .topic(request.topic), to: caller)
+    return try gate.charge(.produce, bytes: bytes, on: request.topic, to: caller)
+  }
+
+  func append(
+    _ request: TopicAppend, from caller: Caller, for call: RPCCall, trace: TraceContext?,
+    handedOver: @escaping () -> Void, completion: @escaping (Result<AppendedToTopic, ProduceRefusal>) -> Void
+  ) {
+    appender.append(request, by: caller, trace: trace, handedOver: handedOver) { result in
+      completion(result.mapError { ProduceRefusal($0, self.gate, for: call) })
+    }
+  }
+
+  func send(_ appended: AppendedToTopic, on call: RPCCall) {
+    call.send(capacity: TopicMessages.maximumRangeBytes * appended.ranges.count + 2) {
+      TopicMessages.writeProduceResponse(appended.ranges, isDuplicate: appended.isDuplicate, to: &$0)
+    }
+  }
+
+  func describe(_ appended: AppendedToTopic, on span: any Span) {
+    span.updateAttributes { attributes in
+      attributes["proglog.records"] = appended.ranges.reduce(0) { $0 + Int64($1.count) }
+      attributes["proglog.partitions"] = Int64(appended.ranges.count)
+      if appended.isDuplicate { attributes["proglog.duplicate"] = true }
+    }
+  }
+}

@@ -1,0 +1,60 @@
+import Authorization
+import Broker
+import CommitLog
+import RPCServer
+
+extension RPCStatus {
+  init(_ error: BrokerError) {
+    func status(_ code: Code, _ reason: String, _ metadata: [String: String] = [:]) -> RPCStatus {
+      RPCStatus(code, error.description, details: [Self.errorInfo(reason, metadata)])
+    }
+    self =
+      switch error {
+      case .unauthenticated(let reason): RPCStatus(.unauthenticated, reason)
+      case .denied(let refusal):
+        status(
+          .permissionDenied, "PERMISSION_DENIED",
+          ["subject": refusal.subject.text, "object": refusal.object.text, "action": refusal.action.text])
+      case .noAccessRule: RPCStatus(.permissionDenied, error.description)
+      case .overLimit: status(.resourceExhausted, "LIMIT_EXCEEDED")
+      case .invalidName: status(.invalidArgument, "INVALID_TOPIC")
+      case .topic(.unknownName(let name, let nearest)):
+        status(.notFound, "UNKNOWN_TOPIC", ["topic": "\(name)", "nearest": nearest.map { "\($0)" } ?? ""])
+      case .topic(let refusal): RPCStatus(refusal)
+      case .unknownPartition(let index, let topic, let count):
+        status(
+          .notFound, "UNKNOWN_PARTITION", ["topic": "\(topic)", "partition": "\(index)", "partitions": "\(count)"])
+      case .unsupported: status(.failedPrecondition, "TOPICS_UNSUPPORTED")
+      case .version: RPCStatus(.failedPrecondition, error.description)
+      case .unconfirmed(let error): RPCStatus(error)
+      case .valuesOnly: status(.invalidArgument, "VALUES_ONLY")
+      case .batch: status(.invalidArgument, "INVALID_BATCH")
+      case .notWritten(let error): RPCStatus(error)
+      case .coordinator(let error): RPCStatus(error)
+      case .outOfRange(let offset, let extent): .outOfRange(offset, extent)
+      case .partitionDeleted: .partitionIsGone
+      case .unreadable(let offset, let cause?): .readFailure(cause, offset)
+      case .unreadable(_, nil), .timeNotFound: RPCStatus(.unavailable, error.description)
+      }
+  }
+}
+
+extension RPCStatus {
+  fileprivate init(_ error: CoordinatorError) {
+    let message = error.description
+    self =
+      switch error {
+      case .notCoordinator(let cause), .loading(let cause), .groupDenied(let cause), .transactionalIDDenied(let cause):
+        RPCStatus(cause)
+      case .transactionalIDHidden: RPCStatus(.permissionDenied, message)
+      case .groupNotEmpty: RPCStatus(.failedPrecondition, message, details: [Self.errorInfo("GROUP_NOT_EMPTY")])
+      case .overQuota: RPCStatus(.resourceExhausted, message, details: [Self.errorInfo("GROUPS_FULL")])
+      case .groupNotFound, .noSuchPartition, .transactionalIDNotFound: RPCStatus(.notFound, message)
+      case .emptyGroupName, .offsetTooLarge, .metadataTooLarge, .emptyTransactionalID, .topicWithoutTransactions:
+        RPCStatus(.invalidArgument, message)
+      case .subscribedToTopic, .unknownMember, .fencedInstance, .illegalGeneration, .notAttempted:
+        RPCStatus(.failedPrecondition, message)
+      case .rebalanceInProgress, .unstableOffset: RPCStatus(.unavailable, message)
+      }
+  }
+}

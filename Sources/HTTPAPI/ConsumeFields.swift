@@ -1,0 +1,75 @@
+import Broker
+import CommitLog
+import FoundationEssentials
+
+/// What a `GET /` gives, by name: in a JSON object or in the query.
+struct ConsumeFields {
+  /// One value. Text is taken too where it holds a number: protobuf's JSON writes 64 bits so, because JavaScript would round
+  /// them.
+  enum Field: Equatable, Decodable {
+    case number(UInt64)
+    /// Anything else, as an error shows it.
+    case other(String)
+
+    init(_ text: some StringProtocol) { self = UInt64(text).map(Self.number) ?? .other("\(text)") }
+
+    init(from decoder: any Decoder) throws {
+      let container = try decoder.singleValueContainer()
+      if let number = try? container.decode(UInt64.self) {
+        self = .number(number)
+      } else if let text = try? container.decode(String.self) {
+        self = Self(text)
+      } else if let number = try? container.decode(Decimal.self) {
+        self = .other("\(number)")
+      } else {
+        self = .other("it is neither a number nor text")
+      }
+    }
+  }
+
+  private enum Name: String, CaseIterable {
+    case offset
+    case maximumRecords = "max_records"
+    case maximumBytes = "max_bytes"
+    case waitMilliseconds = "wait_milliseconds"
+  }
+
+  private let fields: [String: Field]
+
+  /// - Parameter fields: null is the same as nothing.
+  init(_ fields: [String: Field?]) { self.fields = fields.compactMapValues(\.self) }
+
+  var hasOffset: Bool { fields[Name.offset.rawValue] != nil }
+
+  /// Whether there is anything that a read knows.
+  var isMeant: Bool { Name.allCases.contains { fields[$0.rawValue] != nil } }
+
+  /// Without an offset, it is 0: proglog's clients leave zeros out. Not where a name is unknown, which may be meant for it.
+  func request() throws(RecordMessages.BadBody) -> ConsumeRequest {
+    if fields[Name.offset.rawValue] == nil,
+      let unknown = fields.keys.sorted().first(where: { Name(rawValue: $0) == nil })
+    {
+      throw RecordMessages.BadBody(
+        description:
+          "offset is missing, and \(unknown) is not one of \(Name.allCases.map(\.rawValue).joined(separator: ", "))")
+    }
+    var request = ConsumeRequest(offset: Offset(try number(.offset)))
+    request.maximumRecords = try number(.maximumRecords)
+    request.maximumBytes = try number(.maximumBytes)
+    request.waitMilliseconds = try number(.waitMilliseconds)
+    return request
+  }
+
+  private func number<Number: FixedWidthInteger>(_ name: Name) throws(RecordMessages.BadBody) -> Number {
+    let given: String
+    switch fields[name.rawValue] {
+    case nil: return 0
+    case .number(let value):
+      if let number = Number(exactly: value) { return number }
+      given = "\(value)"
+    case .other(let text): given = text
+    }
+    throw RecordMessages.BadBody(
+      description: "\(name.rawValue) is not a whole number from 0 to \(Number.max): \(given)")
+  }
+}

@@ -1,0 +1,32 @@
+import Broker
+import CommitLog
+import ReplicaInterface
+
+/// What one request of the HTTP API reads.
+struct ConsumedRecords {
+  private(set) var records: [(offset: Offset, record: TopicRecord)] = []
+  /// The offset to ask for next.
+  private(set) var next: Offset
+  /// The partition's end as of this answer.
+  let end: Offset
+
+  /// Takes one record at least, if there is one. It decompresses, so it is not for an event loop.
+  init(_ batches: [StoredRecords], from offset: Offset, end: Offset, _ limits: ConsumeLimits) throws {
+    (next, self.end) = (offset, end)
+    var bytes = 0
+    for batch in batches {
+      if batch.isHidden {
+        next = max(next, batch.nextOffset)
+        continue
+      }
+      var opened = try batch.open()
+      while let found = opened.next() {
+        guard found.offset >= next else { continue }
+        bytes += found.record.byteCount
+        guard records.isEmpty || (records.count < limits.records && bytes <= limits.bytes) else { return }
+        records.append(found)
+        next = found.offset.advanced(by: 1)
+      }
+    }
+  }
+}

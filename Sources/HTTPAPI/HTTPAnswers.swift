@@ -1,0 +1,151 @@
+import Authorization
+package import Broker
+import Certificates
+import CommitLog
+import Compression
+import FoundationEssentials
+import HTTPTypes
+package import Hummingbird
+import NIOCore
+package import ReplicaInterface
+
+/// How the HTTP API takes bodies and answers, whatever it is asked for.
+package struct HTTPAnswers: Sendable {
+  let gate: Gate
+  var values: HTTPValues
+  let batchLimits: ProducerBatch.Limits
+
+  package init(gate: Gate, values: HTTPValues = HTTPValues.base64, batchLimits: ProducerBatch.Limits) {
+    self.gate = gate
+    self.values = values
+    self.batchLimits = batchLimits
+  }
+
+  /// RFC 1952, 2.3.1.
+  private static let gzipMagic: [UInt8] = [0x1F, 0x8B]
+
+  /// Base64 makes four bytes of three, and JSON up to six of one byte of text; the rest is for the JSON around it. A batch of many
+  /// small records runs into this limit before it runs into its own.
+  private var maximumBodyBytes: Int {
+    let bytes = max(batchLimits.maximumRecordBytes, batchLimits.maximumBatchBytes)
+    return (values == .text ? 6 * bytes : (bytes + 2) / 3 * 4) + 4096
+  }
+
+  func body(_ request: Request, _ context: APIRequestContext) async throws -> ByteBuffer {
+    if let length = request.headers[.contentLength].flatMap({ Int($0) }), length > maximumBodyBytes {
+      throw BodyTooLarge(maximum: maximumBodyBytes)
+    }
+    context.channel.triggerUserOutboundEvent(ContinueHandler.BodyIsWanted(), promise: nil)
+    do {
+      let body = try await request.body.collect(upTo: maximumBodyBytes)
+      // Whatever the headers say, which are as often wrong: no JSON begins like that.
+      let isCompressed = body.readableBytesView.starts(with: Self.gzipMagic)
+      return isCompressed ? try Gzip.decompress(body, maximumBytes: maximumBodyBytes) : body
+    } catch is NIOTooManyBytesError {
+      throw BodyTooLarge(maximum: maximumBodyBytes)
+    } catch GzipError.tooLarge {
+      throw BodyTooLarge(maximum: maximumBodyBytes)
+    } catch let error as GzipError {
+      throw RecordMessages.BadBody(description: "the body is \(error)")
+    }
+  }
+
+  private struct BodyTooLarge: Error {
+    var maximum: Int
+  }
+
+  /// Runs a handler if the caller may, and makes a JSON answer of what it returns or throws.
+  func answer(
+    _ kind: RequestKind, on resource: Resource = .cluster, _ request: Request, _ context: APIRequestContext,
+    _ handler: (Caller) async throws -> any Encodable & Sendable
+  ) async -> Response {
+    let caller = Caller(
+      identity: await identity(at: context.channel), address: context.channel.remoteAddress,
+      authority: request.head.authority)
+    do {
+      try gate.permit(kind, on: resource, to: caller)
+      return response(.ok, try await handler(caller))
+    } catch let error as RecordMessages.BadBody {
+      return failure(.badRequest, error.description)
+    } catch let error as BodyTooLarge {
+      return failure(
+        .contentTooLarge,
+        "the body is larger than \(error.maximum) bytes, the most that a record or batch can need; "
+          + "send less at a time, or raise --max-record-bytes or --max-batch-bytes")
+    } catch let error as BrokerError {
+      let error = gate.tailor(error, to: caller)
+      let leader = if case .notWritten(let refusal) = error { refusal.leader } else { LeaderHint?.none }
+      return failure(status(of: error), error.description, leader: leader)
+    } catch {
+      return failure(.internalServerError, "\(error)")
+    }
+  }
+
+  private func identity(at channel: any Channel) async -> Identity? {
+    guard gate.hasAccessRules else { return nil }
+    // The connection is there as long as its request; without its handler there is nobody to be known.
+    let certificate = try? await channel.eventLoop.submit {
+      try channel.pipeline.syncOperations.handler(type: PeerAdmissionHandler.self).identity
+    }.get()
+    return certificate.flatMap { $0 }.flatMap(gate.principal)?.identity
+  }
+
+  private func status(of error: BrokerError) -> HTTPResponse.Status {
+    switch error {
+    case .unauthenticated: .unauthorized
+    case .denied, .noAccessRule: .forbidden
+    case .overLimit: .tooManyRequests
+    case .invalidName, .valuesOnly, .batch: .badRequest
+    case .topic, .unknownPartition, .outOfRange, .partitionDeleted: .notFound
+    case .unsupported: .notImplemented
+    case .version, .coordinator: .conflict
+    case .unconfirmed, .unreadable(_, nil): .serviceUnavailable
+    case .notWritten(let error): status(of: error)
+    case .unreadable(_, let cause?), .timeNotFound(let cause):
+      if case LogError.elsewhere = cause { .serviceUnavailable } else { .internalServerError }
+    }
+  }
+
+  private func status(of error: ProduceError) -> HTTPResponse.Status {
+    switch error {
+    case .recordTooLarge, .batchTooLarge: .contentTooLarge
+    case .invalidBatch: .badRequest
+    case .overloaded, .shuttingDown, .leadershipLost, .notReady, .tooManyProducers, .groupsFull, .transaction:
+      .serviceUnavailable
+    case .noTopics: .notImplemented
+    case .partitionDeleted: .notFound
+    // Sent to a server that cannot answer for the log at the moment (RFC 9110 §15.5.20).
+    case .notLeader, .transferring: .misdirectedRequest
+    case .producerFenced, .sequenceTooOld, .sequenceGap: .conflict
+    case .refused(.noSpace): HTTPResponse.Status(code: 507, reasonPhrase: "Insufficient Storage")
+    case .refused: .internalServerError
+    }
+  }
+
+  func failure(_ status: HTTPResponse.Status, _ text: String, leader: LeaderHint? = nil) -> Response {
+    let leader = leader.map { RecordMessages.ErrorResponse.Leader(id: $0.id, rpcAddress: $0.address) }
+    return response(status, RecordMessages.ErrorResponse(error: text, leader: leader))
+  }
+
+  private func response(_ status: HTTPResponse.Status, _ body: any Encodable) -> Response {
+    let encoder = JSONEncoder()
+    encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+    // A struct of strings and numbers always encodes; the alternative would hide a mistake of ours behind a 500.
+    guard let data = try? encoder.encode(body) else { preconditionFailure("\(body) cannot be encoded as JSON") }
+    var buffer = ByteBuffer(bytes: data)
+    buffer.writeString("\n")
+    return Response(
+      status: status, headers: [.contentType: "application/json"], body: ResponseBody(byteBuffer: buffer))
+  }
+}
+
+/// A request to the HTTP API, with the connection that it came over.
+package struct APIRequestContext: RequestContext {
+  package var coreContext: CoreRequestContextStorage
+  let channel: any Channel
+
+  package init(source: ApplicationRequestContextSource) {
+    coreContext = CoreRequestContextStorage(source: source)
+    channel = source.channel
+  }
+}

@@ -1,0 +1,77 @@
+import HTTPTypes
+package import HummingbirdCore
+package import Logging
+package import NIOCore
+import NIOHTTPTypes
+package import Transport
+
+/// HTTP/1.1 behind TLS whose certificates may be replaced: each connection takes what is there when it comes.
+package struct SecuredHTTPChannel: ServerChildChannel {
+  let base: HTTP1Channel
+  let tls: NodeTLS
+
+  package init(base: HTTP1Channel, tls: NodeTLS) {
+    self.base = base
+    self.tls = tls
+  }
+
+  package func setup(channel: any Channel, logger: Logger) -> EventLoopFuture<HTTP1Channel.Value> {
+    channel.eventLoop.makeCompletedFuture { try tls.secureHTTPClient(channel) }
+      .flatMap { base.setup(channel: channel, logger: logger) }
+  }
+
+  package func handle(value: HTTP1Channel.Value, logger: Logger) async {
+    await base.handle(value: value, logger: logger)
+  }
+}
+
+extension HTTP1Channel.Configuration {
+  /// Longer than load balancers and clients keep a connection that nobody uses, so that it is they who close it.
+  private static let idleTimeout = TimeAmount.minutes(10)
+
+  /// Of every HTTP port of a node.
+  package static var node: Self {
+    Self(additionalChannelHandlers: [ContinueHandler(), ClientPaceHandler()], idleTimeout: idleTimeout)
+  }
+}
+
+/// Tells a client that asked before it sends a large body (`Expect: 100-continue`, RFC 9110 §10.1.1) to go on, once the body is
+/// wanted. A request that is refused before that is answered at once, and its body stays where it is.
+final class ContinueHandler: ChannelDuplexHandler, RemovableChannelHandler {
+  typealias InboundIn = HTTPRequestPart
+  typealias InboundOut = HTTPRequestPart
+  typealias OutboundIn = HTTPResponsePart
+  typealias OutboundOut = HTTPResponsePart
+
+  /// Triggered on the channel by whoever is about to read the body of the request that is being answered.
+  struct BodyIsWanted {}
+
+  /// Of the request whose head came last.
+  private var isAsked = false
+  /// Requests that came and have no answer yet. A client may send more than one, and only the last one can be waiting.
+  private var unanswered = 0
+
+  func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+    switch unwrapInboundIn(data) {
+    case .head(let request):
+      unanswered += 1
+      isAsked = request.headerFields[.expect]?.lowercased() == "100-continue"
+    case .body, .end: isAsked = false
+    }
+    context.fireChannelRead(data)
+  }
+
+  func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
+    if case .end = unwrapOutboundIn(data) { unanswered -= 1 }
+    context.write(data, promise: promise)
+  }
+
+  func triggerUserOutboundEvent(context: ChannelHandlerContext, event: Any, promise: EventLoopPromise<Void>?) {
+    guard event is BodyIsWanted else { return context.triggerUserOutboundEvent(event, promise: promise) }
+    if isAsked, unanswered == 1 {
+      isAsked = false
+      context.writeAndFlush(wrapOutboundOut(.head(HTTPResponse(status: .continue))), promise: nil)
+    }
+    promise?.succeed()
+  }
+}

@@ -1,0 +1,102 @@
+import Authorization
+package import Broker
+import CommitLog
+import HTTPTypes
+package import Hummingbird
+import NIOCore
+import ReplicaInterface
+import Telemetry
+import Tracing
+
+/// The HTTP/JSON API: `POST /` appends records, `GET /` reads them, `GET /offsets` finds where to begin.
+package struct RecordsAPI {
+  private static let topic = TopicName.log.rawValue
+
+  let broker: Broker
+  let answers: HTTPAnswers
+
+  package init(broker: Broker, answers: HTTPAnswers) {
+    self.broker = broker
+    self.answers = answers
+  }
+  var values: HTTPValues { answers.values }
+  private var partition: Partition { broker.catalog.logPartition }
+
+  package func addRoutes(to router: Router<APIRequestContext>) {
+    let refuse: @Sendable (HTTPResponse.Status, String) -> Response = { [answers] in answers.failure($0, $1) }
+    router.add(middleware: UnknownPaths(refusal: refuse))
+    router.serve(
+      "/",
+      [
+        .post: { request, context in
+          await answers.answer(.produce, request, context) { try await produce(request, context, $0) }
+        },
+        .get: { request, context in
+          await answers.answer(.consume, request, context) { try await consume(request, context, $0) }
+        },
+      ], refusal: refuse)
+    router.serve(
+      "/offsets",
+      [
+        .get: { request, context in
+          await answers.answer(.consume, request, context) { _ in try await findOffset(request) }
+        }
+      ], refusal: refuse)
+  }
+
+  private func produce(
+    _ request: Request, _ context: APIRequestContext, _ caller: Caller
+  ) async throws -> any Encodable & Sendable {
+    let body = try await answers.body(request, context)
+    let contents = try RecordMessages.produceContents(body, values)
+    let trace = ServiceContext.current?.traceContext
+    let appended = try await broker.append(bytes: contents.byteCount, to: Self.topic, for: caller) { completion in
+      partition.append(contents, trace: trace) { completion($0.mapError { .notWritten($0) }) }
+    }
+    return RecordMessages.ProduceResponse(offset: appended.first.offset.rawValue, count: appended.count)
+  }
+
+  private func consume(
+    _ request: Request, _ context: APIRequestContext, _ caller: Caller
+  ) async throws -> any Encodable & Sendable {
+    let wanted = try await consumeRequest(request, context)
+    let limits =
+      switch wanted.shape {
+      case .record: ConsumeLimits(records: 1, bytes: 1)
+      case .records(let limits), .batches(let limits): limits
+      }
+    let read = try await broker.records(
+      of: partition, in: Self.topic, from: wanted.offset, limits, wait: wanted.wait, for: caller)
+    let records = read.records.map { RecordMessages.Record($0.record, at: $0.offset, values) }
+    var response = RecordMessages.ConsumeResponse()
+    if case .record = wanted.shape { response.record = records.first } else { response.records = records }
+    if !wanted.isPlain {
+      response.nextOffset = read.next.rawValue
+      response.endOffset = read.end.rawValue
+    }
+    return response
+  }
+
+  /// The request comes in the query, or in the body as the sources' curl lines send it: browsers and proxies drop the bodies of GET.
+  private func consumeRequest(_ request: Request, _ context: APIRequestContext) async throws -> ConsumeRequest {
+    let query = ConsumeFields(
+      Dictionary(
+        request.uri.queryParameters.map { (String($0.key), ConsumeFields.Field($0.value)) },
+        uniquingKeysWith: { first, _ in first }))
+    if query.hasOffset { return try query.request() }
+    let body = try await answers.body(request, context)
+    return body.readableBytes == 0 && query.isMeant ? try query.request() : try RecordMessages.consumeRequest(body)
+  }
+
+  private func findOffset(_ request: Request) async throws -> any Encodable & Sendable {
+    let position: StartPosition =
+      switch request.uri.queryParameters["time"] {
+      case nil, "latest"?: .latest
+      case "earliest"?: .earliest
+      case let text?: .time(try RecordMessages.time(String(text)))
+      }
+    let found = try await broker.perform { partition.findOffset(position, completion: $0) }
+    return RecordMessages.OffsetsResponse(
+      offset: found.offset.rawValue, startOffset: found.extent.start.rawValue, endOffset: found.extent.end.rawValue)
+  }
+}

@@ -1,0 +1,132 @@
+import Broker
+import CommitLog
+import KafkaProtocol
+import NIOCore
+import Telemetry
+import Tracing
+
+/// What the requests of one connection share.
+final class KafkaSession {
+  enum Login {
+    case none
+    /// - Parameter isBare: tokens come without Kafka's header.
+    case underWay(SaslExchange, isBare: Bool)
+    case done(PasswordUsers.User)
+  }
+
+  /// Counts the node's connections.
+  let number: Int
+  /// Whether it came to the port for clients outside the members' network.
+  let isExternal: Bool
+  var login = Login.none
+  /// The first term in which this node led while the connection was opened or used.
+  var firstTermAsLeader: Term?
+  var refusedBatches = RefusedBatches()
+  /// Whether the client is one that copes when a broker that is down leaves the list.
+  var takesLiveBrokers = false
+  private let identify: () -> Principal?
+  private var certified: Principal?
+
+  /// - Parameter identify: says whose certificate the client has, once it has shown one.
+  init(number: Int, isExternal: Bool, identify: @escaping () -> Principal?) {
+    self.number = number
+    self.isExternal = isExternal
+    self.identify = identify
+  }
+
+  /// nil: the client is anonymous.
+  var principal: Principal? {
+    if case .done(let user) = login { return Principal(identity: user.identity) }
+    if certified == nil { certified = identify() }
+    return certified
+  }
+}
+
+/// A request while it is answered.
+final class KafkaCall {
+  struct Answer {
+    /// nil: the client gets none.
+    var parts: [ByteBuffer]?
+    /// The client is read from no earlier than after this.
+    var pause = TimeAmount.zero
+    /// No further request of the connection begins.
+    var closes = false
+  }
+
+  let header: RequestHeader
+  let session: KafkaSession
+  let caller: Caller
+  let eventLoop: any EventLoop
+  let began: NIODeadline
+  /// nil when the request is not being traced.
+  var span: RecordedSpan?
+  /// Of a Produce request that was too large to keep: see ``OversizedProduce/Request/omitted``.
+  var omittedBatches: [Int: Int] = [:]
+  /// The client is gone, or has its answer.
+  private(set) var isEnded = false
+  /// The client is gone.
+  var onEnd: (() -> Void)?
+  /// The server stops: a request that only waits is to be answered.
+  var onDrain: (() -> Void)?
+  private let onHandOver: () -> Void
+  private let onAnswer: (Answer) -> Void
+
+  init(
+    header: RequestHeader, session: KafkaSession, address: SocketAddress?, eventLoop: any EventLoop, began: NIODeadline,
+    onHandOver: @escaping () -> Void, onAnswer: @escaping (Answer) -> Void
+  ) {
+    self.header = header
+    self.session = session
+    caller = Caller(identity: session.principal?.identity, address: address)
+    self.eventLoop = eventLoop
+    self.began = began
+    self.onHandOver = onHandOver
+    self.onAnswer = onAnswer
+  }
+
+  var address: SocketAddress? { caller.address }
+
+  var trace: TraceContext? { span?.context.traceContext }
+
+  /// What the client sends next comes after this.
+  func handOver() { onHandOver() }
+
+  func answer<Request: KafkaRequest>(_ request: Request.Type, _ response: Request.Response, pause: TimeAmount = .zero) {
+    finish(Answer(parts: Request.encode(response, to: header), pause: pause))
+  }
+
+  func finish(_ answer: Answer) {
+    guard !isEnded else { return }
+    onEnd = nil
+    end()
+    onAnswer(answer)
+  }
+
+  func end() {
+    guard !isEnded else { return }
+    isEnded = true
+    span?.end()
+    onEnd?()
+    (onEnd, onDrain) = (nil, nil)
+  }
+
+  func drain() { onDrain?() }
+
+  /// Works through the parts of a request one after the other, each in a turn of its own: a request may have 200,000. Stops when the client is gone.
+  func inTurn<Part, Outcome>(
+    _ parts: [Part], _ work: @escaping (Part, @escaping (Outcome) -> Void) -> Void,
+    then completion: @escaping ([Outcome]) -> Void
+  ) {
+    var outcomes: [Outcome] = []
+    func next() {
+      guard !isEnded else { return }
+      guard outcomes.count < parts.count else { return completion(outcomes) }
+      work(parts[outcomes.count]) { outcome in
+        outcomes.append(outcome)
+        // Unlike `execute`, this lets the loop serve its sockets in between.
+        self.eventLoop.assumeIsolated().scheduleTask(in: .zero) { next() }
+      }
+    }
+    next()
+  }
+}

@@ -1,0 +1,165 @@
+import Broker
+import CommitLog
+import KafkaProtocol
+import RecordCompression
+import ReplicaInterface
+
+/// Why something was not done, as Kafka's clients are told: they act by the code, and show the sentence where the version has a field for it.
+struct KafkaFailure: Error, Hashable {
+  var code: KafkaErrorCode
+  var message: String
+  /// Indexes in its batch of the records that are to blame: the first thousand, for there may be millions.
+  var records: [Int32]
+
+  init(_ code: KafkaErrorCode, _ message: String, records: [Int32] = []) {
+    self.records = Array(records.prefix(1000))
+    self.code = code
+    self.message = message
+  }
+}
+
+extension ExplainedResult {
+  mutating func refuse(_ failure: KafkaFailure) { (error, message) = (failure.code, failure.message) }
+}
+
+extension KafkaFailure {
+  init(_ error: BrokerError) {
+    let code: KafkaErrorCode =
+      switch error {
+      case .unauthenticated, .denied, .noAccessRule: .topicAuthorizationFailed
+      case .overLimit(.rate): .requestTimedOut
+      case .overLimit, .version: .policyViolation
+      case .invalidName: .invalidTopic
+      case .topic(.unknownName), .topic(.unknownID), .topic(.unknownPartition), .unknownPartition, .unsupported,
+        .partitionDeleted:
+        .unknownTopicOrPartition
+      case .topic(.exists), .topic(.idTaken): .topicAlreadyExists
+      case .topic(.partitionsOfTopic), .topic(.partitionsOfCluster), .topic(.fewerPartitions), .topic(.numbersUsedUp):
+        .invalidPartitions
+      case .topic(.reserved), .topic(.startPastEnd): .invalidRequest
+      case .unconfirmed: .notLeaderOrFollower
+      case .valuesOnly: .invalidRecord
+      case .coordinator(let error): KafkaErrorCode(error)
+      case .notWritten(let error): KafkaFailure(error).code
+      case .outOfRange: .offsetOutOfRange
+      case .unreadable, .timeNotFound: .storageError
+      case .batch(let refusal): KafkaErrorCode(refusal)
+      }
+    let records: [Int32] = if case .batch(.keysMissing(let indexes)) = error { indexes } else { [] }
+    self.init(code, error.description, records: records)
+  }
+
+  init(_ error: ProduceError) {
+    let code: KafkaErrorCode =
+      switch error {
+      case .recordTooLarge, .batchTooLarge: .messageTooLarge
+      case .invalidBatch: .invalidRecord
+      // Clients try again later at the same server.
+      case .overloaded, .tooManyProducers: .requestTimedOut
+      case .refused: .storageError
+      // They look for the leader, and try again.
+      case .notLeader, .transferring, .leadershipLost, .notReady, .shuttingDown: .notLeaderOrFollower
+      case .producerFenced: .invalidProducerEpoch
+      case .sequenceTooOld, .sequenceGap: .outOfOrderSequence
+      case .noTopics, .partitionDeleted: .unknownTopicOrPartition
+      case .transaction(let refusal): KafkaErrorCode(refusal)
+      case .groupsFull: .invalidCommitOffsetSize
+      }
+    self.init(code, error.description)
+  }
+
+  /// - Parameter version: of the Produce request.
+  init(ofBatch error: BrokerError, version: Int16) {
+    self.init(error)
+    // NOT_LEADER_OR_FOLLOWER tells producers that nothing was stored, so they send the batch again even with `retries=0`.
+    if case .notWritten(.leadershipLost) = error { code = .requestTimedOut }
+    // A batch outside its transaction is fatal to a producer, unless its version can be told to abort and go on.
+    if code == .invalidTransactionState, version >= KafkaProtocol.ProduceRequest.firstVersionWithAbortableErrors {
+      code = .transactionAbortable
+    }
+  }
+
+  /// For a change of topics.
+  init(ofChange error: BrokerError) {
+    self.init(error)
+    if case .unsupported = error { code = .policyViolation }
+    // Changes go to the controller, which leads.
+    if code == .notLeaderOrFollower { code = .notController }
+  }
+
+  /// For a partition that a request names. All that are missing get the same answer.
+  init(_ error: BrokerError, ofPartition index: Int32) {
+    switch error {
+    case .invalidName, .topic, .unknownPartition:
+      self.init(.unknownTopicOrPartition, "there is no such topic, or it has no partition \(index)")
+    default: self.init(error)
+    }
+  }
+
+  init(_ error: TopicBatchError) {
+    let code: KafkaErrorCode =
+      switch error {
+      // A client sends it again, which helps only if the batch was damaged on its way.
+      case .checksum: .corruptMessage
+      case .compression(_, .tooLarge): .messageTooLarge
+      default: .invalidRecord
+      }
+    self.init(code, error.description)
+  }
+
+  init(_ error: EndUnconfirmed) { self.init(.notLeaderOrFollower, error.description) }
+}
+
+extension KafkaErrorCode {
+  fileprivate init(_ refusal: BatchRefusal) {
+    switch refusal {
+    case .malformed(let error): self = KafkaFailure(error).code
+    case .transactionalIDMissing, .transactionalIDDenied: self = .transactionalIDAuthorizationFailed
+    // After INVALID_RECORD, clients abort the transaction.
+    case .keysMissing, .transactionUnsupported, .originalDiffers: self = .invalidRecord
+    case .originalUnreadable: self = .storageError
+    }
+  }
+
+  init(_ refusal: TransactionRefusal) {
+    switch refusal {
+    case .unknownProducer: self = .invalidProducerIDMapping
+    case .fenced: self = .invalidProducerEpoch
+    case .notOpen: self = .invalidTransactionState
+    case .timeout: self = .invalidTransactionTimeout
+    case .tooLarge, .full: self = .policyViolation
+    }
+  }
+
+  init(_ error: CoordinatorError) {
+    self =
+      switch error {
+      case .notCoordinator: .notCoordinator
+      case .loading: .coordinatorLoading
+      case .groupDenied: .groupAuthorizationFailed
+      case .transactionalIDDenied, .transactionalIDHidden: .transactionalIDAuthorizationFailed
+      case .emptyGroupName: .invalidGroupID
+      case .groupNotFound: .groupNotFound
+      case .groupNotEmpty: .groupNotEmpty
+      case .subscribedToTopic: .groupSubscribedToTopic
+      case .overQuota: .invalidCommitOffsetSize
+      case .unknownMember: .unknownMemberID
+      case .fencedInstance: .fencedInstanceID
+      case .illegalGeneration: .illegalGeneration
+      case .rebalanceInProgress: .rebalanceInProgress
+      case .noSuchPartition: .unknownTopicOrPartition
+      case .offsetTooLarge: .offsetOutOfRange
+      case .metadataTooLarge: .offsetMetadataTooLarge
+      case .unstableOffset: .unstableOffsetCommit
+      case .emptyTransactionalID: .invalidRequest
+      case .transactionalIDNotFound: .transactionalIDNotFound
+      case .topicWithoutTransactions: .invalidTopic
+      case .notAttempted: .operationNotAttempted
+      }
+  }
+
+  /// Whether a producer sends its batch again.
+  var isRetriable: Bool {
+    [.corruptMessage, .unknownTopicOrPartition, .notLeaderOrFollower, .requestTimedOut, .storageError].contains(self)
+  }
+}

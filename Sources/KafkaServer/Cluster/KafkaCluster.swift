@@ -1,0 +1,166 @@
+package import Basics
+import Broker
+import CommitLog
+import KafkaProtocol
+import Raft
+import ReplicaInterface
+import Synchronization
+
+/// The members as Kafka's clients are told of them.
+struct KafkaCluster: Hashable, Sendable {
+  /// In Kafka's form.
+  var id: String?
+  /// Also those that are down. librdkafka retires a broker that an answer lacks, and hangs if that was the coordinator of its transaction's group.
+  var brokers: [MetadataRequest.Broker] = []
+  /// Members that are not known to be down.
+  private(set) var alive: [Int32] = []
+  /// All members.
+  private(set) var replicas: [Int32] = []
+  /// Where this node leads: those that have what it has, or nearly.
+  private var followers: Set<Int32> = []
+  /// nil: nobody leads, or nobody knows where.
+  var leader: Int32?
+  /// The newest that this node knows of, which may have no leader yet.
+  let term: Int32
+  /// -1 without a leader. librdkafka 2.4 to 2.6 take the first leader that they are told for an epoch, even "none", and ignore any other.
+  var leaderEpoch: Int32 { leader == nil && !PlantedNodeFault.epochWithoutLeader.isPlanted ? -1 : term }
+  /// As Kafka lists them. Tools that ask every broker wait for one that is down until they time out.
+  var liveBrokers: [MetadataRequest.Broker] { brokers.filter { alive.contains($0.id) } }
+  /// For a client that may consume. Java waits forever if the leader sends it to a follower that its metadata lacks, and only the leader knows
+  /// which followers it can reach.
+  var brokersForConsumers: [MetadataRequest.Broker] { isOfLeader ? liveBrokers : brokers }
+  private let isOfLeader: Bool
+
+  /// - Parameters:
+  ///   - addresses: where members listen for Kafka's clients, by their names.
+  ///   - usualPort: of a member without an address, which was joined by its RPC address and not met in gossip; nil: it is left out.
+  ///   - failed: members that gossip takes for dead, or that this node cannot connect to.
+  init(
+    _ status: NodeStatus, addresses: [String: HostPort], usualPort: Int? = nil, racks: [String: String] = [:],
+    failed: Set<String> = []
+  ) {
+    id = status.clusterID.map(ClusterID.forKafka)
+    // Clients ignore what comes from an epoch before one that they know, so a term beyond 32 bits must not wrap.
+    term = Int32(clamping: status.raft.role.term.rawValue)
+    let own = status.peer.id.name
+    isOfLeader = own == status.leader?.peer.id.name
+    let members: [(name: String, rpcAddress: String)] =
+      status.configuration?.members.map { ($0.peer.id.name, $0.address) } ?? [(own, status.address)]
+    let located = Self.locate(members, known: addresses, usualPort: usualPort)
+    for (name, _) in members {
+      // `east-1` and `west-1` cannot both have 1.
+      let number = replicas.contains(Self.number(of: name)) ? Self.hashedNumber(of: name) : Self.number(of: name)
+      replicas.append(number)
+      let follower = status.raft.followers.first { $0.peer.id.name == name }
+      let leads = name == status.leader?.peer.id.name
+      if leads || name == own || follower?.isActive == true || !failed.contains(name) { alive.append(number) }
+      guard let address = located[name] else { continue }
+      brokers.append(.init(id: number, host: address.host, port: Int32(address.port), rack: racks[name]))
+      if leads { leader = number }
+      if let follower, follower.isActive, follower.isReplicating, !follower.refusesEntries { followers.insert(number) }
+    }
+  }
+
+  /// Adds a guess for each member without a known address, unless another member would have the same. librdkafka takes brokers with one
+  /// address for one broker, and then waits forever for the leader.
+  private static func locate(
+    _ members: [(name: String, rpcAddress: String)], known: [String: HostPort], usualPort: Int?
+  ) -> [String: HostPort] {
+    guard let usualPort else { return known }
+    var all: [String: HostPort] = [:]
+    for (name, rpcAddress) in members {
+      all[name] = known[name] ?? HostPort(rpcAddress).map { HostPort(host: $0.host, port: usualPort) }
+    }
+    return all.filter { name, address in known[name] != nil || all.values.count { $0 == address } == 1 }
+  }
+
+  /// The follower that a consumer is to read from (KIP-392), in its own rack if a member is there; nil: the member that it asked.
+  ///
+  /// A consumer without a rack stays: some clients ignore being sent on, and those that stop at the end expect the leader's.
+  ///
+  /// - Parameter turn: spreads consumers over followers that are equally near.
+  func nearest(to rack: String, turn: Int = 0) -> Int32? {
+    let readers = brokers.filter { followers.contains($0.id) || $0.id == leader }
+    let near = readers.filter { $0.rack == rack }
+    let chosen = (near.isEmpty ? readers : near).filter { $0.id != leader }
+    return rack.isEmpty || chosen.isEmpty ? nil : chosen[turn % chosen.count].id
+  }
+
+  /// The number by which clients know a member. It follows from the name alone, so that it stays for as long as the member: `log-2` has 2,
+  /// and a name without a number gets a large one.
+  static func number(of name: String) -> Int32 {
+    let digits = name.reversed().prefix { ("0"..."9").contains($0) }
+    if (1...6).contains(digits.count), name.dropLast(digits.count).last == "-",
+      let number = Int32(String(digits.reversed()))
+    {
+      return number
+    }
+    return hashedNumber(of: name)
+  }
+
+  /// FNV-1a, in the upper half of what a positive number can be.
+  private static func hashedNumber(of name: String) -> Int32 {
+    let hash = name.utf8.reduce(UInt32(2_166_136_261)) { ($0 ^ UInt32($1)) &* 16_777_619 }
+    return Int32(1 << 30 | hash & ((1 << 30) - 1))
+  }
+}
+
+/// Where members listen for Kafka's clients, as they say in gossip.
+package final class KafkaAddresses: Sendable {
+  /// The tags that say it.
+  private static let tag = "kafka"
+  private static let rackTag = "rack"
+
+  private struct State {
+    var own: HostPort?
+    var ownRack: String?
+    var others: [String: HostPort] = [:]
+    var racks: [String: String] = [:]
+    var failed: Set<String> = []
+  }
+
+  private let state = Mutex(State())
+
+  package init() {}
+
+  /// This node listens there.
+  package func listen(at address: HostPort, rack: String?) { state.withLock { ($0.own, $0.ownRack) = (address, rack) } }
+
+  /// What this node says of itself.
+  package var tags: [String: String] {
+    state.withLock { state in
+      var tags: [String: String] = [:]
+      tags[Self.tag] = state.own?.description
+      tags[Self.rackTag] = state.ownRack
+      return tags
+    }
+  }
+
+  /// - Parameter members: the tags of those that are alive, by their names. Of others the last address is kept, for they may be back soon.
+  package func update(_ members: [(name: String, tags: [String: String])]) {
+    let found = members.compactMap { member in
+      member.tags[Self.tag].flatMap { HostPort($0) }.map { (member.name, $0) }
+    }
+    state.withLock { state in
+      state.others.merge(found) { $1 }
+      state.failed = Set(state.others.keys).subtracting(members.map(\.name))
+      for member in members { state.racks[member.name] = member.tags[Self.rackTag] }
+    }
+  }
+
+  /// The members as they are told to clients.
+  ///
+  /// - Parameter outside: for a client that came to the external port.
+  func cluster(_ status: NodeStatus, outside: ClientAddressBook?) -> KafkaCluster {
+    let own = status.peer.id.name
+    // Gossip takes seconds to notice, and knows nothing of a member that joined by an RPC address.
+    let unreached = status.configuration?.members.filter { status.reached[$0.peer] == nil }.map(\.peer.id.name) ?? []
+    return state.withLock { state in
+      var (addresses, racks) = (state.others, state.racks)
+      (addresses[own], racks[own]) = (state.own, state.ownRack)
+      return KafkaCluster(
+        status, addresses: outside?.members.compactMapValues { HostPort($0) } ?? addresses,
+        usualPort: outside == nil ? state.own?.port : nil, racks: racks, failed: state.failed.union(unreached))
+    }
+  }
+}

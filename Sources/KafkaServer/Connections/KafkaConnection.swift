@@ -1,0 +1,266 @@
+import Broker
+import DequeModule
+import KafkaProtocol
+import NIOCore
+import ReplicaInterface
+import Transport
+
+/// A client of Kafka: takes its requests from the socket one after the other, and answers them in their order.
+///
+/// Nothing more is read while requests wait to begin, or the client does not take its answers, or it has used more than its share.
+final class KafkaConnection: ChannelDuplexHandler {
+  typealias InboundIn = ByteBuffer
+  typealias OutboundIn = Never
+  typealias OutboundOut = ByteBuffer
+
+  private typealias Answer = KafkaCall.Answer
+
+  /// What a client may send before it is known: enough for a login, and within ``ConnectionBudget/freeBytes``.
+  private static let maximumLoginBytes = 4 << 10
+  /// For the TLS handshake and the login together.
+  private static let loginTimeout = TimeAmount.seconds(30)
+  /// A request must be whole so long after its first byte.
+  private static let requestTimeout = TimeAmount.minutes(1)
+  /// As Kafka's brokers: clients know it, and connect again when they need to.
+  private static let idleTimeout = TimeAmount.minutes(10)
+
+  private let handlers: KafkaHandlers
+  private let session: KafkaSession
+  private let onHold: (_ bytes: Int, _ madeProgress: Bool) -> Void
+  private var assembler: FrameAssembler
+  private var context: ChannelHandlerContext?
+  private var order = RequestOrder<Answer>()
+  /// Taken from the socket, and not begun.
+  private var frames: Deque<(bytes: ByteBuffer, omitted: [Int: Int])> = []
+  /// The request that is arriving, if it is too large for the assembler.
+  private var oversized: OversizedProduce?
+  private var calls: [UInt64: KafkaCall] = [:]
+  private var pausedUntil: NIODeadline?
+  private var holdsRead = false
+  /// The client sends no more. A producer that wants no answers may leave while its requests still wait.
+  private var isInputClosed = false
+  private var isClosing = false
+  private var isAdvancing = false
+  private let opened: NIODeadline
+  /// When a request last began to arrive, or the socket took an answer.
+  private var lastActive: NIODeadline
+  /// Of `frames`, and of answers that the socket has not taken.
+  private var queuedBytes = 0
+
+  /// - Parameter onHold: is told how much memory the connection holds.
+  init(handlers: KafkaHandlers, session: KafkaSession, onHold: @escaping (_ bytes: Int, _ madeProgress: Bool) -> Void) {
+    self.handlers = handlers
+    self.session = session
+    self.onHold = onHold
+    opened = handlers.environment.now
+    lastActive = opened
+    assembler = FrameAssembler(maximumFrameBytes: Self.maximumLoginBytes, endianness: .big)
+    session.firstTermAsLeader = handlers.broker.termAsLeader
+  }
+
+  func handlerAdded(context: ChannelHandlerContext) { self.context = context }
+
+  func errorCaught(context: ChannelHandlerContext, error: any Error) { context.close(promise: nil) }
+
+  func handlerRemoved(context: ChannelHandlerContext) { end() }
+
+  func channelInactive(context: ChannelHandlerContext) {
+    end()
+    context.fireChannelInactive()
+  }
+
+  private func end() {
+    context = nil
+    frames = []
+    oversized = nil
+    assembler = FrameAssembler(maximumFrameBytes: 0)
+    onHold(0, true)
+    let open = openCalls
+    calls = [:]
+    for call in open { call.end() }
+  }
+
+  private var openCalls: [KafkaCall] { calls.sorted { $0.key < $1.key }.map(\.value) }
+
+  private func account(madeProgress: Bool) {
+    if madeProgress { lastActive = handlers.environment.now }
+    guard context != nil else { return }
+    onHold(assembler.partialCapacity + (oversized?.heldBytes ?? 0) + queuedBytes + order.bytes, madeProgress)
+  }
+
+  // MARK: Reading
+
+  private var mayRead: Bool { frames.isEmpty && pausedUntil == nil && !isClosing }
+
+  private var hasPartialRequest: Bool { assembler.partialBytes > 0 || oversized != nil }
+
+  func read(context: ChannelHandlerContext) {
+    if mayRead { context.read() } else { holdsRead = true }
+  }
+
+  func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+    guard !isClosing else { return }
+    if !hasPartialRequest { lastActive = handlers.environment.now }
+    if handlers.knows(session) { assembler.maximumFrameBytes = handlers.maximumRequestBytes }
+    let before = frames.count
+    do throws(KafkaHandlers.Refusal) { try assemble(unwrapInboundIn(data)) } catch {
+      return refuse(error.reason, error.label)
+    }
+    let madeProgress = frames.count > before
+    advance()
+    account(madeProgress: madeProgress)
+  }
+
+  private func assemble(_ read: ByteBuffer) throws(KafkaHandlers.Refusal) {
+    var rest = read
+    while true {
+      if oversized != nil {
+        guard let request = try oversized?.take(&rest) else { return }
+        oversized = nil
+        enqueue(request.frame, omitted: request.omitted)
+      }
+      assembler.append(rest)
+      do throws(FrameAssembler.LengthError) {
+        while let frame = try assembler.next() { enqueue(frame) }
+        return
+      } catch {
+        // The first bytes of a TLS handshake, taken for a length.
+        if error.length >> 16 == 0x1603 { throw .init(reason: "it uses TLS, but this node does not", label: "tls") }
+        let request = OversizedProduce(length: Int(error.length), keeping: error.maximum)
+        guard handlers.knows(session), error.length <= OversizedProduce.maximumBytes else { throw request.refusal }
+        oversized = request
+        rest = assembler.takeRest()
+        rest.moveReaderIndex(forwardBy: MemoryLayout<Int32>.size)
+      }
+    }
+  }
+
+  private func enqueue(_ frame: ByteBuffer, omitted: [Int: Int] = [:]) {
+    frames.append((frame, omitted))
+    queuedBytes += frame.readableBytes
+  }
+
+  private func advance() {
+    // An answer that comes at once leads here again, and there may be thousands of requests in one read.
+    guard !isAdvancing else { return }
+    isAdvancing = true
+    defer { isAdvancing = false }
+    while let context, !isClosing, pausedUntil == nil, order.isOpen, context.channel.isWritable,
+      let frame = frames.popFirst()
+    { begin(frame.bytes, omitted: frame.omitted, context) }
+    if isInputClosed, frames.isEmpty { drain() }
+    guard let context, mayRead, holdsRead else { return }
+    holdsRead = false
+    context.read()
+  }
+
+  func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+    guard case ChannelEvent.inputClosed = event else { return context.fireUserInboundEventTriggered(event) }
+    isInputClosed = true
+    for call in openCalls { call.drain() }
+    advance()
+  }
+
+  func channelWritabilityChanged(context: ChannelHandlerContext) {
+    advance()
+    context.fireChannelWritabilityChanged()
+  }
+
+  // MARK: Requests
+
+  private func begin(_ frame: ByteBuffer, omitted: [Int: Int], _ context: ChannelHandlerContext) {
+    var body = frame
+    body.moveReaderIndex(forwardBy: MemoryLayout<Int32>.size)
+    queuedBytes -= frame.readableBytes
+    var header = RequestHeader(api: .saslAuthenticate, version: 0, correlation: 0)
+    if case .underWay(_, isBare: true) = session.login {
+      // A token behind its length is just what that request has.
+      body = frame
+    } else {
+      do { header = try RequestHeader(decoding: &body) } catch { return refuse("\(error)", "malformed") }
+    }
+    let number = order.begin(bytes: frame.readableBytes)
+    let call = KafkaCall(
+      header: header, session: session, address: context.channel.remoteAddress, eventLoop: context.eventLoop,
+      began: handlers.environment.now,
+      onHandOver: { [weak self] in
+        self?.order.handOver(number)
+        self?.advance()
+      },
+      onAnswer: { [weak self] answer in self?.send(answer, to: number) })
+    call.omittedBatches = omitted
+    calls[number] = call
+    do throws(KafkaHandlers.Refusal) { try handlers.handle(call, body) } catch { refuse(error.reason, error.label) }
+  }
+
+  private func send(_ answer: Answer, to number: UInt64) {
+    if let call = calls.removeValue(forKey: number) { handlers.metrics.answered(call, at: handlers.environment.now) }
+    guard let context else { return }
+    if answer.closes { isClosing = true }
+    let ready = order.answer(number, answer)
+    if let longest = ready.map(\.pause).max(), longest > .zero { pause(for: longest, context) }
+    write(ready.flatMap { $0.parts ?? [] }, context)
+    account(madeProgress: false)
+    if isClosing { closeWhenDone(context) } else { advance() }
+  }
+
+  private func write(_ parts: [ByteBuffer], _ context: ChannelHandlerContext) {
+    guard let last = parts.last else { return }
+    let bytes = parts.reduce(0) { $0 + $1.readableBytes }
+    queuedBytes += bytes
+    for part in parts.dropLast() { context.write(wrapOutboundOut(part), promise: nil) }
+    context.writeAndFlush(wrapOutboundOut(last)).assumeIsolated().whenComplete { _ in
+      self.queuedBytes -= bytes
+      self.account(madeProgress: true)
+    }
+  }
+
+  private func closeWhenDone(_ context: ChannelHandlerContext) {
+    guard order.isEmpty, self.context != nil else { return }
+    // Behind the answers that are on their way.
+    context.writeAndFlush(wrapOutboundOut(ByteBuffer())).assumeIsolated().whenComplete { _ in
+      self.context?.close(promise: nil)
+    }
+  }
+
+  private func pause(for time: TimeAmount, _ context: ChannelHandlerContext) {
+    let end = handlers.environment.now + time
+    if let pausedUntil, pausedUntil >= end { return }
+    pausedUntil = end
+    context.eventLoop.assumeIsolated().scheduleTask(deadline: end) {
+      guard self.pausedUntil == end else { return }
+      self.pausedUntil = nil
+      self.advance()
+    }
+  }
+
+  // MARK: Ending
+
+  func closeIfOverdue(at now: NIODeadline) {
+    if now - opened > Self.loginTimeout, !handlers.knows(session) {
+      refuse("it did not log in within 30 seconds", "login")
+    } else if now - lastActive > Self.requestTimeout, hasPartialRequest, mayRead {
+      refuse("a request is still incomplete after a minute", "timeout")
+    } else if now - lastActive > Self.idleTimeout, order.isEmpty || isInputClosed {
+      context?.close(promise: nil)
+    }
+  }
+
+  /// Kafka has no answer for what nobody understands, so the connection ends. Clients then try it again, so that the log is the only place that
+  /// tells why.
+  func refuse(_ reason: String, _ label: String) {
+    guard let context else { return }
+    isClosing = true
+    handlers.report(reason, label, context.channel.remoteAddress)
+    end()
+    context.close(promise: nil)
+  }
+
+  /// No further requests begin; the connection closes once those that have begun are answered.
+  func drain() {
+    guard let context, !isClosing else { return }
+    isClosing = true
+    for call in openCalls { call.drain() }
+    closeWhenDone(context)
+  }
+}

@@ -1,0 +1,116 @@
+package import Broker
+import CoreMetrics
+package import NIOCore
+import ReplicaInterface
+
+/// The open connections of Kafka's clients, whatever carries them. Make and call it on the node's event loop.
+package final class KafkaConnections {
+  /// An idle one takes about 4 KiB.
+  private static let maximumCount = 16_384
+  /// All connections together may hold so many requests of the largest size: 256 MiB unless batches may be very large.
+  private static let largestRequests = 16
+  /// One timer serves all connections: NIO looks through all timers to cancel one, which every Fetch does.
+  private static let sweepInterval = TimeAmount.seconds(5)
+
+  private let handlers: KafkaHandlers
+  private var open: [Int: (connection: KafkaConnection, channel: any Channel)] = [:] {
+    didSet { handlers.metrics.connections.record(open.count) }
+  }
+  private var lastNumber = 0
+  private var budget: ConnectionBudget
+  private var sweep: RepeatedTask?
+  private var watch: RepeatedTask?
+  /// Succeeds when none is left.
+  private var drained: EventLoopPromise<Void>?
+
+  package init(_ handlers: KafkaHandlers) {
+    self.handlers = handlers
+    budget = ConnectionBudget(maximumBytes: Self.largestRequests * handlers.maximumRequestBytes)
+  }
+
+  private var eventLoop: any EventLoop { handlers.environment.eventLoop }
+
+  private var oldestFirst: [(connection: KafkaConnection, channel: any Channel)] {
+    open.sorted { $0.key < $1.key }.map(\.value)
+  }
+
+  /// Serves a client on a channel of the node's event loop. Throws if too many are open; the caller then closes the channel.
+  ///
+  /// - Parameter secure: adds TLS to the pipeline, and returns what names the owner of the client's certificate.
+  package func accept(
+    _ channel: any Channel, isExternal: Bool = false, secure: () throws -> () -> Principal? = { { nil } }
+  ) throws {
+    guard open.count < Self.maximumCount else {
+      handlers.report("\(Self.maximumCount) are open already", "too_many", channel.remoteAddress)
+      throw ChannelError.eof
+    }
+    let identify = try secure()
+    lastNumber += 1
+    let number = lastNumber
+    let session = KafkaSession(number: number, isExternal: isExternal, identify: identify)
+    let connection = KafkaConnection(handlers: handlers, session: session) { bytes, madeProgress in
+      for stalled in self.budget.note(number, holds: bytes, madeProgress: madeProgress) {
+        self.open[stalled]?.connection.refuse(
+          "connections hold too much memory, and this one has stalled for longest", "memory")
+      }
+    }
+    open[number] = (connection, channel)
+    channel.closeFuture.assumeIsolated().whenComplete { _ in
+      self.open[number] = nil
+      if self.open.isEmpty { self.drained?.succeed() }
+    }
+    try channel.pipeline.syncOperations.addHandler(connection)
+  }
+
+  // MARK: Periodic checks
+
+  /// Begins to close connections that are overdue, and all of them when the node loses its leader.
+  package func startChecks() {
+    let (this, interval) = (NIOLoopBound(self, eventLoop: eventLoop), handlers.leaderWatch.value.checkInterval)
+    sweep = eventLoop.scheduleRepeatedTask(initialDelay: Self.sweepInterval, delay: Self.sweepInterval) { _ in
+      this.value.closeOverdue()
+    }
+    watch = eventLoop.scheduleRepeatedTask(initialDelay: interval, delay: interval) { _ in this.value.checkLeader() }
+  }
+
+  package func stopChecks() {
+    sweep?.cancel()
+    watch?.cancel()
+    (sweep, watch) = (nil, nil)
+  }
+
+  private func closeOverdue() {
+    let now = handlers.environment.now
+    for (connection, _) in oldestFirst { connection.closeIfOverdue(at: now) }
+  }
+
+  /// Also sends away the clients that are idle or wait for records, which would not ask in time. Requests that wait for a quorum get no answer.
+  private func checkLeader() {
+    guard handlers.leaderWatch.value.check(hasClients: !open.isEmpty) else { return }
+    for (_, channel) in oldestFirst {
+      handlers.reportSendingAway(channel.remoteAddress)
+      channel.close(promise: nil)
+    }
+  }
+
+  // MARK: Ending
+
+  /// Succeeds when all requests that had begun are answered, or the time is over, and no connection is left. The checks end with it.
+  package func drain(within time: TimeAmount) -> EventLoopFuture<Void> {
+    sweep?.cancel()
+    sweep = nil
+    let promise = eventLoop.makePromise(of: Void.self)
+    drained = promise
+    if open.isEmpty { promise.succeed() }
+    for (connection, _) in oldestFirst { connection.drain() }
+    let timer = eventLoop.assumeIsolated().scheduleTask(in: time) {
+      for (_, channel) in self.oldestFirst { channel.close(promise: nil) }
+    }
+    promise.futureResult.assumeIsolated().whenComplete { _ in
+      timer.cancel()
+      // Only now: the drain waits for requests that are held during an election.
+      self.stopChecks()
+    }
+    return promise.futureResult
+  }
+}

@@ -1,0 +1,144 @@
+package import Basics
+import Broker
+import Certificates
+import Glibc
+package import Logging
+import NIOCore
+import NIOPosix
+import ReplicaInterface
+import ServiceLifecycle
+package import Transport
+
+/// The port for Kafka's clients.
+package struct KafkaListener: Service {
+  package struct Settings: Sendable {
+    /// Where it listens.
+    var host: String
+    /// nil: it does not listen, though the node still keeps groups and transactions.
+    var port: Int?
+    /// Whether the port is the default, for which another will do.
+    var isDefaultPort: Bool
+    /// A second port, for clients outside the members' network.
+    var externalPort: Int?
+    /// Where clients reach it; nil: at `advertisedHost`, and the port that it listens on.
+    var advertised: HostPort?
+    var advertisedHost: String
+    var rack: String?
+    var shutdownTimeout: Duration
+
+    package init(
+      host: String, port: Int? = nil, isDefaultPort: Bool, externalPort: Int? = nil, advertised: HostPort? = nil,
+      advertisedHost: String, rack: String? = nil, shutdownTimeout: Duration
+    ) {
+      self.host = host
+      self.port = port
+      self.isDefaultPort = isDefaultPort
+      self.externalPort = externalPort
+      self.advertised = advertised
+      self.advertisedHost = advertisedHost
+      self.rack = rack
+      self.shutdownTimeout = shutdownTimeout
+    }
+  }
+
+  private static let backlog: Int32 = 1024
+
+  package let handlers: KafkaHandlers
+  let settings: Settings
+  /// nil: connections have no TLS.
+  let tls: NodeTLS?
+  let logger: Logger
+  let onListening: @Sendable (HostPort) -> Void
+
+  package init(
+    handlers: KafkaHandlers, settings: Settings, tls: NodeTLS?, logger: Logger,
+    onListening: @escaping @Sendable (HostPort) -> Void
+  ) {
+    self.handlers = handlers
+    self.settings = settings
+    self.tls = tls
+    self.logger = logger
+    self.onListening = onListening
+  }
+
+  private var eventLoop: any EventLoop { handlers.environment.eventLoop }
+
+  package func run() async throws {
+    guard let port = settings.port else { return }
+    let connections = try await eventLoop.submit { [eventLoop, handlers] in
+      NIOLoopBound(KafkaConnections(handlers), eventLoop: eventLoop)
+    }.get()
+    var listeners = [try await listenInside(on: port, connections)]
+    if let port = settings.externalPort {
+      listeners.append(try await listen(on: port, connections, isExternal: true))
+    }
+    let bound = HostPort(host: settings.host, port: listeners[0].localAddress?.port ?? port)
+    let advertised = settings.advertised ?? HostPort(host: settings.advertisedHost, port: bound.port)
+    handlers.addresses.listen(at: advertised, rack: settings.rack)
+    var metadata: Logger.Metadata = ["kafka_addr": "\(bound)", "advertised": "\(advertised)"]
+    metadata["external_port"] = listeners.dropFirst().first?.localAddress?.port.map { "\($0)" }
+    logger.info("serving Kafka's clients", metadata: metadata)
+    onListening(bound)
+    try await eventLoop.submit { connections.value.startChecks() }.get()
+    try? await gracefulShutdown()
+    for listener in listeners { try? await listener.close() }
+    try await eventLoop.flatSubmit { connections.value.drain(within: TimeAmount(settings.shutdownTimeout)) }.get()
+  }
+
+  /// Of several nodes on one machine the first gets the usual port, and tells clients where the others are.
+  private func listenInside(on port: Int, _ connections: NIOLoopBound<KafkaConnections>) async throws -> any Channel {
+    do {
+      return try await listen(on: port, connections, isExternal: false)
+    } catch let error as KafkaListenError where settings.isDefaultPort {
+      logger.warning(
+        "the default Kafka port is in use: listening on another one",
+        metadata: ["port": "\(port)", "reason": "\(error.reason)", "what_to_do": "set --kafka-port"])
+      return try await listen(on: 0, connections, isExternal: false)
+    }
+  }
+
+  private func listen(
+    on port: Int, _ connections: NIOLoopBound<KafkaConnections>, isExternal: Bool
+  ) async throws -> any Channel {
+    do {
+      return try await bootstrap(connections, isExternal: isExternal).bind(host: settings.host, port: port).get()
+    } catch let error as IOError {
+      throw KafkaListenError(
+        address: HostPort(host: settings.host, port: port), reason: String(cString: strerror(error.errnoCode)),
+        flag: isExternal ? "--kafka-external-port" : "--kafka-port")
+    }
+  }
+
+  private func bootstrap(_ connections: NIOLoopBound<KafkaConnections>, isExternal: Bool) -> ServerBootstrap {
+    ServerBootstrap(group: eventLoop)
+      .serverChannelOption(.backlog, value: Self.backlog)
+      .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
+      .serverChannelInitializer { channel in
+        channel.eventLoop.makeCompletedFuture {
+          // Running out of descriptors must not spin on accept.
+          try channel.pipeline.syncOperations.addHandler(AcceptBackoffHandler())
+        }
+      }
+      .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
+      .childChannelOption(.allowRemoteHalfClosure, value: true)
+      .childChannelInitializer { [handlers, tls] channel in
+        channel.eventLoop.makeCompletedFuture {
+          try connections.value.accept(channel, isExternal: isExternal) {
+            let certificate = try tls?.secureKafkaClient(
+              channel, hasPasswords: handlers.users != nil, isExternal: isExternal)
+            return { certificate?().flatMap(handlers.broker.gate.principal) }
+          }
+        }
+      }
+  }
+}
+
+struct KafkaListenError: Error, CustomStringConvertible {
+  var address: HostPort
+  var reason: String
+  var flag: String
+
+  var description: String {
+    "cannot listen on \(address) for Kafka's clients: \(reason); choose another port with \(flag)"
+  }
+}

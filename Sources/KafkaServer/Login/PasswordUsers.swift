@@ -1,0 +1,129 @@
+import Authorization
+import Basics
+package import ConfigFiles
+import Crypto
+import CryptoExtras
+import Yams
+
+/// The users who may log in with a password. It keeps what checks a password, not the password.
+package struct PasswordUsers: Hashable, Sendable {
+  package struct User: Hashable, Sendable {
+    var identity: Identity
+    /// For PLAIN, which would otherwise cost a key derivation on the event loop for each attempt.
+    var digest: [UInt8]
+    var keys: [ScramHash: ScramKeys]
+  }
+
+  static let maximumFileBytes = 256 << 10
+  /// Each costs two key derivations whenever the file changes, some milliseconds each.
+  private static let maximumUsers = 1000
+  private static let shape = #"write "users:", and below it a line such as '  alice: "her password"' for each"#
+
+  /// Salts follow from it and the name. So unknown users have one, too, and an unchanged user stays equal when the file is read again.
+  private let secret: [UInt8]
+  package private(set) var users: [String: User] = [:]
+
+  init(secret: [UInt8]) { self.secret = secret }
+
+  /// Reads a file in whichever encoding it was saved. Errors never quote it, for any part may be a password.
+  init(bytes: [UInt8], secret: [UInt8]) throws(EditedFileError) {
+    self.secret = secret
+    let yaml: String
+    do { yaml = try EditedText(decoding: bytes).text } catch { throw EditedFileError(description: "\(error)") }
+    for (key, value) in try EditedYAML.mapping(of: yaml, shape: Self.shape) {
+      guard key.scalar?.string == "users" else { throw EditedFileError(at: key, "this key is unknown", Self.shape) }
+      if value.isNothing { continue }
+      guard case .mapping(let entries) = value else {
+        throw EditedFileError(at: value, "this is not a mapping", Self.shape)
+      }
+      guard entries.count <= Self.maximumUsers else {
+        throw EditedFileError(at: key, "there are \(entries.count) users", "at most \(Self.maximumUsers) are possible")
+      }
+      for (name, password) in entries { try add(name, password) }
+    }
+  }
+
+  private mutating func add(_ key: Node, _ value: Node) throws(EditedFileError) {
+    guard let name = key.scalar?.string, let identity = Identity(subject: Subject(name), profile: .client) else {
+      throw EditedFileError(at: key, "this is not a valid user name", "write the name that the access rules use")
+    }
+    guard !value.isNothing, let text = value.scalar?.string, !text.isEmpty else {
+      throw EditedFileError(at: key, "this user has no password", "write it in quotes")
+    }
+    let (password, salt) = (Array(text.utf8), salt(of: name))
+    let keys = ScramHash.allCases.map { ($0, ScramKeys(password: password, salt: salt, $0)) }
+    users[name] = User(identity: identity, digest: digest(of: password), keys: Dictionary(uniqueKeysWithValues: keys))
+  }
+
+  func salt(of name: String) -> [UInt8] { ScramHash.sha256.sign(Array("salt \(name)".utf8), with: secret) }
+
+  func digest(of password: some Sequence<UInt8>) -> [UInt8] {
+    ScramHash.sha256.sign(Array("password ".utf8) + password, with: secret)
+  }
+}
+
+/// What a server needs for SCRAM (RFC 5802 §3).
+struct ScramKeys: Hashable, Sendable {
+  /// Kafka's default, and the least that its clients accept.
+  static let iterations = 4096
+
+  let stored: [UInt8]
+  let server: [UInt8]
+
+  init(password: [UInt8], salt: [UInt8], _ hash: ScramHash) {
+    let salted = hash.derive(password, salt: salt)
+    stored = hash.digest(of: hash.sign(Array("Client Key".utf8), with: salted))
+    server = hash.sign(Array("Server Key".utf8), with: salted)
+  }
+
+  /// - Returns: the server's own signature; nil if the proof is wrong.
+  func verify(_ proof: [UInt8], of transcript: [UInt8], _ hash: ScramHash) -> [UInt8]? {
+    let clientKey = zip(proof, hash.sign(transcript, with: stored)).map { $0 ^ $1 }
+    guard proof.count == stored.count, hash.digest(of: clientKey).isSameSecret(as: stored) else { return nil }
+    return hash.sign(transcript, with: server)
+  }
+}
+
+enum ScramHash: CaseIterable, Sendable {
+  case sha256
+  case sha512
+
+  func digest(of bytes: [UInt8]) -> [UInt8] {
+    switch self {
+    case .sha256: Array(SHA256.hash(data: bytes))
+    case .sha512: Array(SHA512.hash(data: bytes))
+    }
+  }
+
+  func sign(_ bytes: [UInt8], with key: [UInt8]) -> [UInt8] {
+    switch self {
+    case .sha256: Array(HMAC<SHA256>.authenticationCode(for: bytes, using: SymmetricKey(data: key)))
+    case .sha512: Array(HMAC<SHA512>.authenticationCode(for: bytes, using: SymmetricKey(data: key)))
+    }
+  }
+
+  func derive(_ password: [UInt8], salt: [UInt8]) -> [UInt8] {
+    do {
+      return try KDF.Insecure.PBKDF2.deriveKey(
+        from: password, salt: salt, using: self == .sha256 ? .sha256 : .sha512,
+        outputByteCount: self == .sha256 ? SHA256.byteCount : SHA512.byteCount,
+        unsafeUncheckedRounds: ScramKeys.iterations
+      ).withUnsafeBytes { Array($0) }
+    } catch { preconditionFailure("PBKDF2 with fixed parameters failed: \(error)") }
+  }
+}
+
+extension [UInt8] {
+  /// Compares in constant time.
+  func isSameSecret(as other: [UInt8]) -> Bool { SymmetricKey(data: self) == SymmetricKey(data: other) }
+}
+
+extension PasswordUsers {
+  /// Not read yet. Until it is, there are no users.
+  package static func file(at path: String) -> EditedFile<PasswordUsers> {
+    let secret = (0..<32).map { _ in UInt8.random(in: 0 ... .max) }
+    return EditedFile(path: path, maximumBytes: maximumFileBytes, otherwise: PasswordUsers(secret: secret)) {
+      bytes throws(EditedFileError) in try PasswordUsers(bytes: bytes, secret: secret)
+    }
+  }
+}

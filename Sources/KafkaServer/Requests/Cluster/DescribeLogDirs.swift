@@ -1,0 +1,43 @@
+import Authorization
+import Broker
+import CommitLog
+import KafkaProtocol
+import ReplicaInterface
+
+extension KafkaHandlers {
+  func describeLogDirs(_ request: DescribeLogDirsRequest, _ call: KafkaCall) {
+    broker.catalog.confirmEnd { [self] _ in
+      broker.diskUsage.measure { [self] measurement in
+        guard !call.isEnded else { return }
+        var result = DescribeLogDirsRequest.LogDirectory()
+        result.path = broker.diskUsage.path
+        if let measurement {
+          result.topics = sizes(of: request.topics, measurement.log.partitionBytes, call)
+        } else {
+          result.error = .storageError
+        }
+        // As over gRPC, the disk as a whole is for the cluster's administrators.
+        if let volume = measurement?.volume, broker.gate.allows(.admin, on: .cluster, to: call.caller) {
+          (result.totalBytes, result.usableBytes) = (Int64(clamping: volume.all), Int64(clamping: volume.free))
+        }
+        call.answer(DescribeLogDirsRequest.self, .with { $0.directories = [result] })
+      }
+    }
+  }
+
+  /// Partitions that do not exist, or that the caller may not see, are left out.
+  private func sizes(
+    of wanted: [TopicPartitions<Number<Int32>>]?, _ bytes: [PartitionNumber: UInt64], _ call: KafkaCall
+  ) -> [TopicPartitions<DescribeLogDirsRequest.Partition>] {
+    let named = wanted?.flatMap { topic in topic.partitions.map { (topic: topic.name, index: Int($0.value)) } }
+    return broker.catalog.partitions(named, shownTo: call.caller).map { topic, partitions in
+      TopicPartitions(
+        name: topic.rawValue,
+        partitions: partitions.map { index, number in
+          DescribeLogDirsRequest.Partition.with {
+            ($0.index, $0.bytes) = (Int32(index), Int64(clamping: bytes[number] ?? 0))
+          }
+        })
+    }
+  }
+}

@@ -1,0 +1,131 @@
+import Authorization
+import Broker
+import CommitLog
+import KafkaProtocol
+import NIOCore
+
+extension KafkaHandlers {
+  func describeTopics(_ request: MetadataRequest, _ call: KafkaCall) {
+    guard request.topics?.isEmpty != true else { return answer(request, call, isSure: false) }
+    // Topics and partitions may have been added or deleted a moment ago.
+    broker.catalog.confirmEnd { unconfirmed in
+      let wanted = unconfirmed == nil && request.createsTopics ? request.topics?.compactMap(\.name) : nil
+      self.createMissing(wanted ?? [], call) {
+        self.whenLed(call) { self.afterMetadataDelay(call) { self.answer(request, call, isSure: unconfirmed == nil) } }
+      }
+    }
+  }
+
+  private func afterMetadataDelay(_ call: KafkaCall, _ next: @escaping () -> Void) {
+    guard !call.session.takesLiveBrokers, leaderWatch.value.delaysMetadata() else { return next() }
+    // Another election may begin meanwhile.
+    call.eventLoop.assumeIsolated().scheduleTask(in: MetadataDelay.delay) { self.whenLed(call, next) }
+  }
+
+  private func createMissing(_ names: [String], _ call: KafkaCall, _ next: @escaping () -> Void) {
+    guard let autoCreator = broker.topicAdmin.autoCreator else { return next() }
+    call.inTurn(names.filter { broker.catalog.lookUp($0) == nil }) { (name, done: @escaping (()) -> Void) in
+      guard let name = self.creatable(name, call) else { return done(()) }
+      autoCreator.create(name, for: call.caller) { done(()) }
+    } then: { _ in
+      next()
+    }
+  }
+
+  /// nil: the topic is there, or is not created on first use.
+  private func creatable(_ text: String?, _ call: KafkaCall) -> TopicName? {
+    guard let autoCreator = broker.topicAdmin.autoCreator, let text, let name = try? TopicName(text),
+      autoCreator.obstacle(to: name) == nil,
+      (try? broker.gate.permit(.produce, on: .topic(text), to: call.caller)) != nil
+    else { return nil }
+    return name
+  }
+
+  /// How a topic that was not created on first use can come to exist.
+  private func remedy(forMissing name: TopicName, _ request: MetadataRequest) -> String {
+    let version = broker.catalog.clusterVersion
+    guard version >= .topics else { return "\(BrokerError.unsupported(version))" }
+    let create = "create it with 'logctl topics create \(name)'"
+    guard let autoCreator = broker.topicAdmin.autoCreator else {
+      return "\(create), or start logd with --kafka-auto-create 1 to create topics on first use"
+    }
+    guard request.createsTopics else { return "\(create), or produce to it: this client did not ask to create it" }
+    return autoCreator.obstacle(to: name)?.description ?? "\(create), or allow this client to produce to it"
+  }
+
+  /// - Parameter isSure: whether a topic that is missing here is missing everywhere.
+  private func answer(_ request: MetadataRequest, _ call: KafkaCall, isSure: Bool) {
+    var response = MetadataRequest.Response()
+    let cluster = cluster(for: call)
+    // Clients forget the brokers and topics that an answer lacks.
+    guard broker.catalog.table != nil, !cluster.brokers.isEmpty else { return sendAway(call) }
+    // Tools ask for the brokers alone; consumers name their topics, or ask for all.
+    let live = request.topics?.isEmpty == true ? cluster.liveBrokers : cluster.brokersForConsumers
+    response.brokers = call.session.takesLiveBrokers ? live : cluster.brokers
+    response.clusterID = cluster.id
+    response.controller = cluster.leader ?? -1
+    if let topics = request.topics {
+      response.topics = topics.map(\.normalized).distinct(by: \.self).map { wanted in
+        var result = describe(wanted, cluster, call)
+        guard result.error == .unknownTopicOrPartition else { return result }
+        if !isSure || request.createsTopics && creatable(wanted.name, call) != nil {
+          // Clients ask again after this one.
+          result.error = .leaderNotAvailable
+        } else if let name = wanted.name.flatMap({ try? TopicName($0) }) {
+          reportMissing(name, call, remedy: remedy(forMissing: name, request))
+        }
+        return result
+      }
+    } else {
+      response.topics = broker.catalog.topics(shownTo: call.caller).map { describe($0, cluster) }
+    }
+    if request.includesClusterOperations { response.clusterOperations = .onCluster }
+    for index in response.topics.indices where request.includesTopicOperations {
+      guard response.topics[index].error == .none, let name = response.topics[index].name else { continue }
+      response.topics[index].operations = .onTopic { broker.gate.allows($0, on: .topic(name), to: call.caller) }
+    }
+    call.answer(MetadataRequest.self, response)
+  }
+
+  private func describe(
+    _ wanted: MetadataRequest.Topic, _ cluster: KafkaCluster, _ call: KafkaCall
+  ) -> MetadataRequest.TopicResult {
+    func refusal(_ error: KafkaErrorCode) -> MetadataRequest.TopicResult {
+      .with { ($0.name, $0.id, $0.error) = (wanted.name, wanted.id, error) }
+    }
+    guard let name = wanted.name ?? broker.catalog.name(of: TopicID(wanted.id))?.rawValue else {
+      return refusal(.unknownTopicID)
+    }
+    guard broker.gate.shows(.topic(name), to: call.caller) else { return refusal(.topicAuthorizationFailed) }
+    guard let found = broker.catalog.lookUp(name) else {
+      return refusal((try? TopicName(name)) == nil ? .invalidTopic : .unknownTopicOrPartition)
+    }
+    return describe(found, cluster)
+  }
+
+  private func describe(_ topic: CatalogTopic, _ cluster: KafkaCluster) -> MetadataRequest.TopicResult {
+    var result = MetadataRequest.TopicResult()
+    (result.name, result.id) = (topic.name.rawValue, KafkaID(topic.listedID))
+    result.partitions = Self.partitions(topic.partitions.count, cluster)
+    return result
+  }
+
+  /// One leader has all partitions, and every member has a copy.
+  private static func partitions(_ count: Int, _ cluster: KafkaCluster) -> [MetadataRequest.PartitionResult] {
+    var partition = MetadataRequest.PartitionResult()
+    partition.error = cluster.leader == nil ? .leaderNotAvailable : .none
+    partition.leader = cluster.leader ?? -1
+    partition.leaderEpoch = cluster.leaderEpoch
+    partition.replicas = cluster.replicas.map { Number($0) }
+    partition.inSyncReplicas = cluster.alive.map { Number($0) }
+    return (0..<count).map { index in
+      partition.index = Int32(index)
+      return partition
+    }
+  }
+}
+
+extension MetadataRequest.Topic {
+  /// With its ID or its name, not both. Java sends an empty name beside an ID.
+  fileprivate var normalized: Self { .with { if id == .none { $0.name = name } else { $0.id = id } } }
+}

@@ -1,0 +1,88 @@
+import Broker
+import CommitLog
+import KafkaProtocol
+
+// What the requests of groups and transactions share.
+
+extension KafkaHandlers {
+  /// Goes on with the group when this node coordinates it and the caller may use it, unless the client has left meanwhile.
+  func withGroup(
+    _ name: String, allowingEmptyName: Bool = false, _ call: KafkaCall,
+    orElse refuse: @escaping (KafkaErrorCode) -> Void,
+    _ next: @escaping (GroupHandle) -> Void
+  ) {
+    broker.groups.open(name, allowingEmptyName: allowingEmptyName, for: call.caller, clientID: call.header.client ?? "")
+    { result in
+      guard !call.isEnded else { return }
+      switch result {
+      case .success(let group): next(group)
+      case .failure(let error): refuse(KafkaErrorCode(ofCoordinator: error))
+      }
+    }
+  }
+}
+
+extension KafkaErrorCode {
+  /// How the coordinator of groups and transactions answers.
+  init(ofCoordinator error: BrokerError?) {
+    switch error {
+    case nil: self = .none
+    case .invalidName: self = .unknownTopicOrPartition
+    case .notWritten(let error):
+      switch KafkaFailure(error).code {
+      case .notLeaderOrFollower: self = .notCoordinator
+      case .requestTimedOut, .storageError, .unknownTopicOrPartition: self = .coordinatorNotAvailable
+      case let code: self = code
+      }
+    case let error?: self = KafkaFailure(error).code
+    }
+  }
+
+  /// For a list. Clients ask every server and put the lists together, so one that does not coordinate has an empty one.
+  init(ofList error: BrokerError) {
+    self.init(ofCoordinator: error)
+    if self == .notCoordinator { self = .none }
+  }
+}
+
+extension [TopicPartitions<Number<Int32>>] {
+  init(_ topics: [(topic: TopicName, indices: [Int])]) {
+    self = topics.map { TopicPartitions(name: $0.rawValue, partitions: $1.map { Number(Int32($0)) }) }
+  }
+
+  var partitionNames: [PartitionName] {
+    flatMap { topic in topic.partitions.map { PartitionName(topic: topic.name, index: Int($0.value)) } }
+  }
+}
+
+extension Array {
+  func committedOffsets<Partition: OffsetToCommit>() -> [(PartitionName, CommittedOffset)]
+  where Element == TopicPartitions<Partition> {
+    flatMap { topic in
+      topic.partitions.map {
+        (
+          PartitionName(topic: topic.name, index: Int($0.index)),
+          CommittedOffset(offset: $0.offset, leaderEpoch: $0.leaderEpoch, metadata: $0.metadata ?? "")
+        )
+      }
+    }
+  }
+
+  /// The partitions of a request with the errors of their own. `failing(with:)` adds the one that they share.
+  func outcomes<Partition>(
+    _ index: (Partition) -> Int32, _ errors: PartitionErrors = PartitionErrors()
+  ) -> [TopicPartitions<PartitionOutcome>] where Element == TopicPartitions<Partition> {
+    var position = 0
+    return map { topic in
+      topic.map { partition in
+        defer { position += 1 }
+        return PartitionOutcome(index(partition), KafkaErrorCode(ofCoordinator: errors.byPosition[position]))
+      }
+    }
+  }
+}
+
+extension [Text] {
+  /// As a filter of a list: an empty one admits everything.
+  func admits(_ name: String) -> Bool { isEmpty || contains { $0.value.lowercased() == name.lowercased() } }
+}

@@ -1,0 +1,30 @@
+import Broker
+import KafkaProtocol
+import ReplicaInterface
+
+extension KafkaHandlers {
+  func findCoordinators(_ request: FindCoordinatorRequest, _ call: KafkaCall) {
+    let cluster = cluster(for: call)
+    // Not COORDINATOR_NOT_AVAILABLE: librdkafka retries that twice, and then waits for a broker's state to change.
+    guard let leader = cluster.brokers.first(where: { $0.id == cluster.leader }) else { return sendAway(call) }
+    var response = FindCoordinatorRequest.Response()
+    response.coordinators = request.keys.map { key in
+      var coordinator = FindCoordinatorRequest.Coordinator()
+      coordinator.key = key.value
+      guard FindCoordinatorRequest.Kind(rawValue: request.kind) != nil else {
+        (coordinator.error, coordinator.message) = (
+          .invalidRequest, "only groups and transactions have coordinators here"
+        )
+        return coordinator
+      }
+      guard broker.groups.areSupported else {
+        (coordinator.error, coordinator.message) = (.coordinatorNotAvailable, ProduceError.noTopics.description)
+        report(ProduceError.noTopics.description, "version", call.address)
+        return coordinator
+      }
+      (coordinator.broker, coordinator.host, coordinator.port) = (leader.id, leader.host, leader.port)
+      return coordinator
+    }
+    call.answer(FindCoordinatorRequest.self, response)
+  }
+}

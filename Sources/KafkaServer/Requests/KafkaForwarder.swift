@@ -1,0 +1,96 @@
+import Authorization
+package import Broker
+import KafkaProtocol
+package import NIOCore
+import Raft
+import ReplicaInterface
+
+/// Passes requests on to the leader, as Kafka's brokers do to their controller (KIP-590). Tools rely on it: Java sends a change of settings
+/// to any broker, and to the same one again after NOT_CONTROLLER.
+package protocol KafkaForwarder: Sendable {
+  /// Call it on the node's event loop; `completion` runs there, once.
+  ///
+  /// - Parameter leader: the host and port of its gRPC API.
+  func forward(_ request: ForwardedRequest, to leader: String, completion: @escaping (ForwardingOutcome) -> Void)
+}
+
+/// A request with its client, as the member that received it knows them.
+package struct ForwardedRequest: Sendable {
+  package var api: Int32
+  package var version: Int32
+  package var correlation: Int32
+  /// Without the header.
+  package var body: ByteBuffer
+  /// Empty: the client is anonymous.
+  package var subject: String
+  package var isAdmin: Bool
+  package var address: SocketAddress?
+  package var isExternal: Bool
+
+  package init(
+    api: Int32, version: Int32, correlation: Int32, body: ByteBuffer, subject: String, isAdmin: Bool,
+    address: SocketAddress?, isExternal: Bool
+  ) {
+    (self.api, self.version, self.correlation, self.body) = (api, version, correlation, body)
+    (self.subject, self.isAdmin, self.address, self.isExternal) = (subject, isAdmin, address, isExternal)
+  }
+}
+
+package enum ForwardingOutcome: Sendable {
+  /// With the whole frame for the client.
+  case answered(ByteBuffer)
+  /// The request certainly did not reach the leader, or that is a release without forwarding.
+  case notServed
+  /// The leader may have served it.
+  case unknown
+}
+
+package enum ForwardingRefusal: Error {
+  case notFromMember
+  case invalid(String)
+}
+
+extension KafkaHandlers {
+  /// - Parameter serveHere: runs on the leader. It also runs if the leader did not serve the request; the client then gets
+  ///   NOT_CONTROLLER.
+  func forward(_ call: KafkaCall, _ body: ByteBuffer, orElse serveHere: @escaping () -> Void) {
+    let status = broker.cluster.nodeStatus
+    guard let forwarder, let leader = status.leader, leader.peer != status.peer else { return serveHere() }
+    let request = ForwardedRequest(
+      api: Int32(call.header.api), version: Int32(call.header.version), correlation: call.header.correlation,
+      body: body, subject: call.caller.user ?? "", isAdmin: call.caller.identity?.profile == .admin,
+      address: call.address, isExternal: call.session.isExternal)
+    forwarder.forward(request, to: status.reached[leader.peer] ?? leader.address) { outcome in
+      switch outcome {
+      case .answered(let frame): call.finish(.init(parts: [frame]))
+      // Any error code would claim that nothing was done.
+      case .unknown: call.finish(.init(closes: true))
+      case .notServed: if !call.isEnded { serveHere() }
+      }
+    }
+  }
+
+  /// The leader's side of ``KafkaForwarder``.
+  ///
+  /// - Parameter completion: gets the whole frame for the client.
+  package func serve(
+    _ request: ForwardedRequest, forwardedBy member: Caller, completion: @escaping (ByteBuffer) -> Void
+  ) throws(ForwardingRefusal) {
+    // A request names its own caller.
+    guard !broker.gate.hasAccessRules || member.identity?.profile == .node else { throw .notFromMember }
+    guard let api = Int16(exactly: request.api).flatMap(KafkaAPI.init), KafkaRoute(api) == .leader,
+      let version = Int16(exactly: request.version), api.versions.contains(version)
+    else { throw .invalid("version \(request.version) of Kafka's API \(request.api) cannot be forwarded") }
+    let client = Identity(subject: Subject(request.subject), profile: request.isAdmin ? .admin : .client)
+      .map { Principal(identity: $0) }
+    let call = KafkaCall(
+      header: RequestHeader(api: api, version: version, correlation: request.correlation),
+      session: KafkaSession(number: 0, isExternal: request.isExternal) { client }, address: request.address,
+      eventLoop: environment.eventLoop, began: environment.now, onHandOver: {},
+      onAnswer: { completion(($0.parts ?? []).joined()) })
+    // Not routed again: if leadership has moved meanwhile, the client gets NOT_CONTROLLER.
+    do throws(MalformedFields) { try dispatch(api, call, request.body) } catch {
+      throw .invalid("\(api.name) is malformed: \(error)")
+    }
+  }
+}

@@ -1,0 +1,222 @@
+import Authorization
+import Basics
+package import Broker
+package import CommitLog
+package import ConfigFiles
+import KafkaProtocol
+package import Logging
+import NIOCore
+import ReplicaInterface
+import Synchronization
+package import Telemetry
+import Tracing
+
+/// Answers the requests of Kafka's clients, on the node's event loop. Each request has a file of its own, which decodes it, calls the broker,
+/// and encodes the answer.
+package final class KafkaHandlers: Sendable {
+  package struct Settings: Sendable {
+    package var electionTimeout: Duration
+    /// Of topics that have none of their own.
+    package var retention: RetentionPolicy
+    /// The users that may log in with a password; nil: there are none.
+    package var usersFile: String?
+    /// Where clients of the external port reach each member, as a ``ClientAddressBook``.
+    package var addressesFile: String?
+
+    package init(
+      electionTimeout: Duration, retention: RetentionPolicy, usersFile: String? = nil, addressesFile: String? = nil
+    ) {
+      self.electionTimeout = electionTimeout
+      self.retention = retention
+      self.usersFile = usersFile
+      self.addressesFile = addressesFile
+    }
+  }
+
+  /// Why a connection ends.
+  struct Refusal: Error {
+    var reason: String
+    /// In metrics.
+    var label: String
+  }
+
+  let addresses: KafkaAddresses
+  let leaderWatch: NIOLoopBound<LeaderWatch>
+  /// nil: a follower answers NOT_CONTROLLER.
+  let forwarder: (any KafkaForwarder)?
+  let maximumRequestBytes: Int
+  /// Of topics that have none of their own.
+  let retention: RetentionPolicy
+  /// nil: nobody can log in with a password.
+  package let users: EditedFile<PasswordUsers>?
+  /// What clients of the external port are told.
+  package let externalAddresses: EditedFile<ClientAddressBook>?
+  let broker: Broker
+  let environment: any NodeEnvironment
+  let metrics = KafkaMetrics()
+  let newestConnections = Mutex(NewestConnections())
+  private let tracer: SpanTracer?
+  private let logger: Logger
+  private let throttle = Mutex(LogThrottle())
+  private let missingTopics = Mutex(MissingTopicReports())
+
+  /// Call it on the node's event loop.
+  package init(
+    broker: Broker, addresses: KafkaAddresses, settings: Settings, forwarder: (any KafkaForwarder)? = nil,
+    tracer: SpanTracer? = nil, logger: Logger
+  ) {
+    self.broker = broker
+    environment = broker.environment
+    self.addresses = addresses
+    leaderWatch = NIOLoopBound(
+      LeaderWatch(broker, electionTimeout: TimeAmount(settings.electionTimeout)), eventLoop: environment.eventLoop)
+    self.forwarder = forwarder
+    // A producer sends a batch of each partition in one request; librdkafka and Java keep such requests to 1 MB unless told otherwise.
+    maximumRequestBytes = max(16 << 20, 2 * broker.catalog.batchLimits.maximumBatchBytes)
+    retention = settings.retention
+    users = settings.usersFile.map(PasswordUsers.file)
+    externalAddresses = settings.addressesFile.map { ClientAddresses(path: $0, ownHost: "").file }
+    self.tracer = tracer
+    self.logger = logger
+  }
+
+  func handle(_ call: KafkaCall, _ body: ByteBuffer) throws(Refusal) {
+    let header = call.header
+    guard let api = KafkaAPI(rawValue: header.api) else {
+      throw Refusal(reason: "API \(header.api) of Kafka is not supported\(Self.client(header))", label: "unknown_api")
+    }
+    metrics.began(api)
+    guard api.versions.contains(header.version) else {
+      // Clients ask in their newest version, and in an older one after this answer.
+      if api == .apiVersions { return answerUnknownVersion(call) }
+      throw Refusal(
+        reason: "version \(header.version) of Kafka's \(api.name) is not supported, only \(api.versions.lowerBound) to "
+          + "\(api.versions.upperBound)\(Self.client(header)); Kafka's clients of 0.10.1 and later have them",
+        label: "unknown_version")
+    }
+    try admit(api, call.session)
+    if api == .produce || api == .fetch { beginTrace(call, api) }
+    do throws(MalformedFields) { try route(api, call, body) } catch { throw Self.refusal(error, of: api, header) }
+  }
+
+  /// For a request that may have waited, so that there is nobody to throw to.
+  func dispatchOrClose(_ api: KafkaAPI, _ call: KafkaCall, _ body: ByteBuffer) {
+    do throws(MalformedFields) { try dispatch(api, call, body) } catch {
+      let refusal = Self.refusal(error, of: api, call.header)
+      report(refusal.reason, refusal.label, call.address)
+      call.finish(.init(closes: true))
+    }
+  }
+
+  private static func refusal(_ error: MalformedFields, of api: KafkaAPI, _ header: RequestHeader) -> Refusal {
+    Refusal(reason: "\(api.name) is malformed: \(error)\(client(header))", label: "malformed")
+  }
+
+  func dispatch(_ api: KafkaAPI, _ call: KafkaCall, _ body: ByteBuffer) throws(MalformedFields) {
+    func serve<Request: KafkaRequest>(_ handler: (Request, KafkaCall) -> Void) throws(MalformedFields) {
+      precondition(Request.api == api, "\(api.name) went to the handler of \(Request.api.name)")
+      let request = try Request(decoding: body, version: call.header.version)
+      if !dropIfLate(request, call) { handler(request, call) }
+    }
+    switch api {
+    case .apiVersions: listVersions(try? ApiVersionsRequest(decoding: body, version: call.header.version), call)
+    case .saslHandshake: try serve(beginLogin)
+    case .saslAuthenticate: try serve(authenticate)
+    case .metadata: try serve(describeTopics)
+    case .describeCluster: try serve(describeCluster)
+    case .produce: try serve(produce)
+    case .fetch: try serve(fetch)
+    case .listOffsets: try serve(listOffsets)
+    case .offsetForLeaderEpoch: try serve(findEpochEnds)
+    case .findCoordinator: try serve(findCoordinators)
+    case .joinGroup: try serve(joinGroup)
+    case .syncGroup: try serve(syncGroup)
+    case .heartbeat: try serve(heartbeat)
+    case .leaveGroup: try serve(leaveGroup)
+    case .offsetCommit: try serve(commitOffsets)
+    case .offsetFetch: try serve(fetchOffsets)
+    case .offsetDelete: try serve(deleteOffsets)
+    case .listGroups: try serve(listGroups)
+    case .describeGroups: try serve(describeGroups)
+    case .deleteGroups: try serve(deleteGroups)
+    case .createTopics: try serve(createTopics)
+    case .deleteTopics: try serve(deleteTopics)
+    case .deleteRecords: try serve(deleteRecords)
+    case .createPartitions: try serve(createPartitions)
+    case .describeConfigs: try serve(describeConfigs)
+    case .alterConfigs: try serve(replaceConfigs)
+    case .incrementalAlterConfigs: try serve(alterConfigs)
+    case .alterPartitionReassignments: try serve(alterReassignments)
+    case .listPartitionReassignments: try serve(listReassignments)
+    case .electLeaders: try serve(electLeaders)
+    case .describeLogDirs: try serve(describeLogDirs)
+    case .describeQuorum: try serve(describeQuorum)
+    case .initProducerID: try serve(initProducer)
+    case .addPartitionsToTxn: try serve(addPartitions)
+    case .addOffsetsToTxn: try serve(addOffsets)
+    case .txnOffsetCommit: try serve(commitOffsetsInTransaction)
+    case .endTxn: try serve(endTransaction)
+    case .describeProducers: try serve(describeProducers)
+    case .describeTransactions: try serve(describeTransactions)
+    case .listTransactions: try serve(listTransactions)
+    }
+  }
+
+  /// Kafka's requests carry no trace context, so each one that is sampled begins a trace.
+  private func beginTrace(_ call: KafkaCall, _ api: KafkaAPI) {
+    call.span = tracer?.follow("kafka/\(api.name)", below: nil, kind: .server)
+    call.span?.updateAttributes { attributes in
+      attributes["messaging.system"] = "kafka"
+      if let client = call.header.client { attributes["messaging.client.id"] = String(client.prefix(100)) }
+    }
+  }
+
+  private static func client(_ header: RequestHeader) -> String {
+    clientID(header).map { " (client \"\($0)\")" } ?? ""
+  }
+
+  /// For the log: a client's ID may be anything, and long.
+  private static func clientID(_ header: RequestHeader) -> String? {
+    header.client.map { $0.prefix(100).filter { !$0.isNewline } }
+  }
+
+  /// - Parameter remedy: evaluated only if the topic is logged.
+  func reportMissing(_ topic: TopicName, _ call: KafkaCall, remedy: @autoclosure () -> String) {
+    guard missingTopics.withLock({ $0.admit(topic, at: environment.now) }) else { return }
+    var metadata: Logger.Metadata = [
+      "topic": "\(topic)", "peer": "\(call.address.map { "\($0)" } ?? "unknown")", "what_to_do": "\(remedy())",
+    ]
+    metadata["client_id"] = Self.clientID(call.header).map { "\($0)" }
+    metadata["subject"] = call.caller.user.map { "\($0)" }
+    logger.notice("a Kafka client asked for a topic that does not exist", metadata: metadata)
+  }
+
+  /// For a refusal whose reason the protocol has no field for.
+  func report(_ reason: String, _ label: String, _ address: SocketAddress?) {
+    metrics.refused(label)
+    guard let leftOut = throttle.withLock({ $0.admit(at: environment.now) }) else { return }
+    logger.notice(
+      "refused a Kafka client",
+      metadata: [
+        "peer": "\(address.map { "\($0)" } ?? "unknown")", "reason": "\(reason)", "left_out": "\(leftOut)",
+      ])
+  }
+
+  /// The members as of now, where the caller reaches them.
+  func cluster(for call: KafkaCall) -> KafkaCluster {
+    addresses.cluster(broker.cluster.nodeStatus, outside: call.session.isExternal ? externalAddresses?.contents : nil)
+  }
+
+  /// A partition that the caller may use in that way.
+  ///
+  /// - Parameter unconfirmed: thrown for one that is missing.
+  func partition(
+    _ index: Int32, of topic: String, _ isolation: Isolation = .readUncommitted, for kind: RequestKind,
+    _ call: KafkaCall, unconfirmed: BrokerError? = nil
+  ) throws(KafkaFailure) -> Partition {
+    do throws(BrokerError) {
+      return try broker.catalog.partition(
+        Int(index), of: topic, isolation, to: kind, for: call.caller, unconfirmed: unconfirmed)
+    } catch { throw KafkaFailure(error, ofPartition: index) }
+  }
+}

@@ -1,0 +1,43 @@
+import Authorization
+import Broker
+import CommitLog
+import KafkaProtocol
+import NIOCore
+import ReplicaInterface
+
+extension KafkaHandlers {
+  func fetch(_ request: FetchRequest, _ call: KafkaCall) {
+    // The session is one of a Kafka broker that had this address.
+    guard !request.continuesSession else {
+      return call.answer(FetchRequest.self, .with { $0.error = .fetchSessionNotFound })
+    }
+    broker.catalog.awaitTopics(request.topics.map(\.name)) { self.start(request, call, unconfirmed: $0) }
+  }
+
+  private func start(_ request: FetchRequest, _ call: KafkaCall, unconfirmed: BrokerError?) {
+    guard !call.isEnded else { return }
+    let isolation: Isolation = request.readsCommitted ? .readCommitted : .readUncommitted
+    let sources = request.topics.flatMap { topic in
+      topic.partitions.map { wanted in
+        var source = FetchCall.Source(
+          offset: Offset(UInt64(max(0, wanted.offset))), maximumBytes: Int(max(1, wanted.maximumBytes)))
+        do throws(KafkaFailure) {
+          let partition = try partition(
+            wanted.index, of: topic.name, isolation, for: .consume, call, unconfirmed: unconfirmed)
+          guard wanted.offset >= 0 else { throw KafkaFailure(.offsetOutOfRange, "the offset is negative") }
+          // A pause holds for one connection; a client that is deep in debt gets nothing on another.
+          source.isThrottled = (try? broker.gate.charge(.consume, bytes: 0, on: topic.name, to: call.caller)) == nil
+          source.partition = partition
+        } catch { source.failure = error }
+        return source
+      }
+    }
+    let limits = FetchPlan<StoredRecords>.Limits(
+      minimumBytes: Int(request.minimumBytes),
+      maximumBytes: max(1, min(Int(request.maximumBytes), FetchCall.maximumBytes)))
+    let fetch = FetchCall(request, sources, limits, handlers: self, call)
+    // Most clients name no rack, and for them the members are not looked up.
+    let nearest = request.rack.isEmpty ? nil : cluster(for: call).nearest(to: request.rack, turn: call.session.number)
+    if let nearest { fetch.send(to: nearest) } else { fetch.start() }
+  }
+}

@@ -1,0 +1,309 @@
+import Broker
+import CommitLog
+import KafkaProtocol
+import NIOCore
+import ReplicaInterface
+
+/// Reads for one Fetch request until ``FetchPlan`` has enough.
+final class FetchCall {
+  /// What one answer has at most, whatever its client would take: it is held until the client has read it.
+  static let maximumBytes = 4 << 20
+
+  struct Source {
+    var offset: Offset
+    var maximumBytes: Int
+    /// nil with a failure.
+    var partition: Partition?
+    var failure: KafkaFailure?
+    var isThrottled = false
+  }
+
+  private let request: FetchRequest
+  private var sources: [Source]
+  private var plan: FetchPlan<StoredRecords>
+  private let handlers: KafkaHandlers
+  private let call: KafkaCall
+  private var waiters: [(partition: Partition, waiter: ReadWaiter)] = []
+  /// Until the first of the waiters runs. One entry may wake several, and only one of them may go on.
+  private var isWaiting = false
+  /// What is sent instead of the stored batches of some partitions.
+  private var converted: [Int: ByteBuffer] = [:]
+  private var timer: Scheduled<Void>?
+
+  init(
+    _ request: FetchRequest, _ sources: [Source], _ limits: FetchPlan<StoredRecords>.Limits,
+    handlers: KafkaHandlers, _ call: KafkaCall
+  ) {
+    self.request = request
+    self.sources = sources
+    self.handlers = handlers
+    self.call = call
+    let partitions = sources.map { source in
+      var partition = FetchPlan<StoredRecords>.Partition(from: source.offset, maximumBytes: source.maximumBytes)
+      partition.isDone = source.partition == nil || source.isThrottled
+      return partition
+    }
+    plan = FetchPlan(
+      partitions, limits: limits,
+      answersAtOnce: request.maximumWaitMilliseconds <= 0 || sources.contains { $0.failure != nil })
+  }
+
+  func start() {
+    checkOffsets { [self] in
+      guard !call.isEnded else { return }
+      call.onEnd = { self.stopWaiting() }
+      call.onDrain = { self.expire() }
+      if request.maximumWaitMilliseconds > 0 {
+        timer = call.eventLoop.assumeIsolated().scheduleTask(
+          in: .milliseconds(Int64(request.maximumWaitMilliseconds))
+        ) { self.expire() }
+      }
+      advance()
+    }
+  }
+
+  /// The client is to read from another server, which is nearer to it (KIP-392).
+  func send(to broker: Int32) {
+    call.answer(FetchRequest.self, response(preferring: broker))
+  }
+
+  /// A client whose offset is out of range forgets it, so a client that may only be ahead of this node is not told so.
+  private func checkOffsets(_ next: @escaping () -> Void) {
+    let isAhead = sources.contains { source in source.partition?.highWatermark.map { source.offset > $0 } ?? false }
+    guard isAhead, let partition = sources.lazy.compactMap(\.partition).first else {
+      refuseWrongOffsets()
+      return next()
+    }
+    partition.confirmEnd { result in
+      switch result {
+      case .success: self.refuseWrongOffsets()
+      case .failure(let error):
+        for index in self.sources.indices { self.refuse(index, KafkaFailure(error)) }
+      }
+      next()
+    }
+  }
+
+  private func refuseWrongOffsets() {
+    for index in sources.indices where sources[index].partition != nil { refuseWrongOffset(index) }
+  }
+
+  private func refuseWrongOffset(_ index: Int) {
+    guard let extent = sources[index].partition?.extent else {
+      return refuse(index, KafkaFailure(.unknownTopicOrPartition, "the topic was deleted"))
+    }
+    let offset = plan.partitions[index].next
+    guard offset < extent.start || offset > sources[index].partition?.highWatermark ?? extent.end else { return }
+    refuse(index, KafkaFailure(.offsetOutOfRange, "offset \(offset) is not in \(extent.start) to \(extent.end)"))
+  }
+
+  private func refuse(_ index: Int, _ failure: KafkaFailure) {
+    guard sources[index].failure == nil else { return }
+    sources[index].failure = failure
+    sources[index].partition = nil
+    plan.fail(index)
+  }
+
+  // MARK: Reading
+
+  private func advance() {
+    while !call.isEnded {
+      let step = plan.next { [sources] index, next in sources[index].partition?.extent?.contains(next) ?? false }
+      switch step {
+      case .answer: return answer()
+      case .wait(let indexes):
+        // Of what was removed meanwhile nothing comes.
+        let lost = indexes.filter { index in
+          sources[index].partition?.extent.map { plan.partitions[index].next < $0.start } ?? true
+        }
+        if lost.isEmpty { return wait(for: indexes) }
+        for index in lost where plan.partitions[index].batches.isEmpty { refuseWrongOffset(index) }
+        for index in lost { plan.fail(index) }
+      case .read(let index, let maximumBytes):
+        guard let partition = sources[index].partition else { preconditionFailure("partition \(index) cannot be read") }
+        let next = plan.partitions[index].next
+        if let batches = partition.readCached(from: next, maximumBytes: maximumBytes) {
+          add(batches)
+          continue
+        }
+        return partition.read(from: next, maximumBytes: maximumBytes).assumeIsolated().whenComplete { result in
+          switch result {
+          case .success(let batches): self.add(batches)
+          case .failure(let error):
+            self.refuse(index, KafkaFailure(.storageError, "\(error)"))
+          }
+          self.advance()
+        }
+      }
+    }
+  }
+
+  private func add(_ batches: [StoredRecords]) {
+    plan.add(batches.map { ($0, $0.byteCount, $0.nextOffset) })
+  }
+
+  // MARK: Waiting
+
+  private func wait(for indexes: [Int]) {
+    isWaiting = true
+    // One that is there already wakes it at once, and the others are not asked.
+    for index in indexes where isWaiting {
+      guard let partition = sources[index].partition else { continue }
+      let waiter = partition.whenReadable(
+        plan.partitions[index].next,
+        orElse: { [self] reason in
+          refuse(index, KafkaFailure(reason))
+          wake()
+        }, { self.wake() })
+      waiters.append((partition, waiter))
+    }
+  }
+
+  private func wake() {
+    guard isWaiting else { return }
+    cancelWaiters()
+    // Not within the call that the log makes: it goes on with what it does first.
+    call.eventLoop.assumeIsolated().execute { self.advance() }
+  }
+
+  private func expire() {
+    plan.expire()
+    wake()
+  }
+
+  private func cancelWaiters() {
+    for (partition, waiter) in waiters { partition.cancel(waiter) }
+    waiters = []
+    isWaiting = false
+  }
+
+  private func stopWaiting() {
+    cancelWaiters()
+    timer?.cancel()
+    timer = nil
+  }
+
+  // MARK: Answering
+
+  /// A consumer that learns of a new leader asks where the old epoch ended. If a Fetch from before then still brought it newer records,
+  /// librdkafka would find itself beyond that end, take the log for truncated, and read them again.
+  private func refuseOldEpochs() {
+    let term = handlers.leaderWatch.value.term
+    // No leader has epoch 0, so a client that says 0 keeps no epochs, like one that says -1.
+    for (index, wanted) in request.topics.lazy.flatMap(\.partitions).enumerated()
+    where wanted.leaderEpoch > 0 && wanted.leaderEpoch < term {
+      refuse(index, KafkaFailure(.fencedLeaderEpoch, "the leader has changed"))
+    }
+  }
+
+  private func answer() {
+    stopWaiting()
+    refuseOldEpochs()
+    convert { [self] in
+      guard !call.isEnded else { return }
+      var (response, pause, rest) = (response(), TimeAmount.zero, plan.partitions[...])
+      for topic in request.topics {
+        let bytes = rest.prefix(topic.partitions.count).reduce(0) { $0 + $1.bytes }
+        rest = rest.dropFirst(topic.partitions.count)
+        pause = max(pause, handlers.broker.gate.chargeRead(bytes: bytes, on: topic.name, to: call.caller))
+      }
+      response.throttleMilliseconds = Int32(clamping: pause.nanoseconds / 1_000_000)
+      call.answer(FetchRequest.self, response, pause: pause)
+    }
+  }
+
+  /// - Parameter broker: the broker that has the records nearer to the client; nil: they are in here.
+  private func response(preferring broker: Int32? = nil) -> FetchRequest.Response {
+    var (response, index) = (FetchRequest.Response(), 0)
+    response.topics = request.topics.map { topic in
+      topic.map { partition in
+        var result = describe(index, as: partition.index)
+        if let broker, result.error == .none { result.preferredReplica = broker }
+        index += 1
+        return result
+      }
+    }
+    return response
+  }
+
+  private func describe(_ index: Int, as partitionIndex: Int32) -> FetchRequest.PartitionResult {
+    var result = FetchRequest.PartitionResult()
+    result.index = partitionIndex
+    if let failure = sources[index].failure {
+      result.error = failure.code
+      return result
+    }
+    let partition = plan.partitions[index]
+    if let source = sources[index].partition, let start = source.extent?.start, let end = source.highWatermark,
+      let stableEnd = source.stableEnd
+    {
+      result.highWatermark = Int64(end.rawValue)
+      result.lastStableOffset = Int64(stableEnd.rawValue)
+      result.startOffset = Int64(start.rawValue)
+    }
+    if request.readsCommitted { result.abortedTransactions = partition.batches.abortedTransactions }
+    var batches = partition.batches.compactMap(\.batchOfTopic?.buffer)
+    // librdkafka needs the marker, and asks in version 11 or later. Simpler clients of older versions might show it as a record.
+    if call.header.version >= 11, let marker = partition.batches.last?.batchOfTopic?.markerForEmptyBatch {
+      batches[batches.count - 1] = marker.buffer
+    }
+    result.records = RecordBytes(converted[index].map { [$0] } ?? batches)
+    return result
+  }
+
+  /// Some batches are stored in another format, and old clients read a third. That is written on a thread that may take its time.
+  private func convert(_ next: @escaping () -> Void) {
+    let isOld = call.header.version < FetchRequest.firstVersionWithBatches
+    let jobs = sources.indices.filter { index in
+      plan.partitions[index].batches.first.map { isOld || $0.needsConversion } ?? false
+    }
+    .map { (index: $0, batches: plan.partitions[$0].batches, offset: sources[$0].offset) }
+    guard !jobs.isEmpty else { return next() }
+    handlers.environment.runBlocking {
+      var capacity = FetchCall.maximumBytes
+      return try jobs.map {
+        ($0.index, try $0.batches.converted(from: $0.offset, toMessages: isOld, capacity: &capacity))
+      }
+    }.assumeIsolated().whenComplete { [self] result in
+      switch result {
+      case .success(let bytes): converted = Dictionary(uniqueKeysWithValues: bytes)
+      case .failure(let error): for job in jobs { refuse(job.index, KafkaFailure(.storageError, "\(error)")) }
+      }
+      next()
+    }
+  }
+}
+
+extension [StoredRecords] {
+  /// As batches of format 2, or as messages of format 1.
+  ///
+  /// - Parameter capacity: in bytes. Decompressed, they may be many times what was read.
+  fileprivate func converted(from start: Offset, toMessages: Bool, capacity: inout Int) throws -> ByteBuffer {
+    var bytes = ByteBuffer()
+    for stored in self where !stored.isHidden && bytes.readableBytes < capacity {
+      if !toMessages {
+        bytes.writeImmutableBuffer(try stored.converted().buffer)
+      } else {
+        var records = try stored.open()
+        while let (offset, record) = records.next(), bytes.readableBytes < capacity {
+          if offset >= start { MessageSet.write(record, at: offset, to: &bytes) }
+        }
+      }
+    }
+    capacity -= bytes.readableBytes
+    return bytes
+  }
+
+  /// Clients drop a producer's records from such an offset up to its next marker, and expect each transaction once.
+  var abortedTransactions: [FetchRequest.AbortedTransaction] {
+    var (listed, open): ([FetchRequest.AbortedTransaction], Set<Int64>) = ([], [])
+    for stored in self {
+      if case .aborted(let batch) = stored, let producer = batch.producer?.id, open.insert(producer).inserted {
+        listed.append(.with { ($0.producer, $0.firstOffset) = (producer, Int64(batch.baseOffset.rawValue)) })
+      } else if !open.isEmpty, case .topic(let batch) = stored, let marker = batch.marker {
+        open.remove(marker.producer.id)
+      }
+    }
+    return listed
+  }
+}

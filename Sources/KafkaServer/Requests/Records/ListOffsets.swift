@@ -1,0 +1,54 @@
+import Authorization
+import Broker
+import CommitLog
+import KafkaProtocol
+import NIOCore
+import ReplicaInterface
+
+extension KafkaHandlers {
+  func listOffsets(_ request: ListOffsetsRequest, _ call: KafkaCall) {
+    // What was acknowledged before is there, in all partitions.
+    broker.catalog.confirmEnd { [self] unconfirmed in
+      let epoch = cluster(for: call).term
+      let isolation: Isolation = request.readsCommitted ? .readCommitted : .readUncommitted
+      call.inTurn(request.topics.flatMap { topic in topic.partitions.map { (topic.name, $0) } }) {
+        [self] wanted, done in
+        do throws(KafkaFailure) {
+          if let unconfirmed { throw KafkaFailure(unconfirmed) }
+          find(
+            wanted.1.time, in: try partition(wanted.1.index, of: wanted.0, isolation, for: .consume, call), call, done)
+        } catch { done(.failure(error)) }
+      } then: { (found: [TimeSearch.Found]) in
+        var rest = found[...]
+        let topics = request.topics.map { topic in
+          topic.map { wanted in
+            ListOffsetsRequest.PartitionResult.with { result in
+              result.index = wanted.index
+              switch rest.removeFirst() {
+              case .success((let offset, let time)?):
+                (result.offset, result.time, result.leaderEpoch) = (Int64(offset.rawValue), time, epoch)
+              case .success(nil): break
+              case .failure(let failure): result.error = failure.code
+              }
+            }
+          }
+        }
+        call.answer(ListOffsetsRequest.self, .with { $0.topics = topics })
+      }
+    }
+  }
+
+  private func find(
+    _ time: Int64, in partition: Partition, _ call: KafkaCall, _ done: @escaping (TimeSearch.Found) -> Void
+  ) {
+    guard let extent = partition.extent else { return done(.failure(KafkaFailure(ProduceError.partitionDeleted))) }
+    switch time {
+    case ListOffsetsRequest.earliest: done(.success((extent.start, -1)))
+    case ListOffsetsRequest.latest: done(.success((extent.end, -1)))
+    case ListOffsetsRequest.newest: TimeSearch(partition, extent, for: nil, call, done).start(now: environment.time)
+    case 0...:
+      TimeSearch(partition, extent, for: Timestamp(milliseconds: time), call, done).start(now: environment.time)
+    default: done(.failure(KafkaFailure(.unsupportedVersion, "timestamp \(time) is not supported")))
+    }
+  }
+}

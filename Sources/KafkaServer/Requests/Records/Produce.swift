@@ -1,0 +1,167 @@
+import Authorization
+import Broker
+import CommitLog
+import KafkaProtocol
+import NIOCore
+import ReplicaInterface
+
+extension KafkaHandlers {
+  /// Where a batch is in the request, and which producer it claims to be from.
+  private struct Origin {
+    var topic: Int
+    var partition: Int
+    var producer: TopicProducer?
+  }
+
+  /// A batch of the request, on its way to its partition.
+  private struct Write {
+    var origin: Origin
+    var partition: Partition
+    var rules: BatchRules
+    var records: ByteBuffer
+  }
+
+  /// The answer while batches are still on their way. It holds none of the request's bytes, so the next request can use their memory.
+  private final class Progress {
+    let wantsAnswer: Bool
+    let call: KafkaCall
+    var response = ProduceRequest.Response()
+    var missing = 0
+    var pause = TimeAmount.zero
+    /// Whether the connection is closed after the answer.
+    var closes = false
+
+    init(_ request: ProduceRequest, _ call: KafkaCall) {
+      wantsAnswer = request.acks != 0
+      self.call = call
+    }
+
+    func set(_ result: Result<(offset: Offset, start: Offset?), KafkaFailure>, for origin: Origin) {
+      let (topic, partition) = (origin.topic, origin.partition)
+      switch result {
+      case .success((let offset, let start)):
+        response.topics[topic].partitions[partition].baseOffset = Int64(offset.rawValue)
+        response.topics[topic].partitions[partition].startOffset = start.map { Int64($0.rawValue) } ?? -1
+      case .failure(let failure):
+        response.topics[topic].partitions[partition].refuse(failure)
+        response.topics[topic].partitions[partition].recordErrors = failure.records.map { index in
+          .with { $0.index = index }
+        }
+        // A closed connection is all that tells a producer without answers to look for the leader.
+        if !wantsAnswer { closes = true }
+        guard let producer = origin.producer else { return }
+        let (name, index) = (response.topics[topic].name, response.topics[topic].partitions[partition].index)
+        // On a new connection, the producer sends its batches in order again.
+        if !call.session.refusedBatches.note(failure.code, for: producer, topic: name, partition: index) {
+          closes = true
+        }
+      }
+    }
+
+    func answer() {
+      guard wantsAnswer else { return call.finish(.init(pause: pause, closes: closes)) }
+      response.throttleMilliseconds = Int32(clamping: pause.nanoseconds / 1_000_000)
+      call.finish(.init(parts: ProduceRequest.encode(response, to: call.header), pause: pause, closes: closes))
+    }
+  }
+
+  /// Puts the outcome of one batch into the answer, and sends that after the last.
+  private struct Receiver: BatchReceiver {
+    let progress: Progress
+    let origin: Origin
+    let partition: Partition
+
+    func receive(_ result: Result<Offset, BrokerError>) {
+      finish(result.mapError { KafkaFailure(ofBatch: $0, version: progress.call.header.version) })
+    }
+
+    func finish(_ result: Result<Offset, KafkaFailure>) {
+      progress.set(result.map { ($0, partition.extent?.start) }, for: origin)
+      progress.missing -= 1
+      if progress.missing == 0 { progress.answer() }
+    }
+  }
+
+  func produce(_ request: ProduceRequest, _ call: KafkaCall) {
+    broker.catalog.awaitTopics(request.topics.map(\.name)) { self.take(request, call, unconfirmed: $0) }
+  }
+
+  private func take(_ request: ProduceRequest, _ call: KafkaCall, unconfirmed: BrokerError?) {
+    let progress = Progress(request, call)
+    var (writes, position): ([Write], Int) = ([], 0)
+    for (topicIndex, topic) in request.topics.enumerated() {
+      progress.response.topics.append(topic.map { partition in .with { $0.index = partition.index } })
+      for (index, partition) in topic.partitions.enumerated() {
+        defer { position += 1 }
+        let records = partition.records.parts?.first ?? ByteBuffer()
+        let origin = Origin(topic: topicIndex, partition: index, producer: TopicBatch.claimedProducer(in: records))
+        do throws(KafkaFailure) {
+          if let producer = origin.producer {
+            try call.session.refusedBatches.admit(producer, topic: topic.name, partition: partition.index)
+          }
+          let target = try self.partition(
+            partition.index, of: topic.name, for: .produce, call, unconfirmed: unconfirmed)
+          if let bytes = call.omittedBatches[position] { throw refusal(ofOmittedBatch: bytes) }
+          do throws(BrokerError) {
+            let bytes = partition.records.byteCount
+            progress.pause = max(
+              progress.pause, try broker.gate.charge(.produce, bytes: bytes, on: topic.name, to: call.caller))
+          } catch { throw KafkaFailure(error) }
+          writes.append(Write(origin: origin, partition: target, rules: target.batchRules, records: records))
+        } catch { progress.set(.failure(error), for: origin) }
+      }
+    }
+    // All are handed over in one turn, in their order, so that what the client sends next comes behind them.
+    decode(writes, call) { batches in
+      // The producer may have moved to another connection while the batches were decompressed.
+      guard !self.dropIfLate(request, call) else { return }
+      progress.missing = writes.count
+      for (write, batch) in zip(writes, batches) { self.append(batch, write, request, progress) }
+      if writes.isEmpty { progress.answer() }
+      // The log accepts any sequence from a producer that it does not know, so nothing may follow a first batch that can still fail.
+      if !progress.closes, !writes.contains(where: { $0.origin.producer?.sequence == 0 }) { call.handOver() }
+    }
+  }
+
+  private func refusal(ofOmittedBatch bytes: Int) -> KafkaFailure {
+    let maximum = broker.catalog.batchLimits.maximumBatchBytes
+    guard bytes <= maximum else { return KafkaFailure(ProduceError.batchTooLarge(bytes: bytes, maximum: maximum)) }
+    return KafkaFailure(
+      .requestTimedOut, "the request has more than \(maximumRequestBytes) bytes; send this batch again")
+  }
+
+  /// Checks that the records are what they say. Those that are compressed or have to be converted go to a thread that may take its time.
+  private func decode(
+    _ writes: [Write], _ call: KafkaCall, _ next: @escaping ([Result<TopicBatch, KafkaFailure>]) -> Void
+  ) {
+    let isOld = call.header.version < ProduceRequest.firstVersionWithBatches
+    let work = { @Sendable [maximumRequestBytes] in
+      var decoder = ProduceDecoder(hasMessageSets: isOld, maximumRequestBytes: maximumRequestBytes)
+      return writes.map { write in
+        Result { () throws(KafkaFailure) in
+          try decoder.batch(in: write.records, rules: write.rules)
+        }
+      }
+    }
+    guard isOld || writes.contains(where: { TopicBatch.isCompressed($0.records) }) else { return next(work()) }
+    environment.runBlocking(work).assumeIsolated().whenComplete { result in
+      next((try? result.get()) ?? writes.map { _ in .failure(KafkaFailure(ProduceError.shuttingDown)) })
+    }
+  }
+
+  private func append(
+    _ decoded: Result<TopicBatch, KafkaFailure>, _ write: Write, _ request: ProduceRequest, _ progress: Progress
+  ) {
+    let receiver = Receiver(progress: progress, origin: write.origin, partition: write.partition)
+    do throws(KafkaFailure) {
+      let batch = try decoded.get()
+      guard -1...1 ~= request.acks else {
+        throw KafkaFailure(
+          .invalidRequiredAcks, "acks is \(request.acks): use all, 1 or 0; here 1 waits for a quorum too")
+      }
+      broker.append(
+        batch, to: write.partition, transactionalID: request.transactionalID, by: progress.call.caller,
+        trace: progress.call.trace, receiver: receiver)
+    } catch { receiver.finish(.failure(error)) }
+  }
+}

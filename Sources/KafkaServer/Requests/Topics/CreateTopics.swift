@@ -1,0 +1,60 @@
+import Broker
+import CommitLog
+import KafkaProtocol
+import ReplicaInterface
+
+extension KafkaHandlers {
+  func createTopics(_ request: CreateTopicsRequest, _ call: KafkaCall) {
+    var response = CreateTopicsRequest.Response()
+    response.topics = request.topics.map { topic in
+      var result = CreateTopicsRequest.TopicResult()
+      result.name = topic.name
+      return result
+    }
+    carryOut(
+      request.topics, call, onlyChecks: request.onlyChecks,
+      operation: { topic throws(KafkaFailure) in
+        try self.permitAdministering(topic.name, call)
+        let name = try Self.validName(topic.name)
+        guard self.broker.catalog.lookUp(topic.name) == nil else {
+          throw KafkaFailure(.topicAlreadyExists, "topic \"\(name)\" already exists")
+        }
+        guard topic.replicationFactor == -1 || topic.replicationFactor > 0 else {
+          throw KafkaFailure(
+            .invalidReplicationFactor, "the replication factor must be positive, or -1; every member gets a copy")
+        }
+        return .create(
+          name, id: self.environment.randomTopicID(), partitions: self.partitions(of: topic),
+          settings: try self.settings(of: topic))
+      },
+      completion: { outcomes in
+        response.topics.take(outcomes)
+        let replicas = self.cluster(for: call).replicas.count
+        for (index, wanted) in request.topics.enumerated() where response.topics[index].error == .none {
+          if !request.onlyChecks, let topic = self.broker.catalog.lookUp(wanted.name) {
+            response.topics[index].id = KafkaID(topic.listedID)
+          }
+          response.topics[index].partitions = Int32(clamping: self.partitions(of: wanted))
+          response.topics[index].replicationFactor = Int16(clamping: replicas)
+          response.topics[index].configs = self.configs(of: (try? self.settings(of: wanted)) ?? TopicSettings()).map {
+            config in
+            CreateTopicsRequest.CreatedConfig.with {
+              ($0.entry.name, $0.entry.value, $0.source) = (config.name, config.value, config.source.code)
+            }
+          }
+        }
+        call.answer(CreateTopicsRequest.self, response)
+      })
+  }
+
+  private func settings(of topic: CreateTopicsRequest.Topic) throws(KafkaFailure) -> TopicSettings {
+    var settings = TopicSettings()
+    for config in topic.configs { try set(config.name, config.value, in: &settings) }
+    return settings
+  }
+
+  private func partitions(of topic: CreateTopicsRequest.Topic) -> Int {
+    guard topic.assignments.isEmpty else { return topic.assignments.count }
+    return topic.partitions == -1 ? broker.topicAdmin.autoCreator?.settings.partitions ?? 1 : Int(topic.partitions)
+  }
+}

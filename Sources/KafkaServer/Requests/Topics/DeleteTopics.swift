@@ -1,0 +1,42 @@
+import Broker
+import CommitLog
+import KafkaProtocol
+
+extension KafkaHandlers {
+  func deleteTopics(_ request: DeleteTopicsRequest, _ call: KafkaCall) {
+    var response = DeleteTopicsRequest.Response()
+    response.topics = request.topics.map { topic in
+      var result = DeleteTopicsRequest.TopicResult()
+      result.topic = topic
+      return result
+    }
+    // By the name or the ID that the request has.
+    var deleted: [DeleteTopicsRequest.Topic: DeleteTopicsRequest.Topic] = [:]
+    carryOut(
+      request.topics, call, onlyChecks: false,
+      operation: { wanted throws(KafkaFailure) in
+        guard wanted.name != nil || wanted.id != .none else {
+          throw KafkaFailure(.invalidRequest, "give the name or the ID of the topic")
+        }
+        guard let name = wanted.name ?? self.broker.catalog.name(of: TopicID(wanted.id))?.rawValue else {
+          throw KafkaFailure(.unknownTopicID, "no topic has this ID")
+        }
+        // The usual refusal would name the topic.
+        guard wanted.name != nil || (try? self.permitAdministering(name, call)) != nil else {
+          throw KafkaFailure(.topicAuthorizationFailed, "not permitted to delete the topic with this ID")
+        }
+        let topic = try self.administeredTopic(name, call)
+        let id = KafkaID(topic.id)
+        guard wanted.id == .none || wanted.id == id else {
+          throw KafkaFailure(.invalidRequest, "topic \"\(name)\" has another ID; give only the name or only the ID")
+        }
+        deleted[wanted] = .with { ($0.name, $0.id) = (name, id) }
+        return .delete(topic)
+      },
+      completion: { outcomes in
+        response.topics.take(outcomes)
+        for (index, wanted) in request.topics.enumerated() { response.topics[index].topic = deleted[wanted] ?? wanted }
+        call.answer(DeleteTopicsRequest.self, response)
+      })
+  }
+}

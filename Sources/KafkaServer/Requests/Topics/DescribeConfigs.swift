@@ -1,0 +1,99 @@
+import Basics
+import Broker
+import CommitLog
+import KafkaProtocol
+import Raft
+import ReplicaInterface
+
+extension KafkaHandlers {
+  func describeConfigs(_ request: DescribeConfigsRequest, _ call: KafkaCall) {
+    broker.catalog.confirmEnd { [self] _ in
+      let results = request.resources.distinct(by: \.resource).map { wanted in
+        var result = DescribeConfigsRequest.Result.with { $0.resource = wanted.resource }
+        do throws(KafkaFailure) {
+          let names = wanted.names ?? []
+          result.configs = try configs(of: wanted.resource, call).filter {
+            names.isEmpty || names.contains(Text($0.name))
+          }.map { config in
+            .with {
+              ($0.entry.name, $0.entry.value) = (config.name, config.value)
+              $0.isReadOnly = wanted.resource.type != ConfigResource.topic
+              ($0.type, $0.source) = (config.type, config.source.code)
+              if request.includesSynonyms { $0.listAsOwnSynonym() }
+            }
+          }
+        } catch { result.refuse(error) }
+        return result
+      }
+      call.answer(DescribeConfigsRequest.self, .with { $0.results = results })
+    }
+  }
+
+  private func configs(
+    of resource: ConfigResource, _ call: KafkaCall
+  ) throws(KafkaFailure) -> [TopicConfigs.Entry] {
+    if resource.type == ConfigResource.broker { return configs(ofBroker: Int32(resource.name), call) }
+    guard resource.type == ConfigResource.topic else {
+      throw KafkaFailure(.invalidRequest, "only topics and brokers have settings")
+    }
+    do throws(BrokerError) { try broker.topicAdmin.permitDescribing(resource.name, to: call.caller) } catch {
+      throw KafkaFailure(error)
+    }
+    guard let topic = broker.catalog.lookUp(try Self.validName(resource.name).rawValue) else {
+      throw KafkaFailure(.unknownTopicOrPartition, "there is no such topic")
+    }
+    return configs(of: topic.settings)
+  }
+
+  func configs(of settings: TopicSettings) -> [TopicConfigs.Entry] {
+    TopicConfigs.all(of: settings, in: retention) + [.init(name: "max.message.bytes", value: largestBatch), quorum]
+  }
+
+  /// - Parameter id: nil: what all brokers have in common.
+  private func configs(ofBroker id: Int32?, _ call: KafkaCall) -> [TopicConfigs.Entry] {
+    let cluster = cluster(for: call)
+    let common = [
+      ("auto.create.topics.enable", "\(broker.topicAdmin.autoCreator != nil)"),
+      ("default.replication.factor", "\(cluster.replicas.count)"), ("delete.topic.enable", "true"),
+      ("message.max.bytes", largestBatch),
+      ("num.partitions", "\(broker.topicAdmin.autoCreator?.settings.partitions ?? 1)"),
+      ("transaction.max.timeout.ms", "\(TransactionPlanner.timeouts.upperBound)"),
+    ]
+    var entries = common.map { TopicConfigs.Entry(name: $0, value: $1) } + [quorum] + TopicConfigs.all(of: retention)
+    if let broker = cluster.brokers.first(where: { $0.id == id }) {
+      let listener = "\(listenerName)://\(HostPort(host: broker.host, port: Int(broker.port)))"
+      entries.append(.init(name: "advertised.listeners", value: listener, source: .cluster))
+    }
+    return entries
+  }
+
+  private var largestBatch: String {
+    "\(broker.catalog.batchLimits.maximumBatchBytes - RecordBatch.topicOverheadBytes)"
+  }
+
+  /// A write needs a quorum of the voters, whatever a topic was given.
+  private var quorum: TopicConfigs.Entry {
+    TopicConfigs.Entry(name: "min.insync.replicas", value: "\(broker.cluster.nodeStatus.configuration?.quorum ?? 1)")
+  }
+}
+
+extension TopicConfigs.Entry {
+  /// Kafka's numbers are `long` if they count milliseconds or the bytes of a whole log, and `int` otherwise.
+  fileprivate var type: DescribeConfigsRequest.Config.ValueType {
+    if name == TopicConfig.Name.cleanup || name == "advertised.listeners" { return .list }
+    if Bool(value) != nil { return .boolean }
+    guard Int64(value) != nil else { return .string }
+    let isLong = name.hasSuffix(".ms") && !name.hasPrefix("transaction.") || name.hasSuffix("retention.bytes")
+    return isLong ? .long : .int
+  }
+}
+
+extension TopicConfigs.Entry.Source {
+  var code: Int8 {
+    switch self {
+    case .topic: DescribeConfigsRequest.Config.ofTopic
+    case .cluster: DescribeConfigsRequest.Config.ofBroker
+    case .byDefault: DescribeConfigsRequest.Config.byDefault
+    }
+  }
+}

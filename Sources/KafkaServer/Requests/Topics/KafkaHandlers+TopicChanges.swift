@@ -1,0 +1,93 @@
+import Broker
+import CommitLog
+import KafkaProtocol
+
+/// What the requests that create, change and delete topics share.
+extension KafkaHandlers {
+  typealias Outcome = Result<Void, KafkaFailure>
+
+  /// Performs one operation after the other, so that each is judged by what came of those before it.
+  func carryOut<Wanted>(
+    _ wanted: [Wanted], _ call: KafkaCall, onlyChecks: Bool,
+    operation: @escaping (Wanted) throws(KafkaFailure) -> TopicOperation, completion: @escaping ([Outcome]) -> Void
+  ) {
+    let admin = broker.topicAdmin
+    // What was created a moment ago is there.
+    broker.catalog.confirmEnd { unconfirmed in
+      if let unconfirmed {
+        return completion(wanted.map { _ in .failure(KafkaFailure(.notController, unconfirmed.description)) })
+      }
+      call.inTurn(
+        wanted,
+        { wanted, done in
+          do throws(KafkaFailure) {
+            let operation = try operation(wanted)
+            do throws(BrokerError) { try admin.validate(operation) } catch { throw KafkaFailure(ofChange: error) }
+            guard !onlyChecks else { return done(.success(())) }
+            admin.perform(operation, for: call.caller) { done($0.mapError { KafkaFailure(ofChange: $0) }) }
+          } catch { done(.failure(error)) }
+        }, then: completion)
+    }
+  }
+
+  func changeSettings<Configs>(
+    _ wanted: [(resource: ConfigResource, configs: Configs)], _ call: KafkaCall, onlyChecks: Bool,
+    _ change: @escaping (Configs, inout TopicSettings) throws(KafkaFailure) -> Void,
+    then answer: @escaping (IncrementalAlterConfigsRequest.Response) -> Void
+  ) {
+    carryOut(
+      wanted, call, onlyChecks: onlyChecks,
+      operation: { wanted throws(KafkaFailure) in
+        guard wanted.resource.type == ConfigResource.topic else {
+          throw KafkaFailure(.invalidRequest, "broker settings cannot be changed by this API: see 'logd --help'")
+        }
+        let topic = try self.administeredTopic(wanted.resource.name, call)
+        var settings = self.broker.topicAdmin.latestSettings(of: topic)
+        try change(wanted.configs, &settings)
+        return .configure(topic, settings)
+      },
+      completion: { outcomes in
+        var response = IncrementalAlterConfigsRequest.Response()
+        response.results = wanted.map { resource, _ in .with { $0.resource = resource } }
+        response.results.take(outcomes)
+        answer(response)
+      })
+  }
+
+  func set(
+    _ name: String, _ value: String?, in settings: inout TopicSettings
+  ) throws(KafkaFailure) {
+    do throws(TopicConfigs.Refusal) { try TopicConfigs.set(name, to: value, in: &settings) } catch {
+      throw KafkaFailure(.invalidConfig, error.description)
+    }
+  }
+
+  func permitAdministering(_ name: String, _ call: KafkaCall) throws(KafkaFailure) {
+    do throws(BrokerError) { try broker.topicAdmin.permit(name, to: call.caller) } catch { throw KafkaFailure(error) }
+  }
+
+  static func validName(_ text: String) throws(KafkaFailure) -> TopicName {
+    do throws(TopicNameError) { return try TopicName(text) } catch {
+      throw KafkaFailure(.invalidTopic, error.description)
+    }
+  }
+
+  /// A topic that the caller may change or delete.
+  func administeredTopic(_ text: String, _ call: KafkaCall) throws(KafkaFailure) -> Topic {
+    try permitAdministering(text, call)
+    guard let name = try? TopicName(text), broker.catalog.table != nil else {
+      throw KafkaFailure(.unknownTopicOrPartition, "there is no topic \"\(text)\"")
+    }
+    do throws(BrokerError) { return try broker.topicAdmin.topic(named: name, for: call.caller) } catch {
+      throw KafkaFailure(.unknownTopicOrPartition, error.description)
+    }
+  }
+}
+
+extension Array where Element: ExplainedResult {
+  mutating func take(_ outcomes: [Result<Void, KafkaFailure>]) {
+    for (index, outcome) in outcomes.enumerated() {
+      if case .failure(let failure) = outcome { self[index].refuse(failure) }
+    }
+  }
+}

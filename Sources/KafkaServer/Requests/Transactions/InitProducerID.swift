@@ -1,0 +1,23 @@
+import Broker
+import CommitLog
+import KafkaProtocol
+
+extension KafkaHandlers {
+  func initProducer(_ request: InitProducerIDRequest, _ call: KafkaCall) {
+    let current =
+      request.producerID < 0 || request.epoch < 0 ? nil : ProducerEpoch(id: request.producerID, epoch: request.epoch)
+    broker.transactions.initProducer(
+      request.transactionalID, current: current, timeoutMilliseconds: request.transactionTimeoutMilliseconds,
+      for: call.caller
+    ) { [self] result in
+      var response = InitProducerIDRequest.Response()
+      switch result {
+      case .success(let producer): (response.producerID, response.epoch) = (producer.id, producer.epoch)
+      case .failure(let error):
+        (response.producerID, response.epoch) = (-1, -1)
+        response.error = reportedCode(of: error, inTransaction: request.transactionalID ?? "", call, saysFencedFrom: 4)
+      }
+      call.answer(InitProducerIDRequest.self, response)
+    }
+  }
+}

@@ -1,8 +1,0 @@
-package import CommitLog
-
-/// What a node's files take on its disk.
-package struct DiskSurvey: Sendable {
-  package var log = LogSurvey()
-  /// Of the file system, in bytes; nil: it does not say.
-  package var volume: (free: UInt64, all: UInt64)?
-}

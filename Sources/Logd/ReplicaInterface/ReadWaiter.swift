@@ -1,4 +1,0 @@
-/// Names one wait, so that it can be cancelled.
-package struct ReadWaiter: Sendable, Hashable {
-  package var number: UInt64
-}

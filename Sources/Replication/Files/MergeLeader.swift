@@ -1,0 +1,225 @@
+package import CommitLog
+package import NIOCore
+package import Raft
+package import ReplicaInterface
+
+/// What a leader decides about merges: the members' reports and the time in, actions out. A value without I/O.
+///
+/// A round is ``beginRound(_:at:)``, then ``decide(_:at:)``, and after ``Action/plan(_:)`` one of ``planned(_:_:for:at:)`` and
+/// ``planFailed(_:)``.
+package struct MergeLeader: Sendable {
+  package struct Settings: Sendable {
+    package var retention: RetentionPolicy
+    /// Between rounds while nothing happens.
+    package var interval: Duration
+    package var segmentBytes: UInt64
+    package var erasure: ErasureSchedule?
+
+    package init(retention: RetentionPolicy, interval: Duration, segmentBytes: UInt64, erasure: ErasureSchedule?) {
+      (self.retention, self.interval, self.segmentBytes, self.erasure) = (retention, interval, segmentBytes, erasure)
+    }
+  }
+
+  /// A change of any of these is a reason for a round.
+  package struct Trigger: Equatable, Sendable {
+    var term: Term
+    var configuration: LogIndex?
+    var manifestRevision: LogIndex
+    var segmentCount: Int
+    var lastMerge: LogIndex
+    var hasSpace: Bool
+    var knowsHold: Bool
+    var isHeld: Bool
+    var erasureRequest: LogIndex
+  }
+
+  /// What the leader knows when the members have answered.
+  package struct Observation: Sendable {
+    package var committed: CommittedState
+    package var members: Raft.Configuration
+    /// Of the members that have answered, the leader among them.
+    package var reports: [Peer: MemberReport]
+    /// The first entry that each active follower, and the archive, has yet to get.
+    package var wantedFrom: [LogIndex] = []
+    /// nil: a member may have acknowledged a hold that the leader does not know.
+    package var retention: RetentionStatus?
+    /// The leader's own: the last merge that it has carried out, and the merged files that it lacks.
+    package var lastMerge = LogIndex(0)
+    package var lackingFiles: [MergedFile] = []
+    /// Where the leader's segments begin, if its merged files do not reach that far.
+    package var startAfterGap: LogIndex?
+
+    package init(committed: CommittedState, members: Raft.Configuration, reports: [Peer: MemberReport]) {
+      (self.committed, self.members, self.reports) = (committed, members, reports)
+    }
+  }
+
+  package enum Action: Sendable {
+    /// Refuse producers, because merges need this rest of a quorum's disks; nil: accept them.
+    case setShortage(DiskSpace?)
+    /// The leader lacks merged files, and this member has all.
+    case handOver(to: Peer)
+    /// Commit the end of the pending merge.
+    case conclude(MergeChange)
+    /// No quorum has made the same files in this merge.
+    case reportDisagreement(LogIndex)
+    /// Bring the survey up to date and run the planner, which blocks.
+    case plan(PlanRequest)
+    case commit([RecordBatch])
+    case reportErasure(Erasure, problem: String?)
+  }
+
+  package struct PlanRequest: Sendable {
+    package let survey: LogSurvey
+    package let limits: MergePlanner.Limits
+    /// What a quorum's clocks show at least.
+    package let time: Timestamp
+    fileprivate let observation: Observation
+    /// A member is no copy, or the disks are short of space.
+    fileprivate let isUnsettled: Bool
+  }
+
+  /// Between rounds while a member is no copy or the disks are short of space; while a merge runs, at most.
+  private static let busyInterval = TimeAmount.seconds(1)
+  /// How long a finished merge waits for slower members.
+  private static let slowMemberTimeout = TimeAmount.seconds(10)
+
+  private let settings: Settings
+  private var survey = LogSurvey()
+  private var lastTrigger: Trigger?
+  /// Of the last plan, if it found nothing to do: the log that it saw, and for how long that stays so.
+  private var idle: (end: LogEnd, lacking: [MergedFile], plan: MergePlanner.Plan)?
+  /// nil until this node leads and knows the members' notes.
+  private var erasure: Erasure?
+  /// Unless the ``Trigger`` changes before.
+  package private(set) var nextRound = NIODeadline.distantPast
+  /// Since when this node has had the result of the pending merge.
+  private var done: (point: LogIndex, since: NIODeadline)?
+  /// After a merge was abandoned only whole files go for a while, so that it cannot hold them up again and again.
+  private var cautiousUntil = NIODeadline.distantPast
+
+  package init(_ settings: Settings) { self.settings = settings }
+
+  /// This node does not lead.
+  ///
+  /// - Returns: whether it has reported on erasure since it last did not.
+  package mutating func stepDown() -> Bool {
+    defer { (survey, idle, erasure) = (LogSurvey(), nil, nil) }
+    return erasure != nil
+  }
+
+  package func needsRound(_ trigger: Trigger, at now: NIODeadline) -> Bool {
+    trigger != lastTrigger || nextRound <= now
+  }
+
+  package mutating func beginRound(_ trigger: Trigger, at now: NIODeadline) {
+    if trigger != lastTrigger { idle = nil }
+    (lastTrigger, nextRound) = (trigger, now + Self.busyInterval)
+  }
+
+  package mutating func decide(_ observation: Observation, at now: NIODeadline) -> [Action] {
+    let (members, state) = (observation.members, observation.committed.state)
+    let voters = members.voters.compactMap { observation.reports[$0] }
+    guard voters.count >= members.quorum else { return [] }
+    // What a quorum has at least: one full disk or one wrong clock decides nothing.
+    let fullest = voters.sorted { $0.freeBytes > $1.freeBytes }[members.quorum - 1]
+    let time = voters.map(\.time).sorted(by: >)[members.quorum - 1]
+    let space = DiskSpace(
+      freeBytes: fullest.freeBytes, totalBytes: fullest.diskBytes, segmentBytes: settings.segmentBytes)
+    let isShort = space.pressure == .short
+    let shortage: [Action] = [.setShortage(isShort && !state.topics.isUnused ? space : nil)]
+
+    let copies = members.members.filter { observation.reports[$0.peer]?.files.isCopy(of: state.manifest) == true }
+    // What a full disk made this node remove early is in no file: the next plan moves the start past it.
+    let awaitsFiles = observation.startAfterGap.map { $0 <= state.topics.neededFrom } ?? false
+    if !observation.lackingFiles.isEmpty || awaitsFiles, let other = copies.first(where: { $0.role == .voter }) {
+      return shortage + [.handOver(to: other.peer)]
+    }
+
+    guard let retention = observation.retention else { return shortage }
+    erasure = erasure ?? Erasure(settings.erasure, erasedBefore: retention.note.erasedBefore, now: time)
+    erasure?.advance(observation.committed, requested: retention.requestedIndex, now: time)
+    if let point = state.manifest.pending {
+      // It may have begun just before the hold, or in the cluster that this one was restored from.
+      let verdict =
+        retention.isHeld ? [.conclude(.abandon)] : judge(point, by: voters.map(\.files), observation, at: now)
+      return shortage + verdict + confirmErasure(observation, time: time)
+    }
+
+    let request = PlanRequest(
+      survey: survey, limits: limits(observation, space, at: now), time: time, observation: observation,
+      isUnsettled: isShort || copies.count < members.members.count)
+    guard let idle, idle.end == observation.committed.end, idle.lacking == observation.lackingFiles,
+      idle.plan.pause?.holds(under: request.limits, now: time) == true
+    else { return shortage + [.plan(request)] }
+    return shortage + endRound(with: idle.plan, for: request, at: now)
+  }
+
+  /// - Parameter survey: the request's, brought up to date.
+  package mutating func planned(
+    _ plan: MergePlanner.Plan, _ survey: LogSurvey, for request: PlanRequest, at now: NIODeadline
+  ) -> [Action] {
+    self.survey = survey
+    idle = plan.pause.map { _ in (request.observation.committed.end, request.observation.lackingFiles, plan) }
+    return [.commit(plan.entries)] + endRound(with: plan, for: request, at: now)
+  }
+
+  package mutating func planFailed(_ request: PlanRequest) -> [Action] {
+    confirmErasure(request.observation, time: request.time)
+  }
+
+  /// Not before this node is done itself: it would lack the files, and have to hand over.
+  private mutating func judge(
+    _ point: MergePoint, by reports: [FileReport], _ observation: Observation, at now: NIODeadline
+  ) -> [Action] {
+    guard observation.lastMerge == point.index else { return [] }
+    if done?.point != point.index { done = (point.index, now) }
+    let waited = now - (done?.since ?? now)
+    nextRound = now + min(.nanoseconds(waited.nanoseconds / 2), Self.busyInterval)
+    let verdict = point.verdict(
+      on: reports, quorum: observation.members.quorum, waitsForAll: waited < Self.slowMemberTimeout)
+    guard let verdict else { return [] }
+    guard verdict == .abandon else { return [.conclude(verdict)] }
+    cautiousUntil = now + TimeAmount(settings.interval)
+    return [.reportDisagreement(point.index), .conclude(verdict)]
+  }
+
+  private func limits(_ observation: Observation, _ space: DiskSpace, at now: NIODeadline) -> MergePlanner.Limits {
+    var limits = MergePlanner.Limits(retention: settings.retention, segmentBytes: settings.segmentBytes)
+    limits.roomBytes = cautiousUntil > now ? 0 : space.mergeBytes
+    limits.pressure = PlantedNodeFault.fullDiskFreesNothing.isPlanted ? .ample : space.pressure
+    if space.canHoldSegments, let first = observation.wantedFrom.min() { limits.wantedFrom = first }
+    (limits.isHeld, limits.erasure) = (observation.retention?.isHeld == true, erasure?.target)
+    return limits
+  }
+
+  private mutating func endRound(
+    with plan: MergePlanner.Plan, for request: PlanRequest, at now: NIODeadline
+  ) -> [Action] {
+    erasure?.planned(remainingBytes: plan.unerasedBytes, by: request.observation.committed.state)
+    let actions = confirmErasure(request.observation, time: request.time)
+    let isSweeping = erasure?.isSweeping == true
+    // Segments wait for a follower or the archive.
+    let isHeldBack = survey.isSealed(request.limits.wantedFrom)
+    var pause = settings.interval
+    if isHeldBack || request.isUnsettled || (isSweeping && !request.limits.isHeld) {
+      pause = min(pause, Duration(Self.busyInterval))
+    } else if !isSweeping, let next = erasure?.nextStart {
+      pause = min(pause, .microseconds(next.microseconds) - .microseconds(request.time.microseconds))
+    }
+    nextRound = now + TimeAmount(max(pause, .zero))
+    return actions
+  }
+
+  private mutating func confirmErasure(_ observation: Observation, time: Timestamp) -> [Action] {
+    let disks = observation.members.members.map { member in
+      let report = observation.reports[member.peer]
+      return (
+        member.peer.id.name, report.map { Erasure.Disk(completeAt: $0.files.completeAt, firstSegment: $0.firstSegment) }
+      )
+    }
+    erasure?.confirm(by: disks, neededFrom: observation.committed.state.topics.neededFrom)
+    guard let erasure else { return [] }
+    return [.reportErasure(erasure, problem: erasure.problem(isHeld: observation.retention?.isHeld == true, now: time))]
+  }
+}

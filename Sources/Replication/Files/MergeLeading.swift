@@ -1,0 +1,121 @@
+import CommitLog
+import CoreMetrics
+import Logging
+import NIOCore
+import Raft
+import ReplicaInterface
+
+/// The shell of ``MergeLeader``: asks the members what they have, runs the planner, and commits what was decided.
+struct MergeLeading {
+  private static let askTimeout = Duration.seconds(3)
+
+  private let files: NodeFiles
+  private var leader: MergeLeader
+  private let liveBytes = Gauge(label: "proglog_log_live_bytes")
+
+  init(files: NodeFiles) {
+    self.files = files
+    leader = MergeLeader(
+      MergeLeader.Settings(
+        retention: files.retention, interval: files.retentionInterval, segmentBytes: files.segmentBytes,
+        erasure: files.settings.erasure))
+  }
+
+  mutating func advanceMerges() async throws {
+    guard let first = try await files.replica.fileView(), first.leads, first.hasTopics else {
+      guard leader.stepDown() else { return }
+      return files.replica.updateFiles { ($0.retention.requestedIndex, $0.retention.diskProblem) = (LogIndex(0), nil) }
+    }
+    let trigger = trigger(in: first)
+    guard leader.needsRound(trigger, at: files.now), let view = try await files.replica.confirmedFileView(), view.leads,
+      let members = view.status.configuration
+    else { return }
+    leader.beginRound(trigger, at: files.now)
+    let reports = await ask(view)
+    files.replica.updateFiles { $0.reports = reports.mapValues(\.files) }
+    try await carryOut(leader.decide(observe(view, members, reports), at: files.now), view)
+  }
+
+  private func trigger(in view: Replica.FileView) -> MergeLeader.Trigger {
+    let status = view.status
+    return MergeLeader.Trigger(
+      term: status.raft.role.term, configuration: status.raft.configuration?.index,
+      manifestRevision: view.committed.state.manifest.revision, segmentCount: files.log.segmentCount,
+      lastMerge: files.keeper.report.point, hasSpace: status.raft.hasRoom, knowsHold: status.knowsHold,
+      isHeld: status.retention.isHeld, erasureRequest: status.retention.requestedIndex)
+  }
+
+  private func ask(_ view: Replica.FileView) async -> [Peer: MemberReport] {
+    let status = view.status
+    return await withTaskGroup { [files] tasks in
+      for follower in status.raft.followers where follower.isActive {
+        guard let address = status.rpcAddress(of: follower.peer) else { continue }
+        tasks.addTask { (follower.peer, try? await files.members.report(from: address, timeout: Self.askTimeout)) }
+      }
+      var reports = [status.peer: files.report(at: view.now)]
+      // Another incarnation of a node may answer at its address.
+      for await (peer, report) in tasks where report?.incarnation == peer.incarnation.hexadecimal {
+        reports[peer] = report
+      }
+      return reports
+    }
+  }
+
+  private func observe(
+    _ view: Replica.FileView, _ members: Raft.Configuration, _ reports: [Peer: MemberReport]
+  ) -> MergeLeader.Observation {
+    let (status, log) = (view.status, files.log)
+    var observation = MergeLeader.Observation(committed: view.committed, members: members, reports: reports)
+    observation.wantedFrom = status.raft.followers.filter { $0.isActive && !$0.refusesEntries }.map {
+      $0.match.advanced(by: 1)
+    }
+    // A new leader has yet to learn how far the archive is.
+    if files.archiveRetention != nil { observation.wantedFrom.append((status.archive ?? ArchiveStatus()).wantedFrom) }
+    observation.retention = status.knowsHold ? status.retention : nil
+    (observation.lastMerge, observation.lackingFiles) = (files.keeper.report.point, log.merged.lacking)
+    observation.startAfterGap = log.isContiguous ? nil : log.start.nextIndex
+    return observation
+  }
+
+  private mutating func carryOut(_ actions: [MergeLeader.Action], _ view: Replica.FileView) async throws {
+    let replica = files.replica
+    for action in actions {
+      switch action {
+      case .setShortage(let space): replica.updateFiles { $0.shortage = space }
+      case .handOver(let peer):
+        files.logger.notice("handing leadership to a member that has all merged files", metadata: ["member": "\(peer)"])
+        files.transferLeadership(to: peer)
+      case .reportDisagreement(let index):
+        files.logger.warning(
+          "abandoning a merge: no quorum made the same files; see the members' logs", metadata: ["index": "\(index)"])
+      case .conclude(let change):
+        try await replica.commit([.mergeChange(change, timestamp: replica.environment.time)], plannedBy: view)
+      case .plan(let request): try await plan(request, view)
+      case .commit(let entries): try await replica.commit(entries, plannedBy: view)
+      case .reportErasure(let erasure, let problem):
+        replica.updateFiles {
+          $0.retention.note.merge(RetentionNote(erasedBefore: erasure.erasedBefore))
+          $0.retention.erasedIndex = max($0.retention.erasedIndex, erasure.erasedIndex)
+          ($0.retention.erasureProgress, $0.retention.diskProblem) = (erasure.progress, problem)
+        }
+      }
+    }
+  }
+
+  private mutating func plan(_ request: MergeLeader.PlanRequest, _ view: Replica.FileView) async throws {
+    let (survey, plan, live): (LogSurvey, MergePlanner.Plan, UInt64)
+    do {
+      (survey, plan, live) = try await files.runBlocking { [log = files.log] in
+        var survey = request.survey
+        try survey.update(log, view.committed.state, end: view.committed.end, now: request.time)
+        let planner = MergePlanner(survey, request.limits, now: request.time)
+        return (survey, planner.plan, planner.liveBytes)
+      }
+    } catch {
+      try await carryOut(leader.planFailed(request), view)
+      throw error
+    }
+    liveBytes.record(live)
+    try await carryOut(leader.planned(plan, survey, for: request, at: files.now), view)
+  }
+}

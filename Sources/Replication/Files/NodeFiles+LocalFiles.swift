@@ -1,0 +1,107 @@
+package import CommitLog
+package import NIOCore
+import Raft
+package import ReplicaInterface
+import Synchronization
+
+extension NodeFiles: LocalFiles {
+  private static let partBytes = 1 << 20
+  /// What one call of ``verifyEntries(from:before:)`` reads: a second of a slow disk.
+  private static let verifiedBytes = 64 << 20
+
+  func report(at time: Timestamp) -> MemberReport {
+    let (files, disk) = (log.merged.files, disk)
+    var report = MemberReport(
+      incarnation: replica.peer.incarnation.hexadecimal, time: time, freeBytes: disk.free, diskBytes: disk.all)
+    report.files = keeper.report
+    (report.fileCount, report.fileBytes) = (files.count, files.reduce(0) { $0 + $1.bytes })
+    (report.lackingFileCount, report.segmentCount) = (log.merged.lacking.count, log.segmentCount)
+    (report.damagedSegmentCount, report.firstSegment) = (log.damage.count, log.firstSegment)
+    report.activity = activity.withLock { $0 }
+    return report
+  }
+
+  package func report(withNames: Bool) -> EventLoopFuture<MemberReport> {
+    let time = retentionTime
+    return environment.runBlocking { [self] in
+      var report = report(at: time)
+      if withNames { report.fileNames = log.merged.files.map(\.name) }
+      return report
+    }
+  }
+
+  package func readFile(named name: String, at position: UInt64) -> EventLoopFuture<ByteBuffer> {
+    withFile(named: name) { [log] in try log.merged.read($0, at: position, count: Self.partBytes) }
+  }
+
+  package func read(_ request: LogPart.Request) -> EventLoopFuture<LogPart> {
+    let committed = replica.committedEnd
+    return environment.runBlocking { [log] in try log.part(request, before: committed) }
+  }
+
+  package func verifyFile(named name: String) -> EventLoopFuture<String?> {
+    withFile(named: name) { [log] file in
+      do throws(LogError) { try log.merged.verify(file) } catch {
+        let damage =
+          if case .damaged(_, let position, let what) = error { "at byte \(position), \(what)" } else { "\(error)" }
+        if log.merged.files.contains(file) { return damage }
+      }
+      return nil
+    }
+  }
+
+  package func verifyEntries(
+    from first: LogIndex, before end: LogIndex
+  ) -> EventLoopFuture<(end: LogIndex, checksum: UInt32)> {
+    environment.runBlocking { [log] in
+      var (next, checksum, bytes) = (first, UInt32(0), 0)
+      var entries: ArraySlice<RecordBatch> = []
+      while next < end, bytes < Self.verifiedBytes {
+        if entries.isEmpty { entries = try log.readStored(from: next, maximumBytes: Self.partBytes)[...] }
+        guard let entry = entries.popFirst() else { break }
+        checksum = entry.buffer.withUnsafeReadableBytes { CRC32C.checksum($0, continuing: checksum) }
+        next = next.advanced(by: 1)
+        bytes += entry.byteCount
+      }
+      try log.verifyCheckpoints(of: first..<next)
+      return (next, checksum)
+    }
+  }
+
+  package func exchange(_ note: RetentionNote, of cluster: String) -> EventLoopFuture<NoteReceipt> {
+    let status = replica.nodeStatus
+    guard cluster == status.clusterID else { return replica.eventLoop.makeFailedFuture(LocalFilesError.wrongCluster) }
+    let merged = replica.mergeNote(note)
+    return environment.runBlocking { [self] in
+      // `NoteSharing` tries again, and logs why it fails.
+      let isStored = (try? noteFile.store(merged)) != nil
+      return NoteReceipt(
+        incarnation: status.peer.incarnation.hexadecimal, note: merged, isStored: isStored,
+        lacksSpace: lacksSpace(status))
+    }
+  }
+
+  /// A name only ever selects among the manifest's files; it never becomes a path.
+  private func withFile<Value: Sendable>(
+    named name: String, _ work: @escaping @Sendable (MergedFile) throws -> Value
+  ) -> EventLoopFuture<Value> {
+    let point = MergedFile.point(inName: name)
+    let known = replica.committedFiles + log.merged.files
+    guard let file = known.first(where: { $0.point == point && $0.name == name }) else {
+      return replica.eventLoop.makeFailedFuture(LocalFilesError.noSuchFile)
+    }
+    return environment.runBlocking { try work(file) }
+  }
+}
+
+extension NodeFiles: RetentionControl {
+  package var retentionTime: Timestamp { replica.believedTime }
+
+  package var archiveRetention: Duration? { settings.archiveURL == nil ? nil : settings.archiveRetention }
+
+  package func changeHold(to state: RetentionHold.State, until: Int64) -> RetentionHold {
+    replica.changeHold(to: state, until: until)
+  }
+
+  package func requestErasure(before index: LogIndex) { replica.requestErasure(before: index) }
+}

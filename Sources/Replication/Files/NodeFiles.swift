@@ -1,0 +1,136 @@
+package import CommitLog
+package import Logging
+import NIOCore
+import Raft
+package import ReplicaInterface
+import Synchronization
+
+/// All that a node does with files beside its event loop: merging, fetching, planning, scrubbing, repairing and sharing the hold, each in
+/// a task of its own.
+package final class NodeFiles: Sendable {
+  /// Between two checks of the committed state.
+  static let pollInterval = Duration.milliseconds(100)
+  /// After a failure, and once the log has not changed for as long: an idle node should take next to no processor time.
+  private static let idleInterval = Duration.seconds(1)
+
+  let replica: Replica
+  let keeper: FileKeeper
+  let reserve: MergeReserve
+  let noteFile: RetentionNoteFile
+  let settings: FileSettings
+  let retention: RetentionPolicy
+  let retentionInterval: Duration
+  let environment: any FileEnvironment
+  let members: any MemberFiles
+  let logger: Logger
+  /// What ``MergeWorker`` or ``SegmentRepairing`` is doing, for people.
+  let activity = Mutex("")
+  let isStopping = Atomic(false)
+
+  /// Reads the hold from the disk, which blocks, and tells the replica. Call it before the replica's retention starts.
+  package init(
+    _ replica: Replica, settings: FileSettings, retention: RetentionPolicy, retentionInterval: Duration,
+    environment: any FileEnvironment, members: any MemberFiles, logger: Logger
+  ) {
+    (self.replica, self.settings, self.logger) = (replica, settings, logger)
+    (self.retention, self.retentionInterval) = (retention, retentionInterval)
+    (self.environment, self.members) = (environment, members)
+    (keeper, reserve) = (FileKeeper(replica.log), MergeReserve(in: replica.log))
+    noteFile = RetentionNoteFile(in: replica.log.path, environment, now: replica.environment.time, logger: logger)
+    replica.updateFiles { [note = noteFile.initial] in $0.retention.note = note }
+  }
+
+  var now: NIODeadline { replica.environment.now }
+  var log: Log { replica.log }
+  var segmentBytes: UInt64 { UInt64(log.configuration.maximumStoreBytes) }
+
+  /// Of the log's file system, in bytes. The reserve counts as free, for merges can have it.
+  var disk: (free: UInt64, all: UInt64) {
+    reserve.withBytes { reserved in
+      let (free, all) = fileSystem
+      return (free + reserved, all)
+    }
+  }
+
+  /// Gives the reserve up unless the disk has space for that many bytes beside it. Blocks on the disk.
+  func makeSpace(for bytes: UInt64) throws(LogError) {
+    if fileSystem.free < bytes + segmentBytes + DiskSpace.leastFreeBytes { try reserve.resize(to: 0) }
+  }
+
+  private var fileSystem: (free: UInt64, all: UInt64) { environment.volume ?? (0, 0) }
+
+  func lacksSpace(_ status: NodeStatus) -> Bool {
+    let disk = disk
+    return !status.raft.hasRoom
+      || DiskSpace(freeBytes: disk.free, totalBytes: disk.all, segmentBytes: segmentBytes).pressure == .short
+  }
+
+  func runBlocking<Value: Sendable>(_ work: @escaping @Sendable () throws -> Value) async throws -> Value {
+    try Task.checkCancellation()
+    return try await environment.runBlocking(work).get()
+  }
+
+  /// Blocks the thread of ``runBlocking(_:)``.
+  ///
+  /// - Returns: false as soon as the node is stopping.
+  func pause(until deadline: NIODeadline) -> Bool {
+    environment.pause(until: deadline) { isStopping.load(ordering: .relaxed) }
+  }
+
+  func nodeStatus() async throws -> NodeStatus { try await replica.eventLoop.submit { self.replica.nodeStatus }.get() }
+
+  func transferLeadership(to peer: Peer) {
+    replica.eventLoop.execute { self.replica.transferLeadership(to: peer.id) { _ in } }
+  }
+
+  /// - Parameter stop: returns when the node is to stop.
+  package func run(until stop: () async -> Void) async {
+    await withTaskGroup { tasks in
+      tasks.addTask {
+        var worker = MergeWorker(files: self)
+        await self.repeating("keep the merged files") { try await worker.applyManifest() }
+      }
+      tasks.addTask {
+        var leading = MergeLeading(files: self)
+        await self.repeating("plan retention and merges") { try await leading.advanceMerges() }
+      }
+      tasks.addTask {
+        var repairing = SegmentRepairing(files: self)
+        await self.repeating("repair a segment") { try await repairing.repairSegments() }
+      }
+      tasks.addTask {
+        var scrubbing = Scrubbing(files: self)
+        await self.repeating("scrub the files") { try await scrubbing.scrubAfterInterval() }
+      }
+      tasks.addTask {
+        var sharing = NoteSharing(files: self)
+        await self.repeating("share the hold on retention") { try await sharing.share() }
+      }
+      await stop()
+      isStopping.store(true, ordering: .relaxed)
+      tasks.cancelAll()
+    }
+    // The next start removes it if this fails.
+    try? await runBlocking { try self.reserve.resize(to: 0) }
+  }
+
+  /// Until the task is cancelled. No error ends it; each is logged once while it lasts.
+  func repeating(_ what: String, _ round: () async throws -> Void) async {
+    var last: String?
+    var (end, changed) = (log.flushedEnd, now)
+    while !Task.isCancelled {
+      do {
+        try await round()
+        last = nil
+      } catch {
+        if last != "\(error)", !Task.isCancelled, !(error is EndUnconfirmed) {
+          logger.warning("cannot \(what)", metadata: ["why": "\(error)"])
+        }
+        last = "\(error)"
+      }
+      if end != log.flushedEnd { (end, changed) = (log.flushedEnd, now) }
+      let isActive = last == nil && Duration(now - changed) < Self.idleInterval
+      try? await replica.environment.sleep(for: isActive ? Self.pollInterval : Self.idleInterval)
+    }
+  }
+}

@@ -1,0 +1,143 @@
+import Archive
+import CommitLog
+import CoreMetrics
+import Logging
+import NIOCore
+import Raft
+import ReplicaInterface
+
+/// Keeps the members' ``RetentionNote``s alike, ends a hold when the disks need the space, and reports holds and overdue erasure.
+struct NoteSharing {
+  private static let askTimeout = Duration.seconds(3)
+  /// Between rounds while a member that is there has not answered.
+  private static let retryInterval = TimeAmount.seconds(1)
+  /// Between rounds in which nothing has changed. They only repair a note that a member has lost.
+  private static let idleInterval = Duration.seconds(600)
+  /// A leader whose quorum is down steps down long before this.
+  private static let quorumTimeout = TimeAmount.seconds(10)
+
+  struct NoQuorum: Error, CustomStringConvertible {
+    let description = "no quorum answers gRPC calls, so retention waits: check the members' RPC ports and certificates"
+  }
+
+  /// A change of any of these is a reason for a round.
+  private struct Trigger: Equatable {
+    var term: Term
+    var voters: [Peer]
+    var active: [Peer]
+    var note: RetentionNote
+    var hasSpace: Bool
+  }
+
+  private let files: NodeFiles
+  private var stored = RetentionNote()
+  private var lastTrigger: Trigger?
+  private var nextRound = NIODeadline.distantPast
+  private var lastQuorum: NIODeadline
+  private var (loggedHold, loggedProblem): (RetentionHold?, String?) = (nil, nil)
+  private let heldUntil = Gauge(label: "proglog_retention_held_until_timestamp_seconds")
+  private let overdue = Gauge(label: "proglog_erasure_overdue")
+
+  init(files: NodeFiles) { (self.files, lastQuorum) = (files, files.now) }
+
+  mutating func share() async throws {
+    let status = try await files.nodeStatus()
+    report(status.retention)
+    var failure: (any Error)?
+    if stored != status.retention.note {
+      do {
+        try await files.runBlocking { [file = files.noteFile] in try file.store(status.retention.note) }
+        stored = status.retention.note
+      } catch { failure = error }
+    }
+    if status.raft.role.role == .leader, let members = status.configuration {
+      try await exchange(status, members, isStored: failure == nil)
+    } else {
+      (lastTrigger, lastQuorum) = (nil, files.now)
+    }
+    if let failure { throw failure }
+  }
+
+  private mutating func exchange(_ status: NodeStatus, _ members: Raft.Configuration, isStored: Bool) async throws {
+    let (term, note, active) = (status.raft.role.term, status.retention.note, status.raft.followers.filter(\.isActive))
+    let trigger = Trigger(
+      term: term, voters: members.voters, active: active.map(\.peer), note: note, hasSpace: status.raft.hasRoom)
+    guard trigger != lastTrigger || nextRound <= files.now else { return }
+    (lastTrigger, nextRound) = (trigger, files.now + Self.retryInterval)
+    var answers = await ask(trigger.active, note, of: members.clusterID, status)
+    answers[status.peer] = NoteReceipt(
+      incarnation: status.peer.incarnation.hexadecimal, note: note, isStored: isStored,
+      lacksSpace: files.lacksSpace(status))
+    let voters = members.voters.compactMap { answers[$0] }
+    guard voters.count >= members.quorum else {
+      guard status.knowsHold || files.now - lastQuorum < Self.quorumTimeout else { throw NoQuorum() }
+      return
+    }
+    lastQuorum = files.now
+    let merged = trigger.active.compactMap { answers[$0] }.reduce(into: note) { $0.merge($1.note) }
+    let lacksSpace = voters.count { !$0.lacksSpace } < members.quorum
+    try await files.replica.eventLoop.submit { [replica = files.replica] in
+      replica.adoptQuorumNote(merged, in: term, lacksSpace: lacksSpace)
+    }.get()
+    if let hold = note.hold, status.retention.shared?.hold != hold {
+      let informed = answers.filter { $0.value.isStored && $0.value.note.hold == hold }.keys
+      if members.voters.count(where: { informed.contains($0) }) >= members.quorum {
+        // A later leader must not have read the quorum before it had the hold.
+        guard try await files.replica.confirmedFileView()?.status.raft.role == status.raft.role else { return }
+        let uninformed = members.members.map(\.peer).filter { !informed.contains($0) }.map(\.id.name)
+        files.replica.updateFiles { $0.retention.shared = (hold, uninformed) }
+      }
+    }
+    guard answers.count > active.count else { return }
+    // During a hold the rounds watch the disks.
+    nextRound = files.now + TimeAmount(status.retention.isHeld ? files.retentionInterval : Self.idleInterval)
+  }
+
+  private func ask(
+    _ peers: [Peer], _ note: RetentionNote, of cluster: String, _ status: NodeStatus
+  ) async -> [Peer: NoteReceipt] {
+    await withTaskGroup(of: (Peer, NoteReceipt?).self) { [members = files.members] tasks in
+      for peer in peers {
+        guard let address = status.rpcAddress(of: peer) else { continue }
+        tasks.addTask {
+          let incarnation = peer.incarnation.hexadecimal
+          do {
+            // A release without notes has acknowledged none, which is all that a leader needs to know.
+            let answer =
+              try await members.exchange(note, of: cluster, with: address, timeout: Self.askTimeout)
+              ?? NoteReceipt(incarnation: incarnation, note: RetentionNote(), isStored: false, lacksSpace: false)
+            // Another incarnation of a node may answer at its address.
+            return (peer, answer.incarnation == incarnation ? answer : nil)
+          } catch { return (peer, nil) }
+        }
+      }
+      var answers: [Peer: NoteReceipt] = [:]
+      for await (peer, answer) in tasks { answers[peer] = answer }
+      return answers
+    }
+  }
+
+  private mutating func report(_ status: RetentionStatus) {
+    let (hold, problem) = (status.isHeld ? status.note.hold : nil, status.erasureProblem)
+    heldUntil.record(hold?.until ?? 0)
+    overdue.record(problem == nil ? 0 : 1)
+    defer { (loggedHold, loggedProblem) = (hold, problem) }
+    if let hold, hold != loggedHold {
+      files.logger.notice(
+        "retention and merges are on hold",
+        metadata: [
+          "until": "\(hold.end.rfc3339)", "why": "\(hold.state.rawValue)",
+          "what_to_do": "'logctl cluster resume' ends the hold, and 'logctl cluster hold' changes it",
+        ])
+    } else if hold == nil, loggedHold != nil {
+      if status.note.hold?.state == .outOfSpace {
+        files.logger.warning("the hold has ended early for lack of disk space: expired records are deleted now")
+      } else {
+        files.logger.notice("the hold has ended: retention and merges go on")
+      }
+    }
+    if let problem, problem != loggedProblem {
+      files.logger.warning("erasure is overdue", metadata: ["why": "\(problem)"])
+    }
+  }
+}

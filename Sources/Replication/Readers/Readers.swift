@@ -1,0 +1,234 @@
+import CommitLog
+import DequeModule
+import Logging
+import NIOCore
+import Raft
+import ReplicaInterface
+
+/// Readers that wait for a record or for the leader to confirm the end of the log (ReadIndex), and whether this node receives the
+/// entries that they wait for. Confined to the replica's event loop.
+///
+/// Where a method takes a `cause`, that is why this node's disk accepts nothing; nil if it does.
+final class Readers {
+  typealias EndCompletion = (Result<Void, EndUnconfirmed>) -> Void
+
+  private struct Waiter {
+    var number: UInt64
+    var offset: Offset
+    var isolation: Isolation
+    var action: () -> Void
+    var giveUp: ((EndUnconfirmed) -> Void)?
+  }
+
+  private struct ConfirmedRead {
+    var index: LogIndex
+    var since: NIODeadline
+    var completion: EndCompletion
+  }
+
+  /// How long a read waits for entries that the leader has: many times what a follower is behind, and less than callers wait.
+  private static let readTimeout = TimeAmount.seconds(5)
+
+  private let views: StateViews
+  private let deliveries: Deliveries
+  private let environment: any NodeEnvironment
+  private let logger: Logger
+
+  /// Each partition's, oldest first.
+  private var waiters: [PartitionNumber: Deque<Waiter>] = [:]
+  private var waiterCount = 0
+  private var lastWaiter: UInt64 = 0
+  /// Reads that the core has not answered.
+  private var asked: [RequestID: EndCompletion] = [:]
+  /// Reads that wait until this node has what the leader had, in the order of the indexes.
+  private var confirmed: Deque<ConfirmedRead> = []
+  private var catchUp = CatchUp()
+  /// When the first read was asked after the last one that a quorum confirmed; nil: none was.
+  private(set) var unconfirmedSince: NIODeadline?
+  /// Entries that the leader has committed and this node does not get.
+  private(set) var missing: UInt64?
+
+  init(views: StateViews, deliveries: Deliveries, environment: any NodeEnvironment, logger: Logger) {
+    self.views = views
+    self.deliveries = deliveries
+    self.environment = environment
+    self.logger = logger
+  }
+
+  // MARK: Waiting for records
+
+  func wait(
+    for offset: Offset, in partition: PartitionNumber, _ isolation: Isolation,
+    orElse giveUp: ((EndUnconfirmed) -> Void)?, _ action: @escaping () -> Void
+  ) -> ReadWaiter {
+    lastWaiter += 1
+    let number = lastWaiter
+    if views.extent(of: partition, isolation).map({ offset < $0.end }) ?? (views.committed.topics != nil) {
+      action()
+    } else {
+      waiters[partition, default: []].append(
+        Waiter(number: number, offset: offset, isolation: isolation, action: action, giveUp: giveUp))
+      waiterCount += 1
+    }
+    return ReadWaiter(number: number)
+  }
+
+  func cancel(_ waiter: ReadWaiter, in partition: PartitionNumber) {
+    guard let row = waiters.index(forKey: partition), let index = Self.index(of: waiter, in: waiters.values[row]) else {
+      return
+    }
+    waiters.values[row].remove(at: index)
+    waiterCount -= 1
+    removeIfEmpty(row, of: partition)
+  }
+
+  /// A binary search, because thousands of consumers may wait for one partition.
+  private static func index(of waiter: ReadWaiter, in queue: Deque<Waiter>) -> Int? {
+    var (low, high) = (0, queue.count)
+    while low < high {
+      let middle = (low + high) / 2
+      if queue[middle].number < waiter.number { low = middle + 1 } else { high = middle }
+    }
+    return low < queue.count && queue[low].number == waiter.number ? low : nil
+  }
+
+  /// More entries can be read.
+  func logAdvanced() {
+    if waiterCount > 0 { wakeWaiters(of: .log) }
+    let last = views.end.lastIndex
+    while let first = confirmed.first, first.index <= last {
+      confirmed.removeFirst()
+      deliveries.add { first.completion(.success(())) }
+    }
+  }
+
+  func topicsAdvanced(_ news: ReadableTopics.News) {
+    guard waiterCount > 0 else { return }
+    switch news {
+    case .none: break
+    case .records(let partitions): for partition in partitions { wakeWaiters(of: partition) }
+    case .topics: for partition in waiters.keys.sorted() { wakeWaiters(of: partition) }
+    }
+  }
+
+  /// Those whose record is there, or whose partition is not.
+  private func wakeWaiters(of partition: PartitionNumber) {
+    guard let row = waiters.index(forKey: partition), !waiters.values[row].isEmpty else { return }
+    let end = views.extent(of: partition, .readUncommitted)?.end
+    let stableEnd = views.extent(of: partition, .readCommitted)?.end
+    removeWaiters(at: row, of: partition) { waiter in
+      if let end = waiter.isolation == .readCommitted ? stableEnd : end, waiter.offset >= end { return false }
+      deliveries.add(waiter.action)
+      return true
+    }
+  }
+
+  /// - Parameter isAnswered: is called once for each waiter, oldest first.
+  private func removeWaiters(
+    at row: [PartitionNumber: Deque<Waiter>].Index, of partition: PartitionNumber, where isAnswered: (Waiter) -> Bool
+  ) {
+    var queue: Deque<Waiter> = []
+    swap(&queue, &waiters.values[row])
+    for _ in 0..<queue.count {
+      let waiter = queue.removeFirst()
+      if isAnswered(waiter) { waiterCount -= 1 } else { queue.append(waiter) }
+    }
+    waiters.values[row] = queue
+    removeIfEmpty(row, of: partition)
+  }
+
+  /// The queue of `log` stays, to save an allocation for each wait: unlike other partitions, it is never deleted.
+  private func removeIfEmpty(_ row: [PartitionNumber: Deque<Waiter>].Index, of partition: PartitionNumber) {
+    if partition != .log, waiters.values[row].isEmpty { waiters.remove(at: row) }
+  }
+
+  // MARK: Confirming the end
+
+  /// The core is about to be asked for the leader's commit index.
+  func willAsk(_ request: RequestID, _ completion: @escaping EndCompletion) {
+    asked[request] = completion
+    if unconfirmedSince == nil { unconfirmedSince = environment.now }
+  }
+
+  func answered(_ request: RequestID, _ result: Result<LogIndex, ReadRefusal>, cause: String?) {
+    if case .success(let index) = result {
+      catchUp.leaderHad(index)
+      unconfirmedSince = nil
+    }
+    guard let completion = asked.removeValue(forKey: request) else { return }
+    switch result {
+    case .success(let index) where index <= views.end.lastIndex: deliveries.add { completion(.success(())) }
+    case .success(let index):
+      // Waiting is known to come to nothing.
+      if let missing { return deliveries.add { completion(.failure(.behind(missing: missing, why: cause))) } }
+      // Later answers are seldom for lower indexes.
+      let position = confirmed.lastIndex { $0.index <= index }.map { $0 + 1 } ?? 0
+      confirmed.insert(ConfirmedRead(index: index, since: environment.now, completion: completion), at: position)
+    case .failure(.notLeader): deliveries.add { completion(.failure(.noLeader)) }
+    case .failure(.overloaded): deliveries.add { completion(.failure(.overloaded)) }
+    }
+  }
+
+  /// Fails every read that waits for entries of the leader.
+  func failConfirmedReads(cause: String?) { failConfirmedReads(cause: cause) { _ in true } }
+
+  func timeOutConfirmedReads(cause: String?) {
+    let now = environment.now
+    failConfirmedReads(cause: cause) { now - $0.since >= Self.readTimeout }
+  }
+
+  private func failConfirmedReads(cause: String?, where hasFailed: (ConfirmedRead) -> Bool) {
+    let last = views.end.lastIndex.rawValue
+    for read in confirmed where hasFailed(read) {
+      let missing = max(read.index.rawValue, last) - last
+      deliveries.add { read.completion(.failure(.behind(missing: missing, why: cause))) }
+    }
+    confirmed.removeAll(where: hasFailed)
+  }
+
+  /// Takes out all reads that wait for a confirmation or for its entries.
+  func takeReads() -> [EndCompletion] {
+    defer { (asked, confirmed) = ([:], []) }
+    return asked.sorted { $0.key.number < $1.key.number }.map(\.value) + confirmed.map(\.completion)
+  }
+
+  // MARK: Catching up
+
+  /// Whether to learn how far the leader is, which a node that nobody reads from must do as well.
+  func shouldAskLeader() -> Bool { catchUp.shouldAskLeader(at: environment.now) }
+
+  /// For a leader: what it lacks of another leader's entries was never committed, or belongs to a cluster that was given up.
+  func forgetLeadersEnd() { catchUp = CatchUp() }
+
+  /// Notes whether the leader's entries have stopped coming, and logs when that changes.
+  ///
+  /// - Returns: whether ``missing`` has changed.
+  func checkForStall(cause: String?) -> Bool {
+    let before = missing
+    missing = catchUp.stalledEntries(readable: views.end.lastIndex, at: environment.now)
+    if let missing, before == nil {
+      logger.warning(
+        "this node does not receive the leader's entries: it is not ready",
+        metadata: ["missing": "\(missing)", "why": "\(cause ?? "unknown; see the leader's log")"])
+    } else if missing == nil, before != nil {
+      logger.notice("this node receives the leader's entries again")
+    }
+    return missing != before
+  }
+
+  /// Sends consumers to another node when nothing has come to this one for longer than such a pause takes to end by itself.
+  func sendWaitersAwayIfStalled(leaderlessSince: NIODeadline?, cause: String?) {
+    let isLeaderless = leaderlessSince.map { environment.now - $0 >= CatchUp.timeout } ?? false
+    guard let reason = isLeaderless ? EndUnconfirmed.noLeader : missing.map({ .behind(missing: $0, why: cause) }) else {
+      return
+    }
+    for partition in waiters.keys.sorted() {
+      guard let row = waiters.index(forKey: partition) else { continue }
+      removeWaiters(at: row, of: partition) { waiter in
+        guard let giveUp = waiter.giveUp else { return false }
+        deliveries.add { giveUp(reason) }
+        return true
+      }
+    }
+  }
+}

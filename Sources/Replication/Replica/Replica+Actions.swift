@@ -1,0 +1,144 @@
+import CommitLog
+import CoreMetrics
+import Logging
+import NIOCore
+import Raft
+import ReplicaInterface
+
+/// Carries out the core's actions.
+extension Replica {
+  func carryOut(_ action: Action) {
+    switch action {
+    case .append(let batches, let id): append(batches, id)
+    case .truncate(let index, let id): truncate(from: index, id)
+    case .reset(let snapshot, let id): reset(to: snapshot, id)
+    case .save(let hardState, let id):
+      storage.submit { (writer) throws(LogWriterError) in
+        try writer.submitVote(hardState.encoded(), ticket: WriteTicket(id))
+      }
+    case .send(let message, let receiver):
+      state.peers.hasSent = true
+      state.proposals.tracer?.traceSent(message, to: receiver)
+      state.peers.transport?.send(message, to: receiver)
+    case .fetch(let id, let index, let bytes): fetch(id, from: index, maximumBytes: bytes)
+    case .fetchSnapshot(let id): fetchSnapshot(id)
+    case .commit(let index): committed(through: index)
+    case .accepted(let request, let index, let offset, let term): state.proposals.accepted(request, index, offset, term)
+    case .refusedProposal(let request, let refusal): refused(request, refusal)
+    case .changed(let request, let result): answerChange(request, result)
+    case .readIndex(let request, let result): state.readers.answered(request, result, cause: state.disk.cause)
+    case .roleChanged(let summary): roleChanged(to: summary)
+    case .configurationChanged(let entry, let isCommitted): configurationChanged(to: entry, isCommitted: isCommitted)
+    case .probeStorage:
+      storage.submit { (writer) throws(LogWriterError) in try writer.submitRoomProbe(bytes: Self.spaceProbeBytes) }
+    case .entriesLost(let last, let lost):
+      metrics.losses.increment()
+      logger.error(
+        "the disk has lost entries that this node had acknowledged",
+        metadata: ["last_index": "\(last)", "had_index": "\(lost)", "what_to_do": "\(Self.lossRemedy)"])
+    case .lossEnded:
+      logger.notice("the node has caught up with the entries that its disk had lost")
+      // The next start removes it if this fails.
+      _ = environment.runBlocking { [log] in try log.removeDamagedTail() }
+    }
+  }
+
+  static let lossRemedy =
+    "check the disk. The node gets them back from a leader and cannot lead until then; if no other member has them, "
+    + "stop it and accept the loss with 'logctl log repair --discard-from-damage'"
+
+  /// What a full disk must have free again before this node takes part: a batch of the default size, and the file system's own.
+  private static let spaceProbeBytes = 2 << 20
+
+  // MARK: Log
+
+  private func append(_ batches: [RecordBatch], _ id: WriteID) {
+    state.views.appended(batches)
+    storage.submit { (writer) throws(LogWriterError) in try writer.submit(batches, ticket: WriteTicket(id)) }
+  }
+
+  private func truncate(from index: LogIndex, _ id: WriteID) {
+    state.proposals.failPending(from: index, .leadershipLost)
+    state.views.truncated(from: index, WriteTicket(id))
+    metrics.truncations.increment()
+    logger.notice("truncating entries that the leader does not have", metadata: ["from_index": "\(index)"])
+    storage.submit { (writer) throws(LogWriterError) in
+      try writer.submitTruncation(from: index, ticket: WriteTicket(id))
+    }
+  }
+
+  private func reset(to snapshot: Snapshot, _ id: WriteID) {
+    guard let derived = DerivedState(decodingForReplica: snapshot.state) else {
+      // Another version's, perhaps. Going on without it would lose what producers sent.
+      preconditionFailure("the state of the snapshot at \(snapshot.start) cannot be read; it was checked when it came")
+    }
+    state.proposals.failPending(.leadershipLost)
+    state.views.reset(to: derived, start: snapshot.start)
+    recordExtent()
+    metrics.snapshotsInstalled.increment()
+    logger.notice(
+      "replacing the log with the leader's snapshot",
+      metadata: ["next_index": "\(snapshot.start.nextIndex)", "start_offset": "\(snapshot.start.nextOffset)"])
+    storage.submit { (writer) throws(LogWriterError) in
+      try writer.submitReset(to: snapshot.start, state: derived, ticket: WriteTicket(id))
+    }
+  }
+
+  // MARK: Reading for followers
+
+  private func fetch(_ id: FetchID, from index: LogIndex, maximumBytes: Int) {
+    if let batches = log.readCached(from: index, maximumBytes: maximumBytes) {
+      return step(.fetched(id, batches))
+    }
+    environment.runBlocking { [log] in
+      try log.read(from: index, maximumBytes: maximumBytes)
+    }.assumeIsolated().whenComplete { result in
+      if case .failure(let error) = result {
+        self.logger.warning("cannot read entries for a follower", metadata: ["index": "\(index)", "error": "\(error)"])
+      }
+      self.step(.fetched(id, (try? result.get()) ?? []))
+    }
+  }
+
+  private func fetchSnapshot(_ id: FetchID) {
+    environment.runBlocking { [log] in
+      let (start, derived) = try log.startState()
+      return Snapshot(start: start, derived)
+    }.assumeIsolated().whenComplete { result in
+      if case .failure(let error) = result {
+        self.logger.warning("cannot read the log's start for a follower", metadata: ["error": "\(error)"])
+      }
+      self.step(.snapshotFetched(id, (try? result.get()) ?? nil))
+    }
+  }
+
+  // MARK: Commit
+
+  private func committed(through index: LogIndex) {
+    let state = state
+    state.proposals.committed(through: index)
+    if state.proposals.hasRetriesOfEarlierTerms, state.core.hasCommittedInTerm { state.proposals.committedInTerm() }
+    if let start = state.views.commit(through: index) {
+      recordExtent()
+      housekeeping.startMoved(to: start, committed: index)
+    }
+  }
+}
+
+extension WriteTicket {
+  fileprivate init(_ id: WriteID) {
+    self.init(id.number)
+  }
+}
+
+extension Snapshot {
+  /// nil when the log has no configuration before its start, so that nobody can be told of it.
+  init?(start: LogEnd, _ derived: DerivedState) {
+    guard let noted = derived.configuration, let configuration = Raft.Configuration(decoding: noted.payload) else {
+      return nil
+    }
+    self.init(
+      start: start, configuration: .init(index: noted.index, configuration: configuration),
+      state: derived.encodedForReplica())
+  }
+}

@@ -1,0 +1,193 @@
+import CommitLog
+import Logging
+import NIOCore
+package import Raft
+package import ReplicaInterface
+
+/// The node in its cluster.
+extension Replica: ClusterControl {
+  package var nodeStatus: NodeStatus {
+    var status = NodeStatus(
+      peer: peer, address: state.peers.address, clusterID: clusterID, raft: state.core.status,
+      extent: state.views.logExtent,
+      leaderless: state.cluster.leaderlessSince.map { Duration(environment.now - $0) })
+    status.problem =
+      loss(status.raft) ?? problem ?? producerRefusal?.description ?? state.files.damage ?? state.files.lack
+    if state.files.shortage != nil { status.raft.hasRoom = false }
+    status.archive = state.isLeader ? state.files.archive : nil
+    status.retention = retentionStatus
+    // Operators of every release wait for a member that is not replicating.
+    for (index, follower) in status.raft.followers.enumerated() where !isCopy(follower.peer) {
+      status.raft.followers[index].isReplicating = false
+    }
+    status.settings = state.peers.settings
+    status.clusterVersion = clusterVersion
+    status.supportedVersion = .newest
+    status.reached = state.peers.transport?.reached ?? [:]
+    return status
+  }
+
+  private func loss(_ status: Raft.Status) -> String? {
+    status.lostThrough.map { "its disk has lost acknowledged entries, up to index \($0): \(Self.lossRemedy)" }
+  }
+
+  private var problem: String? {
+    guard let missing = state.readers.missing else { return state.disk.cause }
+    let lack = "it lacks \(missing) \(missing == 1 ? "entry" : "entries") that the leader has, and receives none"
+    return state.disk.cause.map { "\(lack): \($0)" } ?? lack
+  }
+
+  /// What others are told of this node's settings.
+  package func tell(settings: SharedSettings) { state.peers.settings = settings }
+
+  package func reported(_ addresses: [Peer: String]) { state.peers.transport?.setReported(addresses) }
+
+  /// What was noted. Before that, as the configuration says, committed or not, but for a log that is being copied: the first
+  /// configurations in it may be those of a cluster that was given up (``ForceNewCluster``). It belongs to those who send it.
+  var clusterID: String? {
+    if let noted = state.affiliation.notedID { return noted }
+    guard let members = state.cluster.members else { return nil }
+    if members[peer] != nil { return members.clusterID }
+    return state.peers.transport?.partnersClusterID ?? (state.affiliation.isUnclaimedCopy ? nil : members.clusterID)
+  }
+
+  /// Speaks to others from now on.
+  ///
+  /// - Parameter address: host:port where others reach this node.
+  package func begin(address: String, transport: any PeerTransport) {
+    state.peers.address = address
+    state.peers.transport = transport
+    transport.identity = PeerIdentity(peer: peer, clusterID: clusterID, address: address)
+    if let members = state.cluster.members { transport.setMembers(members.members) }
+    continueNewCluster()
+  }
+
+  package func change(_ change: MembershipChange, completion: @escaping (Result<Void, ChangeRefusal>) -> Void) {
+    if let refusal = refusalForFiles(of: change) { return completion(.failure(refusal)) }
+    ask(completion) { .change(change, $0) }
+  }
+
+  package func transferLeadership(
+    to target: NodeID?, completion: @escaping (Result<Void, ChangeRefusal>) -> Void
+  ) {
+    proposeTurn()
+    ask(completion) { .transferLeadership(to: target, $0) }
+  }
+
+  package func bootstrap(clusterID: String, completion: @escaping (Result<Void, ChangeRefusal>) -> Void) {
+    if let noted = state.affiliation.notedID, noted != clusterID { return completion(.failure(.alreadyBootstrapped)) }
+    let address = state.peers.address
+    // A log that has entries is older than clusters, and its release must be able to open it again.
+    let isNew = state.core.status.lastIndex == LogIndex(0) && configuration.initialClusterVersion > .log
+    guard isNew else { return ask(completion) { .bootstrap(clusterID: clusterID, address: address, $0) } }
+    let founded = eventLoop.makePromise(of: Result<Void, ChangeRefusal>.self)
+    ask(founded.succeed) { .bootstrap(clusterID: clusterID, address: address, $0) }
+    // In the same turn, so that no member can be added and no record written before the version.
+    beginInitialVersion { founded.futureResult.assumeIsolated().whenSuccess(completion) }
+  }
+
+  /// Completes a bootstrap that a crash has interrupted between its two entries.
+  ///
+  /// - Parameter completion: runs once this node, the only voter, leads.
+  package func resumeBootstrap(completion: @escaping () -> Void) {
+    whenLed { [self] in
+      guard lastIndexAtStart == LogIndex(1), nodeStatus.configuration?.members.count == 1,
+        configuration.initialClusterVersion > .log
+      else { return completion() }
+      beginInitialVersion(completion)
+    }
+  }
+
+  private func beginInitialVersion(_ completion: @escaping () -> Void) {
+    // Otherwise the bootstrap was refused, and says so itself.
+    guard state.isLeader else { return completion() }
+    let version = configuration.initialClusterVersion
+    func finish(_ error: ProduceError?) {
+      if let error {
+        self.logger.warning(
+          "the new cluster could not begin its version",
+          metadata: ["version": "\(version)", "why": "\(error)", "what_to_do": "run 'logctl cluster upgrade'"])
+      }
+      completion()
+    }
+    propose([RecordBatch(clusterVersion: version)]) { error in
+      if let error { finish(error) } else { self.whenCommittedIsReadable(finish) }
+    }
+  }
+
+  func ask(_ completion: @escaping ReplicaState.ChangeCompletion, _ event: (RequestID) -> Event) {
+    guard !state.shutdown.isClosed else { return completion(.failure(.notLeader(hint: nil))) }
+    let request = state.steps.makeRequest()
+    state.cluster.changes[request] = completion
+    step(event(request))
+  }
+
+  // MARK: What the core says of it
+
+  func answerChange(_ request: RequestID, _ result: Result<Void, ChangeRefusal>) {
+    guard let completion = state.cluster.changes.removeValue(forKey: request) else { return }
+    state.deliveries.add { completion(result) }
+  }
+
+  func roleChanged(to summary: RoleSummary) {
+    let wasLeader = state.isLeader
+    state.cluster.role = summary
+    (state.files.reports, state.files.shortage) = ([:], nil)
+    state.cluster.leaderlessSince = summary.leader == nil ? state.cluster.leaderlessSince ?? environment.now : nil
+    if PlantedNodeFault.leaderKnowsCommittedOnly.isPlanted, state.isLeader { state.views.forgetUncommitted() }
+    if wasLeader { state.proposals.leadershipLost() }
+    metrics.role(summary, isSelf: summary.leader == peer)
+    logger.info(
+      "the node's role changed",
+      metadata: [
+        "role": "\(summary.role.rawValue)", "term": "\(summary.term)",
+        "leader": "\(summary.leader.map(\.description) ?? "none")",
+      ])
+    reportHealth()
+    if summary.leader != nil { tellLeaderWaiters() }
+  }
+
+  func configurationChanged(to entry: ConfigurationHistory.Entry?, isCommitted: Bool) {
+    state.cluster.members = entry?.configuration
+    if entry != nil { state.affiliation.isUnclaimedCopy = false }
+    state.peers.transport?.identity.clusterID = clusterID
+    state.peers.transport?.setMembers(entry?.configuration.members ?? [])
+    reportHealth()
+    guard isCommitted, let configuration = entry?.configuration else { return }
+    logger.notice("the members of the cluster", metadata: ["members": "\(configuration.summary)"])
+    newClusterCommitted(configuration)
+    guard state.affiliation.notedID == nil, let id = clusterID else { return }
+    state.affiliation.notedID = id
+    storage.submit { (writer) throws(LogWriterError) in try writer.submitClusterID(id) }
+  }
+
+  func reportHealth() { health.report(standing) }
+
+  private var standing: ClusterHealth.Standing {
+    guard state.cluster.members?[peer] != nil else { return clusterID == nil ? .inNoCluster : .notMember }
+    guard state.cluster.role.leader != nil else { return .noLeader }
+    // A leader that lacks files hands over if it can; if nobody has them, clients must still get to the rest.
+    if let lack = state.files.damage ?? state.files.lack, !state.isLeader { return .lacksFiles(lack) }
+    return state.readers.missing.map { .behind(missing: $0, why: state.disk.cause) } ?? .ready
+  }
+
+  // MARK: Waiting for a leader
+
+  /// Runs `action` once this node follows a leader or leads.
+  package func whenLed(_ action: @escaping () -> Void) {
+    if state.cluster.role.leader == nil { state.cluster.leaderWaiters.append(action) } else { action() }
+  }
+
+  private func tellLeaderWaiters() {
+    let waiters = state.cluster.leaderWaiters
+    state.cluster.leaderWaiters = []
+    for waiter in waiters { state.deliveries.add(waiter) }
+  }
+}
+
+extension Raft.Configuration {
+  /// For a log line.
+  var summary: String {
+    members.map { "\($0.peer.id)=\($0.address)\($0.role == .learner ? " (learner)" : "")" }.joined(separator: ", ")
+  }
+}

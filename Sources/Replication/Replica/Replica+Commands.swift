@@ -1,0 +1,67 @@
+import CommitLog
+import Logging
+package import ReplicaInterface
+
+/// Carries out what ``Command/plan(in:status:)`` decides.
+extension Replica {
+  package func submit(_ command: Command, completion: @escaping (Result<Command.Answer, Command.Failure>) -> Void) {
+    if command.proposesOpenTurnFirst { proposeTurn() }
+    let plan: Command.Plan
+    do { plan = try self.plan(command) } catch { return completion(.failure(error)) }
+    let (answer, stage) = (plan.answer, plan.answerWhen)
+    guard !plan.entries.isEmpty else { return completion(answer) }
+    if !command.proposesOpenTurnFirst, let overload = overload(adding: plan.entries.reduce(0) { $0 + $1.byteCount }) {
+      return completion(.failure(.notWritten(overload)))
+    }
+    append(plan.entries) { error in
+      if let error { return completion(.failure(.notWritten(error))) }
+      guard stage == .readable else { return completion(answer) }
+      self.whenCommittedIsReadable { completion($0.map { .failure(.notWritten($0)) } ?? answer) }
+    }
+    if command.proposesOpenTurnFirst { proposeTurn() } else { proposeLater() }
+  }
+
+  /// A function of its own, so that no copy of a table outlives it: the next entry would have to copy all of it.
+  private func plan(_ command: Command) throws(Command.Failure) -> Command.Plan {
+    let context = Command.Context(
+      state: state.views.proposed.state, committedVersion: clusterVersion, refusal: refusalToProduce,
+      unproposedEntries: state.proposals.unproposedEntries, hasUnproposedRecords: state.proposals.hasOpenTopics,
+      time: environment.time, maximumEntryBytes: batchLimits.maximumBatchBytes)
+    return try command.plan(in: context, status: nodeStatus)
+  }
+
+  /// - Parameter completion: gets nil when all that is committed can be read here, or else the error for a write that is done
+  ///   though this node cannot confirm it.
+  func whenCommittedIsReadable(_ completion: @escaping (ProduceError?) -> Void) {
+    confirmEnd { result in
+      switch result {
+      case .success: completion(nil)
+      case .failure(.noLeader), .failure(.behind): completion(.leadershipLost)
+      case .failure(.overloaded): completion(.overloaded(queuedBytes: 0))
+      case .failure(.shuttingDown): completion(.shuttingDown)
+      }
+    }
+  }
+
+  package func raiseVersion(_ raise: VersionRaise, completion: @escaping (Result<Void, VersionRaise.Failure>) -> Void) {
+    submit(.version(raise)) { result in
+      switch result {
+      case .success: completion(.success(()))
+      case .failure(.version(let refusal)): completion(.failure(.refused(refusal)))
+      case .failure(.notWritten(let error)): completion(.failure(.notWritten(error)))
+      case .failure(let other): preconditionFailure("\(other) in answer to a raise of the version")
+      }
+    }
+  }
+
+  /// Aborts transactions that have timed out, for consumers wait behind them.
+  func expireTransactions() {
+    guard state.isLeader else { return }
+    for name in state.views.proposed.state?.transactions.overdue(at: environment.time).sorted() ?? [] {
+      if state.views.proposed.state?.transactions.sessions[name]?.phase == .open {
+        logger.notice("aborting a transaction that timed out", metadata: ["transactional_id": "\(name)"])
+      }
+      submit(.transaction(name, .expire)) { _ in }
+    }
+  }
+}

@@ -1,0 +1,164 @@
+import CommitLog
+import NIOCore
+import Raft
+import ReplicaInterface
+
+/// What a replica knows of merged files and the archive, on its event loop.
+struct FileState {
+  /// On a leader: what the members said last, itself among them.
+  var reports: [Peer: FileReport] = [:]
+  /// On a leader: what is left of a quorum's disks, while that is kept for merges, which free them.
+  var shortage: DiskSpace?
+  /// What this node is fetching, as a clause; nil: nothing.
+  var lack: String?
+  /// The first damaged segment of this node, as a sentence; nil: none.
+  var damage: String?
+  var archive: ArchiveStatus?
+  var retention = RetentionStatus()
+  /// How far this node's clock is ahead of the time that retention goes by.
+  var clockError = Duration.zero
+}
+
+extension Replica {
+  /// What the tasks beside the event loop go by.
+  struct FileView: Sendable {
+    var committed: CommittedState
+    var status: NodeStatus
+    var now: Timestamp
+
+    var leads: Bool { status.raft.role.role == .leader && status.raft.hasCommittedInTerm }
+    var hasTopics: Bool { committed.state.clusterVersion >= .topics }
+  }
+
+  /// nil while this node does not know what is committed.
+  func fileView() async throws -> FileView? {
+    try await eventLoop.submit { [self] in
+      state.views.committed.state.map {
+        FileView(committed: CommittedState($0, end: state.views.end), status: nodeStatus, now: believedTime)
+      }
+    }.get()
+  }
+
+  /// The same, with all that was acknowledged before the call.
+  func confirmedFileView() async throws -> FileView? {
+    try await eventLoop.flatSubmit { [self] in
+      let confirmed = eventLoop.makePromise(of: Void.self)
+      confirmEnd { confirmed.completeWith($0.mapError { $0 }) }
+      return confirmed.futureResult
+    }.get()
+    return try await fileView()
+  }
+
+  /// The index after the last entry that can be read here.
+  var committedEnd: LogIndex { state.views.end.nextIndex }
+
+  var committedFiles: [MergedFile] { state.views.committed.manifest.files }
+
+  var believedTime: Timestamp { environment.time.advanced(by: .zero - state.files.clockError) }
+
+  func updateFiles(_ change: @escaping @Sendable (inout FileState) -> Void) {
+    eventLoop.execute {
+      change(&self.state.files)
+      self.reportHealth()
+    }
+  }
+
+  /// Commits what was planned by a view, unless a setting, the manifest or the hold has changed since.
+  func commit(_ entries: [RecordBatch], plannedBy view: FileView) async throws {
+    try await eventLoop.flatSubmit { [self] in
+      let done = eventLoop.makePromise(of: Void.self)
+      proposeTurn()
+      if !entries.isEmpty, decidesRetention, state.files.retention.note.hold == view.status.retention.note.hold,
+        state.views.proposed.state?.manifest.revision == view.committed.state.manifest.revision
+      {
+        propose(entries) { _ in done.succeed() }
+      } else {
+        done.succeed()
+      }
+      return done.futureResult
+    }.get()
+  }
+
+  /// From any thread.
+  func removeEntries(before end: LogIndex) { housekeeping.removeEntries(before: end) }
+
+  /// From any thread.
+  func noteStart() { housekeeping.noteStart() }
+
+  /// What a reader is told of a failed read: damage here is no loss of data while other members have the records.
+  func readError(_ error: any Error) -> any Error {
+    guard let error = error as? LogError, error.damagedFile != nil, state.cluster.members?.members.count ?? 1 > 1 else {
+      return error
+    }
+    return LogError.elsewhere(why: error.finding)
+  }
+
+  /// As far as this leader knows.
+  func isCopy(_ member: Peer) -> Bool {
+    (state.files.reports[member] ?? FileReport()).isCopy(of: state.views.committed.manifest)
+  }
+
+  /// The core counts entries only. Without this, replacing the members one by one would lose all that was merged.
+  func refusalForFiles(of change: MembershipChange) -> ChangeRefusal? {
+    guard state.isLeader, let members = state.cluster.members else { return nil }
+    switch change {
+    case .promote(let id):
+      return members[id].map { $0.role == .learner && !isCopy($0.peer) } == true ? .lacksFiles(id) : nil
+    case .remove(let id), .demote(let id):
+      let others = members.voters.filter { $0.id != id }
+      return members[id]?.role != .voter || others.contains(where: isCopy)
+        ? nil : others.first.map { .lacksFiles($0.id) }
+    case .addLearner, .setAddress: return nil
+    }
+  }
+}
+
+// MARK: Holds and erasure
+
+extension Replica {
+  var retentionStatus: RetentionStatus {
+    var status = state.files.retention
+    status.isHeld = status.note.hold?.isInForce(at: believedTime) ?? false
+    if !state.isLeader { (status.diskProblem, status.archiveProblem) = (nil, nil) }
+    return status
+  }
+
+  /// Replaces the hold, on a leader that ``NodeStatus/knowsHold``. ``NoteSharing`` stores it and tells the others.
+  @discardableResult
+  func changeHold(to new: RetentionHold.State, until: Int64) -> RetentionHold {
+    let hold = RetentionHold(
+      new, until: until, term: state.core.status.role.term, after: state.files.retention.note.hold)
+    state.files.retention.note.hold = hold
+    return hold
+  }
+
+  /// - Returns: this node's note, with the parts of `note` that were newer.
+  func mergeNote(_ note: RetentionNote) -> RetentionNote {
+    state.files.retention.note.merge(note)
+    return state.files.retention.note
+  }
+
+  /// As the leader of `term`, this node has read the notes of a quorum.
+  ///
+  /// - Parameter lacksSpace: no quorum has the space to keep a hold.
+  func adoptQuorumNote(_ note: RetentionNote, in term: Term, lacksSpace: Bool) {
+    state.files.retention.note.merge(note)
+    state.files.retention.informedIn = term
+    let status = nodeStatus
+    guard lacksSpace, status.knowsHold, status.retention.isHeld, let hold = status.retention.note.hold else { return }
+    changeHold(to: .outOfSpace, until: hold.until)
+  }
+
+  func requestErasure(before index: LogIndex) {
+    state.files.retention.requestedIndex = max(index, state.files.retention.requestedIndex)
+  }
+}
+
+extension NodeStatus {
+  /// The other members, in the order in which to ask them for data. The leader has enough to do, unless nobody else is known to be there.
+  var sources: [(peer: Peer, address: String)] {
+    func rank(_ member: Member) -> Int { member == leader ? 1 : reached[member.peer] == nil ? 2 : 0 }
+    return (configuration?.members ?? []).filter { $0.peer.id != peer.id }.sorted { rank($0) < rank($1) }
+      .map { ($0.peer, reached[$0.peer] ?? $0.address) }
+  }
+}

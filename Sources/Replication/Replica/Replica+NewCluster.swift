@@ -1,0 +1,127 @@
+import CommitLog
+import Logging
+import NIOCore
+import Raft
+package import ReplicaInterface
+
+/// Going on alone, in three steps of which each may be the last before a crash:
+///
+/// 1. The log's metadata says that it belongs to the new cluster, and that this is being begun. Nobody of the old one is listened to
+///    any more, for every greeting has the cluster. Before this is on the disk everything is as it was; after it there is no way
+///    back, and every start goes on with the second step.
+/// 2. The core appends the configuration of which this node is the only voter, and commits it.
+/// 3. The metadata says no more that the cluster is being begun.
+extension Replica {
+  package func forceNewCluster(
+    _ order: ForceNewCluster,
+    completion: @escaping (Result<ForceNewCluster.Outcome, ForceNewCluster.Refusal>) -> Void
+  ) {
+    guard !state.shutdown.isClosed, let transport = state.peers.transport else {
+      return completion(.failure(.stopping))
+    }
+    switch order.step(nodeStatus, electionTimeout: configuration.raft.electionTimeout) {
+    case .refused(let refusal): completion(.failure(refusal))
+    case .done(let outcome): completion(.success(outcome))
+    case .begin(let outcome):
+      state.affiliation.newCluster = ReplicaState.Affiliation.NewCluster(
+        id: order.clusterID, completion: completion, outcome: outcome, abandoned: state.affiliation.notedID)
+      state.affiliation.notedID = order.clusterID
+      // Closes all connections to the old one's nodes, and with that nothing of them is heard while the disk writes.
+      transport.identity.clusterID = order.clusterID
+      logger.notice(
+        "abandoning the cluster and starting a new one with its log",
+        metadata: ["given_up": "\(order.abandoned)", "cluster": "\(order.clusterID)"])
+      storage.submit { (writer) throws(LogWriterError) in try writer.submitClusterBeginning(order.clusterID) }
+    }
+  }
+
+  /// The first step is on the disk.
+  func newClusterNoted() {
+    state.affiliation.newCluster?.isNoted = true
+    continueNewCluster()
+  }
+
+  /// The first step was refused by the disk: all is as it was.
+  func newClusterRefused() {
+    guard let newCluster = state.affiliation.newCluster, !newCluster.isNoted else { return }
+    state.affiliation.newCluster = nil
+    state.affiliation.notedID = newCluster.abandoned
+    state.peers.transport?.identity.clusterID = clusterID
+    newCluster.completion?(.failure(.noRoom))
+  }
+
+  /// The second step, and again where it was refused: by a disk that was full, most likely.
+  func continueNewCluster() {
+    guard let newCluster = state.affiliation.newCluster, newCluster.isNoted, !newCluster.isAsked,
+      state.peers.transport != nil,
+      state.core.status.configuration?.configuration.clusterID != newCluster.id
+    else { return }
+    state.affiliation.newCluster?.isAsked = true
+    state.affiliation.newCluster?.completion = nil
+    let address = state.peers.address
+    let completion: ReplicaState.ChangeCompletion = { result in
+      self.state.affiliation.newCluster?.isAsked = false
+      switch result {
+      case .success: newCluster.completion?(.success(newCluster.outcome))
+      case .failure: newCluster.completion?(.failure(.unfinished(newCluster.outcome)))
+      }
+    }
+    ask(completion) { .forceNewCluster(clusterID: newCluster.id, address: address, $0) }
+  }
+
+  /// The second step is done.
+  func newClusterCommitted(_ configuration: Raft.Configuration) {
+    guard let newCluster = state.affiliation.newCluster, newCluster.id == configuration.clusterID else { return }
+    state.affiliation.newCluster = nil
+    state.affiliation.owesBeginning = true
+    logger.notice("started a new cluster with the log of the old one", metadata: ["cluster": "\(newCluster.id)"])
+    noteClusterBegun()
+  }
+
+  /// The third step; a refusal comes back as an event, and then it is owed again.
+  func noteClusterBegun() {
+    guard state.affiliation.owesBeginning else { return }
+    state.affiliation.owesBeginning = false
+    storage.submit { (writer) throws(LogWriterError) in try writer.submitClusterBegun() }
+  }
+}
+
+extension ReplicaState {
+  /// Which cluster the log belongs to.
+  struct Affiliation {
+    /// As the log's metadata says.
+    var notedID: String?
+    /// The log was found with members, this node not among them, and without a note of its cluster: a copy that has just begun.
+    var isUnclaimedCopy: Bool
+    var newCluster: NewCluster?
+    /// That the new cluster has begun is still to be noted.
+    var owesBeginning = false
+
+    /// A cluster that this node begins with the log of another one.
+    struct NewCluster {
+      let id: String
+      /// Told when it ends before the core is asked.
+      var completion: ((Result<ForceNewCluster.Outcome, ForceNewCluster.Refusal>) -> Void)?
+      let outcome: ForceNewCluster.Outcome
+      /// The cluster that was noted before.
+      let abandoned: String?
+      /// It is on the disk that the log belongs to it: there is no way back.
+      var isNoted = false
+      /// The core was asked and has not answered.
+      var isAsked = false
+    }
+
+    init(_ core: RaftCore, _ metadata: LogMetadata) {
+      let status = core.status
+      let members = status.configuration?.configuration
+      notedID = metadata.clusterID
+      isUnclaimedCopy = metadata.clusterID == nil && members != nil && members?[core.peer] == nil
+      if metadata.isBeginningCluster, let id = metadata.clusterID {
+        newCluster = NewCluster(
+          id: id,
+          outcome: .init(clusterID: id, commitIndex: status.commitIndex, lastIndex: status.lastIndex), abandoned: nil,
+          isNoted: true)
+      }
+    }
+  }
+}

@@ -1,0 +1,129 @@
+import CommitLog
+import CoreMetrics
+package import ReplicaInterface
+package import Telemetry
+
+/// Accepts or refuses records of topics.
+extension Replica {
+  package func produce(
+    _ writes: [TopicWrite], trace: TraceContext?,
+    completion: @escaping (Result<[AppendResult], ProduceError>) -> Void
+  ) {
+    let bytes: Int
+    do throws(ProduceError) {
+      bytes = try admit(writes)
+    } catch {
+      metrics.rejected.increment(by: writes.reduce(0) { $0 + Int64($1.count) })
+      return completion(.failure(error))
+    }
+    // All of a call's records are in one entry.
+    if state.proposals.hasOpenTopics, state.proposals.openTopicBytes + bytes > configuration.maximumBatchBytes {
+      proposeTurn()
+    }
+    guard let write = writes.first, let producer = write.producer else {
+      return append(writes, trace, completion)
+    }
+    precondition(writes.count == 1, "records of a producer for \(writes.count) partitions at once")
+    // Whether it is a retry is told by all that was proposed before it.
+    if state.proposals.holds(producer, in: write.partition) { proposeTurn() }
+    produceOnce(write, producer, trace, completion)
+  }
+
+  /// - Returns: about how many bytes the records take in an entry.
+  private func admit(_ writes: [TopicWrite]) throws(ProduceError) -> Int {
+    if let refusal = refusalToProduce { throw refusal }
+    guard let proposed = state.views.proposed.state else { throw .notReady }
+    guard proposed.clusterVersion >= .topics else { throw .noTopics }
+    var bytes = 0
+    for write in writes {
+      guard write.partition != .log,
+        proposed.topics.contains(write.partition)
+          || PlantedNodeFault.writesToDeletedTopics.isPlanted && topics?.contains(write.partition) == true
+      else { throw .partitionDeleted }
+      bytes += RecordBatch.topicOverheadBytes
+      switch write.contents {
+      case .batch(let batch): bytes += batch.byteCount
+      case .records(let records):
+        for record in records {
+          let size = record.byteCount
+          guard size <= configuration.maximumRecordBytes else {
+            throw .recordTooLarge(bytes: size, maximum: configuration.maximumRecordBytes)
+          }
+          bytes += size + TopicRecord.overheadBytes
+        }
+      }
+    }
+    guard bytes <= batchLimits.maximumBatchBytes else {
+      throw .batchTooLarge(bytes: bytes, maximum: batchLimits.maximumBatchBytes)
+    }
+    if let overload = overload(adding: bytes) { throw overload }
+    return bytes
+  }
+
+  private func append(_ writes: [TopicWrite], _ trace: TraceContext?, _ completion: @escaping Proposals.TopicCompletion)
+  {
+    state.proposals.append(writes, completion)
+    state.proposals.trace(trace)
+    proposeLater()
+  }
+
+  /// Records of a producer that numbers them.
+  private func produceOnce(
+    _ write: TopicWrite, _ producer: TopicProducer, _ trace: TraceContext?,
+    _ completion: @escaping Proposals.TopicCompletion
+  ) {
+    let count = write.count
+    func refuse(_ error: ProduceError) {
+      metrics.rejected.increment(by: Int64(count))
+      completion(.failure(error))
+    }
+    if let name = write.transactionalID,
+      let refusal = state.views.proposed.state?.transactions.refusal(of: producer, named: name, in: write.partition)
+    {
+      // Only a leader that can still commit knows that this is final.
+      return propose([.transactionChange(.none, timestamp: environment.time)]) { refuse($0 ?? .transaction(refusal)) }
+    }
+    func refuseAsLeader(_ error: ProduceError) { confirmLeadership { refuse($0 ?? error) } }
+    // No copy of a table may outlive this statement: the next entry would have to copy all of it.
+    let isTransactional = write.transactionalID != nil && !PlantedNodeFault.retryOfAbortedBatch.isPlanted
+    guard
+      let verdict =
+        (PlantedNodeFault.retriesOfCommittedBatchesOnly.isPlanted
+        ? producers : state.views.proposed.state?.topicProducers)?
+        .verdict(
+          on: producer, to: write.partition, count: count, at: environment.time,
+          within: isTransactional ? state.views.proposed.state?.transactions : nil)
+    else { return refuse(.notReady) }
+    switch verdict {
+    case .next where PlantedNodeFault.producerNotRemembered.isPlanted,
+      .full where PlantedNodeFault.producerNotRemembered.isPlanted:
+      append([write], trace, completion)
+    case .next:
+      if let refusal = state.quota.reservePair(of: producer, for: write, termAsLeader: termAsLeader) {
+        state.reports.refusals.fullTable.refused()
+        return refuse(refusal)
+      }
+      append([write], trace, completion)
+    case .duplicate(let offset):
+      state.proposals.retry(
+        of: AppendResult(partition: write.partition, offset: offset, count: count, isDuplicate: true), completion)
+    case .fenced(let epoch): refuseAsLeader(.producerFenced(epoch: UInt16(epoch)))
+    case .tooOld(let next): refuseAsLeader(.sequenceTooOld(sequence: UInt64(producer.sequence), next: UInt64(next)))
+    case .gap(let expected):
+      refuseAsLeader(.sequenceGap(sequence: UInt64(producer.sequence), expected: UInt64(expected)))
+    case .full:
+      state.reports.refusals.fullTable.refused()
+      refuse(.tooManyProducers("\(verdict)"))
+    }
+  }
+
+  /// Divides the table of idempotent producers among these teams. Call on `eventLoop`.
+  package func setTeams(_ lookup: @escaping TeamLookup) { state.quota.teams = lookup }
+
+  /// Call it once a second.
+  func reviewProducerShares() {
+    guard state.quota.tick() else { return }
+    proposeTurn()
+    state.quota.review(termAsLeader: termAsLeader, areAllProposed: !state.proposals.hasOpenTopics)
+  }
+}

@@ -1,0 +1,186 @@
+package import CommitLog
+import CoreMetrics
+import Logging
+package import NIOCore
+import Raft
+package import ReplicaInterface
+
+/// Reading what is committed.
+extension Replica: ReplicatedLog {
+  package var termAsLeader: Term? { state.isLeader ? state.cluster.role.term : nil }
+
+  package var topics: TopicTable? { state.views.committed.topics }
+  package var groups: GroupTable? { state.views.committed.groups }
+  package var transactions: TransactionTable? { state.views.committed.transactions }
+  package var producers: TopicProducers? { state.views.committed.producers }
+  package var clusterVersion: ClusterVersion { state.views.committed.clusterVersion ?? .log }
+
+  package var latestTopics: TopicTable? {
+    (state.isLeader && !PlantedNodeFault.staleSettings.isPlanted ? state.views.proposed.state?.topics : nil) ?? topics
+  }
+
+  package var proposedGroups: GroupTable? { state.views.proposed.state?.groups }
+  package var proposedTransactions: TransactionTable? { state.views.proposed.state?.transactions }
+
+  package func extent(of partition: PartitionNumber, _ isolation: Isolation) -> LogExtent? {
+    state.views.extent(of: partition, isolation)
+  }
+
+  package func cachedBatches(of partition: PartitionNumber, from offset: Offset, maximumBytes: Int) -> [StoredRecords]?
+  {
+    let batches = extent(of: partition, .readUncommitted).flatMap { extent in
+      partition == .log
+        ? log.readCached(from: offset, maximumBytes: maximumBytes)?.readable(before: extent.end)
+        : log.readCached(partition, from: offset, maximumBytes: maximumBytes)?.readable(before: extent.end)
+    }
+    if batches == nil { metrics.tailCacheMisses.increment() } else { metrics.tailCacheHits.increment() }
+    return batches
+  }
+
+  package func batches(
+    of partition: PartitionNumber, from offset: Offset, maximumBytes: Int
+  ) -> EventLoopFuture<[StoredRecords]> {
+    guard let extent = extent(of: partition, .readUncommitted), partition != .log || extent.contains(offset) else {
+      return eventLoop.makeSucceededFuture([])
+    }
+    // The disk may make a read wait: never on the loop.
+    return environment.runBlocking { [log] in
+      partition == .log
+        ? try log.read(from: offset, maximumBytes: maximumBytes).readable(before: extent.end)
+        : try log.read(partition, from: offset, maximumBytes: maximumBytes).readable(before: extent.end)
+    }.flatMapErrorThrowing { error in
+      // Retention may have removed it meanwhile.
+      let isKept = self.extent(of: partition, .readUncommitted)?.contains(offset) == true
+      if partition == .log {
+        guard case LogError.outOfRange = error else { throw self.readError(error) }
+        if isKept { throw LogError.notFetchedYet }
+      } else if isKept {
+        throw self.readError(error)
+      }
+      return []
+    }
+  }
+
+  package func offset(in partition: PartitionNumber, at time: Timestamp) -> EventLoopFuture<Offset> {
+    guard let extent = extent(of: partition, .readUncommitted) else { return eventLoop.makeSucceededFuture(Offset(0)) }
+    return environment.runBlocking { [log, environment] in
+      let now = environment.time
+      let found =
+        partition == .log
+        ? try log.offset(at: time, now: now) : try log.offset(of: partition, at: time, now: now) ?? extent.end
+      return min(max(found, extent.start), extent.end)
+    }.flatMapErrorThrowing { throw self.readError($0) }
+  }
+
+  package func wait(
+    for offset: Offset, in partition: PartitionNumber, _ isolation: Isolation,
+    orElse giveUp: ((EndUnconfirmed) -> Void)?, _ action: @escaping () -> Void
+  ) -> ReadWaiter {
+    state.readers.wait(for: offset, in: partition, isolation, orElse: giveUp, action)
+  }
+
+  package func cancel(_ waiter: ReadWaiter, in partition: PartitionNumber) {
+    state.readers.cancel(waiter, in: partition)
+  }
+
+  package func confirmEnd(completion: @escaping (Result<Void, EndUnconfirmed>) -> Void) {
+    guard !state.shutdown.isClosed else { return completion(.failure(.shuttingDown)) }
+    #if PLANTED_BUGS
+    if PlantedStaleReads.isOn { return completion(.success(())) }
+    #endif
+    let request = state.steps.makeRequest()
+    state.readers.willAsk(request, completion)
+    step(.read(request))
+  }
+}
+
+/// What becomes readable, and what does not.
+extension Replica {
+  /// After each step of the core.
+  func advanceViews() {
+    let state = state
+    let (committed, flushed) = state.ask { ($0.commitIndex, $0.flushedIndex) }
+    apply(state.views.advance(committed: committed, flushed: flushed))
+    let news = state.views.applyReadable()
+    if case .none = news { return }
+    state.readers.topicsAdvanced(news)
+    state.proposals.topicsAdvanced()
+  }
+
+  private func apply(_ step: ReadableLog.Step) {
+    switch step {
+    case .none: break
+    case .advanced:
+      // Not only with what the disk tells: a follower learns last of all that its newest records are committed.
+      recordExtent()
+      state.readers.logAdvanced()
+    case .locate(let index): locate(index)
+    }
+  }
+
+  /// Of a batch that was found in the log when it was opened, where it ends is not known here.
+  private func locate(_ index: LogIndex) {
+    environment.runBlocking { [log] in
+      try log.read(from: index, maximumBytes: 1).first
+    }.assumeIsolated().whenComplete { result in
+      switch result {
+      case .success(let batch?) where batch.index == index:
+        self.apply(
+          self.state.views.located(
+            LogEnd(nextIndex: index.advanced(by: 1), nextOffset: batch.nextOffset, lastTerm: batch.term)))
+        self.step(.timer)
+      case .success, .failure:
+        // It was cut off or removed meanwhile, or the disk fails: the next step of the core asks again, unless more is known then.
+        // A step from here would read again at once, for as long as the disk fails.
+        self.logger.warning("cannot read the last committed batch", metadata: ["index": "\(index)"])
+        self.state.views.notLocated()
+      }
+    }
+  }
+
+  func recordExtent() { metrics.extent(state.views.logExtent, queuedBytes: state.proposals.pendingBytes) }
+
+  /// Finds out whether this node falls behind, and answers the readers that would wait in vain. Call it once a second.
+  func reviewReaders() {
+    let state = state
+    if state.isLeader {
+      state.readers.forgetLeadersEnd()
+    } else if state.cluster.role.leader != nil, state.readers.shouldAskLeader() {
+      confirmEnd { _ in }
+    }
+    let cause = state.disk.cause
+    if state.readers.checkForStall(cause: cause) { reportHealth() }
+    state.readers.timeOutConfirmedReads(cause: cause)
+    state.readers.sendWaitersAwayIfStalled(leaderlessSince: state.cluster.leaderlessSince, cause: cause)
+    state.deliveries.run()
+  }
+}
+
+// No reader may see what is flushed but not yet committed.
+
+extension [RecordBatch] {
+  /// Without the entries that hold no records of `log`.
+  fileprivate func readable(before end: Offset) -> [StoredRecords] {
+    var readable: [StoredRecords] = []
+    readable.reserveCapacity(count)
+    for batch in prefix(while: { $0.nextOffset <= end }) where batch.count > 0 { readable.append(.log(batch)) }
+    return readable
+  }
+}
+
+extension [TopicBatch] {
+  fileprivate func readable(before end: Offset) -> [StoredRecords] {
+    prefix { $0.nextOffset <= end }.map { .topic($0) }
+  }
+}
+
+#if PLANTED_BUGS
+import FoundationEssentials
+
+/// A bug that a debug build can be given by its environment, to show that the check of linearizability finds it;
+/// release builds lack it, as those of the core (PlantedBug.swift).
+enum PlantedStaleReads {
+  /// The end of the log is answered without asking the leader.
+  static let isOn = ProcessInfo.processInfo.environment["PROGLOG_PLANTED_BUG"] == "staleReads"
+}
+#endif

@@ -1,0 +1,23 @@
+import CommitLog
+package import NIOCore
+import Raft
+package import ReplicaInterface
+
+extension Replica {
+  package var leaderStatus: LeaderStatus {
+    LeaderStatus(
+      term: state.cluster.role.term, leaderlessSince: state.cluster.leaderlessSince,
+      unconfirmedSince: state.readers.unconfirmedSince, knowsMembers: state.cluster.members != nil)
+  }
+
+  package var dataDirectory: String { log.path }
+
+  package func surveyDisk(updating previous: DiskSurvey) -> EventLoopFuture<DiskSurvey>? {
+    guard let committed = state.views.committed.state else { return nil }
+    return environment.runBlocking { [log, end = state.views.end, environment] in
+      var survey = previous.log
+      try survey.update(log, committed, end: end, now: environment.time)
+      return DiskSurvey(log: survey, volume: log.volume)
+    }
+  }
+}

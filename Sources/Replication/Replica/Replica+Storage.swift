@@ -1,0 +1,85 @@
+import CommitLog
+import CoreMetrics
+import Logging
+import Raft
+import ReplicaInterface
+
+/// What the storage thread tells, on the event loop.
+extension Replica {
+  func handle(_ event: LogWriterEvent) {
+    guard !state.shutdown.isClosed else { return }
+    switch event {
+    case .flushed(let flushed, let ticket, let statistics):
+      metrics.flushed(statistics)
+      state.proposals.tracer?.update { $0.written(before: flushed.end.nextIndex, statistics, at: $1) }
+      written(ticket)
+    case .truncated(let end, let derived, let ticket):
+      state.views.truncationWritten(derived, end: end, ticket)
+      written(ticket)
+    case .reset(_, let ticket), .voteSaved(let ticket): written(ticket)
+    case .removed(let start): step(.startMoved(start))
+    case .removalRefused(let error):
+      logger.warning(
+        "retention could not delete all expired segments: the next check will try again",
+        metadata: ["error": "\(error)"])
+    case .clusterIDRefused(let error):
+      state.affiliation.notedID = nil
+      logger.warning("cannot save the cluster's ID beside the log", metadata: ["error": "\(error)"])
+    case .clusterBeginning: newClusterNoted()
+    case .clusterBeginningRefused(let error):
+      logger.error("cannot save the start of a new cluster: nothing was changed", metadata: ["error": "\(error)"])
+      newClusterRefused()
+    case .clusterBegunRefused(let error):
+      logger.warning("cannot save that the new cluster has started", metadata: ["error": "\(error)"])
+      state.affiliation.owesBeginning = true
+    case .probed(true): spaceReturned()
+    case .probed(false):
+      // This node cannot catch up until it has space, so its readers should try another node.
+      state.readers.failConfirmedReads(cause: state.disk.cause)
+      state.deliveries.run()
+    case .refused(let end, let error): storageRefused(end, error)
+    case .failed(let error):
+      // The kernel has marked the pages clean: nobody knows what is on the disk, and a second fsync would say yes.
+      // What was acknowledged is safe; recovery at the next start finds the rest.
+      logger.critical("the log has failed: ending the process", metadata: ["error": "\(error)"])
+      fatalError("the log has failed: \(error)")
+    }
+    recordExtent()
+  }
+
+  private func written(_ ticket: WriteTicket?) {
+    guard let ticket else { return }
+    step(.written(WriteID(number: ticket.rawValue)))
+  }
+
+  /// No records are written any more until there is space: a leader steps down, a follower takes none. What the cluster needs besides
+  /// them is written from what the log keeps in reserve.
+  private func storageRefused(_ end: LogEnd, _ error: LogError) {
+    logger.error("the log refuses writes", metadata: ["error": "\(error)", "end": "\(end)"])
+    metrics.refusals.increment()
+    state.disk.refusal = error
+    // Of all that is pending, nothing from there on was written here. Others may have it.
+    let isAlone = state.cluster.members?.voters == [peer]
+    state.proposals.failPending(from: end.nextIndex, isAlone ? .refused(error) : .leadershipLost)
+    state.views.refused()
+    // What waited behind the refused write was dropped, this note too.
+    newClusterRefused()
+    storage.resume()
+    step(.refused(end: end))
+    noteCommitted()
+  }
+
+  /// Saves the commit index: after a restart with a full disk, there may be no leader to say what can be deleted.
+  func noteCommitted() {
+    let committed = state.views.end.lastIndex
+    guard state.disk.refusal != nil, committed > state.disk.notedCommit else { return }
+    state.disk.notedCommit = committed
+    storage.submit { (writer) throws(LogWriterError) in try writer.submitCommitNote(committed) }
+  }
+
+  private func spaceReturned() {
+    logger.notice("the log has room again")
+    state.disk.refusal = nil
+    step(.roomReturned)
+  }
+}

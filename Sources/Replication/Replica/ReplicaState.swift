@@ -1,0 +1,131 @@
+import CommitLog
+import DequeModule
+import Logging
+import NIOCore
+import Raft
+import ReplicaInterface
+import Telemetry
+
+/// What a replica holds, on its event loop.
+///
+/// A class, for a box gives out a value by a copy of all that is in it, several times for each call. For the same reason its values are
+/// changed in place: name the one property that is meant, and do not take a whole value out.
+final class ReplicaState {
+  typealias ChangeCompletion = (Result<Void, ChangeRefusal>) -> Void
+
+  let views: StateViews
+  let proposals: Proposals
+  let quota: ProducerQuota
+  let readers: Readers
+  let deliveries = Deliveries()
+
+  var core: RaftCore
+  var steps = Steps()
+  var cluster: Cluster
+  /// Bytes of compressed batches that are being checked.
+  var admittingBytes = 0
+  var disk = FullDisk()
+  var files = FileState()
+  var peers = Peers()
+  var affiliation: Affiliation
+  var reports = Reports()
+  var shutdown = Shutdown()
+
+  init(
+    core: RaftCore, log: Log, environment: any NodeEnvironment, metrics: ReplicaMetrics, spanBuffer: SpanBuffer?,
+    logger: Logger
+  ) {
+    self.core = core
+    cluster = Cluster(
+      role: core.status.role, members: core.status.configuration?.configuration, leaderlessSince: environment.now)
+    affiliation = Affiliation(core, log.metadata)
+    views = StateViews(log.derivedState, start: log.start, end: log.flushedEnd)
+    proposals = Proposals(
+      views: views, deliveries: deliveries, environment: environment, metrics: metrics, spanBuffer: spanBuffer)
+    quota = ProducerQuota(views: views, environment: environment, logger: logger)
+    readers = Readers(views: views, deliveries: deliveries, environment: environment, logger: logger)
+  }
+
+  /// Asks the core something where it is: as a property of a class it would be copied first, with all that is in it.
+  func ask<Answer>(_ question: (inout RaftCore) -> Answer) -> Answer {
+    question(&core)
+  }
+
+  // What is taken out leads to more being put in. Inlined into the loop that does so, Swift 6.3's optimizer lets the access that takes
+  // out last as long as the loop's body, and the check of exclusive access ends the process.
+
+  @inline(never) func nextEvent() -> Event? { steps.inbox.popFirst() }
+
+  var isLeader: Bool { cluster.role.role == .leader }
+
+  /// The leader, for a client that must go there.
+  var leaderHint: LeaderHint? { cluster.role.leader.map(hint) }
+
+  func hint(_ peer: Peer) -> LeaderHint { LeaderHint(id: peer.id.name, address: cluster.members?[peer]?.address) }
+}
+
+extension ReplicaState {
+  /// What the core is still to be told, and when.
+  struct Steps {
+    var inbox: Deque<Event> = []
+    var isStepping = false
+    /// The open turn will be proposed at the end of this turn of the loop.
+    var isProposalScheduled = false
+    var timer: Scheduled<Void>?
+    var timerAt: Instant?
+    private var lastRequest: UInt64 = 0
+
+    mutating func makeRequest() -> RequestID {
+      lastRequest += 1
+      return RequestID(lastRequest)
+    }
+  }
+
+  /// The cluster as the core last told of it, and the callers that wait for more.
+  struct Cluster {
+    var role: RoleSummary
+    var members: Raft.Configuration?
+    /// Since when no leader has been known.
+    var leaderlessSince: NIODeadline?
+    /// Actions that wait for this node to lead or follow.
+    var leaderWaiters: [() -> Void] = []
+    /// Changes that the core was asked for.
+    var changes: [RequestID: ChangeCompletion] = [:]
+  }
+
+  /// A disk that is full.
+  struct FullDisk {
+    /// Why it takes nothing at the moment; nil: it has space.
+    var refusal: LogError?
+    /// What was noted on it as committed.
+    var notedCommit = LogIndex(0)
+
+    var isFull: Bool { if case .noSpace? = refusal { true } else { false } }
+    /// The refusal as a clause.
+    var cause: String? { refusal.map { "its log refuses writes: \($0)" } }
+  }
+
+  /// The way to the other nodes, and what they are told of this one.
+  struct Peers {
+    var transport: (any PeerTransport)?
+    var address = ""
+    var settings = SharedSettings(values: [:])
+    /// Something was sent and not flushed.
+    var hasSent = false
+    var flushIsScheduled = false
+  }
+
+  /// What was last found and told of, for what is looked at once a second.
+  struct Reports {
+    var progress = ProgressMetrics()
+    /// Members that answer this leader and take no entries.
+    var refusing: Set<NodeID> = []
+    var refusals = RefusalState()
+  }
+
+  struct Shutdown {
+    /// Whether producers may still send.
+    var isAccepting = true
+    var isClosed = false
+  }
+}
