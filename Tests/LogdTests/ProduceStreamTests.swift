@@ -34,7 +34,7 @@ import Testing
       .success(ProducedRecord(offset: Offset(1), term: Term(1))),
       .failure(.recordTooLarge(bytes: 9, maximum: 1)),
     ]
-    #expect(try await offsets(answers, refusesLastAtOnce: true) == Outcome(offsets: [0, 1], failed: true))
+    #expect(try await offsets(answers, completing: .lastAtOnce) == Outcome(offsets: [0, 1], failed: true))
   }
 
   @Test("when all goes well there is an answer for every record, in order")
@@ -43,16 +43,22 @@ import Testing
     #expect(try await offsets(answers) == Outcome(offsets: Array(0..<100), failed: false))
   }
 
+  @Test("answers keep the order of their requests when the log completes later ones first")
+  func completionsOutOfOrder() async throws {
+    let answers = (0..<5).map { Result<_, ProduceError>.success(ProducedRecord(offset: Offset($0), term: Term(1))) }
+    #expect(try await offsets(answers, completing: .reversed) == Outcome(offsets: Array(0..<5), failed: false))
+  }
+
   private struct Outcome: Equatable {
     var offsets: [UInt64]
     var failed: Bool
   }
 
   private func offsets(
-    _ answers: [Result<ProducedRecord, ProduceError>], refusesLastAtOnce: Bool = false
+    _ answers: [Result<ProducedRecord, ProduceError>], completing order: ScriptedLog.Order = .asSent
   ) async throws -> Outcome {
     let loops = MultiThreadedEventLoopGroup(numberOfThreads: 1)
-    let log = ScriptedLog(answers, refusesLastAtOnce: refusesLastAtOnce, eventLoop: loops.next())
+    let log = ScriptedLog(answers, order: order, eventLoop: loops.next())
     var configuration = RPCServer.Configuration.defaults
     configuration.listenAddresses = [.init(host: "127.0.0.1", port: 0)]
     let server = RPCServer(
@@ -86,18 +92,20 @@ import Testing
 
 /// Answers by a script, all at once when the last record has come.
 private final class ScriptedLog: PartialLog {
+  enum Order { case asSent, lastAtOnce, reversed }
+
   private struct State {
     var answers: [Result<ProducedRecord, ProduceError>]
     var completions: [(Result<ProducedRecord, ProduceError>) -> Void] = []
   }
 
   let eventLoop: any EventLoop
-  private let refusesLastAtOnce: Bool
+  private let order: Order
   private let state: NIOLoopBoundBox<State>
 
-  init(_ answers: [Result<ProducedRecord, ProduceError>], refusesLastAtOnce: Bool, eventLoop: any EventLoop) {
+  init(_ answers: [Result<ProducedRecord, ProduceError>], order: Order, eventLoop: any EventLoop) {
     self.eventLoop = eventLoop
-    self.refusesLastAtOnce = refusesLastAtOnce
+    self.order = order
     state = .makeBoxSendingValue(State(answers: answers), eventLoop: eventLoop)
   }
 
@@ -107,7 +115,8 @@ private final class ScriptedLog: PartialLog {
     state.value.completions.append(completion)
     guard state.value.completions.count == state.value.answers.count else { return }
     var answered = Array(zip(state.value.completions, state.value.answers))
-    if refusesLastAtOnce, let (last, answer) = answered.popLast() { last(answer) }
+    if order == .reversed { answered.reverse() }
+    if order == .lastAtOnce, let (last, answer) = answered.popLast() { last(answer) }
     let rest = NIOLoopBound(answered, eventLoop: eventLoop)
     eventLoop.execute {
       for (completion, answer) in rest.value { completion(answer) }

@@ -18,6 +18,9 @@ final class ProduceStreamHandler<Methods: ProduceMethods>: RPCCallHandler {
   private var requestHasEnded = false
   /// Requests handed to the log; each has its position in the stream as its number.
   private var requests = 0
+  private var answered = 0
+  /// By request. Records for `log` and for topics are in different entries, so a request may complete before an earlier one.
+  private var earlyAnswers: [Int: Methods.Appended] = [:]
   /// Why the stream ends early, and at which request; sent once those before it have been answered.
   private var failure: (request: Int, status: RPCStatus)?
 
@@ -97,14 +100,23 @@ final class ProduceStreamHandler<Methods: ProduceMethods>: RPCCallHandler {
     guard !call.isEnded else { return }
     call.settle(by: result)
     switch result {
-    case .success(let appended):
-      // Clients match answers to requests by their order. What was appended after a request that failed gets none: it would
-      // be taken for the answer of the one that failed.
-      if request < failure?.request ?? .max { methods.send(appended, on: call) }
+    case .success(let appended): answer(request, with: appended)
     case .failure(let refusal): fail(at: request, refusal.status)
     }
     pauseOrResume()
     finishIfDone()
+  }
+
+  /// Clients match answers to requests by their order. What was appended after a request that failed gets none: it would be taken
+  /// for the answer of the one that failed.
+  private func answer(_ request: Int, with appended: Methods.Appended) {
+    guard request == answered else { return earlyAnswers[request] = appended }
+    methods.send(appended, on: call)
+    answered += 1
+    while !earlyAnswers.isEmpty, !call.isEnded, let next = earlyAnswers.removeValue(forKey: answered) {
+      methods.send(next, on: call)
+      answered += 1
+    }
   }
 
   private func pauseOrResume() {
