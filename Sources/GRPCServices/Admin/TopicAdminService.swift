@@ -63,9 +63,7 @@ package struct TopicAdminService: Sendable {
       guard case .topic(let refusal) = error else { throw RPCStatus(error) }
       let version = broker.catalog.clusterVersion
       guard version >= .topics else {
-        var status = RPCStatus(refusal)
-        status.message += "; \(BrokerError.unsupported(version))"
-        throw status
+        throw RPCStatus(refusal, message: "\(refusal); \(BrokerError.unsupported(version))")
       }
       // A producer chooses partitions before it sends, so it must know how many there will be.
       throw RPCStatus(refusal, metadata: admin.partitionsOnAppend.map { ["partitions_on_produce": "\($0)"] } ?? [:])

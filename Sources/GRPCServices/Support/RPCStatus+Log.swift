@@ -117,7 +117,8 @@ extension RPCStatus {
 }
 
 extension RPCStatus {
-  init(_ refusal: TopicRefusal, metadata: [String: String] = [:]) {
+  /// - Parameter message: instead of the refusal's own. The details repeat it, and clients check that the two agree.
+  init(_ refusal: TopicRefusal, message: String? = nil, metadata: [String: String] = [:]) {
     let (code, reason): (RPCStatus.Code, String) =
       switch refusal {
       case .unknownName, .unknownID: (.notFound, "UNKNOWN_TOPIC")
@@ -128,6 +129,6 @@ extension RPCStatus {
       case .partitionsOfCluster, .numbersUsedUp: (.resourceExhausted, "TOO_MANY_PARTITIONS")
       case .startPastEnd: (.outOfRange, "OFFSET_OUT_OF_RANGE")
       }
-    self.init(code, refusal.description, details: [Self.errorInfo(reason, metadata)])
+    self.init(code, message ?? refusal.description, details: [Self.errorInfo(reason, metadata)])
   }
 }
