@@ -41,7 +41,7 @@ struct NodeSimulationTests {
 
   @Test("a seed replays exactly, with or without a transcript, and another seed is another run")
   func replay() throws {
-    let outcomes = try [200, 201].map { seed in
+    let outcomes = try [200, 201].map { (seed: UInt64) in
       let (first, second) = (Transcript(), Transcript())
       let outcome = try World.run(seed: seed, transcript: first)
       #expect(try World.run(seed: seed, transcript: second) == outcome)
