@@ -1,8 +1,8 @@
 import Archive
 import CommitLog
+import ReplicaInterface
+import Replication
 import Simulation
-
-@testable import Logd
 
 /// Restores the archive, and compares the result with the leader's log.
 struct BackupDrill {

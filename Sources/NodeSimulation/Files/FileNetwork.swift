@@ -1,7 +1,7 @@
 import CommitLog
 import NIOCore
-
-@testable import Logd
+import ReplicaInterface
+import Replication
 
 /// Carries the calls that nodes make for each other's files, over the links of ``PeerNetwork``.
 ///

@@ -2,9 +2,8 @@ import Archive
 import CommitLog
 import NIOCore
 import Raft
+import Replication
 import Simulation
-
-@testable import Logd
 
 /// Runs the real merges, fetches, scrub, repair, holds and archive on every node, with faults and checks of their own.
 ///

@@ -1,8 +1,8 @@
 import CommitLog
 import Raft
+import ReplicaInterface
+import Replication
 import Simulation
-
-@testable import Logd
 
 /// Sets and ends holds on retention, and checks that one which a quorum has stored is known to every later leader.
 final class HoldChecker {

@@ -1,7 +1,6 @@
 import CommitLog
+import ReplicaInterface
 import Simulation
-
-@testable import Logd
 
 /// A topic fills the disks beside one that keeps much more. Deleting it must let producers go on, though it frees less than a merge is
 /// usually worth.

@@ -1,8 +1,7 @@
 import CommitLog
 import NIOCore
+import Replication
 import Simulation
-
-@testable import Logd
 
 /// The disk of a simulated process, as its merges and its retention note use it.
 struct SimulatedFileEnvironment: FileEnvironment {

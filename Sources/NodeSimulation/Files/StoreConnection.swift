@@ -1,8 +1,7 @@
 import Archive
 import NIOCore
+import ReplicaInterface
 import Simulation
-
-@testable import Logd
 
 /// The object store as one process reaches it: requests and answers take time, and those of a dead process have no effect.
 struct StoreConnection: ObjectStore {

@@ -1,8 +1,7 @@
 import CommitLog
 import NIOCore
+import ReplicaInterface
 import Simulation
-
-@testable import Logd
 
 /// Works on the cluster step by step once the clients have left, as a person would with `logctl` and a shell.
 ///
