@@ -4,6 +4,8 @@ import Testing
 
 @testable import CommitLog
 @testable import Logd
+@testable import ReplicaInterface
+@testable import Replication
 
 @Suite("The leader's decisions about merges") struct MergeLeaderTests {
   private static let mebibyte: UInt64 = 1 << 20
