@@ -11,6 +11,8 @@ final class GroupChecker {
     var key: Key
     var offset: Int64
     var transaction: SentTransaction?
+    /// Another generation had its assignments before the commit was sent.
+    var isFenced: Bool
     var isRefused = false
   }
 
@@ -25,20 +27,26 @@ final class GroupChecker {
   /// The newest commit that was acknowledged or fetched.
   private var newest: [Key: Int] = [:]
   private var owners: [Ownership: String] = [:]
+  /// The newest with an assignment, by group.
+  private var generations: [String: Int32] = [:]
   /// Those that a commit was sent for.
   private(set) var keys: [Key] = []
 
   init(_ reporter: CheckReporter) { self.reporter = reporter }
 
   /// - Returns: the commit's number, which is its metadata.
-  func makeCommit(_ key: Key, offset: Int64, in transaction: SentTransaction? = nil) -> Int {
+  func makeCommit(_ key: Key, offset: Int64, generation: Int32 = .max, in transaction: SentTransaction? = nil) -> Int {
     if !keys.contains(key) { keys.append(key) }
-    commits.append(Commit(key: key, offset: offset, transaction: transaction))
+    let isFenced = generation < generations[key.group] ?? 0
+    commits.append(Commit(key: key, offset: offset, transaction: transaction, isFenced: isFenced))
     return commits.count - 1
   }
 
   func acknowledged(_ number: Int) {
     let key = commits[number].key
+    reporter.require(
+      !commits[number].isFenced, "a partition has one owner",
+      "group \(key.group) took commit \(number) in \(key.partition) from an old generation")
     newest[key] = max(number, newest[key] ?? number)
   }
 
@@ -67,6 +75,7 @@ final class GroupChecker {
   }
 
   func assigned(_ key: Key, to member: String, generation: Int32) {
+    generations[key.group] = max(generation, generations[key.group] ?? generation)
     let owner = owners.updateValue(member, forKey: Ownership(key: key, generation: generation)) ?? member
     reporter.require(
       owner == member, "a partition has one owner",

@@ -99,7 +99,11 @@ final class GroupConsumer {
   private func consume() {
     fetcher.poll { [self] in
       let moved = fetcher.partitions.filter { fetcher.positions[$0] != committed[$0] }
-      if moved.isEmpty { heartbeat() } else { commit(moved) }
+      guard !moved.isEmpty else { return heartbeat() }
+      // A member that stalls commits after the group has gone on without it.
+      let stalls = !context.isFinishing && context.oneIn(10)
+      let delay = stalls ? context.milliseconds(0...Int(Self.sessionTimeout) * 3 / 2) : .zero
+      context.world.schedule(in: delay) { self.commit(moved) }
     }
   }
 
@@ -109,7 +113,8 @@ final class GroupConsumer {
     request.generation = generation
     request.topics = partitions.listing { key in
       let offset = fetcher.positions[key] ?? 0
-      let number = context.groups.makeCommit(.init(group: group, partition: key), offset: offset)
+      let number = context.groups.makeCommit(
+        .init(group: group, partition: key), offset: offset, generation: generation)
       numbers[key] = number
       client.note("commits offset \(offset) of \(key) as commit \(number)")
       return .with { ($0.index, $0.offset, $0.metadata) = (key.index, offset, "\(number)") }

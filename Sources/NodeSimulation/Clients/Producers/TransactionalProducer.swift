@@ -103,6 +103,7 @@ final class TransactionalProducer {
       case .delivered: write(to: partitions.dropFirst(), in: transaction)
       // INVALID_RECORD: a late batch of an aborted transaction has taken the sequence.
       case .gaveUp(let sequence), .refused(.invalidRecord, let sequence):
+        if case .refused = outcome { context.world.cover("a late batch spoils the next transaction") }
         // librdkafka takes back the sequences of unacknowledged batches, though they may be stored.
         sequences[partition] = sequence
         takenBack = (partition, counts[sequence == first ? 0 : 1])
