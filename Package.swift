@@ -397,7 +397,8 @@ let allTargets: [Target] =
     .testTarget(
       name: "SimulationTests", dependencies: ["Simulation", "Raft", "CommitLog", nioCore], swiftSettings: swiftSettings),
     .testTarget(
-      name: "NodeSimulationTests", dependencies: ["CommitLog", "NodeSimulation", "Simulation", "TestSupport"],
+      name: "NodeSimulationTests",
+      dependencies: ["CommitLog", "NodeSimulation", "Raft", "Replication", "Simulation", "TestSupport", nioCore],
       swiftSettings: swiftSettings),
     .testTarget(
       name: "RPCServerTests",
