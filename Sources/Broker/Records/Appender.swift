@@ -23,11 +23,11 @@ package struct AppendedToTopic: Sendable {
   package var isDuplicate: Bool
 }
 
-/// Appends decoded records: finds the topic, and chooses partitions.
+/// Appends what producers send: finds the topic, and chooses partitions for records that name none.
 package final class Appender: Sendable {
   package typealias Completion = (Result<AppendedToTopic, BrokerError>) -> Void
 
-  private let catalog: Catalog
+  let catalog: Catalog
   private let topicAdmin: TopicAdmin
 
   init(catalog: Catalog, topicAdmin: TopicAdmin) {

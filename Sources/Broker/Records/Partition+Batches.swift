@@ -33,7 +33,7 @@ package protocol BatchReceiver {
   func receive(_ result: Result<Offset, BrokerError>)
 }
 
-extension Broker {
+extension Appender {
   /// Appends a batch that has passed the partition's ``Partition/batchRules``. The caller has to be permitted to produce to the topic.
   ///
   /// - Parameter transactionalID: of the request, which may have other batches too.
@@ -54,7 +54,7 @@ extension Broker {
   ) throws(BrokerError) {
     guard let name else { throw .batch(.transactionalIDMissing) }
     guard batch.producer != nil, partition.number != .log else { throw .batch(.transactionUnsupported) }
-    do throws(BrokerError) { try gate.permit(.produce, on: .transactionalID(name), to: caller) } catch {
+    do throws(BrokerError) { try catalog.gate.permit(.produce, on: .transactionalID(name), to: caller) } catch {
       throw .batch(.transactionalIDDenied)
     }
   }

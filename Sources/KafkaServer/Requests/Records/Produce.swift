@@ -159,7 +159,7 @@ extension KafkaHandlers {
         throw KafkaFailure(
           .invalidRequiredAcks, "acks is \(request.acks): use all, 1 or 0; here 1 waits for a quorum too")
       }
-      broker.append(
+      broker.appender.append(
         batch, to: write.partition, transactionalID: request.transactionalID, by: progress.call.caller,
         trace: progress.call.trace, receiver: receiver)
     } catch { receiver.finish(.failure(error)) }
