@@ -23,8 +23,8 @@ extension EditedYAML {
   package static func mapping(of text: String, shape: String) throws(EditedFileError) -> Node.Mapping {
     let root: Node?
     do { root = try Self.root(of: text) } catch {
-      let place = error.line.map { "line \($0): " } ?? ""
-      throw EditedFileError(description: "\(place)\(error.text); \(error.remedy ?? shape)")
+      let location = error.line.map { "line \($0): " } ?? ""
+      throw EditedFileError(description: "\(location)\(error.text); \(error.remedy ?? shape)")
     }
     guard case .mapping(let mapping)? = root else {
       throw EditedFileError(description: "it is \(root == nil ? "empty" : "not a mapping"); \(shape)")

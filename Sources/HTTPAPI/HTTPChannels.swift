@@ -43,7 +43,7 @@ final class ContinueHandler: ChannelDuplexHandler, RemovableChannelHandler {
   typealias OutboundIn = HTTPResponsePart
   typealias OutboundOut = HTTPResponsePart
 
-  /// Triggered on the channel by whoever is about to read the body of the request that is being answered.
+  /// Triggered on the channel by the handler that is about to read the body of the request that is being answered.
   struct BodyIsWanted {}
 
   /// Of the request whose head came last.

@@ -214,7 +214,7 @@ extension ByteBuffer {
 extension PeerIdentity {
   /// What is wrong with a hello; nil: welcome.
   ///
-  /// A node in no cluster takes any that names exactly this life of it: that is how it gets into one. Whoever dials has
+  /// A node in no cluster takes any that names exactly this life of it: that is how it gets into one. The dialing node has
   /// a configuration, and so a cluster: a hello without is refused by all.
   ///
   /// - Parameter courting: the cluster whose connections are open. Until this node knows its own, no other may come in

@@ -10,7 +10,7 @@ import Synchronization
 package final class HostLookup {
   private typealias Addresses = [SocketAddress]
 
-  /// The promise of a lookup, for whoever takes it first: the thread that has the answer, or the end.
+  /// The promise of a lookup, for the one that takes it first: the thread that has the answer, or the end.
   private final class Pending: Sendable {
     private let promise: Mutex<EventLoopPromise<Addresses>?>
     let result: EventLoopFuture<Addresses>

@@ -28,7 +28,7 @@ extension PeerHub {
     case .retry(let delay):
       link.addresses.failed()
       link.timer = eventLoop.assumeIsolated().scheduleTask(in: TimeAmount(delay)) { [weak self] in
-        self?.step(link, .due)
+        self?.step(link, .timerFired)
       }
     case .cancelRetry: link.timer?.cancel()
     }

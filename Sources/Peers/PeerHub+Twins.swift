@@ -13,7 +13,7 @@ extension PeerHub {
     guard let address = twins.address else { return }
     let link = PeerLink(peer: identity.peer, lane: .control, addresses: PeerAddresses(registered: address))
     twinLink = link
-    step(link, .due)
+    step(link, .timerFired)
   }
 
   func judgeTwin(_ refusal: HelloRefusal, by peer: Peer?, _ link: PeerLink) {
@@ -28,7 +28,7 @@ extension PeerHub {
     twinLink = nil
   }
 
-  /// Where this node talks to the sender of a hello already, when that is another place than the one where the sender is. Of two
+  /// Where this node talks to the sender of a hello already, when that is another address than the one where the sender is. Of two
   /// nodes that are one member, it goes on with the first: the second reaches nobody, and so decides nothing.
   func elsewhere(_ hello: Hello, on connection: PeerConnection) -> String? {
     guard let link = remotes[hello.sender]?.links.first(where: { $0.lane == .control && $0.state.phase == .ready }),
@@ -72,7 +72,7 @@ struct TwinSearch: Hashable, Sendable {
 
   /// Where to look from now on; nil: nowhere.
   ///
-  /// - Returns: whether that is another place than before.
+  /// - Returns: whether that is another address than before.
   mutating func update(members: [Member], own: PeerIdentity) -> Bool {
     let registered = members.first { $0.peer == own.peer }?.address
     let wanted = own.address.isEmpty || registered == own.address ? nil : registered

@@ -5,7 +5,7 @@ package import Raft
 package import ReplicaInterface
 package import Transport
 
-/// The connections to the other nodes of a cluster: dials every member, twice, and takes whoever dials this node.
+/// The connections to the other nodes of a cluster: dials every member, twice, and accepts the nodes that dial this one.
 ///
 /// It carries out what the values beside it decide: whom to dial, which connection a message takes, what a greeting is answered with.
 /// Confined to the event loop, which is also that of all connections.
@@ -143,7 +143,7 @@ package final class PeerHub: PeerTransport {
     let remote = remote(peer)
     let addresses = PeerAddresses(registered: address, reported: reported[peer])
     remote.links = PeerLane.allCases.map { PeerLink(peer: peer, lane: $0, addresses: addresses) }
-    for link in remote.links { step(link, .due) }
+    for link in remote.links { step(link, .timerFired) }
   }
 
   private func redial(_ peer: Peer, _ address: String) {

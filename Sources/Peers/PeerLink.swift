@@ -36,7 +36,7 @@ struct PeerLinkState: Hashable, Sendable {
 
   enum Event: Hashable, Sendable {
     /// The back-off is over, or the link is new.
-    case due
+    case timerFired
     case connected(attempt: UInt64)
     /// There is no connection, or none any more.
     case failed(attempt: UInt64)
@@ -73,7 +73,7 @@ struct PeerLinkState: Hashable, Sendable {
     case (.stopped, _): return []
     case (_, .stop): return stop()
     case (_, .addressChanged): return changeAddress()
-    case (.waiting, .due): return [connect()]
+    case (.waiting, .timerFired): return [connect()]
     case (.connecting, .connected(attempt)):
       phase = .greeting
       return [.greet]
@@ -87,7 +87,7 @@ struct PeerLinkState: Hashable, Sendable {
       return [.close, wait(random)]
     case (.connecting, .failed(attempt)), (.greeting, .failed(attempt)): return [wait(random)]
     case (.ready, .failed(attempt)): return [.lost, wait(random)]
-    case (_, .due), (_, .failed), (_, .welcomed), (_, .refused): return []
+    case (_, .timerFired), (_, .failed), (_, .welcomed), (_, .refused): return []
     }
   }
 
@@ -149,7 +149,7 @@ struct ReconnectBackOff: Hashable, Sendable {
 
 /// Where a member may be reached: at the address that the log has for it, which is the truth until another one is committed, and at the
 /// one that it says itself in gossip. Without the second, members that all came back elsewhere would never find each other to commit
-/// anything. Whoever answers is greeted, so that a wrong address costs one try.
+/// anything. A node that answers is greeted, so that a wrong address costs one try.
 struct PeerAddresses: Hashable, Sendable {
   /// As the log says.
   private(set) var registered: String

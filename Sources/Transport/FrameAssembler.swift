@@ -23,7 +23,7 @@ package struct FrameAssembler {
   private var partial = ByteBuffer()
 
   private static let lengthBytes = 4
-  /// Room that is made for a frame of which only the beginning is here, in bytes: the largest of ordinary size. A
+  /// Space that is made for a frame of which only the beginning is here, in bytes: the largest of ordinary size. A
   /// larger one grows as it comes.
   private static let maximumReserve = 2 << 20
 
@@ -34,7 +34,7 @@ package struct FrameAssembler {
 
   /// Bytes that are held for a frame that is not whole.
   package var partialBytes: Int { partial.readableBytes }
-  /// Room that is made for it.
+  /// Space that is made for it.
   package var partialCapacity: Int { partial.capacity }
 
   /// - Precondition: ``next()`` has returned nil since the last one.
@@ -78,8 +78,8 @@ package struct FrameAssembler {
   private mutating func fill(to count: Int) {
     let missing = min(count - partial.readableBytes, source.readableBytes)
     guard missing > 0, let bytes = source.readSlice(length: missing) else { return }
-    let room = max(partial.readableBytes + missing, min(count, Self.maximumReserve))
-    partial.reserveCapacity(room)
+    let capacity = max(partial.readableBytes + missing, min(count, Self.maximumReserve))
+    partial.reserveCapacity(capacity)
     partial.writeImmutableBuffer(bytes)
   }
 

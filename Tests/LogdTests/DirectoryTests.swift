@@ -15,9 +15,9 @@ struct DirectoryTests {
       // A log that was being begun when the machine stopped.
       (["lock", "vote", "meta.new", "00000000000000000001.store"], [], .usable),
       (["meta", "vote", "notes.txt", "raft", "log"], ["0.store"], .usable),
-      (["logd.yaml", "certs"], [], .strangers(["certs", "logd.yaml"])),
+      (["logd.yaml", "certs"], [], .foreignFiles(["certs", "logd.yaml"])),
       // Of nobody's log.
-      (["log", "raft"], [], .strangers(["log", "raft"])),
+      (["log", "raft"], [], .foreignFiles(["log", "raft"])),
       (["log", "raft"], ["0.store", "0.index"], .proglog),
       (["log"], ["120.index", "120.store"], .proglog),
       (["0.store", "0.index"], [], .proglog),

@@ -197,7 +197,7 @@ extension ByteBuffer {
   mutating func writeVarint(_ value: UInt64) {
     let length = ProtobufSize.varint(value)
     writeWithUnsafeMutableBytes(minimumWritableBytes: length) { bytes in
-      for place in 0..<length { bytes[place] = UInt8(truncatingIfNeeded: value >> (7 * place)) | 0x80 }
+      for index in 0..<length { bytes[index] = UInt8(truncatingIfNeeded: value >> (7 * index)) | 0x80 }
       bytes[length - 1] &= 0x7F
       return length
     }

@@ -43,7 +43,7 @@ struct Agent {
     logger.info("stopped")
   }
 
-  /// All listeners share it: what is wrong with it is told once, and not by whoever comes first.
+  /// All listeners share it: what is wrong with it is told once, and not by the one that starts first.
   private func checkHost() throws(ConfigurationError) {
     do { _ = try HostLookup.resolve(configuration.bindAddress) } catch {
       throw ConfigurationError(

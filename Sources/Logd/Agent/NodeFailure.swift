@@ -46,13 +46,13 @@ extension TLSMaterialError {
 extension NodeConfiguration {
   /// Which setting has the file that a text names first.
   fileprivate func setting(ofFileIn text: String) -> SettingKey? {
-    let named = SettingKey.allCases.compactMap { key -> (key: SettingKey, place: String.Index, length: Int)? in
+    let named = SettingKey.allCases.compactMap { key -> (key: SettingKey, start: String.Index, length: Int)? in
       guard key != .dataDirectory, key.setting.shape == .path, let path = key.setting.text(self),
-        let place = text.firstRange(of: path)?.lowerBound
+        let start = text.firstRange(of: path)?.lowerBound
       else { return nil }
-      return (key, place, path.count)
+      return (key, start, path.count)
     }
     // Of `n1` and `n1.pem`, the text means the longer.
-    return named.min { ($0.place, -$0.length) < ($1.place, -$1.length) }?.key
+    return named.min { ($0.start, -$0.length) < ($1.start, -$1.length) }?.key
   }
 }

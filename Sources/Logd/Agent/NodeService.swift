@@ -246,7 +246,7 @@ struct NodeService: Service {
       guard version <= .newest else {
         throw UnsupportedClusterVersion(version: version, directory: configuration.dataDirectory)
       }
-      if case .strangers(let names) = contents {
+      if case .foreignFiles(let names) = contents {
         logger.notice(
           "created a log in a directory that was not empty",
           metadata: ["data_dir": "\(configuration.dataDirectory)", "has": "\(names.summary)"])

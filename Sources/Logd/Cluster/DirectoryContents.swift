@@ -5,7 +5,7 @@ enum DirectoryContents: Equatable {
   /// A log of ours, whole or begun, or nothing.
   case usable
   /// A log may begin here, beside files that are not its own.
-  case strangers([String])
+  case foreignFiles([String])
   /// The records of proglog, whose server has the same API and another format: begun anew, the log would seem to have lost them.
   case proglog
 
@@ -22,8 +22,8 @@ enum DirectoryContents: Equatable {
     } else if (names + logNames).contains(where: Self.isProglogStore) {
       self = .proglog
     } else {
-      let strangers = names.filter { !Self.isOrdinary($0) }.sorted()
-      self = strangers.isEmpty ? .usable : .strangers(strangers)
+      let foreign = names.filter { !Self.isOrdinary($0) }.sorted()
+      self = foreign.isEmpty ? .usable : .foreignFiles(foreign)
     }
   }
 

@@ -4,7 +4,7 @@ import ReplicaInterface
 
 /// What a node that is to be a member of a cluster does about it.
 ///
-/// A node that was a member and was removed does not ask to come back: whoever removed it meant it. Its own log may not
+/// A node that was a member and was removed does not ask to come back: its removal was meant. Its own log may not
 /// tell, for who is removed while it is down gets no entry that says so. So it says that it was a member, and is then
 /// told, instead of added.
 struct JoinState {

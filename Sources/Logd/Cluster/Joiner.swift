@@ -20,7 +20,7 @@ package struct Joiner: Service {
   /// For gossip, which makes a new node a member by itself: an address to join may be one of gossip's, where nobody speaks gRPC.
   private static let headStart = Duration.seconds(1)
   /// Nodes of a cluster that start together miss each other at first. From then on it is worth a warning.
-  private static let patience = Duration.seconds(10)
+  private static let quietPeriod = Duration.seconds(10)
   /// Of lines in the log that say the same in other words.
   private static let reportInterval = Duration.seconds(10)
 
@@ -77,7 +77,7 @@ package struct Joiner: Service {
       case .ask(let wasMember):
         hasAsked = true
         let outcome = try await ask(search.address, status, wasMember: wasMember)
-        let isEarly = .now - start < Self.patience
+        let isEarly = .now - start < Self.quietPeriod
         guard let pause = take(outcome, isEarly: isEarly, &state, &search, &reports) else { return }
         try await Task.sleep(for: pause)
       }

@@ -4,7 +4,7 @@ import ConfigFiles
 /// How Kafka's clients reach a node.
 struct KafkaSettings: Hashable, Sendable {
   static let usualPort = 9092
-  /// The rack goes along in gossip, which has little room.
+  /// The rack goes along in gossip, which has little space.
   fileprivate static let maximumRackBytes = 64
 
   /// The port that somebody asked for; 0 picks any free one. See ``NodeConfiguration/kafkaPort``.

@@ -8,7 +8,7 @@ import Replication
 import Telemetry
 
 extension NodeConfiguration {
-  /// Room that a batch and its segment need around a single record, in bytes; far above what they use.
+  /// Space that a batch and its segment need around a single record, in bytes; far above what they use.
   private static let recordOverheadBytes = 1024
 
   /// What is wrong only in company.

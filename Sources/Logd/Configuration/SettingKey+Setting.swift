@@ -2,7 +2,7 @@ import CommitLog
 import Replication
 
 extension SettingKey {
-  /// What each setting is, in the order of the help: whoever adds one is asked for it here.
+  /// What each setting is, in the order of the help: the compiler asks for each new one here.
   var setting: Setting {
     switch self {
     case .dataDirectory: Setting(.path, \.dataDirectory, "Where the log is stored. One process at a time may use it.")

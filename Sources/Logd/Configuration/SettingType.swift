@@ -200,7 +200,7 @@ struct Setting {
 /// How a setting is given.
 enum SettingShape {
   case value
-  /// The same, as a place in the file system.
+  /// The same, as a path in the file system.
   case path
   /// As a flag alone, too: `--bootstrap` and `--bootstrap true`.
   case toggle

@@ -4,7 +4,7 @@ import ReplicaInterface
 
 /// *Gossip proposes, Raft disposes*: what a leader does about the nodes that it sees in gossip.
 ///
-/// Whoever is not seen changes nothing: a node that failed or restarts stays a member. Nothing is remembered from one look to
+/// A node that is not seen changes nothing: a node that failed or restarts stays a member. Nothing is remembered from one look to
 /// the next, so that a new leader does what its predecessor left.
 enum Discovery {
   /// What came of looking at one node.

@@ -30,14 +30,14 @@ struct SecurityReloader {
       (files: security.tls.server, use: "server", metrics: ExpiryMetrics(use: "server")),
       (files: security.tls.peer, use: "peer", metrics: ExpiryMetrics(use: "peer")),
     ]
-    for place in sets.indices { sets[place].metrics.record(sets[place].files.current.material.expiry) }
+    for index in sets.indices { sets[index].metrics.record(sets[index].files.current.material.expiry) }
   }
 
   mutating func reloadIfChanged(_ trigger: ReloadTrigger) async {
-    for place in sets.indices {
-      let outcome = await sets[place].files.reload(trigger)
-      if case .replaced(let contexts) = outcome { sets[place].metrics.record(contexts.material.expiry) }
-      report(outcome, sets[place].use, trigger)
+    for index in sets.indices {
+      let outcome = await sets[index].files.reload(trigger)
+      if case .replaced(let contexts) = outcome { sets[index].metrics.record(contexts.material.expiry) }
+      report(outcome, sets[index].use, trigger)
     }
     await security.tls.externalKafka?.reload(trigger)
     // Before the rules, so that a revoked certificate never has those of a new user of the same name.

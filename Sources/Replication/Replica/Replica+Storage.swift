@@ -78,7 +78,7 @@ extension Replica {
   }
 
   private func spaceReturned() {
-    logger.notice("the log has room again")
+    logger.notice("the log has disk space again")
     state.disk.refusal = nil
     step(.roomReturned)
   }

@@ -157,7 +157,7 @@ extension ReplicationTests {
       if (try await world.cluster.leader() === node) != leads {
         try await world.cluster.transferLeadership(to: leads ? node : world.cluster.nodes[0])
       }
-      let (refused, returned) = (node.count("the log refuses writes"), node.count("the log has room again"))
+      let (refused, returned) = (node.count("the log refuses writes"), node.count("the log has disk space again"))
       // The load takes the rest.
       try disk.fill(leaving: Self.roomLeft)
       try await eventually("the disk is full") { node.count("the log refuses writes") > refused ? true : nil }
@@ -165,7 +165,9 @@ extension ReplicationTests {
       if leads { _ = try await world.cluster.leader(among: world.cluster.others(than: node)) }
       return Fault(leaderLostAt: leads ? moment : nil) {
         try disk.clear()
-        try await eventually("there is room again") { node.count("the log has room again") > returned ? true : nil }
+        try await eventually("there is room again") {
+          node.count("the log has disk space again") > returned ? true : nil
+        }
       }
     }
   }

@@ -23,7 +23,7 @@ struct PeerLinkStateTests {
   private static func wait(_ milliseconds: Int) -> Action { .retry(after: .milliseconds(milliseconds)) }
 
   private static let connected = [
-    step(.due, .connect(attempt: 1)), step(.connected(attempt: 1), .greet),
+    step(.timerFired, .connect(attempt: 1)), step(.connected(attempt: 1), .greet),
   ]
   private static let ready = connected + [step(.welcomed(attempt: 1), .use)]
 
@@ -33,16 +33,18 @@ struct PeerLinkStateTests {
     Case(
       name: "attempts that fail come slower and slower",
       steps: [
-        step(.due, .connect(attempt: 1)), step(.failed(attempt: 1), wait(50)),
-        step(.due, .connect(attempt: 2)), step(.failed(attempt: 2), wait(100)),
-        step(.due, .connect(attempt: 3)), step(.connected(attempt: 3), .greet), step(.failed(attempt: 3), wait(200)),
+        step(.timerFired, .connect(attempt: 1)), step(.failed(attempt: 1), wait(50)),
+        step(.timerFired, .connect(attempt: 2)), step(.failed(attempt: 2), wait(100)),
+        step(.timerFired, .connect(attempt: 3)), step(.connected(attempt: 3), .greet),
+        step(.failed(attempt: 3), wait(200)),
       ], phase: .waiting),
     Case(
       name: "a welcome makes the next wait short again",
       steps: [
-        step(.due, .connect(attempt: 1)), step(.failed(attempt: 1), wait(50)),
-        step(.due, .connect(attempt: 2)), step(.failed(attempt: 2), wait(100)),
-        step(.due, .connect(attempt: 3)), step(.connected(attempt: 3), .greet), step(.welcomed(attempt: 3), .use),
+        step(.timerFired, .connect(attempt: 1)), step(.failed(attempt: 1), wait(50)),
+        step(.timerFired, .connect(attempt: 2)), step(.failed(attempt: 2), wait(100)),
+        step(.timerFired, .connect(attempt: 3)), step(.connected(attempt: 3), .greet),
+        step(.welcomed(attempt: 3), .use),
         step(.failed(attempt: 3), .lost, wait(50)),
       ], phase: .waiting),
     Case(
@@ -50,7 +52,7 @@ struct PeerLinkStateTests {
       steps: connected + [
         step(.refused(.otherIncarnation, attempt: 1), .close, wait(500)),
         // Its end is no news.
-        step(.failed(attempt: 1)), step(.due, .connect(attempt: 2)), step(.connected(attempt: 2), .greet),
+        step(.failed(attempt: 1)), step(.timerFired, .connect(attempt: 2)), step(.connected(attempt: 2), .greet),
         step(.refused(.otherIncarnation, attempt: 2), .close, wait(500)),
       ], phase: .waiting),
     Case(
@@ -59,13 +61,14 @@ struct PeerLinkStateTests {
     Case(
       name: "another address while waiting",
       steps: [
-        step(.due, .connect(attempt: 1)), step(.failed(attempt: 1), wait(50)),
-        step(.addressChanged, .cancelRetry, .connect(attempt: 2)), step(.due), step(.failed(attempt: 2), wait(50)),
+        step(.timerFired, .connect(attempt: 1)), step(.failed(attempt: 1), wait(50)),
+        step(.addressChanged, .cancelRetry, .connect(attempt: 2)), step(.timerFired),
+        step(.failed(attempt: 2), wait(50)),
       ], phase: .waiting),
     Case(
       name: "another address while connecting to the old one",
       steps: [
-        step(.due, .connect(attempt: 1)), step(.addressChanged, .connect(attempt: 2)),
+        step(.timerFired, .connect(attempt: 1)), step(.addressChanged, .connect(attempt: 2)),
         step(.connected(attempt: 1), .discard), step(.connected(attempt: 2), .greet), step(.failed(attempt: 1)),
         step(.welcomed(attempt: 1)), step(.welcomed(attempt: 2), .use),
       ], phase: .ready),
@@ -82,13 +85,14 @@ struct PeerLinkStateTests {
     Case(
       name: "stopped while waiting",
       steps: [
-        step(.due, .connect(attempt: 1)), step(.failed(attempt: 1), wait(50)), step(.stop, .cancelRetry), step(.due),
+        step(.timerFired, .connect(attempt: 1)), step(.failed(attempt: 1), wait(50)), step(.stop, .cancelRetry),
+        step(.timerFired),
         step(.addressChanged), step(.stop),
       ], phase: .stopped),
     Case(
       name: "stopped while connecting",
       steps: [
-        step(.due, .connect(attempt: 1)), step(.stop), step(.connected(attempt: 1), .discard),
+        step(.timerFired, .connect(attempt: 1)), step(.stop), step(.connected(attempt: 1), .discard),
         step(.failed(attempt: 1)),
       ], phase: .stopped),
     Case(
@@ -97,7 +101,7 @@ struct PeerLinkStateTests {
     Case(
       name: "stopped when ready", steps: ready + [step(.stop, .close, .lost), step(.failed(attempt: 1))],
       phase: .stopped),
-    Case(name: "stopped before it began", steps: [step(.stop, .cancelRetry), step(.due)], phase: .stopped),
+    Case(name: "stopped before it began", steps: [step(.stop, .cancelRetry), step(.timerFired)], phase: .stopped),
   ]
 
   @Test("event by event", arguments: cases)
