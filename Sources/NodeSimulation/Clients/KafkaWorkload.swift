@@ -11,23 +11,10 @@ final class KafkaWorkload: ClientWorkload {
   func start() { create(WorkloadTopic.allCases[...], KafkaClient("setup", context)) }
 
   func finish(_ done: @escaping () -> Void) {
-    // Without a history to compare with, clients may wait for topics that are gone.
-    context.finish { [context] in if context.reporter.isEnabled { FinalAudit(context, done: done).start() } }
-    if !context.reporter.isEnabled { context.world.schedule(in: .zero, done) }
+    context.finish { [context] in FinalAudit(context, done: done).start() }
   }
 
   var unfinished: String { context.running.map { "\($0.name) (\($0.activity()))" }.joined(separator: ", ") }
-
-  /// Call it before acknowledged writes are lost on purpose, as when the only node's disk is put back from a copy. The clients go on
-  /// writing, but nothing is checked any more.
-  func expectLoss() { context.reporter.isEnabled = false }
-
-  /// Starts to fill a topic of its own. The caller has to delete it before the workload can finish.
-  ///
-  /// - Parameter onFull: runs when a write is refused for the disk, or `maximumBytes` are written.
-  func fillRunawayTopic(recordBytes: Int, maximumBytes: Int, onFull: @escaping () -> Void) -> RunawayTopic {
-    RunawayTopic(context, recordBytes: recordBytes, maximumBytes: maximumBytes, onFull: onFull)
-  }
 
   private func create(_ topics: ArraySlice<WorkloadTopic>, _ client: KafkaClient) {
     guard let topic = topics.first else {

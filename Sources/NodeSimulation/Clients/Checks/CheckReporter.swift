@@ -4,8 +4,6 @@ import NIOCore
 /// Passes the results of checks to the world.
 final class CheckReporter {
   let world: any ClientWorld
-  /// False once the cluster has lost acknowledged writes on purpose, after which no history holds.
-  var isEnabled = true
 
   init(_ world: any ClientWorld) { self.world = world }
 
@@ -13,9 +11,7 @@ final class CheckReporter {
     if !condition { fail(check, message()) }
   }
 
-  func fail(_ check: String, _ message: String) {
-    if isEnabled { world.fail(check, message) }
-  }
+  func fail(_ check: String, _ message: String) { world.fail(check, message) }
 
   func unexpected(_ error: KafkaErrorCode, from api: KafkaAPI, by client: String) {
     fail("only documented errors", "\(api.name) of \(client) was answered with \(error)")
