@@ -14,7 +14,7 @@ struct NodeSimulationTests {
   private static let plantedFaults: [(fault: PlantedNodeFault, seed: UInt64)] = [
     (.retryOfAbortedBatch, 0), (.producerNotRemembered, 0), (.staleSettings, 0), (.epochWithoutLeader, 0),
     (.offsetsOfCommittedRecords, 0), (.writesToDeletedTopics, 0), (.retriesOfCommittedBatchesOnly, 0),
-    (.leaderKnowsCommittedOnly, 0), (.startWithoutState, 0),
+    (.leaderKnowsCommittedOnly, 0), (.startWithoutState, 0), (.archiveHistoryUnchecked, 10), (.fullDiskFreesNothing, 2),
   ]
 
   @Test("no promise to a client is broken, and the runs meet the situations that could break one")
@@ -25,7 +25,9 @@ struct NodeSimulationTests {
       "request arrived after its client had left", "request forwarded to the leader", "a transaction commits offsets",
       "a transaction aborts", "a transaction times out", "a member is removed from its group",
       "a producer is fenced by its successor", "a retry is acknowledged with the offset of its first copy",
-      "a write is answered with an unknown outcome", "a deleted topic is created again",
+      "a write is answered with an unknown outcome", "a deleted topic is created again", "merge finished",
+      "merged file fetched", "part of a segment fetched", "bit flipped in a merged file", "hold stored by a quorum",
+      "a topic fills the disks", "archive restored", "disk put back under an archive",
     ]
     let least: UInt64 = TestLength.isFull ? 200 : 12
     for seed in 0..<least + 100 where seed < least || !missing.isEmpty {
