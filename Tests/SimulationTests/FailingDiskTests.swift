@@ -260,4 +260,19 @@ struct FailingDiskTests {
     #expect(try values(log) == expected + ["room"])
     #expect(try values(self.log(on: disk.afterCrash(seed: 1))) == expected + ["room"])
   }
+
+  @Test("a snapshot replaces the log on a full disk, with blocks from the reserve")
+  func resetOnFullDisk() throws {
+    let disk = SimulatedDisk(seed: 1)
+    var configuration = Self.configuration
+    configuration.reserveBytes = 32768
+    let log = try Log(directory: "/log", configuration: configuration, fileSystem: disk)
+    try log.append([batch("old", after: log.acceptedEnd)])
+    try log.flush()
+    disk.capacityBytes = disk.usedBytes
+    let start = LogEnd(nextIndex: LogIndex(9), nextOffset: Offset(8), lastTerm: Term(1))
+    try log.reset(to: start, state: log.derivedState)
+    #expect(log.flushedEnd == start)
+    #expect(try self.log(on: disk.afterCrash(seed: 1)).flushedEnd == start)
+  }
 }

@@ -169,7 +169,10 @@ package final class Log: Sendable {
   package func reset(to start: LogEnd, state reset: DerivedState) throws(LogError) {
     try change { (state) throws(LogError) in
       let intent = try state.announceReset(to: start, state: reset)
-      try state.failing { (state) throws(LogError) in try state.perform(intent) }
+      try state.failing { (state) throws(LogError) in
+        // The old segments that are still open keep their blocks, so removing them may free nothing.
+        try state.drawingOnReserve { (state) throws(LogError) in try state.perform(intent) }
+      }
       published.withLock { $0.truncations += 1 }
       serveMergedFiles(of: reset)
       tail.withLock { tail in
