@@ -103,7 +103,8 @@ final class FilesScenario: Scenario, @unchecked Sendable {
     switch scheduler.dice.pick(faults) {
     case .flippedBit: rot.flip()
     case .fullDisk:
-      guard let node = scheduler.dice.pick(cluster.nodes) else { return }
+      // A node that is down may have a new volume, on which no log can be created without space.
+      guard let node = scheduler.dice.pick(cluster.nodes), node.server != nil else { return }
       cluster.recorder.note("another process fills the disk of \(node.name)")
       cluster.recorder.cover("fault: full disk")
       node.disk.capacityBytes = node.disk.usedBytes + scheduler.dice.below(4) * 4096
