@@ -34,7 +34,12 @@ final class FilesScenario: Scenario, @unchecked Sendable {
     (rot, holds) = (BitRot(cluster), HoldChecker(cluster))
     store = scheduler.chance(percent: 50) ? SimulatedStore(seed: scheduler.dice.next()) : nil
     store?.isReliable = true
-    faults = Fault.allCases.filter { scheduler.chance(percent: $0 == .flippedBit ? 50 : 40) }
+    // Undoing a refused append traps on offsets that go back, before a client could report them.
+    let repeatsOffsets = [PlantedNodeFault.leaderKnowsCommittedOnly, .offsetsOfCommittedRecords].contains(
+      where: \.isPlanted)
+    faults = Fault.allCases.filter {
+      scheduler.chance(percent: $0 == .flippedBit ? 50 : 40) && !($0 == .fullDisk && repeatsOffsets)
+    }
     fillsDisks = scheduler.chance(percent: 10)
     settings.scrubInterval = .seconds(3)
     settings.archiveURL = store.map { _ in "s3://simulated" }
