@@ -1,4 +1,5 @@
 import CommitLog
+import Glibc
 import NodeSimulation
 import Simulation
 import TestSupport
@@ -55,16 +56,25 @@ struct NodeSimulationTests {
   }
 
   @Test("a fault planted in the server is found", arguments: plantedFaults)
-  func planted(fault: PlantedNodeFault, from first: UInt64) throws {
-    let pairs = fault == .producerNotRemembered ? Self.fewProducerPairs : nil
-    for seed in first..<first + 200 {
-      do { _ = try World.run(seed: seed, planting: fault, producerPairs: pairs) } catch let failure as World.Failure {
-        print("\(fault) is found after \(seed - first + 1) seeds: \(failure)")
-        // Else the failure says nothing about the fault.
-        _ = try World.run(seed: seed, planting: nil, producerPairs: pairs)
-        return
+  func planted(fault: PlantedNodeFault, from first: UInt64) async throws {
+    // In a child process, for a fault may also be found by a precondition of the server.
+    let search = try await #require(processExitsWith: .failure, observing: [\.standardOutputContent]) {
+      [name = fault.rawValue as String, first = first as UInt64] in
+      let fault = PlantedNodeFault(rawValue: name)
+      for seed in first..<first + 200 {
+        print("seed \(seed)")
+        fflush(nil)
+        _ = try World.run(seed: seed, planting: fault, producerPairs: Self.producerPairs(toFind: fault))
       }
     }
-    Issue.record("\(fault) is not found")
+    let lines = String(decoding: search.standardOutputContent, as: UTF8.self).split(separator: "\n")
+    let seed = try #require(lines.last { $0.hasPrefix("seed ") }.flatMap { UInt64($0.dropFirst(5)) })
+    print("\(fault) is found after \(seed - first + 1) seeds, by seed \(seed)")
+    // Otherwise the failure says nothing about the fault.
+    _ = try World.run(seed: seed, planting: nil, producerPairs: Self.producerPairs(toFind: fault))
+  }
+
+  private static func producerPairs(toFind fault: PlantedNodeFault?) -> Int? {
+    fault == .producerNotRemembered ? fewProducerPairs : nil
   }
 }
