@@ -115,6 +115,24 @@ import Testing
     #expect(try scrub(replicas.damaged) == [])
   }
 
+  @Test func `Damage before entries that the leader has replaced is repaired, so that they can be truncated`() throws {
+    let directories = [try TemporaryDirectory(), try TemporaryDirectory()]
+    defer { withExtendedLifetime(directories) {} }
+    let (damaged, leader) = (try Log(directory: directories[0].path), try Log(directory: directories[1].path))
+    let values = (0..<20).map { "value \($0)." + String(repeating: " ", count: 1000) }
+    for (index, value) in values.enumerated() {
+      try damaged.add([value])
+      try leader.add([value], term: Term(index < 15 ? 1 : 2))
+    }
+    for log in [damaged, leader] { try log.flush() }
+    try flip("value 2.", in: damaged.path)
+    #expect(throws: LogError.self) { try damaged.truncate(from: LogIndex(16)) }
+    var repair = try #require(try SegmentRepair(ofSegmentAt: LogIndex(1), in: damaged))
+    while let request = try repair.advance() { try repair.accept(leader.part(request, before: LogIndex(21))) }
+    try damaged.truncate(from: LogIndex(16))
+    #expect(try damaged.values() == Array(values.prefix(15)))
+  }
+
   @Test func `Where the others have removed the damaged entries, the log starts later, once they have expired`() throws
   {
     let replicas = try Replicas()

@@ -62,14 +62,21 @@ package struct SegmentRepair: Sendable {
     case .entries(let entries):
       let wanted = entries.prefix { $0.index < end.nextIndex }
       guard !wanted.isEmpty, store != nil else { throw .elsewhere(why: "it was given other entries than it asked for") }
-      for entry in wanted { try checkTerm(of: EntryID(index: entry.index, term: entry.term)) }
-      try store?.append(wanted)
+      // This log's own entries follow where the terms differ. The leader cannot truncate them while the damage lies before them.
+      let ids = wanted.lazy.map { EntryID(index: $0.index, term: $0.term) }
+      let matching = ids.prefix(while: hasSameTerm).count
+      if let first = ids.first { try checkTerm(of: first) }
+      try store?.append(wanted.prefix(matching))
     }
   }
 
-  private func checkTerm(of entry: EntryID) throws(LogError) {
+  private func hasSameTerm(_ entry: EntryID) -> Bool {
     // An entry of before the history was committed thousands of elections ago.
-    guard let term = terms.term(at: entry.index), term != entry.term else { return }
+    terms.term(at: entry.index) ?? entry.term == entry.term
+  }
+
+  private func checkTerm(of entry: EntryID) throws(LogError) {
+    guard !hasSameTerm(entry) else { return }
     throw .elsewhere(why: "its entry \(entry.index) was not committed, and the leader has yet to replace it")
   }
 
