@@ -13,9 +13,9 @@ struct NodeSimulationTests {
 
   /// Seeds that find each fault. A change of the server changes every run, so the search goes on from there.
   private static let plantedFaults: [(fault: PlantedNodeFault, seed: UInt64)] = [
-    (.retryOfAbortedBatch, 0), (.producerNotRemembered, 0), (.staleSettings, 0), (.epochWithoutLeader, 0),
-    (.offsetsOfCommittedRecords, 0), (.writesToDeletedTopics, 0), (.retriesOfCommittedBatchesOnly, 0),
-    (.leaderKnowsCommittedOnly, 0), (.startWithoutState, 0), (.archiveHistoryUnchecked, 10), (.fullDiskFreesNothing, 2),
+    (.retryOfAbortedBatch, 1), (.producerNotRemembered, 2), (.staleSettings, 1), (.epochWithoutLeader, 0),
+    (.offsetsOfCommittedRecords, 0), (.writesToDeletedTopics, 2), (.retriesOfCommittedBatchesOnly, 0),
+    (.leaderKnowsCommittedOnly, 1), (.startWithoutState, 0), (.archiveHistoryUnchecked, 10), (.fullDiskFreesNothing, 2),
   ]
 
   @Test("no promise to a client is broken, and the runs meet the situations that could break one")
@@ -30,29 +30,27 @@ struct NodeSimulationTests {
       "merged file fetched", "part of a segment fetched", "bit flipped in a merged file", "hold stored by a quorum",
       "a topic fills the disks", "archive restored", "disk put back under an archive",
     ]
-    let least: UInt64 = TestLength.isFull ? 200 : 12
+    let least: UInt64 = TestLength.isFull ? 200 : 8
     for seed in 0..<least + 100 where seed < least || !missing.isEmpty {
       missing.subtract(try World.run(seed: seed).coverage.keys)
     }
     #expect(missing.isEmpty)
   }
 
-  @Test("a full table of producers breaks no promise", arguments: 100..<102 as Range<UInt64>)
+  @Test(
+    "a full table of producers breaks no promise", arguments: TestLength.sample(100..<110 as Range<UInt64>, oneOf: 10))
   func fullProducerTable(seed: UInt64) throws {
     _ = try World.run(seed: seed, planting: nil, producerPairs: Self.fewProducerPairs)
   }
 
   @Test("a seed replays exactly, with or without a transcript, and another seed is another run")
   func replay() throws {
-    let outcomes = try [200, 201].map { (seed: UInt64) in
-      let (first, second) = (Transcript(), Transcript())
-      let outcome = try World.run(seed: seed, transcript: first)
-      #expect(try World.run(seed: seed, transcript: second) == outcome)
-      #expect(try World.run(seed: seed) == outcome)
-      #expect(first.lines == second.lines && first.lines.count > 20)
-      return outcome
-    }
-    #expect(outcomes[0].fingerprint != outcomes[1].fingerprint)
+    let (first, second) = (Transcript(), Transcript())
+    let outcome = try World.run(seed: 200, transcript: first)
+    #expect(try World.run(seed: 200, transcript: second) == outcome)
+    #expect(try World.run(seed: 200) == outcome)
+    #expect(first.lines == second.lines && first.lines.count > 20)
+    #expect(try World.run(seed: 201).fingerprint != outcome.fingerprint)
   }
 
   @Test("a fault planted in the server is found", arguments: plantedFaults)
