@@ -18,6 +18,8 @@ final class BrokerConnection {
   /// Requests that wait for the answer to ApiVersions, as those of every real client do; nil once it has come. So a node accepts a
   /// client's connections in the order in which the client uses them.
   private var held: [ByteBuffer]?
+  /// A request whose packet was lost, and those behind it. The kernel sends them again after the client has given up.
+  private var delayed: [ByteBuffer] = []
 
   var isClosed: Bool { socket == nil }
 
@@ -52,7 +54,15 @@ final class BrokerConnection {
           context.world.fail("responses are well-formed", "\(api.name) from \(address): \(error)")
         }
       })
-    if held == nil { socket?.send(frame) } else { held?.append(frame) }
+    var timeout = timeout
+    if held != nil {
+      held?.append(frame)
+    } else if !delayed.isEmpty || api != .apiVersions && context.losesPacket() {
+      delayed.append(frame)
+      timeout = min(timeout, context.milliseconds(0...20))
+    } else {
+      socket?.send(frame)
+    }
     context.world.schedule(in: timeout) { [weak self] in
       guard let self, pending.contains(where: { $0.correlation == correlation }) else { return }
       fail("\(api.name) timed out")
@@ -61,11 +71,19 @@ final class BrokerConnection {
 
   /// No completion runs afterwards.
   func close() {
-    socket?.close()
-    (socket, pending) = (nil, [])
+    if let socket, !delayed.isEmpty {
+      context.world.schedule(in: context.milliseconds(0...300)) { [delayed] in
+        for request in delayed { socket.send(request) }
+        socket.close()
+      }
+    } else {
+      socket?.close()
+    }
+    (socket, pending, delayed) = (nil, [], [])
   }
 
   private func receive(_ response: ByteBuffer) {
+    guard !isClosed else { return }
     var response = response
     guard let expected = pending.first?.correlation, response.readInteger(as: Int32.self) == expected else {
       return context.world.fail("responses are in order", "\(client) got a response from \(address) out of turn")
@@ -74,6 +92,7 @@ final class BrokerConnection {
   }
 
   private func fail(_ reason: String) {
+    guard !isClosed else { return }
     let failed = pending
     context.world.note("\(client) loses its connection to \(address) with \(failed.count) requests: \(reason)")
     close()

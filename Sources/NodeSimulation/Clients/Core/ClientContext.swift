@@ -48,6 +48,9 @@ final class ClientContext {
     !isFinishing && oneIn(earlyTimeoutOdds) ? milliseconds(0...8) : wait + milliseconds(200...700)
   }
 
+  /// Whether a request reaches its node only after its client has gone on without it.
+  func losesPacket() -> Bool { !isFinishing && oneIn(2 * earlyTimeoutOdds) }
+
   // MARK: Clients
 
   /// - Returns: a name that no other client has.
