@@ -34,6 +34,14 @@ extension Cluster {
     }
   }
 
+  /// What the process that holds the Lease under this identity has logged. nil if another test has killed or replaced it, which
+  /// takes its log away.
+  static func log(ofLeader holder: String) async throws -> String? {
+    guard let pod = holder.split(separator: "_").first else { return nil }
+    let lines = try await tryKubectl(["logs", String(pod), "-n", operatorNamespace]).output
+    return try await leaseHolder() == holder && lines.contains("identity=\(holder)") ? lines : nil
+  }
+
   static func address(ofOperator pod: String) async throws -> String {
     try await kubectl("get", "pod", pod, "-n", operatorNamespace, "-o", "jsonpath={.status.podIP}")
   }

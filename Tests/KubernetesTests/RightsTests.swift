@@ -41,6 +41,7 @@ struct RightsTests {
     try await becomes("NotGranted", "till", in: shop)
     #expect(try await Cluster.get("secret", "till", in: shop) == nil)
 
+    let leader = try await Cluster.leaseHolder()
     let own: [String: Any] = ["namespace": shop, "prefix": "shop", "limits": ["produceRate": "10MiB"]]
     try await log.apply(spec: ["versionDelay": "0s", "grants": [floor, own]])
     let rules: [[String: Any]] = [
@@ -50,6 +51,7 @@ struct RightsTests {
     let overlap = try await log.hasCondition("GrantsOverlap", reason: "LongestPrefixWins")
     #expect(overlap.contains("'shopfloor.' belong to floor, not to \(shop) with 'shop'"), "\(overlap)")
     try await log.converges()
+    if let lines = try await Cluster.log(ofLeader: leader) { #expect(lines.contains("GrantsOverlap is True")) }
     try await becomes("Serving", "till", in: shop)
 
     let addresses = Array(try await log.clientFlags().prefix(2))
@@ -89,7 +91,5 @@ struct RightsTests {
       let reasons = try await Cluster.kubectl("get", "events", "-n", namespace, "-o", "jsonpath={.items[*].reason}")
       #expect(reasons.contains(reason), "\(reasons)")
     }
-    let lines = try await Cluster.kubectl("logs", try await Cluster.leadingPod(), "-n", Cluster.operatorNamespace)
-    #expect(lines.contains("GrantsOverlap is True"))
   }
 }

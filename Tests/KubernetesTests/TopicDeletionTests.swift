@@ -51,6 +51,7 @@ struct TopicDeletionTests {
       try await Cluster.eventually("a topic is deleted by hand") { () -> Void? in
         try await run(Products.path("logctl"), ["topics", "delete", "tuned", "--yes"] + flags).status == 0 ? () : nil
       }
+      let leader = try await Cluster.leaseHolder()
       // This also starts the pass that notices the loss.
       try await Cluster.kubectl("delete", "plogtopic", "cache", "-n", namespace)
       try await expect("Recreated: ", in: namespace, "plogtopic", "tuned", ready)
@@ -59,8 +60,9 @@ struct TopicDeletionTests {
         "proglog.io/keep-topics=cache", in: namespace, "plog", log.name,
         "-o=jsonpath={.status.pendingDeletions[0].message}")
       try await expect("Warning TopicDeletionPending topic 'cache'", in: namespace, "events", events)
-      let lines = try await Cluster.kubectl("logs", try await Cluster.leadingPod(), "-n", Cluster.operatorNamespace)
-      #expect(lines.contains("and its records will be deleted at"))
+      if let lines = try await Cluster.log(ofLeader: leader) {
+        #expect(lines.contains("and its records will be deleted at"))
+      }
       try await Cluster.kubectl(
         "annotate", "--overwrite", "proglog", log.name, "-n", namespace, "proglog.io/keep-topics=cache")
       try await expect("Normal TopicKept topic 'cache'", in: namespace, "events", events)

@@ -55,9 +55,10 @@ struct UserSecretTests {
 
         let encoded = try await field(".data.password", of: "secret/reader", in: shop)
         let password = String(decoding: try #require(Data(base64Encoded: encoded)), as: UTF8.self)
-        let operatorLog = try await Cluster.kubectl(
-          "logs", try await Cluster.leadingPod(), "-n", Cluster.operatorNamespace)
-        #expect(!operatorLog.isEmpty && !operatorLog.contains(password))
+        let operatorLog = try await Cluster.eventually("an operator leads") {
+          try await Cluster.log(ofLeader: try await Cluster.leaseHolder())
+        }
+        #expect(!operatorLog.contains(password))
       }
     }
   }
