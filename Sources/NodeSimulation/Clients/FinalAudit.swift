@@ -17,7 +17,8 @@ final class FinalAudit {
     guard let node = nodes.first else { return fetchOffsets(context.groups.keys) }
     let records = context.records
     let knownEnds = records.partitions.map(records.knownEnd)
-    client.scan(records.partitions, at: { node }) { [self] scans in
+    let address = { node }
+    client.scan(records.partitions, at: address) { [self] scans in
       for (scan, knownEnd) in zip(scans, knownEnds) {
         context.reporter.require(
           scan.offsets.upperBound >= knownEnd, "no record is lost",

@@ -58,6 +58,7 @@ final class SimulatedChannel: Channel, ChannelCore, @unchecked Sendable {
   var parent: (any Channel)? { nil }
   var isWritable: Bool { true }
   var isActive: Bool { transmit != nil }
+  // swift-format-ignore: NoLeadingUnderscores
   var _channelCore: any ChannelCore { self }
 
   func setOption<Option: ChannelOption>(_ option: Option, value: Option.Value) -> EventLoopFuture<Void> {

@@ -4,7 +4,6 @@ import Raft
 import Replication
 import Simulation
 
-
 /// Makes every node a voter, as the operator does: when the cluster is formed, and after a node has lost its volume.
 final class MemberAdministrator {
   private static let pollInterval = TimeAmount.milliseconds(20)
