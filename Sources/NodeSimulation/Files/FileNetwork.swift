@@ -4,9 +4,7 @@ import ReplicaInterface
 import Replication
 
 /// Carries the calls that nodes make for each other's files, over the links of ``PeerNetwork``.
-///
-/// Unchecked: a run has one thread, which ``Scheduler`` enforces.
-final class FileNetwork: @unchecked Sendable {
+final class FileNetwork: @unchecked Sendable {  // Nodes call it only on the scheduler's one thread.
   private struct Unanswered: Error {}
 
   private let cluster: Cluster

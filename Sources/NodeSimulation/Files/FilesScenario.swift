@@ -8,9 +8,7 @@ import Simulation
 /// Runs the real merges, fetches, scrub, repair, holds and archive on every node, with faults and checks of their own.
 ///
 /// What loses records on purpose, or needs the disks to hold still, happens after the clients have left.
-///
-/// Unchecked: a run has one thread, which ``Scheduler`` enforces.
-final class FilesScenario: Scenario, @unchecked Sendable {
+final class FilesScenario: Scenario, @unchecked Sendable {  // Its tasks run on the scheduler's one thread.
   private enum Fault: CaseIterable { case flippedBit, fullDisk, failingStore, hold, erasureRequest }
 
   private static let observationInterval = TimeAmount.milliseconds(50)

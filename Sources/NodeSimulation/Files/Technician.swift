@@ -4,9 +4,7 @@ import ReplicaInterface
 import Simulation
 
 /// Works on the cluster step by step once the clients have left, as a person would with `logctl` and a shell.
-///
-/// Unchecked: a run has one thread, which ``Scheduler`` enforces.
-final class Technician: @unchecked Sendable {
+final class Technician: @unchecked Sendable {  // Its steps run on the scheduler's one thread.
   private static let pollInterval = Duration.milliseconds(20)
 
   let cluster: Cluster

@@ -2,10 +2,8 @@ import Dispatch
 import NIOCore
 
 /// The event loop of one process, on the scheduler's queue. It also stops and continues the rest of that process.
-///
-/// Unchecked: a run has one thread, which ``Scheduler`` enforces.
-final class SimulatedLoop: EventLoop, @unchecked Sendable {
-  private final class Timer: @unchecked Sendable {
+final class SimulatedLoop: EventLoop, @unchecked Sendable {  // Sendable for NIO; the scheduler has one thread.
+  private final class Timer: @unchecked Sendable {  // Fired and cancelled on the scheduler's one thread.
     var fire: (() -> Void)?
   }
 

@@ -8,10 +8,8 @@ import Simulation
 /// A crash cannot simply drop what is pending, because NIO traps on a promise that is never completed and a suspended task is never
 /// freed. So a dead process is cut off instead: it keeps a disk that no later process sees, the networks ignore it, and it shuts
 /// down unobserved.
-///
-/// Unchecked: a run has one thread, which ``Scheduler`` enforces.
-final class SimulatedProcess: NodeEnvironment, TaskExecutor, @unchecked Sendable {
-  private final class Sleeper: @unchecked Sendable {
+final class SimulatedProcess: NodeEnvironment, TaskExecutor, @unchecked Sendable {  // The scheduler has one thread.
+  private final class Sleeper: @unchecked Sendable {  // Woken and cancelled on the scheduler's one thread.
     var continuation: CheckedContinuation<Void, any Error>?
   }
 

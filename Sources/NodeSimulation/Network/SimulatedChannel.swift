@@ -2,9 +2,7 @@ import DequeModule
 import NIOCore
 
 /// The server's end of a client's TCP connection. It reads only when its pipeline asks, as a socket does.
-///
-/// Unchecked: a run has one thread, which ``Scheduler`` enforces.
-final class SimulatedChannel: Channel, ChannelCore, @unchecked Sendable {
+final class SimulatedChannel: Channel, ChannelCore, @unchecked Sendable {  // The scheduler has one thread.
   private let loop: SimulatedLoop
   private let closed: EventLoopPromise<Void>
   private var storedPipeline: ChannelPipeline?

@@ -2,9 +2,7 @@ import KafkaServer
 import NIOCore
 
 /// Carries Kafka's requests from a member to the leader, in place of gRPC.
-///
-/// Unchecked: a run has one thread, which ``Scheduler`` enforces.
-final class SimulatedForwarder: KafkaForwarder, @unchecked Sendable {
+final class SimulatedForwarder: KafkaForwarder, @unchecked Sendable {  // Used on the scheduler's one thread.
   private static let timeout = TimeAmount.seconds(2)
 
   private unowned let cluster: Cluster
