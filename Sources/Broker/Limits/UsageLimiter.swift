@@ -20,7 +20,7 @@ package final class UsageLimiter: Sendable {
 
   /// - Returns: how long to wait until more is asked for.
   func charge(
-    _ direction: UsageMeter.Direction, bytes: Int, on topic: String, by user: String?, now: NIODeadline = .now()
+    _ direction: UsageMeter.Direction, bytes: Int, on topic: String, by user: String?, now: NIODeadline
   ) throws(UsageRefusal) -> TimeAmount {
     let limits = file.contents
     do throws(UsageRefusal) {

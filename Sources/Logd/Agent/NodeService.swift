@@ -134,13 +134,8 @@ struct NodeService: Service {
       return NIOLoopBound(peers, eventLoop: loop)
     }.get()
     let rpc = RPCService(
-      configuration: configuration, security: security, limiter: limiter, addresses: addresses, replica: replica,
-      broker: broker,
-      kafka: kafka.handlers, files: nodeFiles, peers: peers, ioLoops: ioLoops,
-      board: board,
-      tracer: tracer,
-      logger: logger
-    )
+      configuration: configuration, security: security, replica: replica, broker: broker, kafka: kafka.handlers,
+      files: nodeFiles, peers: peers, ioLoops: ioLoops, board: board, tracer: tracer, logger: logger)
     let contact = GossipContact()
     var services: [any Service] = [
       ReplicaService(replica: replica, peers: peers),

@@ -25,9 +25,6 @@ struct RPCService: Service {
 
   let configuration: NodeConfiguration
   let security: NodeSecurity?
-  /// nil: everybody may use as much as there is.
-  let limiter: UsageLimiter?
-  let addresses: ClientAddresses
   let replica: Replica
   let broker: Broker
   let kafka: KafkaHandlers
@@ -78,7 +75,7 @@ struct RPCService: Service {
       case .success:
         logger.notice("began a cluster", metadata: ["cluster": "\(clusterID)", "version": "\(replica.clusterVersion)"])
       case .failure(let refusal):
-        let why = RPCStatus(refusal, replica.nodeStatus).message
+        let why = refusal.message(replica.nodeStatus)
         logger.warning("could not start a cluster", metadata: ["cluster": "\(clusterID)", "why": "\(why)"])
       }
     }
