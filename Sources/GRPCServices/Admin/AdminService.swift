@@ -119,7 +119,7 @@ package struct AdminService: Sendable {
     case .done: call.respond(with: Proglog_Admin_V1_JoinResponse(.done, for: request.peer, status))
     case .wait(let wait):
       call.respond(with: Proglog_Admin_V1_JoinResponse(.wait, reason: "\(wait)", for: request.peer, status))
-    case .refused(let refusal): call.finish(RPCStatus(refusal, status, leaderAddress(for: call)))
+    case .refused(let refusal): call.finish(RPCStatus(refusal, status, gate.leaderAddress(for: call)))
     case .change(let change): preconditionFailure("\(change) is to be made before \(request.peer) is answered")
     }
   }
@@ -173,12 +173,6 @@ package struct AdminService: Sendable {
     }
   }
 
-  private func leaderAddress(for call: RPCCall) -> RPCStatus.LeaderAddress {
-    { [gate, caller = call.caller] in
-      gate.address(of: $0.peer.id.name, registered: $0.address, for: caller)
-    }
-  }
-
   private func finish(
     _ call: RPCCall, _ operation: String, _ result: Result<Void, ChangeRefusal>,
     _ response: (NodeStatus) -> some SwiftProtobuf.Message
@@ -186,7 +180,7 @@ package struct AdminService: Sendable {
     let status = control.nodeStatus
     gate.finish(
       call, operation,
-      result.map { _ in response(status) }.mapError { RPCStatus($0, status, leaderAddress(for: call)) })
+      result.map { _ in response(status) }.mapError { RPCStatus($0, status, gate.leaderAddress(for: call)) })
   }
 }
 

@@ -93,9 +93,7 @@ package struct RetentionService: Sendable {
   private func refusal(of call: RPCCall) -> RPCStatus? {
     let status = cluster.nodeStatus
     guard status.raft.role.role == .leader else {
-      return RPCStatus(ChangeRefusal.notLeader(hint: status.raft.role.leader), status) {
-        gate.address(of: $0.peer.id.name, registered: $0.address, for: call.caller)
-      }
+      return RPCStatus(ChangeRefusal.notLeader(hint: status.raft.role.leader), status, gate.leaderAddress(for: call))
     }
     guard status.knowsHold, status.raft.hasCommittedInTerm else {
       return .admin(

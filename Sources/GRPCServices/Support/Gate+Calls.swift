@@ -1,6 +1,7 @@
 import Authorization
 import Broker
 package import RPCServer
+import Raft
 import SwiftProtobuf
 
 extension Gate {
@@ -25,6 +26,11 @@ extension Gate {
 
   /// What the caller is told of an error.
   func status(of error: BrokerError, for call: RPCCall) -> RPCStatus { RPCStatus(tailor(error, to: call.caller)) }
+
+  /// Where the caller reaches a member that it is referred to.
+  func leaderAddress(for call: RPCCall) -> RPCStatus.LeaderAddress {
+    { [caller = call.caller] in self.address(of: $0.peer.id.name, registered: $0.address, for: caller) }
+  }
 
   /// Writes a line in the administration log, and answers.
   ///
