@@ -83,7 +83,8 @@ package final class Gate: Sendable {
   /// Whether the caller is to know that the resource exists. Any right to a topic shows it; a group needs `consume`.
   package func shows(_ resource: Resource, to caller: Caller) -> Bool {
     if case .group = resource { return allows(.consume, on: resource, to: caller) }
-    return [RequestKind.consume, .produce, .admin].contains { allows($0, on: resource, to: caller) }
+    return allows(.consume, on: resource, to: caller) || allows(.produce, on: resource, to: caller)
+      || allows(.admin, on: resource, to: caller)
   }
 
   /// Why the certificate of a caller is no longer accepted, which is counted; nil if it is.
