@@ -1,5 +1,5 @@
 import FuzzSupport
-@_spi(Topics) import ProgLogClient
+import ProgLogClient
 
 @testable import Logctl
 

@@ -1,6 +1,6 @@
 import ArgumentParser
 import Basics
-@_spi(Topics) import ProgLogClient
+import ProgLogClient
 
 /// Shows which offsets the log has.
 struct OffsetsCommand: AsyncParsableCommand {

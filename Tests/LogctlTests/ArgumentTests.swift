@@ -1,7 +1,7 @@
 import ArgumentParser
 import FoundationEssentials
 import Glibc
-@_spi(Topics) import ProgLogClient
+import ProgLogClient
 import Testing
 
 @testable import Logctl

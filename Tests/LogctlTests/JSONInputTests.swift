@@ -1,4 +1,4 @@
-@_spi(Topics) import ProgLogClient
+import ProgLogClient
 import Testing
 
 @testable import Logctl

@@ -1,5 +1,5 @@
 import FoundationEssentials
-@_spi(Topics) import ProgLogClient
+import ProgLogClient
 import Testing
 
 @testable import Logctl

@@ -1,5 +1,5 @@
 import KubernetesClient
-@_spi(Topics) import ProgLogClient
+import ProgLogClient
 import Synchronization
 import TestSupport
 import Testing

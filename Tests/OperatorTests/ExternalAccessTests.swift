@@ -1,7 +1,7 @@
 import Certificates
 import FoundationEssentials
 import KubernetesClient
-@_spi(Topics) import ProgLogClient
+import ProgLogClient
 import Synchronization
 import Testing
 

@@ -4,7 +4,7 @@ import ProgLogAPI
 import RPCServer
 import SwiftProtobuf
 
-@_spi(Topics) @testable import ProgLogClient
+@testable import ProgLogClient
 
 extension FakeLog {
   func methods(of node: Int) -> [RPCMethod] {

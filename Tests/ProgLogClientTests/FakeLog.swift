@@ -7,7 +7,7 @@ import RPCServer
 import SwiftProtobuf
 import Synchronization
 
-@_spi(Topics) @testable import ProgLogClient
+@testable import ProgLogClient
 
 /// A log in memory behind logd's gRPC server, or several of them as a cluster's nodes, with faults to order. Its calls live on one
 /// event loop, where they wait for what `update` changes.

@@ -2,7 +2,7 @@ import FoundationEssentials
 import ProgLogAPI
 import Testing
 
-@_spi(Topics) @testable import ProgLogClient
+@testable import ProgLogClient
 
 @Suite("Where a consumer stands in a partition")
 struct PartitionPositionTests {

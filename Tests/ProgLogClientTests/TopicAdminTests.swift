@@ -1,7 +1,7 @@
 import ProgLogAPI
 import Testing
 
-@_spi(Topics) @testable import ProgLogClient
+@testable import ProgLogClient
 
 @Suite("Administration of topics and of the cluster's version", .timeLimit(.minutes(1)))
 struct TopicAdminTests {

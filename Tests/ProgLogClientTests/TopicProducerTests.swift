@@ -1,7 +1,7 @@
 import FoundationEssentials
 import Testing
 
-@_spi(Topics) @testable import ProgLogClient
+@testable import ProgLogClient
 
 @Suite("The client's producers for topics", .timeLimit(.minutes(1)))
 struct TopicProducerTests {

@@ -2,7 +2,7 @@ import FoundationEssentials
 import ProgLogAPI
 import Testing
 
-@_spi(Topics) @testable import ProgLogClient
+@testable import ProgLogClient
 
 /// The queue of a producer for topics, driven by hand.
 @Suite("What a producer has to send to topics")

@@ -1,6 +1,6 @@
 import ArgumentParser
 import Glibc
-@_spi(Topics) import ProgLogClient
+import ProgLogClient
 
 /// Raises the cluster's version.
 struct ClusterUpgradeCommand: AsyncParsableCommand {

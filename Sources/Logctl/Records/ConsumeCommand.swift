@@ -1,6 +1,6 @@
 import ArgumentParser
 import Basics
-@_spi(Topics) import ProgLogClient
+import ProgLogClient
 
 /// Prints records.
 struct ConsumeCommand: AsyncParsableCommand {

@@ -1,5 +1,5 @@
 import FoundationEssentials
-@_spi(Topics) import ProgLogClient
+import ProgLogClient
 
 /// A record of a topic in a line of JSON. What is printed can be read again.
 struct JSONTopicRecord: Codable {

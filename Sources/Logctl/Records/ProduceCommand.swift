@@ -1,7 +1,7 @@
 import ArgumentParser
 import Basics
 import Glibc
-@_spi(Topics) import ProgLogClient
+import ProgLogClient
 
 /// Appends records.
 struct ProduceCommand: AsyncParsableCommand {

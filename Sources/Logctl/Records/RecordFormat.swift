@@ -1,6 +1,6 @@
 import ArgumentParser
 import FoundationEssentials
-@_spi(Topics) import ProgLogClient
+import ProgLogClient
 
 /// How a record is printed.
 enum RecordFormat: String, CaseIterable, ExpressibleByArgument {

@@ -1,5 +1,5 @@
 import ArgumentParser
-@_spi(Topics) import ProgLogClient
+import ProgLogClient
 
 /// A topic, or a partition of it, to read from.
 struct TopicOptions: ParsableArguments {

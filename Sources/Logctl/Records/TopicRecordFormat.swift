@@ -1,5 +1,5 @@
 import FoundationEssentials
-@_spi(Topics) import ProgLogClient
+import ProgLogClient
 
 /// How records of topics are printed.
 struct TopicRecordFormat: Sendable {

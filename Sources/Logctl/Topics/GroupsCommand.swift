@@ -1,7 +1,7 @@
 import ArgumentParser
 import FoundationEssentials
 import ProgLogAPI
-@_spi(Topics) import ProgLogClient
+import ProgLogClient
 
 /// Shows and changes consumer groups.
 struct GroupsCommand: ParsableCommand {

@@ -1,5 +1,5 @@
 import ArgumentParser
-@_spi(Topics) import ProgLogClient
+import ProgLogClient
 
 /// How much a topic keeps.
 struct RetentionOptions: ParsableArguments {

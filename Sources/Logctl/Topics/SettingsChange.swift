@@ -1,4 +1,4 @@
-@_spi(Topics) import ProgLogClient
+import ProgLogClient
 
 /// What new settings would do to a topic's records. A value.
 struct SettingsChange {

@@ -1,6 +1,6 @@
 import ArgumentParser
 import FoundationEssentials
-@_spi(Topics) import ProgLogClient
+import ProgLogClient
 
 /// Creates one.
 struct TopicsCreateCommand: AsyncParsableCommand {

@@ -1,5 +1,5 @@
 import ArgumentParser
-@_spi(Topics) import ProgLogClient
+import ProgLogClient
 
 /// Shows and changes topics.
 struct TopicsCommand: ParsableCommand {

@@ -6,7 +6,7 @@ import KafkaServer
 import Logging
 import NIOCore
 import ProgLogAPI
-@_spi(Topics) import ProgLogClient
+import ProgLogClient
 import RPCServer
 import SwiftProtobuf
 

@@ -1,6 +1,6 @@
 import KafkaProtocol
 import KubernetesClient
-@_spi(Topics) import ProgLogClient
+import ProgLogClient
 
 /// `spec.config`: Kafka's settings of a topic, which the operator reads as the servers do.
 extension TopicSpec {

@@ -1,5 +1,5 @@
 import KubernetesClient
-@_spi(Topics) import ProgLogClient
+import ProgLogClient
 
 /// `spec` of a ProgLogTopic, with its defaults filled in.
 struct TopicSpec: Sendable, Hashable {

@@ -1,5 +1,5 @@
 import KubernetesClient
-@_spi(Topics) import ProgLogClient
+import ProgLogClient
 
 /// How the operator speaks with the servers of a log: the admin API, or in tests a cluster in memory.
 protocol MemberClient: Sendable {

@@ -1,6 +1,6 @@
 import KubernetesClient
 import Logging
-@_spi(Topics) import ProgLogClient
+import ProgLogClient
 import Synchronization
 
 /// The deletions that were announced, by log: in memory, so that a new operator gives people their time again.

@@ -1,5 +1,5 @@
 import KubernetesClient
-@_spi(Topics) import ProgLogClient
+import ProgLogClient
 
 /// `status` of ProgLogTopics and ProgLogUsers: one condition, and where to find what they asked for.
 enum TeamStatus {

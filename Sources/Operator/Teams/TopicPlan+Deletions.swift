@@ -1,5 +1,5 @@
 import KubernetesClient
-@_spi(Topics) import ProgLogClient
+import ProgLogClient
 
 /// A topic whose resource is gone, and when it will be deleted.
 struct PendingDeletion: Sendable, Hashable {

@@ -1,5 +1,5 @@
 import KubernetesClient
-@_spi(Topics) import ProgLogClient
+import ProgLogClient
 
 /// What is to be done for the topics of a log, and what to tell of each ProgLogTopic that names it. A value: it follows from what was seen.
 struct TopicPlan {

@@ -16,7 +16,7 @@ extension ProgLogClient {
   /// Where the group goes on in each partition for which it has committed an offset.
   ///
   /// - Throws: the errors of every call.
-  @_spi(Topics) public func committedOffsets(group: String, topic: String) async throws -> [Int: UInt64] {
+  public func committedOffsets(group: String, topic: String) async throws -> [Int: UInt64] {
     let offsets = try await self.groups(named: group).flatMap(\.offsets).filter { $0.topic == topic }
     return Dictionary(offsets.map { (Int($0.partition), $0.offset) }) { $1 }
   }
@@ -25,7 +25,7 @@ extension ProgLogClient {
   ///
   /// - Throws: ``ProgLogError/server(_:)`` with the reason `GROUP_NOT_EMPTY` while Kafka's clients are members of the group, and the errors of
   ///   every call.
-  @_spi(Topics) public func commit(_ offsets: [Int: UInt64], group: String, topic: String) async throws {
+  public func commit(_ offsets: [Int: UInt64], group: String, topic: String) async throws {
     let request = Proglog_Admin_V1_CommitOffsetsRequest.with {
       ($0.group, $0.topic) = (group, topic)
       // No topic has such a partition, so the server refuses it.
@@ -39,7 +39,7 @@ extension ProgLogClient {
   /// Lets the group go on after these records.
   ///
   /// - Throws: the same as ``commit(_:group:topic:)``.
-  @_spi(Topics) public func commit(_ records: [ConsumedRecord], group: String) async throws {
+  public func commit(_ records: [ConsumedRecord], group: String) async throws {
     for (topic, records) in Dictionary(grouping: records, by: \.topic) {
       try await self.commit(
         Dictionary(records.map { ($0.partition, $0.offset + 1) }, uniquingKeysWith: max), group: group, topic: topic)

@@ -13,7 +13,7 @@ extension ProgLogClient {
   ///   this client may see.
   /// - Throws: ``ProgLogError/server(_:)`` with the reason `UNKNOWN_TOPIC` if there is no topic of that name, and the
   ///   errors of every call.
-  @_spi(Topics) public func topics(_ names: [String] = []) async throws -> [TopicDescription] {
+  public func topics(_ names: [String] = []) async throws -> [TopicDescription] {
     var request = Proglog_Admin_V1_ListTopicsRequest()
     request.names = names
     let message = request
@@ -28,14 +28,14 @@ extension ProgLogClient {
   /// The offsets in a partition, from the oldest record up to, but not including, the next one to be written.
   ///
   /// - Throws: the errors of every call.
-  @_spi(Topics) public func offsets(topic: String, partition: Int) async throws -> Range<UInt64> {
+  public func offsets(topic: String, partition: Int) async throws -> Range<UInt64> {
     try await self.find(.latest, in: .partition(TopicPartition(topic: topic, partition: partition))).extent
   }
 
   /// The same for all partitions of a topic, in order.
   ///
   /// - Throws: the errors of every call.
-  @_spi(Topics) public func offsets(topic: String) async throws -> [Range<UInt64>] {
+  public func offsets(topic: String) async throws -> [Range<UInt64>] {
     // Servers do not describe this one.
     if topic == TopicLayout.logName { return [try await self.offsets()] }
     return try await self.topics([topic]).first?.partitions.map(\.offsets) ?? []
@@ -45,7 +45,7 @@ extension ProgLogClient {
   /// clocks; the partition's end if nothing was appended since.
   ///
   /// - Throws: the errors of every call.
-  @_spi(Topics) public func offset(at time: Date, topic: String, partition: Int) async throws -> UInt64 {
+  public func offset(at time: Date, topic: String, partition: Int) async throws -> UInt64 {
     try await self.find(.time(time), in: .partition(TopicPartition(topic: topic, partition: partition))).offset
   }
 

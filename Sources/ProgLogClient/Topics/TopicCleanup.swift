@@ -1,9 +1,9 @@
 import ProgLogAPI
 
 /// Which records a topic may lose. A time that is `nil` has its default.
-@_spi(Topics) public struct TopicCleanup: Sendable, Hashable {
+public struct TopicCleanup: Sendable, Hashable {
   /// By the names of Kafka's `cleanup.policy`.
-  @_spi(Topics) public enum Policy: String, Sendable, CaseIterable {
+  public enum Policy: String, Sendable, CaseIterable {
     /// Those that retention no longer keeps.
     case delete
     /// Those whose key has a newer record. Every record needs a key, and retention does not apply.
@@ -13,16 +13,16 @@ import ProgLogAPI
   }
 
   /// Whether records go by their age and size, by their keys, or both.
-  @_spi(Topics) public var policy: Policy
+  public var policy: Policy
   /// Compaction leaves younger records alone. Default: none.
-  @_spi(Topics) public var minimumLag: Duration?
+  public var minimumLag: Duration?
   /// Records that have waited this long are compacted, however little it frees. Default: 7 days.
-  @_spi(Topics) public var maximumLag: Duration?
+  public var maximumLag: Duration?
   /// How long a record without a value stays after the older ones of its key are gone. Default: 1 day.
-  @_spi(Topics) public var tombstoneAge: Duration?
+  public var tombstoneAge: Duration?
 
   /// Creates a setting with the default times.
-  @_spi(Topics) public init(policy: Policy = .delete) {
+  public init(policy: Policy = .delete) {
     self.policy = policy
   }
 }

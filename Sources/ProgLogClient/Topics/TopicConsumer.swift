@@ -10,23 +10,23 @@
 /// ahead of the iteration, up to ``ClientConfiguration/readAheadBytes`` for all partitions together. If a server fails
 /// or loses contact with the cluster, another one takes over, without gaps or duplicates. Each iteration is a call of
 /// its own, which starts with the first `next()` and ends with the iterator.
-@_spi(Topics) public struct TopicConsumer: AsyncSequence, Sendable {
+public struct TopicConsumer: AsyncSequence, Sendable {
   /// A record, with its partition and offset.
-  @_spi(Topics) public typealias Element = ConsumedRecord
+  public typealias Element = ConsumedRecord
   /// See ``AsyncIterator/next()``.
-  @_spi(Topics) public typealias Failure = any Error
+  public typealias Failure = any Error
 
   let calls: CallSequence<ConsumedRecord>
   /// The number of records after which it ends.
   let limit: UInt64?
 
   /// Starts an iteration.
-  @_spi(Topics) public func makeAsyncIterator() -> AsyncIterator {
+  public func makeAsyncIterator() -> AsyncIterator {
     AsyncIterator(batches: self.batches.makeAsyncIterator())
   }
 
   /// An iteration over the records.
-  @_spi(Topics) public struct AsyncIterator: AsyncIteratorProtocol {
+  public struct AsyncIterator: AsyncIteratorProtocol {
     var batches: Batches.AsyncIterator
     private var batch: ArraySlice<ConsumedRecord> = []
 
@@ -40,38 +40,38 @@
     ///   if records were removed before they were read; with several partitions, it is a ``ProgLogError/server(_:)`` of
     ///   reason `OFFSET_OUT_OF_RANGE` instead, whose metadata names the partition. The errors of every call;
     ///   `CancellationError`.
-    @_spi(Topics) public mutating func next(isolation actor: isolated (any Actor)?) async throws -> ConsumedRecord? {
+    public mutating func next(isolation actor: isolated (any Actor)?) async throws -> ConsumedRecord? {
       if let record = self.batch.popFirst() { return record }
       self.batch = try await self.batches.next(isolation: actor)?[...] ?? []
       return self.batch.popFirst()
     }
 
     /// The next record; `nil` at the end.
-    @_spi(Topics) public mutating func next() async throws -> ConsumedRecord? {
+    public mutating func next() async throws -> ConsumedRecord? {
       try await self.next(isolation: nil)
     }
   }
 
   /// The same records in batches, each with all records that have arrived, and at least one.
-  @_spi(Topics) public var batches: Batches { Batches(calls: self.calls, limit: self.limit) }
+  public var batches: Batches { Batches(calls: self.calls, limit: self.limit) }
 
   /// Records in batches, each with all records that have arrived.
-  @_spi(Topics) public struct Batches: AsyncSequence, Sendable {
+  public struct Batches: AsyncSequence, Sendable {
     /// At least one record.
-    @_spi(Topics) public typealias Element = [ConsumedRecord]
+    public typealias Element = [ConsumedRecord]
     /// See ``TopicConsumer/AsyncIterator/next()``.
-    @_spi(Topics) public typealias Failure = any Error
+    public typealias Failure = any Error
 
     let calls: CallSequence<ConsumedRecord>
     let limit: UInt64?
 
     /// Starts an iteration.
-    @_spi(Topics) public func makeAsyncIterator() -> AsyncIterator {
+    public func makeAsyncIterator() -> AsyncIterator {
       AsyncIterator(calls: self.calls.makeAsyncIterator(), left: self.limit)
     }
 
     /// An iteration over the batches.
-    @_spi(Topics) public struct AsyncIterator: AsyncIteratorProtocol {
+    public struct AsyncIterator: AsyncIteratorProtocol {
       /// `nil` at the end: the call ends with it.
       var calls: CallSequence<ConsumedRecord>.AsyncIterator?
       var left: UInt64?
@@ -79,8 +79,7 @@
       /// The next records; `nil` at the end.
       ///
       /// - Throws: the same as ``TopicConsumer/AsyncIterator/next()``.
-      @_spi(Topics) public mutating func next(isolation actor: isolated (any Actor)?) async throws -> [ConsumedRecord]?
-      {
+      public mutating func next(isolation actor: isolated (any Actor)?) async throws -> [ConsumedRecord]? {
         guard self.left != 0, var batch = try await self.calls?.nextBatch() else {
           self.calls = nil
           return nil
@@ -94,7 +93,7 @@
       }
 
       /// The next records; `nil` at the end.
-      @_spi(Topics) public mutating func next() async throws -> [ConsumedRecord]? {
+      public mutating func next() async throws -> [ConsumedRecord]? {
         try await self.next(isolation: nil)
       }
     }
@@ -109,7 +108,7 @@ extension ProgLogClient {
   ///   - follow: whether to wait for new records. If not, the sequence ends after the record that was the newest when
   ///     it started.
   ///   - limit: the number of records after which the sequence ends.
-  @_spi(Topics) public func consume(
+  public func consume(
     topic: String, partition: Int, from position: ConsumePosition, follow: Bool = false, limit: UInt64? = nil
   ) -> TopicConsumer {
     let place = TopicPartition(topic: topic, partition: partition)
@@ -129,7 +128,7 @@ extension ProgLogClient {
   ///     it started. Partitions that the topic gets in the meantime are read from their beginning, within about
   ///     ``ClientConfiguration/refreshInterval``.
   ///   - limit: the number of records after which the sequence ends.
-  @_spi(Topics) public func consume(
+  public func consume(
     topic: String, from position: ConsumePosition, continuing offsets: [Int: UInt64] = [:], follow: Bool = false,
     limit: UInt64? = nil
   ) -> TopicConsumer {

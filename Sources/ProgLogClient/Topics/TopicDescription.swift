@@ -1,36 +1,36 @@
 import ProgLogAPI
 
 /// A topic, as a server of the cluster describes it.
-@_spi(Topics) public struct TopicDescription: Sendable, Hashable {
+public struct TopicDescription: Sendable, Hashable {
   /// What a partition has.
-  @_spi(Topics) public struct Partition: Sendable, Hashable {
+  public struct Partition: Sendable, Hashable {
     /// The offsets that can be read, from the oldest record up to, but not including, the next one to be written.
-    @_spi(Topics) public let offsets: Range<UInt64>
+    public let offsets: Range<UInt64>
     /// The size of all records that were ever written to it, as they are stored.
-    @_spi(Topics) public let appendedBytes: UInt64
+    public let appendedBytes: UInt64
 
     /// Creates a partition from its parts.
-    @_spi(Topics) public init(offsets: Range<UInt64>, appendedBytes: UInt64) {
+    public init(offsets: Range<UInt64>, appendedBytes: UInt64) {
       self.offsets = offsets
       self.appendedBytes = appendedBytes
     }
   }
 
   /// Its name.
-  @_spi(Topics) public let name: String
+  public let name: String
   /// 32 hexadecimal digits. A topic that is created later under the same name has another ID.
-  @_spi(Topics) public let id: String
+  public let id: String
   /// In order: the first one is partition 0.
-  @_spi(Topics) public let partitions: [Partition]
+  public let partitions: [Partition]
   /// What it keeps.
-  @_spi(Topics) public let retention: TopicRetention
+  public let retention: TopicRetention
   /// Which records it may lose.
-  @_spi(Topics) public let cleanup: TopicCleanup
+  public let cleanup: TopicCleanup
   /// Who looks after it, in words of its own: a program that would undo what others change. `nil`: nobody in particular.
-  @_spi(Topics) public let owner: String?
+  public let owner: String?
 
   /// Creates a description from its parts.
-  @_spi(Topics) public init(
+  public init(
     name: String, id: String, partitions: [Partition], retention: TopicRetention,
     cleanup: TopicCleanup = TopicCleanup(), owner: String? = nil
   ) {
@@ -44,14 +44,14 @@ import ProgLogAPI
 }
 
 /// How much a topic keeps. What is `nil` is as the cluster is set.
-@_spi(Topics) public struct TopicRetention: Sendable, Hashable {
+public struct TopicRetention: Sendable, Hashable {
   /// How long records are kept, in whole milliseconds.
-  @_spi(Topics) public var age: Duration?
+  public var age: Duration?
   /// How many bytes each partition keeps.
-  @_spi(Topics) public var bytes: UInt64?
+  public var bytes: UInt64?
 
   /// Creates a setting from its parts.
-  @_spi(Topics) public init(age: Duration? = nil, bytes: UInt64? = nil) {
+  public init(age: Duration? = nil, bytes: UInt64? = nil) {
     self.age = age
     self.bytes = bytes
   }

@@ -15,7 +15,7 @@
 /// Otherwise it works as a ``Producer``: it continues by itself when the leader changes or the connection breaks, and
 /// appends nothing twice. If a batch is refused, for example because a record is too large or its topic does not exist,
 /// only its own records fail.
-@_spi(Topics) public final class TopicProducer: Sendable {
+public final class TopicProducer: Sendable {
   private let client: ProgLogClient
   private let sender: BatchSender<TopicQueue>
 
@@ -32,7 +32,7 @@
   /// - Throws: the error that the producer failed with, ``ProgLogError/closed``, the errors of every call, or
   ///   `CancellationError`; the record is not queued then.
   @discardableResult
-  @_spi(Topics) public func send(
+  public func send(
     _ record: TopicRecord, to topic: String, partition: Int? = nil
   ) async throws -> TopicAcknowledgement {
     let choice = try await self.client.choice(of: partition, for: record, in: topic)
@@ -49,12 +49,12 @@
   /// not.
   ///
   /// - Throws: the error that the producer failed with, or `CancellationError`.
-  @_spi(Topics) public func flush() async throws { try await self.sender.flush() }
+  public func flush() async throws { try await self.sender.flush() }
 
   /// Accepts no more records, and waits until all queued ones have been answered.
   ///
   /// - Throws: the error that the producer failed with, or `CancellationError`.
-  @_spi(Topics) public func close() async throws { try await self.sender.close() }
+  public func close() async throws { try await self.sender.close() }
 
   /// Sends until it is closed or fails, or the task is cancelled.
   func run() async { await self.sender.run() }
@@ -64,23 +64,23 @@
 }
 
 /// The pending answer for a record of a topic.
-@_spi(Topics) public struct TopicAcknowledgement: Sendable {
+public struct TopicAcknowledgement: Sendable {
   /// The partition that the record goes to.
-  @_spi(Topics) public let partition: Int
+  public let partition: Int
   package let acknowledgement: Acknowledgement
 
   /// The offset of the record in its partition, once it is durable.
   ///
   /// - Throws: ``ProgLogError/outcomeUnknown(records:cause:)`` if the record may or may not be in the partition; any
   ///   other ``ProgLogError`` if it is not; `CancellationError` if the waiting task is cancelled.
-  @_spi(Topics) public var offset: UInt64 {
+  public var offset: UInt64 {
     get async throws { try await self.acknowledgement.offset }
   }
 }
 
 extension ProgLogClient {
   /// Creates a producer for topics, which sends for as long as the client runs.
-  @_spi(Topics) public func makeTopicProducer(
+  public func makeTopicProducer(
     _ configuration: ProducerConfiguration = ProducerConfiguration()
   ) -> TopicProducer {
     let producer = TopicProducer(client: self, configuration: configuration)

@@ -7,38 +7,38 @@ public import Foundation
 #endif
 
 /// A record of a topic.
-@_spi(Topics) public struct TopicRecord: Sendable, Hashable {
+public struct TopicRecord: Sendable, Hashable {
   /// Something that a producer says about a record, beside its value.
-  @_spi(Topics) public struct Header: Sendable, Hashable {
+  public struct Header: Sendable, Hashable {
     /// Its name; several headers of a record can have the same one.
-    @_spi(Topics) public var name: String
+    public var name: String
     /// Its value, if it has one.
-    @_spi(Topics) public var value: [UInt8]?
+    public var value: [UInt8]?
 
     /// Creates a header from its parts.
-    @_spi(Topics) public init(name: String, value: [UInt8]?) {
+    public init(name: String, value: [UInt8]?) {
       self.name = name
       self.value = value
     }
   }
 
   /// What the record is about. Records with the same key go to the same partition, unless you choose the partition.
-  @_spi(Topics) public var key: [UInt8]?
+  public var key: [UInt8]?
   /// `nil` in a record that says that its key was deleted.
-  @_spi(Topics) public var value: [UInt8]?
+  public var value: [UInt8]?
   /// In the order in which they were given.
-  @_spi(Topics) public var headers: [Header]
+  public var headers: [Header]
   /// Milliseconds since 1970. The topic keeps no more of a time than that.
   package var timestampMilliseconds: Int64?
 
   /// When it happened, in whole milliseconds. If you give none, it is the time at which the server gets the record.
-  @_spi(Topics) public var timestamp: Date? {
+  public var timestamp: Date? {
     get { self.timestampMilliseconds.map { Date(timeIntervalSince1970: Double($0) / 1_000) } }
     set { self.timestampMilliseconds = newValue?.sinceEpoch(in: 1_000) }
   }
 
   /// Creates a record from its parts.
-  @_spi(Topics) public init(key: [UInt8]? = nil, value: [UInt8]?, headers: [Header] = [], timestamp: Date? = nil) {
+  public init(key: [UInt8]? = nil, value: [UInt8]?, headers: [Header] = [], timestamp: Date? = nil) {
     self.key = key
     self.value = value
     self.headers = headers
@@ -47,25 +47,25 @@ public import Foundation
 }
 
 /// A record of a topic, and where it is.
-@_spi(Topics) public struct ConsumedRecord: Sendable, Hashable {
+public struct ConsumedRecord: Sendable, Hashable {
   /// The topic's name.
-  @_spi(Topics) public let topic: String
+  public let topic: String
   /// The partition, from 0.
-  @_spi(Topics) public let partition: Int
+  public let partition: Int
   /// The position in the partition.
-  @_spi(Topics) public let offset: UInt64
+  public let offset: UInt64
   /// What was produced. Its timestamp is never `nil`.
-  @_spi(Topics) public let record: TopicRecord
+  public let record: TopicRecord
 
   /// The record's key.
-  @_spi(Topics) public var key: [UInt8]? { self.record.key }
+  public var key: [UInt8]? { self.record.key }
   /// The record's value.
-  @_spi(Topics) public var value: [UInt8]? { self.record.value }
+  public var value: [UInt8]? { self.record.value }
   /// The record's headers.
-  @_spi(Topics) public var headers: [TopicRecord.Header] { self.record.headers }
+  public var headers: [TopicRecord.Header] { self.record.headers }
 
   /// Creates a record from its parts.
-  @_spi(Topics) public init(topic: String, partition: Int, offset: UInt64, record: TopicRecord) {
+  public init(topic: String, partition: Int, offset: UInt64, record: TopicRecord) {
     self.topic = topic
     self.partition = partition
     self.offset = offset

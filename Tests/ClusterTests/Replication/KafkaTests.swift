@@ -1,5 +1,5 @@
 import Foundation
-@_spi(Topics) import ProgLogClient
+import ProgLogClient
 import TestSupport
 import Testing
 

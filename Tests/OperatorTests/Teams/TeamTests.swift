@@ -1,7 +1,7 @@
 import Authorization
 import Certificates
 import KubernetesClient
-@_spi(Topics) import ProgLogClient
+import ProgLogClient
 import Synchronization
 import Testing
 
