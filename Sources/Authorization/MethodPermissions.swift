@@ -44,7 +44,10 @@ package struct MethodPermissions: Sendable {
           "ListTopics": .topic, "CreateTopic": .topic, "AlterTopic": .topic, "DeleteTopic": .topic,
           "ForwardKafkaRequest": .topic,
         ])
-      + methods(of: "proglog.admin.v1.Groups", ["ListGroups": .topic, "CommitOffsets": .topic, "DeleteGroup": .topic])
+      + methods(
+        of: "proglog.admin.v1.Groups",
+        ["ListGroups": .topic, "ListAssignments": .topic, "CommitOffsets": .topic, "DeleteGroup": .topic])
+      + methods(of: "proglog.admin.v1.Transactions", ["ListOpenTransactions": .topic])
       + methods(
         of: "proglog.admin.v1.Files",
         [

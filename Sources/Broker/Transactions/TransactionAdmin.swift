@@ -28,5 +28,16 @@ package struct TransactionAdmin {
     return (session, catalog.names(of: session.partitions, shownTo: caller))
   }
 
+  /// Where an open transaction holds up readers, in the partitions that the caller is to know of. nil: it has not written there yet.
+  package func firstOffsets(of session: TransactionTable.Session) -> [(partition: PartitionName, offset: Offset?)] {
+    catalog.names(of: session.partitions, shownTo: caller).flatMap { topic, indices in
+      indices.map { index in
+        let number = catalog.log.topics?.number(of: index, in: topic.rawValue)
+        let offset = number.flatMap { catalog.log.transactions?.firstOffset(of: session.producer.id, in: $0) }
+        return (PartitionName(topic: topic.rawValue, index: index), offset)
+      }
+    }
+  }
+
   private func shows(_ name: String) -> Bool { catalog.gate.shows(.transactionalID(name), to: caller) }
 }

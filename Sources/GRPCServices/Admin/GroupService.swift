@@ -16,7 +16,10 @@ package struct GroupService: Sendable {
   }
 
   package var methods: [RPCMethod] {
-    [unary("ListGroups", list), unary("CommitOffsets", commit), unary("DeleteGroup", delete)]
+    [
+      unary("ListGroups", list), unary("ListAssignments", listAssignments), unary("CommitOffsets", commit),
+      unary("DeleteGroup", delete),
+    ]
   }
 
   /// A method that the leader answers, once it knows all groups.
@@ -41,6 +44,17 @@ package struct GroupService: Sendable {
     let found = try request.hasName ? admin.describe(request.name).map { [$0] } ?? [] : admin.list()
     call.respond(
       with: Proglog_Admin_V1_ListGroupsResponse.with { $0.groups = found.map { .init($0, admin.progress(of: $0)) } })
+  }
+
+  @Sendable private func listAssignments(
+    _ request: Proglog_Admin_V1_ListAssignmentsRequest, _ admin: GroupAdmin, _ call: RPCCall
+  ) throws(BrokerError) {
+    if let status = refusal(ofName: request.group) { return call.finish(status) }
+    var response = Proglog_Admin_V1_ListAssignmentsResponse()
+    response.assignments = try admin.assignments(in: request.group).map { member, partition in
+      .with { ($0.memberID, $0.topic, $0.partition) = (member, partition.topic, UInt32(partition.index)) }
+    }
+    call.respond(with: response)
   }
 
   @Sendable private func commit(

@@ -21,6 +21,7 @@ struct RPCService: Service {
   private static let soleVoterPatience = TimeAmount.seconds(30)
   private static let serviceNames = [
     LogService.name, AdminService.name, TopicService.name, TopicAdminService.name, GroupService.name,
+    TransactionService.name,
   ]
 
   let configuration: NodeConfiguration
@@ -96,9 +97,9 @@ struct RPCService: Service {
     let service = TopicService(broker: broker, tracer: tracer)
     let admin = TopicAdminService(broker: broker)
     let groupService = GroupService(groups: broker.groups)
-    return service.methods + admin.methods + groupService.methods + FileService(files: files).methods + [
-      kafka.forwardingMethod
-    ]
+    let transactionService = TransactionService(transactions: broker.transactions)
+    return service.methods + admin.methods + groupService.methods + transactionService.methods
+      + FileService(files: files).methods + [kafka.forwardingMethod]
   }
 
   private func listen() async throws -> Listener {

@@ -36,6 +36,19 @@ package enum Proglog_Admin_V1_Groups: Sendable {
                 type: .unary
             )
         }
+        /// Namespace for "ListAssignments" metadata.
+        package enum ListAssignments: Sendable {
+            /// Request type for "ListAssignments".
+            package typealias Input = Proglog_Admin_V1_ListAssignmentsRequest
+            /// Response type for "ListAssignments".
+            package typealias Output = Proglog_Admin_V1_ListAssignmentsResponse
+            /// Descriptor for "ListAssignments".
+            package static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "proglog.admin.v1.Groups"),
+                method: "ListAssignments",
+                type: .unary
+            )
+        }
         /// Namespace for "CommitOffsets" metadata.
         package enum CommitOffsets: Sendable {
             /// Request type for "CommitOffsets".
@@ -65,6 +78,7 @@ package enum Proglog_Admin_V1_Groups: Sendable {
         /// Descriptors for all methods in the "proglog.admin.v1.Groups" service.
         package static let descriptors: [GRPCCore.MethodDescriptor] = [
             ListGroups.descriptor,
+            ListAssignments.descriptor,
             CommitOffsets.descriptor,
             DeleteGroup.descriptor
         ]
@@ -107,6 +121,29 @@ extension Proglog_Admin_V1_Groups {
             deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_ListGroupsResponse>,
             options: GRPCCore.CallOptions,
             onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_ListGroupsResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "ListAssignments" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > The partitions that each member reads. None during a rebalance, and none if the members are not consumers.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_ListAssignmentsRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_ListAssignmentsRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_ListAssignmentsResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func listAssignments<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_ListAssignmentsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_ListAssignmentsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_ListAssignmentsResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_ListAssignmentsResponse>) async throws -> Result
         ) async throws -> Result where Result: Sendable
 
         /// Call the "CommitOffsets" method.
@@ -199,6 +236,40 @@ extension Proglog_Admin_V1_Groups {
             try await self.client.unary(
                 request: request,
                 descriptor: Proglog_Admin_V1_Groups.Method.ListGroups.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
+        /// Call the "ListAssignments" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > The partitions that each member reads. None during a rebalance, and none if the members are not consumers.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_ListAssignmentsRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_ListAssignmentsRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_ListAssignmentsResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        package func listAssignments<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_ListAssignmentsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_ListAssignmentsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_ListAssignmentsResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_ListAssignmentsResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Proglog_Admin_V1_Groups.Method.ListAssignments.descriptor,
                 serializer: serializer,
                 deserializer: deserializer,
                 options: options,
@@ -304,6 +375,35 @@ extension Proglog_Admin_V1_Groups.ClientProtocol {
         )
     }
 
+    /// Call the "ListAssignments" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > The partitions that each member reads. None during a rebalance, and none if the members are not consumers.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Proglog_Admin_V1_ListAssignmentsRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func listAssignments<Result>(
+        request: GRPCCore.ClientRequest<Proglog_Admin_V1_ListAssignmentsRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_ListAssignmentsResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.listAssignments(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Proglog_Admin_V1_ListAssignmentsRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Proglog_Admin_V1_ListAssignmentsResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
     /// Call the "CommitOffsets" method.
     ///
     /// > Source IDL Documentation:
@@ -389,6 +489,39 @@ extension Proglog_Admin_V1_Groups.ClientProtocol {
             metadata: metadata
         )
         return try await self.listGroups(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "ListAssignments" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > The partitions that each member reads. None during a rebalance, and none if the members are not consumers.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func listAssignments<Result>(
+        _ message: Proglog_Admin_V1_ListAssignmentsRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_ListAssignmentsResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Proglog_Admin_V1_ListAssignmentsRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.listAssignments(
             request: request,
             options: options,
             onResponse: handleResponse
