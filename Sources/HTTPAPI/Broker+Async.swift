@@ -22,9 +22,10 @@ extension Broker {
     for caller: Caller
   ) async throws -> ConsumedRecords {
     let loop = environment.eventLoop
-    let read = try await loop.submit { [gate] in
+    let (read, meter) = try await loop.submit { [gate] in
       let session = try ReadSession(partition, of: topic, atEnd: .init(waitingFor: wait), for: caller, gate: gate)
-      return NIOLoopBound(SingleRead(session, from: offset, maximumBytes: limits.bytes, on: loop), eventLoop: loop)
+      let read = SingleRead(session, from: offset, maximumBytes: limits.bytes, on: loop)
+      return (NIOLoopBound(read, eventLoop: loop), session.meter)
     }.get()
     let (batches, end) = try await withTaskCancellationOrGracefulShutdownHandler {
       try await loop.flatSubmit { read.value.start() }.get()
@@ -33,7 +34,7 @@ extension Broker {
     }
     let consumed = try ConsumedRecords(batches, from: offset, end: end, limits)
     let bytes = consumed.records.reduce(0) { $0 + $1.record.byteCount }
-    try await pause(for: gate.chargeRead(bytes: bytes, on: topic, to: caller))
+    try await pause(for: meter.charge(records: consumed.records.count, bytes: bytes))
     return consumed
   }
 

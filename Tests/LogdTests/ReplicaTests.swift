@@ -52,7 +52,9 @@ import Testing
     try await replica.eventLoop.flatSubmit {
       let places = contents.map { contents in
         let promise = replica.eventLoop.makePromise(of: Result<UInt64, ProduceError>.self)
-        Partition(log: replica, number: .log, isolation: .readCommitted).append(contents) { result in
+        let partition = Partition(
+          log: replica, traffic: TopicTraffic(log: replica), number: .log, isolation: .readCommitted)
+        partition.append(contents) { result in
           promise.succeed(result.map(\.first.offset.rawValue))
         }
         return promise.futureResult

@@ -1,3 +1,4 @@
+package import CommitLog
 import NIOCore
 package import ReplicaInterface
 
@@ -26,6 +27,17 @@ package final class DiskUsage: Sendable {
       let (found, completions) = (try? result.get(), waiting.value)
       (survey.value, waiting.value) = (found ?? DiskSurvey(), [])
       for completion in completions { completion(found) }
+    }
+  }
+
+  /// The bytes of each partition that has any, added up off the event loop.
+  ///
+  /// - Parameter completion: gets nil as that of ``measure(_:)`` does.
+  package func measurePartitions(_ completion: @escaping ([PartitionNumber: UInt64]?) -> Void) {
+    measure { [log] survey in
+      guard let survey else { return completion(nil) }
+      log.environment.runBlocking { survey.log.partitionBytes }.assumeIsolated()
+        .whenComplete { completion(try? $0.get()) }
     }
   }
 }

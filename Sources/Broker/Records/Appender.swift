@@ -62,8 +62,14 @@ package final class Appender: Sendable {
     _ completion: @escaping Completion
   ) throws(BrokerError) {
     if topic.settings.needsKeys, request.records.contains(where: { $0.key == nil }) { throw .notWritten(.keysMissing) }
-    catalog.log.produce(try writes(of: request, to: topic, by: user), trace: trace) { [partitions = topic.partitions] in
-      completion($0.map { AppendedToTopic($0, in: partitions) }.mapError { .notWritten($0) })
+    let (records, bytes) = (request.records.count, request.records.reduce(0) { $0 + $1.byteCount })
+    let (partitions, counters) = (topic.partitions, catalog.traffic.counters(of: topic.partitions[0]))
+    catalog.log.produce(try writes(of: request, to: topic, by: user), trace: trace) { result in
+      let appended = result.map { AppendedToTopic($0, in: partitions) }
+      if case .success(let appended) = appended, !appended.isDuplicate {
+        counters?.countAppended(records: records, bytes: bytes)
+      }
+      completion(appended.mapError { .notWritten($0) })
     }
   }
 

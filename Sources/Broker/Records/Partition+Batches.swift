@@ -78,7 +78,9 @@ extension Partition {
       case .success(let appended)
       where appended[0].isDuplicate && batch.isTransactional && !PlantedNodeFault.retryOfAbortedBatch.isPlanted:
         confirmRetry(batch, at: appended[0].offset, receiver)
-      case .success(let appended): receiver.receive(.success(appended[0].offset))
+      case .success(let appended):
+        if !appended[0].isDuplicate { counters?.countAppended(records: Int(batch.count), bytes: batch.byteCount) }
+        receiver.receive(.success(appended[0].offset))
       case .failure(let error): receiver.receive(.failure(.notWritten(error)))
       }
     }

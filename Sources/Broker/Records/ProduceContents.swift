@@ -34,12 +34,18 @@ extension ProduceContents {
 
 /// Appends in the format of topic `log`.
 extension Partition {
-  /// Appends one value. It is the most frequent request, and takes no closure of its own here.
+  /// Appends one value. It is the most frequent request, and takes no closure of its own here: `completion` has to pass its
+  /// result to ``count(_:records:bytes:)``.
   package func append(
     _ value: ByteBuffer, trace: TraceContext?, completion: @escaping (Result<ProducedRecord, ProduceError>) -> Void
   ) {
     precondition(number == .log, "a value without a record for partition \(number)")
     log.produce(value, trace: trace, completion: completion)
+  }
+
+  /// Adds the outcome of an append to the topic's traffic.
+  package func count(_ result: Result<ProducedRecord, ProduceError>, records: Int, bytes: Int) {
+    if case .success(let first) = result, !first.isDuplicate { counters?.countAppended(records: records, bytes: bytes) }
   }
 
   /// Appends what a request asks for. Both closures run on the event loop.
@@ -56,7 +62,10 @@ extension Partition {
     precondition(number == .log, "values without records for partition \(number)")
     switch contents {
     case .record(let value):
-      log.produce(value, trace: trace) { completion($0.map { AppendedRecords(first: $0, count: nil) }) }
+      log.produce(value, trace: trace) { [bytes = value.readableBytes] result in
+        count(result, records: 1, bytes: bytes)
+        completion(result.map { AppendedRecords(first: $0, count: nil) })
+      }
       handedOver()
     case .records(let values):
       do throws(ProduceError) {
@@ -89,8 +98,11 @@ extension Partition {
     _ completion: @escaping (Result<AppendedRecords, ProduceError>) -> Void
   ) {
     // A completion that held the batch would have it copied when it is stamped.
-    let count = isSingle ? nil : batch.count
-    log.produce(batch, trace: trace) { completion($0.map { AppendedRecords(first: $0, count: count) }) }
+    let (records, bytes) = (batch.count, batch.batch.byteCount)
+    log.produce(batch, trace: trace) { result in
+      count(result, records: Int(records), bytes: bytes)
+      completion(result.map { AppendedRecords(first: $0, count: isSingle ? nil : records) })
+    }
   }
 }
 

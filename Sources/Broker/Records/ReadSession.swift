@@ -18,13 +18,11 @@ package final class ReadSession {
   }
 
   package let partition: Partition
+  package let meter: ReadMeter
   /// Whether a read, a wait or a question to the leader is under way.
   package private(set) var isPending = false
   /// Begins the span of a read; nil when tracing is off.
   package var traceRead: (() -> RecordedSpan?)?
-  private let topic: String
-  private let caller: Caller
-  private let gate: Gate
   private var cursor: ReadCursor
   /// Of what was pending, until the next poll.
   private var outcome: Outcome?
@@ -37,9 +35,7 @@ package final class ReadSession {
   ) throws(BrokerError) {
     _ = try gate.charge(.consume, bytes: 0, on: topic, to: caller)
     self.partition = partition
-    self.topic = topic
-    self.caller = caller
-    self.gate = gate
+    meter = ReadMeter(gate: gate, topic: topic, caller: caller, counters: partition.counters)
     cursor = ReadCursor(atEnd: atEnd)
   }
 
@@ -48,7 +44,7 @@ package final class ReadSession {
     precondition(!isPending, "a consumer at \(offset) polls before it was woken")
     if let outcome = outcome.take() { return outcome }
     if cursor.atEnd == .tail {
-      do throws(BrokerError) { try gate.permitAgain(.consume, on: .topic(topic), to: caller) } catch {
+      do throws(BrokerError) { try meter.gate.permitAgain(.consume, on: .topic(meter.topic), to: meter.caller) } catch {
         return .failed(error)
       }
     }
@@ -61,11 +57,6 @@ package final class ReadSession {
     }
     return nil
   }
-
-  /// Counts what the consumer is given.
-  ///
-  /// - Returns: how long it has to wait until more is read for it, or its call ends.
-  package func charge(bytes: Int) -> TimeAmount { gate.chargeRead(bytes: bytes, on: topic, to: caller) }
 
   /// Ends a wait for records without waking.
   ///

@@ -10,7 +10,7 @@ package struct CatalogTopic: Sendable {
   package var partitions: Topic.Partitions
   package var settings: TopicSettings
 
-  static let log = CatalogTopic(name: .log, id: nil, partitions: .log, settings: TopicSettings())
+  package static let log = CatalogTopic(name: .log, id: nil, partitions: .log, settings: TopicSettings())
 
   /// - Parameter index: as users count: from 0 in each topic.
   package func number(at index: Int) throws(BrokerError) -> PartitionNumber {
@@ -22,7 +22,7 @@ package struct CatalogTopic: Sendable {
 }
 
 extension CatalogTopic {
-  init(_ topic: Topic) {
+  package init(_ topic: Topic) {
     self.init(name: topic.name, id: topic.id, partitions: topic.partitions, settings: topic.settings)
   }
 }
@@ -32,10 +32,12 @@ extension CatalogTopic {
 package final class Catalog: Sendable {
   let log: any ReplicatedLog
   let gate: Gate
+  package let traffic: TopicTraffic
 
   init(log: any ReplicatedLog, gate: Gate) {
     self.log = log
     self.gate = gate
+    traffic = TopicTraffic(log: log)
   }
 
   package var batchLimits: ProducerBatch.Limits { log.batchLimits }
@@ -108,7 +110,7 @@ package final class Catalog: Sendable {
 
   /// Without a check of access.
   package func partition(_ number: PartitionNumber, _ isolation: Isolation = .readCommitted) -> Partition {
-    Partition(log: log, number: number, isolation: isolation)
+    Partition(log: log, traffic: traffic, number: number, isolation: isolation)
   }
 
   /// A partition that the caller may read.

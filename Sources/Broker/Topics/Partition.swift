@@ -9,6 +9,7 @@ package struct Partition: Sendable {
   private static let searchBytes = 256 << 10
 
   let log: any ReplicatedLog
+  let traffic: TopicTraffic
   package let number: PartitionNumber
   package let isolation: Isolation
 
@@ -18,6 +19,9 @@ package struct Partition: Sendable {
   package var highWatermark: Offset? { log.extent(of: number, .readUncommitted)?.end }
   /// In front of the first open transaction.
   package var stableEnd: Offset? { log.extent(of: number, .readCommitted)?.end }
+
+  /// Of its topic; nil: that was deleted.
+  var counters: TopicCounters? { traffic.counters(of: number) }
 
   private var hidesAborted: Bool { isolation == .readCommitted && number != .log }
 

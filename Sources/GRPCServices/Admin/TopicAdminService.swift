@@ -11,6 +11,8 @@ import SwiftProtobuf
 package struct TopicAdminService: Sendable {
   package static let name = "proglog.admin.v1.Topics"
 
+  private typealias Listing = Proglog_Admin_V1_ListTopicsResponse
+
   let broker: Broker
 
   package init(broker: Broker) {
@@ -36,25 +38,35 @@ package struct TopicAdminService: Sendable {
   @Sendable private func list(_ request: Proglog_Admin_V1_ListTopicsRequest, _ call: RPCCall) {
     // A topic that was created a moment ago is to be there.
     broker.catalog.confirmEnd { unconfirmed in
-      answer(call) { () throws(RPCStatus) in
-        if let unconfirmed { throw RPCStatus(unconfirmed) }
-        var response = Proglog_Admin_V1_ListTopicsResponse()
-        response.topics = try topics(named: request.names, for: call.caller).map {
-          Proglog_Admin_V1_Topic($0, in: broker.catalog)
-        }
-        return response
-      }
+      if let unconfirmed { return answer(call) { () throws(RPCStatus) -> Listing in throw RPCStatus(unconfirmed) } }
+      guard request.withUsage else { return list(request, keptBytes: nil, call) }
+      broker.diskUsage.measurePartitions { list(request, keptBytes: $0, call) }
     }
   }
 
-  /// - Parameter names: empty: all that the caller may see.
-  private func topics(named names: [String], for caller: Caller) throws(RPCStatus) -> [Topic] {
-    guard !names.isEmpty else {
-      return broker.catalog.table?.topicsByName.filter { broker.gate.shows(.topic($0.name.rawValue), to: caller) } ?? []
+  private func list(
+    _ request: Proglog_Admin_V1_ListTopicsRequest, keptBytes: [PartitionNumber: UInt64]?, _ call: RPCCall
+  ) {
+    answer(call) { () throws(RPCStatus) in
+      var response = Listing()
+      response.topics = try topics(named: request.names, withLog: request.withUsage, for: call.caller).map { topic in
+        var message = Proglog_Admin_V1_Topic(topic, in: broker.catalog, keptBytes: keptBytes)
+        if request.withUsage { message.traffic = .init(broker.catalog.traffic.totals(of: topic.partitions)) }
+        return message
+      }
+      return response
     }
+  }
+
+  /// - Parameters:
+  ///   - names: empty: all that the caller may see.
+  ///   - withLog: clients of earlier releases do not expect that topic.
+  private func topics(named names: [String], withLog: Bool, for caller: Caller) throws(RPCStatus) -> [CatalogTopic] {
+    guard !names.isEmpty else { return broker.catalog.topics(shownTo: caller).filter { withLog || $0.name != .log } }
     return try names.map { name throws(RPCStatus) in
       do throws(BrokerError) { try admin.permitDescribing(name, to: caller) } catch { throw RPCStatus(error) }
-      return try topic(named: TopicName(field: name), for: caller)
+      if withLog, name == TopicName.log.rawValue { return .log }
+      return CatalogTopic(try topic(named: TopicName(field: name), for: caller))
     }
   }
 
@@ -140,7 +152,7 @@ package struct TopicAdminService: Sendable {
     for name: TopicName, after change: Result<Void, BrokerError>, _ call: RPCCall
   ) throws(RPCStatus) -> Proglog_Admin_V1_Topic {
     try change.mapError { RPCStatus($0) }.get()
-    return Proglog_Admin_V1_Topic(try topic(named: name, for: call.caller), in: broker.catalog)
+    return Proglog_Admin_V1_Topic(CatalogTopic(try topic(named: name, for: call.caller)), in: broker.catalog)
   }
 
   private func answer(_ call: RPCCall, with response: () throws(RPCStatus) -> some SwiftProtobuf.Message) {
@@ -212,20 +224,28 @@ extension Proglog_Admin_V1_Topic {
     owner = own.owner ?? ""
   }
 
-  init(_ topic: Topic, in catalog: Catalog) {
+  /// - Parameter keptBytes: nil: not measured.
+  init(_ topic: CatalogTopic, in catalog: Catalog, keptBytes: [PartitionNumber: UInt64]? = nil) {
     self.init(topic.settings)
     name = topic.name.rawValue
-    id = "\(topic.id)"
+    id = "\(topic.listedID)"
     partitions = topic.partitions.enumerated().map { index, number in
       var message = Partition()
       message.partition = UInt32(index)
-      guard let partition = catalog.table?.partition(number), let extent = catalog.partition(number).extent else {
-        return message
-      }
+      guard let extent = catalog.partition(number).extent else { return message }
       message.startOffset = extent.start.rawValue
       message.endOffset = extent.end.rawValue
-      message.appendedBytes = partition.bytes
+      message.appendedBytes = catalog.table?.partition(number)?.bytes ?? 0
+      if let keptBytes { message.keptBytes = keptBytes[number] ?? 0 }
       return message
     }
+  }
+}
+
+extension Proglog_Admin_V1_TopicTraffic {
+  fileprivate init(_ totals: TopicCounters.Totals) {
+    self.init()
+    (recordsIn, bytesIn) = (totals.recordsIn, totals.bytesIn)
+    (recordsOut, bytesOut) = (totals.recordsOut, totals.bytesOut)
   }
 }

@@ -93,7 +93,8 @@ struct ConsumeBuffer: ConsumeBuffering {
 
   /// Writes an answer without the log's offsets: as much as the limits allow of what is at hand, one record or batch at least.
   /// Only when nothing is needed.
-  mutating func writeAnswer(to buffer: inout ByteBuffer) {
+  @discardableResult
+  mutating func writeAnswer(to buffer: inout ByteBuffer) -> Int {
     switch shape {
     case .record: writeRecords(.record, maximumRecords: 1, maximumBytes: .max, to: &buffer)
     case .records(let limits):
@@ -108,13 +109,13 @@ struct ConsumeBuffer: ConsumeBuffering {
 
   private mutating func writeRecords(
     _ field: LogMessages.RecordField, maximumRecords: Int, maximumBytes: Int, to buffer: inout ByteBuffer
-  ) {
+  ) -> Int {
     let start = buffer.writerIndex
     var count = 0
     while count < maximumRecords, isAtRecord(), let record = opened?.upcoming, let term = opened?.term {
       let length = LogMessages.recordFieldLength(
         valueBytes: record.value.readableBytes, offset: record.offset, term: term)
-      if count > 0, buffer.writerIndex - start + length > maximumBytes { return }
+      if count > 0, buffer.writerIndex - start + length > maximumBytes { break }
       LogMessages.writeRecord(field, value: record.value, offset: record.offset, term: term, to: &buffer)
       next = record.offset.advanced(by: 1)
       count += 1
@@ -123,6 +124,7 @@ struct ConsumeBuffer: ConsumeBuffering {
         batches.removeFirst()
       }
     }
+    return count
   }
 
   /// Goes on to the next batch, unless that needs something first.
@@ -130,7 +132,7 @@ struct ConsumeBuffer: ConsumeBuffering {
     if case .nothing = try? prepare() { true } else { false }
   }
 
-  private mutating func writeBatches(_ limits: ConsumeLimits, to buffer: inout ByteBuffer) {
+  private mutating func writeBatches(_ limits: ConsumeLimits, to buffer: inout ByteBuffer) -> Int {
     let start = buffer.writerIndex
     var records: UInt64 = 0
     while let batch = batches.first {
@@ -139,7 +141,7 @@ struct ConsumeBuffer: ConsumeBuffering {
       let added = batch.nextOffset.rawValue - max(batch.baseOffset, next).rawValue
       if records > 0 {
         guard records + added <= UInt64(limits.records), buffer.writerIndex - start + length <= limits.bytes else {
-          return
+          break
         }
       }
       LogMessages.writeBatch(batch, to: &buffer)
@@ -147,5 +149,6 @@ struct ConsumeBuffer: ConsumeBuffering {
       next = batch.nextOffset
       batches.removeFirst()
     }
+    return Int(records)
   }
 }

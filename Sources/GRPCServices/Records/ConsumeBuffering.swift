@@ -18,7 +18,8 @@ protocol ConsumeBuffering {
 
   /// About how many bytes the next answer has.
   var answerCapacity: Int { get }
-  mutating func writeAnswer(to buffer: inout ByteBuffer)
+  /// - Returns: how many records it has.
+  mutating func writeAnswer(to buffer: inout ByteBuffer) -> Int
   func writeOffsets(of partition: Partition, to buffer: inout ByteBuffer)
 }
 

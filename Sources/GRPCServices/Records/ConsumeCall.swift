@@ -117,13 +117,13 @@ final class ConsumeCall<Buffer: ConsumeBuffering> {
   }
 
   private func answer() {
-    var bytes = 0
+    var (records, bytes) = (0, 0)
     call.send(capacity: buffer.answerCapacity) {
-      buffer.writeAnswer(to: &$0)
+      records = buffer.writeAnswer(to: &$0)
       buffer.writeOffsets(of: session.partition, to: &$0)
       bytes = $0.readableBytes
     }
-    let wait = session.charge(bytes: bytes)
+    let wait = session.meter.charge(records: records, bytes: bytes)
     guard wait > .zero else { return kind == .unary ? call.finish(.ok) : () }
     // Nothing is read until what was sent is within the limits.
     isPaused = true

@@ -41,7 +41,8 @@ final class LogProduceMethods: ProduceMethods {
   ) {
     // The most frequent request, with one closure instead of two.
     if case .record(let value) = contents {
-      partition.append(value, trace: trace) { result in
+      partition.append(value, trace: trace) { [bytes = value.readableBytes] result in
+        self.partition.count(result, records: 1, bytes: bytes)
         completion(
           result.map { AppendedRecords(first: $0, count: nil) }.mapError {
             ProduceRefusal(.notWritten($0), self.gate, for: call)

@@ -60,12 +60,13 @@ struct TopicConsumeBuffer: ConsumeBuffering {
 
   /// Writes an answer without the partition's offsets: as much as the limits allow of what is at hand, one record at least unless all are
   /// hidden. Only when nothing is needed.
-  mutating func writeAnswer(to buffer: inout ByteBuffer) {
+  @discardableResult
+  mutating func writeAnswer(to buffer: inout ByteBuffer) -> Int {
     let start = buffer.writerIndex
     var count = 0
     while count < limits.records, isAtRecord(), let (offset, record) = upcoming {
       let length = TopicMessages.recordFieldLength(record, at: offset)
-      if count > 0, buffer.writerIndex - start + length > limits.bytes { return }
+      if count > 0, buffer.writerIndex - start + length > limits.bytes { break }
       TopicMessages.writeRecord(record, at: offset, to: &buffer)
       next = offset.advanced(by: 1)
       count += 1
@@ -75,6 +76,7 @@ struct TopicConsumeBuffer: ConsumeBuffering {
         batches.removeFirst()
       }
     }
+    return count
   }
 
   func writeOffsets(of partition: Partition, to buffer: inout ByteBuffer) {

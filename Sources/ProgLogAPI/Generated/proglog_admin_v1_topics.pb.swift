@@ -184,6 +184,16 @@ package nonisolated struct Proglog_Admin_V1_Topic: Sendable {
   /// Clears the value of `cleanup`. Subsequent reads from it will return its default value.
   package mutating func clearCleanup() {self._cleanup = nil}
 
+  /// Only with `with_usage`.
+  package var traffic: Proglog_Admin_V1_TopicTraffic {
+    get {_traffic ?? Proglog_Admin_V1_TopicTraffic()}
+    set {_traffic = newValue}
+  }
+  /// Returns true if `traffic` has been explicitly set.
+  package var hasTraffic: Bool {self._traffic != nil}
+  /// Clears the value of `traffic`. Subsequent reads from it will return its default value.
+  package mutating func clearTraffic() {self._traffic = nil}
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated struct Partition: Sendable {
@@ -198,18 +208,53 @@ package nonisolated struct Proglog_Admin_V1_Topic: Sendable {
 
     package var endOffset: UInt64 = 0
 
-    /// All bytes that were ever appended to it, as they are stored.
+    /// All bytes that were ever appended to it, as they are stored. 0 for topic `log`, which has no such count.
     package var appendedBytes: UInt64 = 0
+
+    /// What its records take on this node's disk. Only with `with_usage`, and absent while the node cannot measure it.
+    package var keptBytes: UInt64 {
+      get {_keptBytes ?? 0}
+      set {_keptBytes = newValue}
+    }
+    /// Returns true if `keptBytes` has been explicitly set.
+    package var hasKeptBytes: Bool {self._keptBytes != nil}
+    /// Clears the value of `keptBytes`. Subsequent reads from it will return its default value.
+    package mutating func clearKeptBytes() {self._keptBytes = nil}
 
     package var unknownFields = SwiftProtobuf.UnknownStorage()
 
     package init() {}
+
+    fileprivate var _keptBytes: UInt64? = nil
   }
 
   package init() {}
 
   fileprivate var _settings: Proglog_Admin_V1_TopicSettings? = nil
   fileprivate var _cleanup: Proglog_Admin_V1_TopicCleanup? = nil
+  fileprivate var _traffic: Proglog_Admin_V1_TopicTraffic? = nil
+}
+
+/// What clients of all protocols have written and read through one node, since that node started. Add up all nodes for the cluster.
+/// Bytes are those that travelled, so a compressed batch counts with its compressed size.
+package nonisolated struct Proglog_Admin_V1_TopicTraffic: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// Committed while this node led. A retry that was recognized is not counted again.
+  package var recordsIn: UInt64 = 0
+
+  package var bytesIn: UInt64 = 0
+
+  /// Sent to consumers.
+  package var recordsOut: UInt64 = 0
+
+  package var bytesOut: UInt64 = 0
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
 }
 
 package nonisolated struct Proglog_Admin_V1_ListTopicsRequest: Sendable {
@@ -219,6 +264,9 @@ package nonisolated struct Proglog_Admin_V1_ListTopicsRequest: Sendable {
 
   /// Only these; a name that does not exist is NOT_FOUND. Empty: all that the caller may see.
   package var names: [String] = []
+
+  /// Also `kept_bytes` and `traffic`, and topic `log`, which comes first. Earlier releases ignore it.
+  package var withUsage: Bool = false
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -560,7 +608,7 @@ nonisolated extension Proglog_Admin_V1_TopicCleanup.Policy: SwiftProtobuf._Proto
 
 nonisolated extension Proglog_Admin_V1_Topic: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Topic"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}id\0\u{1}partitions\0\u{1}settings\0\u{1}owner\0\u{1}cleanup\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}id\0\u{1}partitions\0\u{1}settings\0\u{1}owner\0\u{1}cleanup\0\u{1}traffic\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -574,6 +622,7 @@ nonisolated extension Proglog_Admin_V1_Topic: SwiftProtobuf.Message, SwiftProtob
       case 4: try { try decoder.decodeSingularMessageField(value: &self._settings) }()
       case 5: try { try decoder.decodeSingularStringField(value: &self.owner) }()
       case 6: try { try decoder.decodeSingularMessageField(value: &self._cleanup) }()
+      case 7: try { try decoder.decodeSingularMessageField(value: &self._traffic) }()
       default: break
       }
     }
@@ -602,6 +651,9 @@ nonisolated extension Proglog_Admin_V1_Topic: SwiftProtobuf.Message, SwiftProtob
     try { if let v = self._cleanup {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
     } }()
+    try { if let v = self._traffic {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -612,6 +664,7 @@ nonisolated extension Proglog_Admin_V1_Topic: SwiftProtobuf.Message, SwiftProtob
     if lhs._settings != rhs._settings {return false}
     if lhs.owner != rhs.owner {return false}
     if lhs._cleanup != rhs._cleanup {return false}
+    if lhs._traffic != rhs._traffic {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -619,7 +672,7 @@ nonisolated extension Proglog_Admin_V1_Topic: SwiftProtobuf.Message, SwiftProtob
 
 nonisolated extension Proglog_Admin_V1_Topic.Partition: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = Proglog_Admin_V1_Topic.protoMessageName + ".Partition"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}partition\0\u{3}start_offset\0\u{3}end_offset\0\u{3}appended_bytes\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}partition\0\u{3}start_offset\0\u{3}end_offset\0\u{3}appended_bytes\0\u{3}kept_bytes\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -631,12 +684,17 @@ nonisolated extension Proglog_Admin_V1_Topic.Partition: SwiftProtobuf.Message, S
       case 2: try { try decoder.decodeSingularUInt64Field(value: &self.startOffset) }()
       case 3: try { try decoder.decodeSingularUInt64Field(value: &self.endOffset) }()
       case 4: try { try decoder.decodeSingularUInt64Field(value: &self.appendedBytes) }()
+      case 5: try { try decoder.decodeSingularUInt64Field(value: &self._keptBytes) }()
       default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
     if self.partition != 0 {
       try visitor.visitSingularUInt32Field(value: self.partition, fieldNumber: 1)
     }
@@ -649,6 +707,9 @@ nonisolated extension Proglog_Admin_V1_Topic.Partition: SwiftProtobuf.Message, S
     if self.appendedBytes != 0 {
       try visitor.visitSingularUInt64Field(value: self.appendedBytes, fieldNumber: 4)
     }
+    try { if let v = self._keptBytes {
+      try visitor.visitSingularUInt64Field(value: v, fieldNumber: 5)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -657,6 +718,52 @@ nonisolated extension Proglog_Admin_V1_Topic.Partition: SwiftProtobuf.Message, S
     if lhs.startOffset != rhs.startOffset {return false}
     if lhs.endOffset != rhs.endOffset {return false}
     if lhs.appendedBytes != rhs.appendedBytes {return false}
+    if lhs._keptBytes != rhs._keptBytes {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Proglog_Admin_V1_TopicTraffic: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".TopicTraffic"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}records_in\0\u{3}bytes_in\0\u{3}records_out\0\u{3}bytes_out\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.recordsIn) }()
+      case 2: try { try decoder.decodeSingularUInt64Field(value: &self.bytesIn) }()
+      case 3: try { try decoder.decodeSingularUInt64Field(value: &self.recordsOut) }()
+      case 4: try { try decoder.decodeSingularUInt64Field(value: &self.bytesOut) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.recordsIn != 0 {
+      try visitor.visitSingularUInt64Field(value: self.recordsIn, fieldNumber: 1)
+    }
+    if self.bytesIn != 0 {
+      try visitor.visitSingularUInt64Field(value: self.bytesIn, fieldNumber: 2)
+    }
+    if self.recordsOut != 0 {
+      try visitor.visitSingularUInt64Field(value: self.recordsOut, fieldNumber: 3)
+    }
+    if self.bytesOut != 0 {
+      try visitor.visitSingularUInt64Field(value: self.bytesOut, fieldNumber: 4)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: Proglog_Admin_V1_TopicTraffic, rhs: Proglog_Admin_V1_TopicTraffic) -> Bool {
+    if lhs.recordsIn != rhs.recordsIn {return false}
+    if lhs.bytesIn != rhs.bytesIn {return false}
+    if lhs.recordsOut != rhs.recordsOut {return false}
+    if lhs.bytesOut != rhs.bytesOut {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -664,7 +771,7 @@ nonisolated extension Proglog_Admin_V1_Topic.Partition: SwiftProtobuf.Message, S
 
 nonisolated extension Proglog_Admin_V1_ListTopicsRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ListTopicsRequest"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}names\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}names\0\u{3}with_usage\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -673,6 +780,7 @@ nonisolated extension Proglog_Admin_V1_ListTopicsRequest: SwiftProtobuf.Message,
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
       case 1: try { try decoder.decodeRepeatedStringField(value: &self.names) }()
+      case 2: try { try decoder.decodeSingularBoolField(value: &self.withUsage) }()
       default: break
       }
     }
@@ -682,11 +790,15 @@ nonisolated extension Proglog_Admin_V1_ListTopicsRequest: SwiftProtobuf.Message,
     if !self.names.isEmpty {
       try visitor.visitRepeatedStringField(value: self.names, fieldNumber: 1)
     }
+    if self.withUsage != false {
+      try visitor.visitSingularBoolField(value: self.withUsage, fieldNumber: 2)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: Proglog_Admin_V1_ListTopicsRequest, rhs: Proglog_Admin_V1_ListTopicsRequest) -> Bool {
     if lhs.names != rhs.names {return false}
+    if lhs.withUsage != rhs.withUsage {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -9,9 +9,14 @@ extension AdminClient {
 
   /// Topics in the order of their names.
   ///
-  /// - Parameter names: only these; empty: all that the caller may see.
-  package func topics(_ names: [String] = [], at address: NodeAddress) async throws -> [TopicDescription] {
+  /// - Parameters:
+  ///   - names: only these; empty: all that the caller may see.
+  ///   - withUsage: as ``ProgLogClient/topicsWithUsage(_:)``, with the figures of this node.
+  package func topics(
+    _ names: [String] = [], withUsage: Bool = false, at address: NodeAddress
+  ) async throws -> [TopicDescription] {
     var request = Proglog_Admin_V1_ListTopicsRequest()
+    request.withUsage = withUsage
     request.names = names
     let message = request
     return try await self.callTopics(address) { topics, options in

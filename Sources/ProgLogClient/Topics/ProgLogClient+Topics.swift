@@ -14,8 +14,22 @@ extension ProgLogClient {
   /// - Throws: ``ProgLogError/server(_:)`` with the reason `UNKNOWN_TOPIC` if there is no topic of that name, and the
   ///   errors of every call.
   public func topics(_ names: [String] = []) async throws -> [TopicDescription] {
+    try await self.listTopics(names, withUsage: false)
+  }
+
+  /// As ``topics(_:)``, with ``TopicDescription/keptBytes`` and ``TopicDescription/traffic``, and with the topic `log` first.
+  ///
+  /// The server measures its disk for this. One of an earlier release answers as it does to ``topics(_:)``.
+  ///
+  /// - Throws: as ``topics(_:)``.
+  public func topicsWithUsage(_ names: [String] = []) async throws -> [TopicDescription] {
+    try await self.listTopics(names, withUsage: true)
+  }
+
+  private func listTopics(_ names: [String], withUsage: Bool) async throws -> [TopicDescription] {
     var request = Proglog_Admin_V1_ListTopicsRequest()
     request.names = names
+    request.withUsage = withUsage
     let message = request
     return try await self.routed(.reader) { node, options in
       let answer = try await ProgLogError.explainingMissingTopics {

@@ -6,13 +6,39 @@ public struct TopicDescription: Sendable, Hashable {
   public struct Partition: Sendable, Hashable {
     /// The offsets that can be read, from the oldest record up to, but not including, the next one to be written.
     public let offsets: Range<UInt64>
-    /// The size of all records that were ever written to it, as they are stored.
+    /// The size of all records that were ever written to it, as they are stored. 0 for the topic `log`.
     public let appendedBytes: UInt64
+    /// What its records take on the disk of the server that answered. `nil`: not asked for, or the server does not say.
+    public let keptBytes: UInt64?
 
     /// Creates a partition from its parts.
-    public init(offsets: Range<UInt64>, appendedBytes: UInt64) {
+    public init(offsets: Range<UInt64>, appendedBytes: UInt64, keptBytes: UInt64? = nil) {
       self.offsets = offsets
       self.appendedBytes = appendedBytes
+      self.keptBytes = keptBytes
+    }
+  }
+
+  /// What clients of all protocols have written and read through one server, since that server started.
+  ///
+  /// Only the leader takes writes, and any server serves reads, so the cluster's figures are the sums over all servers.
+  /// A compressed batch counts with its compressed size.
+  public struct Traffic: Sendable, Hashable {
+    /// The records that were committed while the server led.
+    public let recordsIn: UInt64
+    /// Their size.
+    public let bytesIn: UInt64
+    /// The records that the server sent to consumers.
+    public let recordsOut: UInt64
+    /// Their size.
+    public let bytesOut: UInt64
+
+    /// Creates the figures from their parts.
+    public init(recordsIn: UInt64, bytesIn: UInt64, recordsOut: UInt64, bytesOut: UInt64) {
+      self.recordsIn = recordsIn
+      self.bytesIn = bytesIn
+      self.recordsOut = recordsOut
+      self.bytesOut = bytesOut
     }
   }
 
@@ -28,11 +54,19 @@ public struct TopicDescription: Sendable, Hashable {
   public let cleanup: TopicCleanup
   /// Who looks after it, in words of its own: a program that would undo what others change. `nil`: nobody in particular.
   public let owner: String?
+  /// Of the server that answered. `nil`: not asked for, or the server does not say.
+  public let traffic: Traffic?
+
+  /// What all its partitions take on one server's disk. `nil`: not asked for, or the server does not say.
+  public var keptBytes: UInt64? {
+    let known = self.partitions.compactMap(\.keptBytes)
+    return known.count == self.partitions.count ? known.reduce(0, &+) : nil
+  }
 
   /// Creates a description from its parts.
   public init(
     name: String, id: String, partitions: [Partition], retention: TopicRetention,
-    cleanup: TopicCleanup = TopicCleanup(), owner: String? = nil
+    cleanup: TopicCleanup = TopicCleanup(), owner: String? = nil, traffic: Traffic? = nil
   ) {
     self.name = name
     self.id = id
@@ -40,6 +74,7 @@ public struct TopicDescription: Sendable, Hashable {
     self.retention = retention
     self.cleanup = cleanup
     self.owner = owner
+    self.traffic = traffic
   }
 }
 
@@ -68,12 +103,17 @@ extension TopicDescription {
             + "offset \(partition.startOffset) to \(partition.endOffset)")
       }
       partitions.append(
-        Partition(offsets: partition.startOffset..<partition.endOffset, appendedBytes: partition.appendedBytes))
+        Partition(
+          offsets: partition.startOffset..<partition.endOffset, appendedBytes: partition.appendedBytes,
+          keptBytes: partition.hasKeptBytes ? partition.keptBytes : nil))
     }
+    let traffic = Traffic(
+      recordsIn: topic.traffic.recordsIn, bytesIn: topic.traffic.bytesIn, recordsOut: topic.traffic.recordsOut,
+      bytesOut: topic.traffic.bytesOut)
     self.init(
       name: topic.name, id: topic.id, partitions: partitions, retention: TopicRetention(topic.settings),
       cleanup: TopicCleanup(topic.cleanup),
-      owner: topic.owner.isEmpty ? nil : topic.owner)
+      owner: topic.owner.isEmpty ? nil : topic.owner, traffic: topic.hasTraffic ? traffic : nil)
   }
 }
 

@@ -207,6 +207,7 @@ final class FetchCall {
         rest = rest.dropFirst(topic.partitions.count)
         pause = max(pause, handlers.broker.gate.chargeRead(bytes: bytes, on: topic.name, to: call.caller))
       }
+      for index in sources.indices { sources[index].partition?.countDelivered(plan.partitions[index].batches) }
       response.throttleMilliseconds = Int32(clamping: pause.nanoseconds / 1_000_000)
       call.answer(FetchRequest.self, response, pause: pause)
     }

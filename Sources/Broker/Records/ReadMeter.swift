@@ -1,0 +1,35 @@
+import CommitLog
+package import NIOCore
+package import ReplicaInterface
+
+/// Counts what one consumer is given, for its limits and for the topic's traffic. From any thread.
+package struct ReadMeter: Sendable {
+  let gate: Gate
+  let topic: String
+  let caller: Caller
+  /// nil: the topic was deleted.
+  let counters: TopicCounters?
+
+  /// - Returns: how long the consumer has to wait until more is read for it, or its call ends.
+  package func charge(records: Int, bytes: Int) -> TimeAmount {
+    counters?.countDelivered(records: records, bytes: bytes)
+    return gate.chargeRead(bytes: bytes, on: topic, to: caller)
+  }
+}
+
+extension Partition {
+  /// Counts batches that are sent to a consumer whole. Markers and aborted records add to the bytes only.
+  package func countDelivered(_ batches: [StoredRecords]) {
+    guard !batches.isEmpty else { return }
+    var (records, bytes) = (0, 0)
+    for stored in batches {
+      bytes += stored.byteCount
+      switch stored {
+      case .topic(let batch) where !batch.isControl: records += Int(batch.count)
+      case .log(let batch): records += Int(batch.count)
+      case .topic, .aborted: break
+      }
+    }
+    counters?.countDelivered(records: records, bytes: bytes)
+  }
+}

@@ -1,0 +1,36 @@
+import Synchronization
+
+/// What clients have written to one topic and read from it through this node, since the node started. From any thread.
+///
+/// Bytes are those that travelled, so a compressed batch counts with its compressed size.
+package final class TopicCounters: Sendable {
+  package struct Totals: Sendable, Equatable {
+    package var recordsIn: UInt64 = 0
+    package var bytesIn: UInt64 = 0
+    package var recordsOut: UInt64 = 0
+    package var bytesOut: UInt64 = 0
+  }
+
+  private let recordsIn = Atomic<UInt64>(0)
+  private let bytesIn = Atomic<UInt64>(0)
+  private let recordsOut = Atomic<UInt64>(0)
+  private let bytesOut = Atomic<UInt64>(0)
+
+  package var totals: Totals {
+    Totals(
+      recordsIn: recordsIn.load(ordering: .relaxed), bytesIn: bytesIn.load(ordering: .relaxed),
+      recordsOut: recordsOut.load(ordering: .relaxed), bytesOut: bytesOut.load(ordering: .relaxed))
+  }
+
+  /// For records that are committed, and were no retry.
+  func countAppended(records: Int, bytes: Int) {
+    recordsIn.wrappingAdd(UInt64(records), ordering: .relaxed)
+    bytesIn.wrappingAdd(UInt64(bytes), ordering: .relaxed)
+  }
+
+  /// For records that are sent to a consumer.
+  func countDelivered(records: Int, bytes: Int) {
+    recordsOut.wrappingAdd(UInt64(records), ordering: .relaxed)
+    bytesOut.wrappingAdd(UInt64(bytes), ordering: .relaxed)
+  }
+}

@@ -1,0 +1,48 @@
+package import CommitLog
+import NIOCore
+import ReplicaInterface
+
+/// Finds the counters of a topic by the number of any of its partitions, so that no batch costs the hash of a name.
+///
+/// A topic gets counters when it is first used. Numbers are never reused, so one that is created again starts from zero.
+package final class TopicTraffic: Sendable {
+  /// With fewer entries, those of deleted topics are not worth a search.
+  private static let leastEntriesToPrune = 1024
+
+  private struct State {
+    /// The partitions of a topic share one object, and the first of them has it if any has.
+    var counters: [PartitionNumber: TopicCounters] = [:]
+    var entriesToPrune = TopicTraffic.leastEntriesToPrune
+  }
+
+  private let log: any ReplicatedLog
+  private let ofLog = TopicCounters()
+  private let state: NIOLoopBoundBox<State>
+
+  init(log: any ReplicatedLog) {
+    self.log = log
+    state = .makeBoxSendingValue(State(), eventLoop: log.environment.eventLoop)
+  }
+
+  /// On the event loop. nil: the topic was deleted.
+  func counters(of number: PartitionNumber) -> TopicCounters? {
+    number == .log ? ofLog : state.value.counters[number] ?? add(number)
+  }
+
+  /// On the event loop. Zeros for a topic that nobody has used.
+  package func totals(of partitions: Topic.Partitions) -> TopicCounters.Totals {
+    (partitions == .log ? ofLog : state.value.counters[partitions[0]])?.totals ?? TopicCounters.Totals()
+  }
+
+  private func add(_ number: PartitionNumber) -> TopicCounters? {
+    guard let table = log.topics, let first = table.topic(of: number)?.partitions[0] else { return nil }
+    if state.value.counters.count >= state.value.entriesToPrune {
+      let kept = state.value.counters.filter { table.contains($0.key) }
+      state.value = State(counters: kept, entriesToPrune: max(Self.leastEntriesToPrune, 2 * kept.count))
+    }
+    let counters = state.value.counters[first] ?? TopicCounters()
+    state.value.counters[first] = counters
+    state.value.counters[number] = counters
+    return counters
+  }
+}
