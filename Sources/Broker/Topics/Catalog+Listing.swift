@@ -14,8 +14,8 @@ extension CatalogTopic {
 /// For requests about all topics, or about topics by their IDs. Nothing here asks the leader.
 extension Catalog {
   /// The topics that the caller may see: `log` first, then the others by name.
-  package func topics(shownTo caller: Caller) -> [CatalogTopic] {
-    ([.log] + (table?.topicsByName.map(CatalogTopic.init) ?? [])).filter {
+  package func topics(shownTo caller: Caller, withLog: Bool = true) -> [CatalogTopic] {
+    ((withLog ? [.log] : []) + (table?.topicsByName.map(CatalogTopic.init) ?? [])).filter {
       gate.shows(.topic($0.name.rawValue), to: caller)
     }
   }

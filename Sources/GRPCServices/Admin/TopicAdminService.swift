@@ -62,7 +62,7 @@ package struct TopicAdminService: Sendable {
   ///   - names: empty: all that the caller may see.
   ///   - withLog: clients of earlier releases do not expect that topic.
   private func topics(named names: [String], withLog: Bool, for caller: Caller) throws(RPCStatus) -> [CatalogTopic] {
-    guard !names.isEmpty else { return broker.catalog.topics(shownTo: caller).filter { withLog || $0.name != .log } }
+    guard !names.isEmpty else { return broker.catalog.topics(shownTo: caller, withLog: withLog) }
     return try names.map { name throws(RPCStatus) in
       do throws(BrokerError) { try admin.permitDescribing(name, to: caller) } catch { throw RPCStatus(error) }
       if withLog, name == TopicName.log.rawValue { return .log }
