@@ -4,6 +4,7 @@ import CommitLog
 package import Logging
 package import NIOCore
 package import ReplicaInterface
+import Synchronization
 
 /// What a request is about.
 package enum Resource: Hashable, Sendable {
@@ -17,6 +18,15 @@ package enum Resource: Hashable, Sendable {
     switch self {
     case .cluster: nil
     case .topic(let name), .group(let name), .transactionalID(let name): Object(topic: name)
+    }
+  }
+
+  /// On which producing or consuming acts.
+  fileprivate var topic: String? {
+    switch self {
+    case .cluster: TopicName.log.rawValue
+    case .topic(let name): name
+    case .group, .transactionalID: nil
     }
   }
 
@@ -38,6 +48,7 @@ package final class Gate: Sendable {
   private let addresses: ClientAddresses
   private let environment: any NodeEnvironment
   private let logger: Logger
+  private let refusalObserver = Mutex<(@Sendable (_ topic: String, RefusalCause) -> Void)?>(nil)
 
   package init(
     access: AccessControl?, limiter: UsageLimiter?, addresses: ClientAddresses, environment: any NodeEnvironment,
@@ -49,6 +60,13 @@ package final class Gate: Sendable {
     self.environment = environment
     self.logger = logger
   }
+
+  /// `observer` is told of each refusal to produce or consume, on the thread that asked. The topic may not exist.
+  func observeRefusals(_ observer: @escaping @Sendable (_ topic: String, RefusalCause) -> Void) {
+    refusalObserver.withLock { $0 = observer }
+  }
+
+  private func report(_ cause: RefusalCause, on topic: String) { refusalObserver.withLock { $0 }?(topic, cause) }
 
   // MARK: Access
 
@@ -65,7 +83,9 @@ package final class Gate: Sendable {
     switch access?.answer(kind, on: resource.object, as: resource.kind, of: caller.identity, from: caller.address) {
     case nil, .permitted: return
     case .unauthenticated(let reason): throw .unauthenticated(reason)
-    case .denied(let refusal): throw .denied(refusal)
+    case .denied(let refusal):
+      if kind == .produce || kind == .consume, let topic = resource.topic { report(.denied, on: topic) }
+      throw .denied(refusal)
     case .unknown: throw .noAccessRule
     }
   }
@@ -101,12 +121,17 @@ package final class Gate: Sendable {
     guard let limiter else { return .zero }
     do throws(UsageRefusal) {
       return try limiter.charge(direction, bytes: bytes, on: topic, by: caller.user, now: environment.now)
-    } catch { throw .overLimit(error) }
+    } catch {
+      report(.quota, on: topic)
+      throw .overLimit(error)
+    }
   }
 
   /// Counts bytes that were read already, so that a refusal means the longest wait.
   package func chargeRead(bytes: Int, on topic: String, to caller: Caller) -> TimeAmount {
-    (try? charge(.consume, bytes: bytes, on: topic, to: caller)) ?? UsageMeter.longestWait
+    guard let limiter else { return .zero }
+    return (try? limiter.charge(.consume, bytes: bytes, on: topic, by: caller.user, now: environment.now))
+      ?? UsageMeter.longestWait
   }
 
   // MARK: What callers are told

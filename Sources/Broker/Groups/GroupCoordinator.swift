@@ -203,6 +203,9 @@ final class GroupCoordinator {
   /// nil: there is no such group.
   func group(named name: String) -> ConsumerGroup? { groups[name] ?? storedGroup(named: name)?.group }
 
+  /// Of the groups that were used in this term, or had members when it began. The log has the others.
+  var activities: [String: GroupActivity] { groups.mapValues(GroupActivity.init) }
+
   /// All names, in order.
   var names: [String] { Set(groups.keys).union((log.groups?.groups ?? [:]).keys).sorted() }
 

@@ -52,7 +52,10 @@ package final class Appender: Sendable {
         } else {
           try append(request, to: topic, by: request.producer == nil ? nil : caller.user, trace, completion)
         }
-      } catch { completion(.failure(error)) }
+      } catch {
+        if let cause = RefusalCause(error) { catalog.traffic.countRefusal(on: request.topic, cause) }
+        completion(.failure(error))
+      }
       handedOver()
     }
   }
@@ -66,8 +69,9 @@ package final class Appender: Sendable {
     let (partitions, counters) = (topic.partitions, catalog.traffic.counters(of: topic.partitions[0]))
     catalog.log.produce(try writes(of: request, to: topic, by: user), trace: trace) { result in
       let appended = result.map { AppendedToTopic($0, in: partitions) }
-      if case .success(let appended) = appended, !appended.isDuplicate {
-        counters?.countAppended(records: records, bytes: bytes)
+      switch appended {
+      case .success(let appended): if !appended.isDuplicate { counters?.countAppended(records: records, bytes: bytes) }
+      case .failure(let error): counters?.countRefusal(RefusalCause(error))
       }
       completion(appended.mapError { .notWritten($0) })
     }

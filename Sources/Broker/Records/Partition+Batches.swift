@@ -46,7 +46,7 @@ extension Appender {
       try partition.append(
         batch, transactionalID: batch.isTransactional ? transactionalID : nil,
         user: batch.producer == nil ? nil : caller.user, trace, receiver)
-    } catch { receiver.receive(.failure(error)) }
+    } catch { partition.refuse(error, receiver) }
   }
 
   private func permitTransaction(
@@ -67,6 +67,14 @@ extension Partition {
       maximumRecordBytes: log.batchLimits.maximumRecordBytes)
   }
 
+  /// For a batch that could not be decoded, or broke the ``batchRules``, and so never came to the ``Appender``.
+  package func countInvalidBatch() { counters?.countRefusal(.invalid) }
+
+  fileprivate func refuse(_ error: BrokerError, _ receiver: some BatchReceiver) {
+    counters?.countRefusal(RefusalCause(error))
+    receiver.receive(.failure(error))
+  }
+
   fileprivate func append(
     _ batch: TopicBatch, transactionalID: String?, user: String?, _ trace: TraceContext?,
     _ receiver: some BatchReceiver
@@ -81,7 +89,7 @@ extension Partition {
       case .success(let appended):
         if !appended[0].isDuplicate { counters?.countAppended(records: Int(batch.count), bytes: batch.byteCount) }
         receiver.receive(.success(appended[0].offset))
-      case .failure(let error): receiver.receive(.failure(.notWritten(error)))
+      case .failure(let error): refuse(.notWritten(error), receiver)
       }
     }
   }
@@ -108,7 +116,7 @@ extension Partition {
       }
       var stamped = batch
       stamped.stamp(baseOffset: stored.baseOffset, term: Term(UInt64(clamping: stored.leaderEpoch)))
-      receiver.receive(stamped == stored ? .success(offset) : .failure(.batch(.originalDiffers)))
+      if stamped == stored { receiver.receive(.success(offset)) } else { refuse(.batch(.originalDiffers), receiver) }
     }
   }
 }

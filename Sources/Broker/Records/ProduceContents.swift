@@ -45,7 +45,10 @@ extension Partition {
 
   /// Adds the outcome of an append to the topic's traffic.
   package func count(_ result: Result<ProducedRecord, ProduceError>, records: Int, bytes: Int) {
-    if case .success(let first) = result, !first.isDuplicate { counters?.countAppended(records: records, bytes: bytes) }
+    switch result {
+    case .success(let first): if !first.isDuplicate { counters?.countAppended(records: records, bytes: bytes) }
+    case .failure(let error): counters?.countRefusal(RefusalCause(error))
+    }
   }
 
   /// Appends what a request asks for. Both closures run on the event loop.
@@ -70,27 +73,28 @@ extension Partition {
     case .records(let values):
       do throws(ProduceError) {
         produce(try ProducerBatch(values, limits: log.batchLimits, now: log.environment.time), trace, completion)
-      } catch {
-        completion(.failure(error))
-      }
+      } catch { refuse(error, completion) }
       handedOver()
     case .numbered(let values, let producer, let isSingle):
       do throws(ProduceError) {
         let batch = try ProducerBatch(values, producer: producer, limits: log.batchLimits, now: log.environment.time)
         produce(batch, isSingle: isSingle, trace, completion)
-      } catch {
-        completion(.failure(error))
-      }
+      } catch { refuse(error, completion) }
       handedOver()
     case .batch(let bytes):
       log.admit(bytes) { result in
         switch result {
         case .success(let batch): self.produce(batch, trace, completion)
-        case .failure(let error): completion(.failure(error))
+        case .failure(let error): self.refuse(error, completion)
         }
         handedOver()
       }
     }
+  }
+
+  private func refuse(_ error: ProduceError, _ completion: (Result<AppendedRecords, ProduceError>) -> Void) {
+    counters?.countRefusal(RefusalCause(error))
+    completion(.failure(error))
   }
 
   private func produce(

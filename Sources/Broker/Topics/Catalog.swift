@@ -38,6 +38,7 @@ package final class Catalog: Sendable {
     self.log = log
     self.gate = gate
     traffic = TopicTraffic(log: log)
+    gate.observeRefusals(traffic.countRefusal)
   }
 
   package var batchLimits: ProducerBatch.Limits { log.batchLimits }

@@ -9,23 +9,31 @@ package final class TopicCounters: Sendable {
     package var bytesIn: UInt64 = 0
     package var recordsOut: UInt64 = 0
     package var bytesOut: UInt64 = 0
+    package var refusals: [RefusalCause: UInt64] = [:]
   }
 
   private let recordsIn = Atomic<UInt64>(0)
   private let bytesIn = Atomic<UInt64>(0)
   private let recordsOut = Atomic<UInt64>(0)
   private let bytesOut = Atomic<UInt64>(0)
+  private let refusals = Mutex<[RefusalCause: UInt64]>([:])
 
   package var totals: Totals {
     Totals(
       recordsIn: recordsIn.load(ordering: .relaxed), bytesIn: bytesIn.load(ordering: .relaxed),
-      recordsOut: recordsOut.load(ordering: .relaxed), bytesOut: bytesOut.load(ordering: .relaxed))
+      recordsOut: recordsOut.load(ordering: .relaxed), bytesOut: bytesOut.load(ordering: .relaxed),
+      refusals: refusals.withLock { $0 })
   }
 
   /// For records that are committed, and were no retry.
   func countAppended(records: Int, bytes: Int) {
     recordsIn.wrappingAdd(UInt64(records), ordering: .relaxed)
     bytesIn.wrappingAdd(UInt64(bytes), ordering: .relaxed)
+  }
+
+  /// - Parameter cause: nil: it was no refusal.
+  func countRefusal(_ cause: RefusalCause?) {
+    if let cause { refusals.withLock { $0[cause, default: 0] += 1 } }
   }
 
   /// For records that are sent to a consumer.

@@ -34,6 +34,16 @@ package final class TopicTraffic: Sendable {
     (partitions == .log ? ofLog : state.value.counters[partitions[0]])?.totals ?? TopicCounters.Totals()
   }
 
+  /// From any thread. Nothing is counted for a topic that does not exist, so clients cannot add names.
+  @Sendable func countRefusal(on topic: String, _ cause: RefusalCause) {
+    let loop = log.environment.eventLoop
+    guard loop.inEventLoop else { return loop.execute { self.countRefusal(on: topic, cause) } }
+    log.topics?.number(of: 0, in: topic).flatMap(counters)?.countRefusal(cause)
+  }
+
+  /// On the event loop. Of each topic that was used, under the number of its first partition, among others.
+  var all: (log: TopicCounters, others: [PartitionNumber: TopicCounters]) { (ofLog, state.value.counters) }
+
   private func add(_ number: PartitionNumber) -> TopicCounters? {
     guard let table = log.topics, let first = table.topic(of: number)?.partitions[0] else { return nil }
     if state.value.counters.count >= state.value.entriesToPrune {

@@ -101,7 +101,7 @@ extension KafkaHandlers {
           }
           let target = try self.partition(
             partition.index, of: topic.name, for: .produce, call, unconfirmed: unconfirmed)
-          if let bytes = call.omittedBatches[position] { throw refusal(ofOmittedBatch: bytes) }
+          if let bytes = call.omittedBatches[position] { throw refusal(ofOmittedBatch: bytes, for: target) }
           do throws(BrokerError) {
             let bytes = partition.records.byteCount
             progress.pause = max(
@@ -123,9 +123,12 @@ extension KafkaHandlers {
     }
   }
 
-  private func refusal(ofOmittedBatch bytes: Int) -> KafkaFailure {
+  private func refusal(ofOmittedBatch bytes: Int, for partition: Partition) -> KafkaFailure {
     let maximum = broker.catalog.batchLimits.maximumBatchBytes
-    guard bytes <= maximum else { return KafkaFailure(ProduceError.batchTooLarge(bytes: bytes, maximum: maximum)) }
+    guard bytes <= maximum else {
+      partition.countInvalidBatch()
+      return KafkaFailure(ProduceError.batchTooLarge(bytes: bytes, maximum: maximum))
+    }
     return KafkaFailure(
       .requestTimedOut, "the request has more than \(maximumRequestBytes) bytes; send this batch again")
   }
@@ -162,6 +165,9 @@ extension KafkaHandlers {
       broker.appender.append(
         batch, to: write.partition, transactionalID: request.transactionalID, by: progress.call.caller,
         trace: progress.call.trace, receiver: receiver)
-    } catch { receiver.finish(.failure(error)) }
+    } catch {
+      write.partition.countInvalidBatch()
+      receiver.finish(.failure(error))
+    }
   }
 }
