@@ -1,6 +1,6 @@
 import Authorization
 package import CommitLog
-package import NIOCore
+import NIOCore
 package import ReplicaInterface
 package import Telemetry
 import Tracing
