@@ -4,5 +4,5 @@ let logdTargets: [FuzzTarget] = [
   .produceRequest, .consumeRequest, .logResponses, .httpBodies, .configurationFile, .settings,
   .topicProduceRequest, .topicConsumeRequest, .topicResponses,
   .peerGreeting, .peerFrames,
-  .kafkaLogin,
+  .kafkaLogin, .consumerProtocol,
 ]

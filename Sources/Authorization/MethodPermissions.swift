@@ -39,6 +39,9 @@ package struct MethodPermissions: Sendable {
           "Produce": .topic, "ProduceStream": .topic, "Consume": .topic, "ConsumeStream": .topic, "FindOffset": .topic,
         ])
       + methods(
+        of: "log.v2.Groups",
+        ["Join": .topic, "FetchOffsets": .topic, "Heartbeat": .topic, "Commit": .topic, "Leave": .topic])
+      + methods(
         of: "proglog.admin.v1.Topics",
         [
           "ListTopics": .topic, "CreateTopic": .topic, "AlterTopic": .topic, "DeleteTopic": .topic,

@@ -17,6 +17,12 @@ package enum CoordinatorError: Sendable {
   /// The group's team has used up its share, or the change does not fit into an entry; the text says which.
   case overQuota(String)
 
+  /// The group could not be stored, or its team's members have used up their share of memory. Both pass.
+  case unavailable
+  case invalidSessionTimeout
+  /// The group's members do not all know the assignor of the one that wants to join.
+  case inconsistentProtocol
+
   case unknownMember
   case fencedInstance
   case illegalGeneration
@@ -47,6 +53,11 @@ extension CoordinatorError: CustomStringConvertible {
     case .groupNotEmpty: "the group has active members, which would undo this: stop them first"
     case .subscribedToTopic: "a member of the group subscribes to the topic: stop it first"
     case .overQuota(let reason): reason
+    case .unavailable: "the group cannot take members at the moment, and the leader's log says why"
+    case .invalidSessionTimeout: "the session timeout must be from 1 second to 30 minutes"
+    case .inconsistentProtocol:
+      "not all members of the group are consumers that offer the assignor \"range\": add it to their "
+        + "partition.assignment.strategy, or use another group"
     case .unknownMember: "the group has no such member: join it again"
     case .fencedInstance: "another process has joined the group with this instance ID; this one must stop"
     case .illegalGeneration: "the member's generation is over: join the group again"

@@ -105,26 +105,18 @@ struct ConsumerGroup {
     protocols.reduce(memberBytes) { $0 + memberBytes + $1.name.utf8.count + $1.metadata.readableBytes }
   }
 
-  /// What its members read; nil where they are not consumers, whose metadata begins with a version and these topics.
+  /// What its members read; nil where they are not consumers.
   var subscribedTopics: Set<String>? {
-    guard members.isEmpty || protocolType == "consumer" else { return nil }
+    guard members.isEmpty || protocolType == ConsumerProtocol.type else { return nil }
     var topics: Set<String> = []
     for member in members {
-      guard let names = Self.topics(in: member.metadata(for: protocolName) ?? member.protocols.first?.metadata)
+      guard
+        let names = ConsumerProtocol.topics(
+          inSubscription: member.metadata(for: protocolName) ?? member.protocols.first?.metadata)
       else { return nil }
       topics.formUnion(names)
     }
     return topics
-  }
-
-  private static func topics(in metadata: ByteBuffer?) -> Set<String>? {
-    guard let metadata else { return nil }
-    var (reader, version, names) = (FieldReader(metadata, version: 0, isFlexible: false), Int16(0), [Text]())
-    do {
-      try reader.code(&version)
-      try reader.code(&names)
-    } catch { return nil }
-    return Set(names.map(\.value))
   }
 
   /// As Kafka's tools show it.
@@ -208,8 +200,9 @@ struct ConsumerGroup {
     update(index, request)
     if old.id == leader { leader = id }
     let hasSameTopics =
-      protocolType != "consumer"
-      || Self.topics(in: old.metadata(for: protocolName)) == Self.topics(in: members[index].metadata(for: protocolName))
+      protocolType != ConsumerProtocol.type
+      || ConsumerProtocol.topics(inSubscription: old.metadata(for: protocolName))
+        == ConsumerProtocol.topics(inSubscription: members[index].metadata(for: protocolName))
     guard phase == .stable, request.protocolType == protocolType, chosenProtocol == protocolName, hasSameTopics else {
       protocolType = request.protocolType
       return actions + hold(call, of: index, now)

@@ -54,7 +54,7 @@ package final class Groups: Sendable {
     coordinator.confirm { next(self.error(of: $0, for: caller)) }
   }
 
-  private func error(of readiness: GroupCoordinator.Readiness, for caller: Caller) -> BrokerError? {
+  func error(of readiness: GroupCoordinator.Readiness, for caller: Caller) -> BrokerError? {
     guard readiness != .ready else { return nil }
     let cause = gate.tailor(.notWritten(log.refusalToProduce ?? .notReady), to: caller)
     return .coordinator(readiness == .loading ? .loading(cause) : .notCoordinator(cause))

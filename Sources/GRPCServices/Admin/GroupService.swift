@@ -40,7 +40,7 @@ package struct GroupService: Sendable {
   @Sendable private func list(
     _ request: Proglog_Admin_V1_ListGroupsRequest, _ admin: GroupAdmin, _ call: RPCCall
   ) throws(BrokerError) {
-    if request.hasName, let status = refusal(ofName: request.name) { return call.finish(status) }
+    if request.hasName, let status = RPCStatus(refusingGroupName: request.name) { return call.finish(status) }
     let found = try request.hasName ? admin.describe(request.name).map { [$0] } ?? [] : admin.list()
     call.respond(
       with: Proglog_Admin_V1_ListGroupsResponse.with { $0.groups = found.map { .init($0, admin.progress(of: $0)) } })
@@ -49,7 +49,7 @@ package struct GroupService: Sendable {
   @Sendable private func listAssignments(
     _ request: Proglog_Admin_V1_ListAssignmentsRequest, _ admin: GroupAdmin, _ call: RPCCall
   ) throws(BrokerError) {
-    if let status = refusal(ofName: request.group) { return call.finish(status) }
+    if let status = RPCStatus(refusingGroupName: request.group) { return call.finish(status) }
     var response = Proglog_Admin_V1_ListAssignmentsResponse()
     response.assignments = try admin.assignments(in: request.group).map { member, partition in
       .with { ($0.memberID, $0.topic, $0.partition) = (member, partition.topic, UInt32(partition.index)) }
@@ -60,7 +60,7 @@ package struct GroupService: Sendable {
   @Sendable private func commit(
     _ request: Proglog_Admin_V1_CommitOffsetsRequest, _ admin: GroupAdmin, _ call: RPCCall
   ) throws(BrokerError) {
-    if let status = refusal(ofName: request.group) { return call.finish(status) }
+    if let status = RPCStatus(refusingGroupName: request.group) { return call.finish(status) }
     let offsets = Dictionary(uniqueKeysWithValues: request.offsets.map { (Int($0.key), $0.value) })
     try admin.setOffsets(offsets, of: request.group, in: request.topic) {
       finish(call, with: Proglog_Admin_V1_CommitOffsetsResponse(), unless: $0)
@@ -70,14 +70,8 @@ package struct GroupService: Sendable {
   @Sendable private func delete(
     _ request: Proglog_Admin_V1_DeleteGroupRequest, _ admin: GroupAdmin, _ call: RPCCall
   ) throws(BrokerError) {
-    if let status = refusal(ofName: request.name) { return call.finish(status) }
+    if let status = RPCStatus(refusingGroupName: request.name) { return call.finish(status) }
     try admin.delete(request.name) { finish(call, with: Proglog_Admin_V1_DeleteGroupResponse(), unless: $0) }
-  }
-
-  /// nil for a name that Kafka's protocol can carry.
-  private func refusal(ofName name: String) -> RPCStatus? {
-    if 1...Int(Int16.max) ~= name.utf8.count { return nil }
-    return RPCStatus(.invalidArgument, "the group's name has \(name.utf8.count) bytes; use 1 to \(Int16.max)")
   }
 
   private func finish(_ call: RPCCall, with response: some SwiftProtobuf.Message, unless error: BrokerError?) {

@@ -50,11 +50,21 @@ extension RPCStatus {
       case .groupNotEmpty: RPCStatus(.failedPrecondition, message, details: [Self.errorInfo("GROUP_NOT_EMPTY")])
       case .overQuota: RPCStatus(.resourceExhausted, message, details: [Self.errorInfo("GROUPS_FULL")])
       case .groupNotFound, .noSuchPartition, .transactionalIDNotFound: RPCStatus(.notFound, message)
-      case .emptyGroupName, .offsetTooLarge, .metadataTooLarge, .emptyTransactionalID, .topicWithoutTransactions:
+      case .emptyGroupName, .offsetTooLarge, .metadataTooLarge, .emptyTransactionalID, .topicWithoutTransactions,
+        .invalidSessionTimeout:
         RPCStatus(.invalidArgument, message)
-      case .subscribedToTopic, .unknownMember, .fencedInstance, .illegalGeneration, .notAttempted:
-        RPCStatus(.failedPrecondition, message)
-      case .rebalanceInProgress, .unstableOffset: RPCStatus(.unavailable, message)
+      case .unknownMember, .fencedInstance, .illegalGeneration:
+        RPCStatus(.failedPrecondition, message, details: [Self.errorInfo("MEMBER_FENCED")])
+      case .inconsistentProtocol:
+        RPCStatus(.failedPrecondition, message, details: [Self.errorInfo("INCONSISTENT_GROUP_PROTOCOL")])
+      case .subscribedToTopic, .notAttempted: RPCStatus(.failedPrecondition, message)
+      case .rebalanceInProgress, .unstableOffset, .unavailable: RPCStatus(.unavailable, message)
       }
+  }
+
+  /// nil for a name that Kafka's protocol can carry.
+  init?(refusingGroupName name: String) {
+    if 1...Int(Int16.max) ~= name.utf8.count { return nil }
+    self.init(.invalidArgument, "the group's name has \(name.utf8.count) bytes; use 1 to \(Int16.max)")
   }
 }

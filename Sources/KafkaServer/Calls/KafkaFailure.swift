@@ -143,6 +143,9 @@ extension KafkaErrorCode {
       case .groupNotEmpty: .groupNotEmpty
       case .subscribedToTopic: .groupSubscribedToTopic
       case .overQuota: .invalidCommitOffsetSize
+      case .unavailable: .coordinatorNotAvailable
+      case .invalidSessionTimeout: .invalidSessionTimeout
+      case .inconsistentProtocol: .inconsistentGroupProtocol
       case .unknownMember: .unknownMemberID
       case .fencedInstance: .fencedInstanceID
       case .illegalGeneration: .illegalGeneration

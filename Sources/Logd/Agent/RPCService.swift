@@ -21,7 +21,7 @@ struct RPCService: Service {
   private static let soleVoterPatience = TimeAmount.seconds(30)
   private static let serviceNames = [
     LogService.name, AdminService.name, TopicService.name, TopicAdminService.name, GroupService.name,
-    TransactionService.name,
+    TransactionService.name, GroupMemberService.name,
   ]
 
   let configuration: NodeConfiguration
@@ -99,7 +99,7 @@ struct RPCService: Service {
     let groupService = GroupService(groups: broker.groups)
     let transactionService = TransactionService(transactions: broker.transactions)
     return service.methods + admin.methods + groupService.methods + transactionService.methods
-      + FileService(files: files).methods + [kafka.forwardingMethod]
+      + GroupMemberService(groups: broker.groups).methods + FileService(files: files).methods + [kafka.forwardingMethod]
   }
 
   private func listen() async throws -> Listener {
