@@ -183,6 +183,16 @@ struct TopicProducerTests {
     }
   }
 
+  @Test("a member of a group is told when the servers' release has no such members")
+  func releaseWithoutMembers() async throws {
+    try await FakeLog(["x"]).serve { client in
+      let error = await #expect(throws: ProgLogError.self) {
+        try await client.withConsumer(group: "g", topics: ["a"]) { for try await _ in $0 {} }
+      }
+      #expect(error?.description.hasSuffix("only Kafka's clients can join a group: upgrade all servers") == true)
+    }
+  }
+
   @Test("a release without topics is told in words, whatever is asked of it")
   func oldRelease() async throws {
     let log = FakeLog(["x"])

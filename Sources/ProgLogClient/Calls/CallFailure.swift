@@ -40,6 +40,7 @@ enum LogReason: String {
   case unknownTopic = "UNKNOWN_TOPIC"
   case unknownPartition = "UNKNOWN_PARTITION"
   case topicDeleted = "TOPIC_DELETED"
+  case memberFenced = "MEMBER_FENCED"
   case topicsUnsupported = "TOPICS_UNSUPPORTED"
 }
 

@@ -122,6 +122,15 @@ public final class ProgLogClient: Sendable {
     self.addWork.finish()
   }
 
+  var isClosed: Bool { self.closing.count > 0 }
+
+  /// For a client that finishes this one's work. The seeds may have gone since this one started.
+  var successorConfiguration: ClientConfiguration {
+    var configuration = self.configuration
+    configuration.seeds += self.cluster.addresses.filter { !configuration.seeds.contains($0) }
+    return configuration
+  }
+
   /// The members of the cluster, as the server that answers knows them.
   public func servers() async throws -> [ClusterServer] {
     let start = ContinuousClock.now

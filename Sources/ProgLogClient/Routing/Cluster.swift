@@ -33,6 +33,9 @@ final class Cluster: Sendable {
         schedule: RefreshSchedule(interval: configuration.refreshInterval), discovery: Discovery(configuration)))
   }
 
+  /// The servers that it knows of.
+  var addresses: [NodeAddress] { self.state.withLock { $0.directory.servers } }
+
   // MARK: Finding a server
 
   /// The server for a call; waits until there is one.

@@ -15,6 +15,7 @@ struct Node: Sendable {
   var log: Log_V1_Log.Client<HTTP2ClientTransport.Posix> { Log_V1_Log.Client(wrapping: self.connection) }
   /// Records of topics.
   var topics: Log_V2_Log.Client<HTTP2ClientTransport.Posix> { Log_V2_Log.Client(wrapping: self.connection) }
+  var members: Log_V2_Groups.Client<HTTP2ClientTransport.Posix> { .init(wrapping: self.connection) }
   var groups: Proglog_Admin_V1_Groups.Client<HTTP2ClientTransport.Posix> { .init(wrapping: self.connection) }
   var topicAdministration: Proglog_Admin_V1_Topics.Client<HTTP2ClientTransport.Posix> {
     Proglog_Admin_V1_Topics.Client(wrapping: self.connection)

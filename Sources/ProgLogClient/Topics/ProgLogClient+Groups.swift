@@ -11,7 +11,8 @@ import SwiftProtobuf
 /// }
 /// ```
 ///
-/// Nothing divides partitions among readers: two that use one name for one partition overwrite each other's place.
+/// Nothing divides partitions among readers: two that use one name for one partition overwrite each other's place. To share
+/// the work, use ``withConsumer(group:topics:from:follow:limit:configuration:_:)``.
 extension ProgLogClient {
   /// Where the group goes on in each partition for which it has committed an offset.
   ///
@@ -23,8 +24,8 @@ extension ProgLogClient {
 
   /// Keeps the offset of the next record that the group wants, by partition.
   ///
-  /// - Throws: ``ProgLogError/server(_:)`` with the reason `GROUP_NOT_EMPTY` while Kafka's clients are members of the group, and the errors of
-  ///   every call.
+  /// - Throws: ``ProgLogError/server(_:)`` with the reason `GROUP_NOT_EMPTY` while the group has members, and the
+  ///   errors of every call.
   public func commit(_ offsets: [Int: UInt64], group: String, topic: String) async throws {
     let request = Proglog_Admin_V1_CommitOffsetsRequest.with {
       ($0.group, $0.topic) = (group, topic)

@@ -8,6 +8,7 @@ extension ProgLogClient {
   /// - Parameter partition: from 0; `nil`: by the record's key, as a ``TopicProducer`` does.
   /// - Throws: ``ProgLogError/outcomeUnknown(records:cause:)`` if no answer arrived in time, and the errors of every
   ///   call.
+  @discardableResult
   public func produce(
     _ record: TopicRecord, to topic: String, partition: Int? = nil
   ) async throws -> (partition: Int, offset: UInt64) {
@@ -29,6 +30,7 @@ extension ProgLogClient {
   ///   - partition: from 0.
   /// - Throws: ``ProgLogError/outcomeUnknown(records:cause:)`` if no answer arrived in time, and the errors of every
   ///   call.
+  @discardableResult
   public func produce(
     records: [TopicRecord], to topic: String, partition: Int
   ) async throws -> Range<UInt64> {

@@ -246,7 +246,7 @@ extension ProgLogError {
 
   /// One that says which of several partitions it is about.
   package static func ofPartition(
-    _ partition: Int, in topic: String, requested: UInt64, range: Range<UInt64>?
+    _ partition: Int, in topic: String, requested: UInt64, range: Range<UInt64>?, advice: String? = nil
   ) -> ProgLogError {
     let metadata = [
       "topic": topic, "partition": "\(partition)", Info.requested: "\(requested)",
@@ -255,7 +255,8 @@ extension ProgLogError {
     return .server(
       ServerError(
         code: "OUT_OF_RANGE",
-        message: "partition \(partition) of topic \"\(topic)\": \(Self.outOfRange(requested: requested, range: range))",
+        message: "partition \(partition) of topic \"\(topic)\": \(Self.outOfRange(requested: requested, range: range))"
+          + (advice.map { ": \($0)" } ?? ""),
         reason: Info.offsetOutOfRange, metadata: metadata.compactMapValues { $0 }))
   }
 }

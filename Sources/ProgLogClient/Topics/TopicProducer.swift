@@ -2,7 +2,7 @@
 ///
 /// ```swift
 /// let producer = client.makeTopicProducer()
-/// let order = TopicRecord(key: Array("customer-7".utf8), value: order)
+/// let order = TopicRecord(key: "customer-7", value: "2 chairs")
 /// let acknowledgement = try await producer.send(order, to: "orders")  // waits only while the buffer is full
 /// let offset = try await acknowledgement.offset                       // waits until the record is durable
 /// try await producer.close()

@@ -44,6 +44,11 @@ public struct TopicRecord: Sendable, Hashable {
     self.headers = headers
     self.timestampMilliseconds = timestamp?.sinceEpoch(in: 1_000)
   }
+
+  /// Creates a record whose key and value are text, in UTF-8.
+  public init(key: String? = nil, value: String, headers: [Header] = [], timestamp: Date? = nil) {
+    self.init(key: key.map { Array($0.utf8) }, value: Array(value.utf8), headers: headers, timestamp: timestamp)
+  }
 }
 
 /// A record of a topic, and where it is.
@@ -63,6 +68,8 @@ public struct ConsumedRecord: Sendable, Hashable {
   public var value: [UInt8]? { self.record.value }
   /// The record's headers.
   public var headers: [TopicRecord.Header] { self.record.headers }
+  /// The record's timestamp.
+  public var timestamp: Date? { self.record.timestamp }
 
   /// Creates a record from its parts.
   public init(topic: String, partition: Int, offset: UInt64, record: TopicRecord) {
