@@ -27,6 +27,13 @@ struct ConsumeCommand: AsyncParsableCommand {
         logctl consume --topic orders --print partition,key
         logctl consume --topic orders --partition 3 --from 100 --limit 10
         logctl consume --topic orders --format json --follow
+
+      With --group, joins a consumer group, which divides the partitions among its members and remembers how far they \
+      have read. logctl commits a record once it is written to standard output, so the next run continues after it. \
+      --from and --from-time apply only to partitions that the group has not read; 'logctl groups reset' moves the others.
+
+        logctl consume --topic orders --group billing
+        logctl consume --topic orders --group billing --follow
       """)
 
   @Option(
@@ -58,6 +65,9 @@ struct ConsumeCommand: AsyncParsableCommand {
       """)
   var format = RecordFormat.text
 
+  @Option(help: ArgumentHelp("Read the topic as a member of this consumer group, and commit.", valueName: "name"))
+  var group: String?
+
   @OptionGroup(title: "Topic Options") var topic: TopicOptions
   @OptionGroup(title: "Topic Options") var printing: TopicPrintOptions
   @OptionGroup var connection: ConnectionOptions
@@ -69,12 +79,20 @@ struct ConsumeCommand: AsyncParsableCommand {
     if self.fromTime != nil, self.from != .earliest {
       throw ValidationError("give --from or --from-time, not both")
     }
+    if let group = self.group {
+      if group.isEmpty { throw ValidationError("--group needs a name") }
+      if self.topic.topic == nil { throw ValidationError("--group needs --topic") }
+      if self.topic.partition != nil {
+        throw ValidationError("give --group or --partition, not both: the group assigns the partitions")
+      }
+    }
     try self.printing.validate(with: self.topic, self.format)
   }
 
   func run() async throws {
     try await self.connection.withClient { client in
-      if self.follow {
+      // A member that is killed holds up its group until its session ends.
+      if self.follow || self.group != nil {
         try await Interruption.stopping { try await self.printRecords(of: client) }
       } else {
         try await self.printRecords(of: client)
@@ -88,6 +106,7 @@ struct ConsumeCommand: AsyncParsableCommand {
       return try await printer.print(
         client.consume(from: self.position, follow: self.follow, limit: self.limit))
     }
+    if let group = self.group { return try await self.printRecords(of: topic, in: group, client) }
     let records =
       if let partition = self.topic.partition {
         client.consume(
@@ -96,6 +115,20 @@ struct ConsumeCommand: AsyncParsableCommand {
         client.consume(topic: topic, from: self.position, follow: self.follow, limit: self.limit)
       }
     try await printer.print(records, columns: self.printing.columns)
+  }
+
+  private func printRecords(of topic: String, in group: String, _ client: ProgLogClient) async throws {
+    let format = TopicRecordFormat(format: self.format, columns: self.printing.columns)
+    var configuration = GroupConfiguration()
+    configuration.clientName = "logctl"
+    try await client.withConsumer(
+      group: group, topics: [topic], from: self.position, follow: self.follow, limit: self.limit,
+      configuration: configuration
+    ) { consumer in
+      // Nothing stays in a buffer: asking for the next batch lets this one be committed.
+      var output = Output(isLive: true)
+      for try await batch in consumer.batches { try output.write(batch.flatMap { try format.bytes(of: $0) }) }
+    }
   }
 }
 
