@@ -2,7 +2,7 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help deps build run stop check test test-release test-long test-upgrade crash cluster-faults kafka-faults scale simulate fuzz sanitize bench proto manifests format lint image build-docker kube-up kube-down clean
+.PHONY: help deps build run stop check test test-release test-long test-package test-upgrade crash cluster-faults kafka-faults scale simulate fuzz sanitize bench proto manifests format lint image build-docker kube-up kube-down clean
 
 # The parts of `make test`, in order.
 PARTS ?= unit scripts kube
@@ -39,6 +39,7 @@ test-long: ## Run the tests in full, then all that repeats for hours: what a rel
 	@hack/deps --all
 	PROGLOG_LONG_TESTS=1 hack/test $(PARTS)
 	$(MAKE) test-release
+	$(MAKE) test-package
 	$(MAKE) simulate WHAT=log SEEDS=20000
 	$(MAKE) simulate WHAT=cluster SEEDS=100000
 	$(MAKE) simulate WHAT=node SEEDS=20000
@@ -48,6 +49,9 @@ test-long: ## Run the tests in full, then all that repeats for hours: what a rel
 	$(MAKE) crash
 	$(MAKE) cluster-faults
 	$(MAKE) kafka-faults
+
+test-package: ## Run the README's Swift example from a package that depends on this one by URL, and build the DocC pages
+	@hack/test-package
 
 test-upgrade: ## Test the way from an earlier release of the servers, FROM=COMMIT: its data, and a roll under load
 	@hack/test-upgrade $(or $(FROM),$(error FROM=COMMIT names the earlier release))
