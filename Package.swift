@@ -325,7 +325,13 @@ let allTargets: [Target] =
         "Archive", "CommitLog", "KubernetesClient", "ProgLogAPI", "ProgLogClient", "Certificates", "Authorization",
         "Telemetry",
         "TraceExport", "Basics", nioCore, argumentParser, logging, tracing, hummingbird, yams,
-      ], resources: ["html", "css", "js"].map { .embedInCode("Page/console.\($0)") }, swiftSettings: swiftSettings),
+      ],
+      // Sources/Logctl/Page/PageFiles.swift serves them.
+      resources: [
+        "console.html", "console.css", "console.js", "api.js", "backups.js", "bytes.js", "changes.js", "cluster.js",
+        "dom.js", "format.js", "groups.js", "history.js", "plot.js", "record.js", "records.js", "scan.js", "table.js",
+        "topics.js", "transactions.js",
+      ].map { .embedInCode("Page/Web/\($0)") }, swiftSettings: swiftSettings),
     .target(
       name: "Operator",
       dependencies: [

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// The page of `logctl console`, asked as a browser does.
+/// The page of `logctl console`.
 @Suite struct ConsoleTests {
   private struct State: Decodable {
     struct Cluster: Decodable {
@@ -14,26 +14,7 @@ import Testing
       var members: [Member]
     }
     var cluster: Cluster?
-    var earliest: UInt64?
-    var latest: UInt64?
     var notes: [String]
-  }
-
-  private struct Records: Decodable {
-    struct Entry: Decodable {
-      var offset: UInt64
-      var value: String?
-      var valueBase64: String?
-      var isCut: Bool
-    }
-    var records: [Entry]
-    var next: UInt64
-  }
-
-  private func decode<Value: Decodable>(_ type: Value.Type, _ data: Data) throws -> Value {
-    let decoder = JSONDecoder()
-    decoder.keyDecodingStrategy = .convertFromSnakeCase
-    return try decoder.decode(type, from: data)
   }
 
   private func get(_ url: String) async throws -> (status: String, body: Data) {
@@ -42,16 +23,10 @@ import Testing
     return (String(result.output[result.output.index(after: end)...]), Data(result.output[..<end].utf8))
   }
 
-  @Test("it shows the cluster and its records below a secret address, tells of a lost server, and ends with Ctrl-C")
+  @Test("it shows the cluster below a secret address, tells of a lost server, and ends with Ctrl-C")
   func page() async throws {
     let directory = try TemporaryDirectory()
     let node = try await LogdProcess(dataDirectory: directory.file("data"), arguments: ["--bootstrap"])
-    let markup = "<script>alert(1)</script>"
-    let long = String(repeating: "ä", count: 5000)
-    let produced = try await run(
-      Products.path("logctl"), ["produce", "--addr", node.rpcAddress, markup, long])
-    #expect(produced.output == "0\n1\n")
-
     let console = try ChildProcess(Products.path("logctl"), ["console", "--addr", node.rpcAddress])
     let url = try await eventually("the page has an address") { () -> String? in
       let line = console.output.split(separator: "\n").first.map(String.init)
@@ -59,29 +34,52 @@ import Testing
     }
     let secret = try #require(url.split(separator: "/").last)
     #expect(secret.count == 32)
-    let page = try await get(url)
-    #expect(page.status == "200" && String(decoding: page.body, as: UTF8.self).contains("console.js"))
-    for file in ["console.js", "console.css"] { #expect(try await get(url + file).status == "200") }
+    #expect(try await get(url).status == "200")
     for other in [url.replacing(secret, with: ""), url.replacing(secret, with: String(repeating: "0", count: 32))] {
       #expect(try await get(other + "state").status == "404")
     }
 
-    let state = try decode(State.self, await get(url + "state").body)
-    #expect(state.cluster?.working == true && state.cluster?.members.map(\.leader) == [true])
-    #expect(state.earliest == 0 && state.latest == 2 && state.notes == [])
-    let records = try decode(Records.self, await get(url + "records?from=0").body)
-    #expect(records.next == 2 && records.records.map(\.offset) == [0, 1])
-    #expect(records.records.first?.value == markup)
-    #expect(records.records.last?.value == String(repeating: "ä", count: 2000) && records.records.last?.isCut == true)
-    #expect(try await get(url + "records?from=x").status == "400")
+    let state = try await eventually("the cluster works") { () -> State? in
+      let state = try JSONDecoder().decode(State.self, from: await get(url + "state").body)
+      return state.cluster?.working == true ? state : nil
+    }
+    #expect(state.cluster?.members.map(\.leader) == [true] && state.notes == [])
 
     try await node.crash()
     let notes = try await eventually("the page says that no server answers") { () -> [String]? in
-      let state = try decode(State.self, await get(url + "state").body)
+      let state = try JSONDecoder().decode(State.self, from: await get(url + "state").body)
       return state.cluster == nil ? state.notes : nil
     }
-    #expect(notes.count == 2 && notes.allSatisfy { $0.contains(node.rpcAddress) }, "\(notes)")
+    #expect(notes.count == 1 && notes.allSatisfy { $0.contains(node.rpcAddress) }, "\(notes)")
     console.send(SIGINT)
     #expect(try await console.ended(within: .seconds(20)) == 0, "\(console.errors)")
+  }
+
+  /// The checks are in Python, beside the browser's driver and Kafka's client.
+  @Test(.enabled(if: Python.isInstalled, "run 'make deps'"))
+  func `It works in a browser, with the caller's own rights`() async throws {
+    async let archive = S3Server(isFaulty: false)
+    let security = try await ClusterSecurity()
+    try "p, ann, shop.data, consume\np, ann, shop.readers, consume\np, ann, shop.writer, produce\n"
+      .write(toFile: security.policyFile, atomically: true, encoding: .utf8)
+    _ = try await security.authority.issueAdmin("admin")
+    _ = try await security.authority.issueClient("ann")
+    let (s3, url) = (try await archive, "s3://backups/console")
+    try await LogdCluster.with(
+      TestLength.isFull ? 3 : 1, arguments: ["--archive-url", url, "--election-timeout", "10s"],
+      environment: s3.environment, security: security
+    ) { cluster in
+      let environment = s3.environment.merging([
+        "SERVERS": cluster.addresses, "BROKERS": "\(cluster.nodes[0].host):9092", "LOGCTL": Products.path("logctl"),
+        "CERTIFICATES": security.authority.directory.path, "ARCHIVE": url,
+        "RECORDS": TestLength.isFull ? "1000000" : "5000",
+      ]) { $1 }
+      let result = try await run(
+        Python.path, ["-B", "\(Python.scripts)/console_browser.py"], environment: environment, within: .seconds(900))
+      print(result.output, terminator: "")
+      // Thrown and not recorded, for then the cluster tells what its nodes have logged.
+      guard result.status == 0 else { throw NeverHappened(description: "\(result.errors.suffix(6000))") }
+    }
+    withExtendedLifetime(s3) {}
   }
 }

@@ -1,3 +1,4 @@
+import FoundationEssentials
 import HTTPTypes
 import Hummingbird
 import Logging
@@ -5,9 +6,19 @@ import NIOCore
 
 /// Serves the page on this machine alone, below a secret that keeps its other users out.
 struct PageServer {
+  private typealias Routes = RouterGroup<BasicRequestContext>
+
+  /// A record of the default limit in Base64 fits, and so does a search of the most partitions that a topic can have.
+  private static let maximumRequestBytes = 8 << 20
+
   let port: Int
-  let monitor: ClusterMonitor
-  let records: @Sendable (UInt64) async -> RecordsPage
+  let pageGuard: PageGuard
+  let cluster: ClusterMonitor
+  let topics: TopicsSource
+  let groups: GroupsSource
+  let backups: BackupsSource
+  let search: RecordSearch
+  let changes: PageChanges
   /// 128 bits of the system's randomness, in hexadecimal.
   let secret = (0..<2).map { _ in String(UInt64.random(in: 1 << 60 ... .max), radix: 16) }.joined()
 
@@ -29,29 +40,70 @@ struct PageServer {
   private var router: Router<BasicRequestContext> {
     let router = Router()
     let page = router.group("\(self.secret)")
-    page.get("/") { _, _ in Self.answer("text/html; charset=utf-8", PackageResources.console_html) }
-    page.get("console.css") { _, _ in Self.answer("text/css; charset=utf-8", PackageResources.console_css) }
-    page.get("console.js") { _, _ in Self.answer("text/javascript; charset=utf-8", PackageResources.console_js) }
-    page.get("state") { [monitor] _, _ in
-      Self.answer("application/json", try JSONText.line(await monitor.state()))
+    page.get("/") { _, _ in Self.answer("text/html; charset=utf-8", PageFiles.html) }
+    page.get("console.css") { _, _ in Self.answer("text/css; charset=utf-8", PageFiles.css) }
+    for (name, bytes) in PageFiles.modules {
+      page.get("\(name)") { _, _ in Self.answer("text/javascript; charset=utf-8", bytes) }
     }
-    page.get("records") { [records] request, _ in
-      guard let offset = request.uri.queryParameters["from"].flatMap({ UInt64($0) }) else {
-        throw HTTPError(.badRequest, message: "'from' must be an offset")
-      }
-      return Self.answer("application/json", try JSONText.line(await records(offset)))
-    }
+    self.get("state", in: page) { try await self.cluster.state() }
+    self.get("topics", in: page) { try await self.topics.list() }
+    self.get("groups", in: page) { try await self.groups.list() }
+    self.get("transactions", in: page) { try await self.groups.transactions() }
+    self.get("backups", in: page) { try await self.backups.archive() }
+    self.post("topic", in: page, self.topics.detail)
+    self.post("offsets", in: page, self.topics.offsets)
+    self.post("group", in: page, self.groups.detail)
+    self.post("records", in: page, self.search.step)
+    self.post("produce", in: page, isChange: true, self.changes.produce)
+    self.post("create-topic", in: page, isChange: true, self.changes.createTopic)
+    self.post("reset-group", in: page, isChange: true, self.changes.resetGroup)
     return router
   }
 
-  /// Nothing from elsewhere is loaded or run, whatever is in a record.
+  private func get<Answer: Encodable & Sendable>(
+    _ path: RouterPath, in page: Routes, _ answer: @escaping @Sendable () async throws -> Answer
+  ) {
+    page.get(path) { request, _ in
+      try await Self.json {
+        try self.pageGuard.checkCall(request.head)
+        return try await answer()
+      }
+    }
+  }
+
+  /// A call with arguments. They are in the body, because keys and names may have any bytes and be long.
+  private func post<Question: Decodable & Sendable, Answer: Encodable & Sendable>(
+    _ path: RouterPath, in page: Routes, isChange: Bool = false,
+    _ answer: @escaping @Sendable (Question) async throws -> Answer
+  ) {
+    page.post(path) { request, _ in
+      try await Self.json {
+        try self.pageGuard.checkCall(request.head)
+        if isChange { try self.pageGuard.checkChange(request.head) }
+        let body: ByteBuffer
+        do { body = try await request.body.collect(upTo: Self.maximumRequestBytes) } catch is NIOTooManyBytesError {
+          throw PageError(.contentTooLarge, "the console takes at most 8 MiB: use 'logctl produce' for large records")
+        }
+        return try await answer(JSONDecoder().decode(Question.self, from: Data(body.readableBytesView)))
+      }
+    }
+  }
+
+  private static func json(_ body: () async throws -> some Encodable) async throws -> Response {
+    do { return self.answer("application/json", try JSONText.line(await body())) } catch {
+      let error = PageError(error)
+      return self.answer("application/json", try JSONText.line(["error": error.message]), status: error.status)
+    }
+  }
+
+  /// Nothing from elsewhere is loaded or run, and no script can turn text into markup, whatever is in a record.
   private static let policy =
     "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; base-uri 'none'; "
-    + "form-action 'none'; frame-ancestors 'none'"
+    + "form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"
 
-  private static func answer(_ type: String, _ bytes: [UInt8]) -> Response {
+  private static func answer(_ type: String, _ bytes: [UInt8], status: HTTPResponse.Status = .ok) -> Response {
     Response(
-      status: .ok,
+      status: status,
       headers: [
         .contentType: type, .cacheControl: "no-store", .contentSecurityPolicy: self.policy,
         .xContentTypeOptions: "nosniff",

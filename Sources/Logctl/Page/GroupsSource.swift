@@ -1,0 +1,128 @@
+import HTTPTypes
+import ProgLogAPI
+import ProgLogClient
+
+/// Consumer groups and transactions, as the caller may see them.
+struct GroupsSource: Sendable {
+  struct Summary: Encodable, Sendable {
+    let name: String
+    let state: String
+    let members: Int
+    /// In the topics in which it has committed an offset.
+    let lagByTopic: [String: UInt64]
+  }
+
+  struct Question: Decodable, Sendable {
+    let name: String
+  }
+
+  struct Detail: Encodable, Sendable {
+    struct Partition: Encodable, Sendable {
+      let topic: String
+      let partition: Int
+      let offset: UInt64
+      let latest: UInt64
+      let lag: UInt64
+      /// Records that retention removed before the group had read them.
+      let lost: UInt64
+      /// The timestamp of the first unread record, in milliseconds since 1970.
+      var unreadSince: Int64?
+    }
+
+    struct Assignment: Encodable, Sendable {
+      let member: String
+      let topic: String
+      let partition: UInt32
+    }
+
+    let state: String
+    let members: [GroupView.Member]
+    var partitions: [Partition]
+    var assignments: [Assignment] = []
+    /// Why something is not shown.
+    var notes: [String] = []
+  }
+
+  struct Transaction: Encodable, Sendable {
+    struct Partition: Encodable, Sendable {
+      let topic: String
+      let partition: UInt32
+      let firstOffset: UInt64?
+    }
+
+    let id: String
+    /// As text, because JavaScript's numbers have only 53 bits.
+    let producer: String
+    let epoch: Int32
+    let startMilliseconds: Int64
+    let timeoutMilliseconds: Int32
+    let partitions: [Partition]
+  }
+
+  /// The age of a lag costs a read, so it is found only for the partitions that are furthest behind.
+  private static let maximumAges = 64
+
+  let client: ProgLogClient
+  private let shared = SharedAnswer<[Summary]>(lifetime: ClusterMonitor.freshness)
+
+  init(client: ProgLogClient) {
+    self.client = client
+  }
+
+  func list() async throws -> [Summary] {
+    try await self.shared.value {
+      try await self.client.groups().map(GroupView.init).map { group in
+        Summary(
+          name: group.name, state: group.state, members: group.members.count,
+          lagByTopic: Dictionary(group.partitions.map { ($0.topic, $0.lag) }, uniquingKeysWith: +))
+      }
+    }
+  }
+
+  @Sendable func detail(_ question: Question) async throws -> Detail {
+    guard let group = try await self.client.groups(named: question.name).first else {
+      throw PageError(.notFound, "there is no group \"\(question.name)\"")
+    }
+    let view = GroupView(group)
+    let partitions = zip(view.partitions, group.offsets).map { shown, place in
+      Detail.Partition(
+        topic: shown.topic, partition: shown.partition, offset: shown.offset, latest: shown.latest, lag: shown.lag,
+        lost: place.startOffset - min(place.offset, place.startOffset))
+    }
+    var detail = Detail(state: view.state, members: view.members, partitions: partitions)
+    do {
+      detail.assignments = try await self.client.assignments(group: question.name).map {
+        Detail.Assignment(member: $0.memberID, topic: $0.topic, partition: $0.partition)
+      }
+    } catch { detail.notes.append("Assignments are not shown: \(PageError(error).message)") }
+    do { try await self.findAges(&detail.partitions) } catch {
+      detail.notes.append("The age of the lag is not shown: \(PageError(error).message)")
+    }
+    return detail
+  }
+
+  private func findAges(_ partitions: inout [Detail.Partition]) async throws {
+    let behind = partitions.enumerated().filter { $1.lag > 0 }.sorted { $0.element.lag > $1.element.lag }
+      .prefix(Self.maximumAges)
+    let times = try await behind.concurrentMap { _, place in
+      // The fewest bytes that still ask for a record. Markers and aborted records may come before it.
+      try await self.client.fetch(
+        topic: place.topic, partition: UInt32(place.partition), offsets: place.latest - place.lag..<place.latest,
+        bytes: 2
+      ).records.first?.timestampMilliseconds
+    }
+    for (place, time) in zip(behind, times) { partitions[place.offset].unreadSince = time }
+  }
+
+  func transactions() async throws -> [Transaction] {
+    try await self.client.openTransactions().map { open in
+      Transaction(
+        id: open.transactionalID, producer: "\(open.producerID)", epoch: open.producerEpoch,
+        startMilliseconds: open.startMilliseconds, timeoutMilliseconds: open.timeoutMilliseconds,
+        partitions: open.partitions.map {
+          Transaction.Partition(
+            topic: $0.topic, partition: $0.partition, firstOffset: $0.hasFirstOffset ? $0.firstOffset : nil)
+        })
+    }
+  }
+}

@@ -1,0 +1,102 @@
+import FoundationEssentials
+import HTTPTypes
+import ProgLogClient
+
+/// What the page may do with `--allow-changes`. The servers decide whether the caller may.
+struct PageChanges: Sendable {
+  struct NewRecord: Decodable, Sendable {
+    struct Header: Decodable, Sendable {
+      let name: String
+      let value: Data
+    }
+
+    let topic: String
+    /// `nil`: by the key.
+    let partition: UInt32?
+    let key: Data?
+    /// `nil`: the key is deleted.
+    let value: Data?
+    let headers: [Header]
+  }
+
+  struct Place: Encodable, Sendable {
+    let partition: Int
+    let offset: UInt64
+  }
+
+  /// Its settings are written as the options of `logctl topics create`.
+  struct NewTopic: Decodable, Sendable {
+    let name: String
+    let partitions: UInt32
+    let cleanup: String
+    let retentionAge: String?
+    let retentionBytes: String?
+  }
+
+  /// What a preview has shown.
+  struct Reset: Decodable, Sendable {
+    struct Move: Decodable, Sendable {
+      let partition: Int
+      /// `nil`: the group had no offset there.
+      let old: UInt64?
+      let new: UInt64
+    }
+
+    let group: String
+    let topic: String
+    let moves: [Move]
+  }
+
+  struct Done: Encodable, Sendable {
+    /// What the caller may not expect.
+    var warnings: [String] = []
+  }
+
+  let client: ProgLogClient
+  let leader: LeaderCall
+
+  @Sendable func produce(_ new: NewRecord) async throws -> Place {
+    let record = TopicRecord(
+      key: new.key.map(Array.init), value: new.value.map(Array.init),
+      headers: new.headers.map { TopicRecord.Header(name: $0.name, value: Array($0.value)) })
+    let place = try await self.client.produce(record, to: new.topic, partition: new.partition.map(Int.init))
+    return Place(partition: place.partition, offset: place.offset)
+  }
+
+  @Sendable func createTopic(_ new: NewTopic) async throws -> Done {
+    guard new.partitions > 0 else { throw PageError(.badRequest, "a topic needs at least one partition") }
+    guard let policy = TopicCleanup.Policy(rawValue: new.cleanup) else {
+      throw PageError(.badRequest, "the cleanup must be delete, compact or compact,delete")
+    }
+    let retention = TopicRetention(
+      age: try new.retentionAge.map(DurationText.duration(argument:)),
+      bytes: try new.retentionBytes.map(ByteCount.bytes(argument:)))
+    let topic = try await self.leader { client, seed in
+      try await client.createTopic(
+        new.name, partitions: Int(new.partitions), retention: retention, cleanup: TopicCleanup(policy: policy), at: seed
+      )
+    }
+    return Done(warnings: SettingsChange.unusedSettings(of: topic))
+  }
+
+  /// Refuses a preview that is out of date: the caller has agreed to what it showed, and to nothing else.
+  @Sendable func resetGroup(_ reset: Reset) async throws -> Done {
+    guard !reset.moves.isEmpty else { throw PageError(.badRequest, "the reset names no partition") }
+    let committed = try await self.client.committedOffsets(group: reset.group, topic: reset.topic)
+    let kept = try await self.client.offsets(topic: reset.topic)
+    for move in reset.moves {
+      guard committed[move.partition] == move.old else {
+        throw PageError(
+          .conflict, "the group has moved in partition \(move.partition) since the preview: preview again")
+      }
+      guard kept.indices.contains(move.partition),
+        kept[move.partition].lowerBound...kept[move.partition].upperBound ~= move.new
+      else {
+        throw PageError(.conflict, "partition \(move.partition) does not have offset \(move.new): preview again")
+      }
+    }
+    let offsets = Dictionary(reset.moves.map { ($0.partition, $0.new) }) { $1 }
+    try await self.client.commit(offsets, group: reset.group, topic: reset.topic)
+    return Done()
+  }
+}

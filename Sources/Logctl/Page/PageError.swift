@@ -1,0 +1,42 @@
+import ArgumentParser
+import HTTPTypes
+import ProgLogClient
+
+/// Why the page does not get what it asked for.
+struct PageError: Error {
+  let status: HTTPResponse.Status
+  /// For people.
+  let message: String
+
+  init(_ status: HTTPResponse.Status, _ message: String) {
+    (self.status, self.message) = (status, message)
+  }
+
+  init(_ error: any Error) {
+    switch error {
+    case let error as PageError: self = error
+    case let error as ValidationError: self.init(.badRequest, error.message)
+    case is DecodingError: self.init(.badRequest, "the request is malformed: \(error)")
+    case ProgLogError.server(let error), AdminError.failed(.server(let error)):
+      self.init(code: error.code, error.message)
+    case AdminError.refused(let refusal): self.init(code: refusal.code, refusal.message)
+    default: self.init(.badGateway, Failure.text(error))
+    }
+  }
+
+  /// - Parameter code: gRPC's name of a server's refusal.
+  private init(code: String, _ message: String) {
+    switch code {
+    case "PERMISSION_DENIED": self.init(.forbidden, message)
+    case "NOT_FOUND": self.init(.notFound, message)
+    case "INVALID_ARGUMENT", "OUT_OF_RANGE": self.init(.badRequest, message)
+    case "ALREADY_EXISTS", "FAILED_PRECONDITION": self.init(.conflict, message)
+    case "UNIMPLEMENTED":
+      self.init(.notImplemented, "the servers run an earlier release, which cannot answer this: \(message)")
+    default: self.init(.badGateway, message)
+    }
+  }
+
+  /// The access rules do not let the caller.
+  var isDenial: Bool { self.status == .forbidden }
+}

@@ -1,0 +1,25 @@
+/// The files of `Web`, which are part of the program. Package.swift lists them too.
+enum PageFiles {
+  static let html = PackageResources.console_html
+  static let css = PackageResources.console_css
+
+  static let modules: [String: [UInt8]] = [
+    "api.js": PackageResources.api_js,
+    "backups.js": PackageResources.backups_js,
+    "bytes.js": PackageResources.bytes_js,
+    "changes.js": PackageResources.changes_js,
+    "cluster.js": PackageResources.cluster_js,
+    "console.js": PackageResources.console_js,
+    "dom.js": PackageResources.dom_js,
+    "format.js": PackageResources.format_js,
+    "groups.js": PackageResources.groups_js,
+    "history.js": PackageResources.history_js,
+    "plot.js": PackageResources.plot_js,
+    "record.js": PackageResources.record_js,
+    "records.js": PackageResources.records_js,
+    "scan.js": PackageResources.scan_js,
+    "table.js": PackageResources.table_js,
+    "topics.js": PackageResources.topics_js,
+    "transactions.js": PackageResources.transactions_js,
+  ]
+}

@@ -1,0 +1,144 @@
+// The dialogs of `--allow-changes`.
+
+import { call } from "./api.js";
+import { fromText, toBase64 } from "./bytes.js";
+import { address, button, field, go, h, input, link, notice, openDialog, select, submitting } from "./dom.js";
+import * as format from "./format.js";
+import { partitionField, positionFields } from "./records.js";
+import { locate } from "./scan.js";
+
+/**
+ * A dialog with a form. `fields()` and `moreButtons()` are called at each drawing.
+ * @returns `draw()`, and `perform(action)`, which shows what the action returns or throws, and takes no second one meanwhile.
+ */
+function formDialog(title, { fields, label, submit, oninput, moreButtons }) {
+  let [isBusy, error, outcome] = [false];
+  async function perform(action) {
+    if (isBusy) return;
+    [isBusy, error, outcome] = [true];
+    draw();
+    outcome = await action().catch((failure) => void (error = failure));
+    isBusy = false;
+    draw();
+  }
+  const { draw } = openDialog(title, () =>
+    h("form", { class: "stack", onsubmit: submitting((values) => perform(() => submit(values))), oninput },
+      fields(),
+      error && notice("bad", format.sentence(error.message)),
+      h("div", { role: "status", "data-key": "outcome" }, [outcome].flat().map((node) => node?.cloneNode(true))),
+      h("footer", null, h("button", { class: moreButtons?.() ? null : "primary", "aria-disabled": String(isBusy) }, label), moreButtons?.())));
+  return { draw, perform };
+}
+
+const base64 = (text) => toBase64(fromText(text));
+
+function parseHeaders(text) {
+  return text.split(/\r?\n/).filter((line) => line.trim()).map((line) => {
+    const equals = line.indexOf("=");
+    if (equals < 1) throw new Error(`"${line}" is not a header: write NAME=VALUE`);
+    return { name: line.slice(0, equals), value: base64(line.slice(equals + 1)) };
+  });
+}
+
+export function produceRecord(topic, partitions) {
+  // The records of topic `log` have only a value.
+  const isFull = topic !== "log";
+  formDialog(`Produce a record to ${topic}`, {
+    label: "Produce",
+    fields: () => [
+      isFull && h("div", { class: "pair" }, field("Key", input("key", { placeholder: "None", autofocus: true })), partitionField(partitions, "", "By the key")),
+      field("Value", h("textarea", { name: "value", rows: 7, spellcheck: "false", autofocus: !isFull })),
+      isFull && h("label", { class: "check" }, input("tombstone", { type: "checkbox" }), "No value: delete the key from a compacted topic"),
+      isFull && field("Headers", h("textarea", { name: "headers", rows: 2, spellcheck: "false", placeholder: "NAME=VALUE, one on each line" })),
+    ],
+    async submit({ key, partition, value, tombstone, headers = "" }) {
+      if (tombstone && value) throw new Error("a record that deletes its key has no value: clear the value, or the box below it");
+      const place = await call("produce", {
+        topic, partition: partition ? Number(partition) : null, key: key ? base64(key) : null,
+        value: tombstone ? null : base64(value), headers: parseHeaders(headers),
+      });
+      const where = link(["topics", topic], `partition ${place.partition}, offset ${place.offset}`, { open: `${place.partition}-${place.offset}` });
+      return notice("good", "Produced to ", where, ".");
+    },
+  });
+}
+
+export function createTopic() {
+  const cleanups = [["delete", "Delete old records"], ["compact", "Compact: keep the newest of each key"], ["compact,delete", "Compact, and delete old records"]];
+  formDialog("Create a topic", {
+    label: "Create",
+    fields: () => [
+      field("Name", input("name", { required: true, autofocus: true }), "Letters, digits, dots, underscores and dashes."),
+      field("Partitions", input("partitions", { type: "number", min: 1, max: 65536, value: 1, required: true }), "They can be added later, but not removed."),
+      field("Cleanup", select("cleanup", cleanups)),
+      h("div", { class: "pair" },
+        field("Retention by age", input("age", { placeholder: "As the cluster" }), "Such as 7d or 12h."),
+        field("Retention by size", input("bytes", { placeholder: "As the cluster" }), "Per partition, such as 10GiB.")),
+    ],
+    async submit({ name, partitions, cleanup, age, bytes }) {
+      const { warnings } = await call("create-topic", { name, partitions: Number(partitions), cleanup, retentionAge: age || null, retentionBytes: bytes || null });
+      if (warnings.length === 0) return go(address(["topics", name]));
+      return notice("warn", "Created ", link(["topics", name], name), `, but ${warnings.join("; ")}.`);
+    },
+  });
+}
+
+async function planReset(group, place) {
+  const [detail, places] = await Promise.all([call("group", { name: group }), locate(place.topic, place)]);
+  const committed = new Map(detail.partitions.filter((row) => row.topic === place.topic).map((row) => [row.partition, row.offset]));
+  return places.map(({ partition, earliest, latest, position }) => {
+    if (position < earliest || position > latest) throw new Error(`partition ${partition} has no offset ${position}: choose from ${earliest} to ${latest}`);
+    return { partition, old: committed.get(partition), new: position, latest };
+  });
+}
+
+function previewTable(moves) {
+  const effect = ({ old, new: next }) => {
+    if (old == null) return "starts here";
+    if (old === next) return h("span", { class: "faint" }, "no change");
+    return next < old ? `reads ${format.count(old - next)} again` : h("span", { class: "warn" }, `skips ${format.count(next - old)}`);
+  };
+  const cells = (tag, values) => h("tr", null, values.map((value, index) => h(tag, { class: ["number", "number", "number", "number minor"][index] }, value)));
+  return h("div", { class: "card scroll short", "data-key": "preview", tabindex: 0 }, h("table", { "aria-label": "Preview" },
+    h("thead", null, cells("th", ["Partition", "Old", "New", "New lag", "Effect"])),
+    h("tbody", null, moves.map((move) => cells("td", [...[move.partition, move.old, move.new, move.latest - move.new].map(format.count), effect(move)])))));
+}
+
+export function resetGroup(group, detail, topics) {
+  const names = [...new Set([...detail.partitions.map((row) => row.topic), ...topics.map((topic) => topic.name)])];
+  const choices = [["oldest", "The oldest record"], ["newest", "The end"], ["offset", "An offset"], ["time", "A time"]];
+  const place = {};
+  /** What the button would apply. Any edit ends it, also one made while it was being computed. */
+  let preview = null;
+  let edits = 0;
+  const dialog = formDialog(`Reset ${format.visible(group)}`, {
+    label: "Preview",
+    // A button of its own, so that neither a double click nor a second Enter applies what was never read.
+    moreButtons: () => preview && button(`Reset ${format.plural(preview.moves.length, "partition")}`, () => dialog.perform(apply), { class: "danger" }),
+    oninput() {
+      [preview, edits] = [null, edits + 1];
+      dialog.draw();
+    },
+    fields: () => [
+      detail.members.length > 0 && notice("warn", "Stop the group's members first: the servers refuse to reset a group that has any."),
+      h("div", { class: "pair" }, field("Topic", select("topic", names.map((name) => [name, name]), null, { autofocus: true })), partitionField(undefined, "", "All")),
+      h("div", { class: "pair" }, positionFields("Move to", choices, place, (from) => {
+        place.from = from;
+        dialog.draw();
+      })),
+      preview && previewTable(preview.moves),
+    ],
+    async submit(values) {
+      const before = edits;
+      preview = null;
+      const moves = await planReset(group, values);
+      if (edits === before) preview = { group, topic: values.topic, moves };
+    },
+  });
+  async function apply() {
+    const agreed = preview;
+    preview = null;
+    await call("reset-group", agreed);
+    return [notice("good", "The group was reset. To undo it, set the old offsets."), previewTable(agreed.moves)];
+  }
+}

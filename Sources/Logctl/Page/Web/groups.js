@@ -1,0 +1,135 @@
+// The list of consumer groups, and one group.
+
+import { shown, watch } from "./api.js";
+import { resetGroup } from "./changes.js";
+import { badge, button, currentRoute, empty, h, link, notice, section, stats } from "./dom.js";
+import * as format from "./format.js";
+import { mostFollowed, remember, samples } from "./history.js";
+import { plot } from "./plot.js";
+import { filterBox, filtered, table } from "./table.js";
+
+const trendWindow = 10e3; // ms over which the change of a lag is taken: clients commit every 5 s
+
+const lagName = (group, topic = "") => `lag ${topic} ${group}`;
+/** Unknown until the group has committed an offset. */
+const totalOf = (lags) => (lags.length > 0 ? format.sum(lags) : null);
+
+/** @param lags pairs of a topic and the lag in it. */
+function rememberLags(group, lags, isFollowed) {
+  remember(lagName(group), totalOf(lags.map(([, lag]) => lag)), isFollowed);
+  for (const [topic, lag] of lags) remember(lagName(group, topic), lag, isFollowed);
+}
+
+export function rememberGroups(groups) {
+  const [area, lookedAt] = currentRoute().path;
+  for (const { name, lagByTopic } of groups) {
+    // A group's own view takes its samples, so that its plot and its table agree.
+    if (area !== "groups" || name !== lookedAt) rememberLags(name, Object.entries(lagByTopic), groups.length <= mostFollowed);
+  }
+}
+
+/** Records per second by which a lag grows. */
+function trend(group, topic) {
+  const all = samples(lagName(group, topic)).filter(({ value }) => value != null);
+  const last = all.at(-1);
+  const first = all.findLast(({ time }) => time <= last.time - trendWindow) ?? all[0];
+  return first === last ? null : ((last.value - first.value) * 1000) / (last.time - first.time);
+}
+
+function trendText(value) {
+  if (value == null) return format.unknown;
+  if (Math.abs(value) < 0.05) return h("span", { class: "faint" }, "steady");
+  return h("span", { class: value > 0 ? "warn" : "good" }, `${value > 0 ? "▲ +" : "▼ −"}${format.rounded(Math.abs(value))}/s`);
+}
+
+const stateBadge = (state) => badge(state, state === "Stable" ? "good" : state === "Empty" ? null : "warn");
+
+/** @param topic only the lag in this one. */
+export function groupTable(topic) {
+  const topicLinks = (_, group) => Object.keys(group.lagByTopic).sort().map((name, index) => [index > 0 && ", ", link(["topics", name], name)]);
+  return table("Groups", [
+    { title: "Name", value: (group) => group.name, cell: (name) => link(["groups", name], format.visible(name)) },
+    { title: "State", value: (group) => group.state, cell: stateBadge },
+    !topic && { title: "Topics", isMinor: true, value: (group) => Object.keys(group.lagByTopic).sort().join(), cell: topicLinks },
+    { title: "Members", isNumber: true, isMinor: true, value: (group) => group.members },
+    { title: "Lag", isNumber: true, value: (group) => (topic ? group.lagByTopic[topic] : totalOf(Object.values(group.lagByTopic))) },
+    { title: "Trend", isNumber: true, isMinor: true, value: (group) => trend(group.name, topic), cell: trendText },
+  ].filter(Boolean), (group) => group.name);
+}
+
+export function groupsView({ known }) {
+  const list = groupTable();
+  const content = (groups) => {
+    if (groups.length === 0) return empty("No groups", "There are none that you may use. A group begins when a consumer joins it or commits an offset.");
+    const matching = filtered(groups);
+    return [filterBox("Filter groups"), matching.length > 0 ? list(matching) : empty("No group matches the filter")];
+  };
+  return { title: "Groups", render: () => shown(known.groups, content) };
+}
+
+/** The partitions with an offset, and those that a member reads without having committed one. */
+function partitionRows({ partitions, assignments, members }) {
+  const keyOf = (row) => `${row.topic} ${row.partition}`;
+  const rows = new Map(partitions.map((row) => [keyOf(row), { ...row, key: keyOf(row) }]));
+  const byID = new Map(members.map((member) => [member.id, member]));
+  for (const { topic, partition, member } of assignments) {
+    const key = keyOf({ topic, partition });
+    rows.set(key, { topic, partition, key, ...rows.get(key), member: byID.get(member) });
+  }
+  return [...rows.values()].sort((left, right) => left.topic.localeCompare(right.topic) || left.partition - right.partition);
+}
+
+const lagAge = (row) => (row.lag === 0 ? 0 : row.unreadSince == null ? null : Math.max(1000, Date.now() - row.unreadSince));
+
+export function groupView({ known, path: [, name], signal }) {
+  const onValue = ({ partitions }) => rememberLags(name,
+    [...Map.groupBy(partitions, (row) => row.topic)].map(([topic, rows]) => [topic, format.sum(rows.map((row) => row.lag))]), true);
+  const detail = watch("group", { question: { name }, signal, onValue });
+  const firstUnread = (offset, { topic, partition }) =>
+    (offset == null ? format.unknown : link(["topics", topic], format.count(offset), { partition, from: "offset", offset }));
+  const partitions = table("Partitions", [
+    { title: "Topic", value: (row) => row.topic, cell: (topic) => link(["topics", topic], topic) },
+    { title: "Partition", isNumber: true, value: (row) => row.partition },
+    { title: "Committed", isNumber: true, isMinor: true, value: (row) => row.offset, cell: firstUnread },
+    { title: "End offset", isNumber: true, isMinor: true, value: (row) => row.latest },
+    { title: "Lag", isNumber: true, value: (row) => row.lag },
+    { title: "Age", isNumber: true, value: lagAge, cell: format.duration },
+    { title: "Member", isMinor: true, value: (row) => format.visible(row.member ? row.member.client || row.member.id : format.unknown) },
+  ], (row) => row.key);
+  const assigned = (_, { assignments }) => [...Map.groupBy(assignments, (row) => row.topic)].map(([topic, rows]) =>
+    h("div", null, link(["topics", topic], topic), " ", format.ranges(rows.map((row) => row.partition))));
+  const members = table("Members", [
+    { title: "Client", value: (member) => format.visible(member.client) },
+    { title: "Host", isMinor: true, value: (member) => member.host },
+    { title: "Reads", value: (member) => member.assignments.length, cell: (count, member) => (count ? assigned(count, member) : format.unknown) },
+    { title: "ID", isMinor: true, value: (member) => member.id, cell: (id) => h("code", { class: "faint" }, format.visible(id)) },
+  ], (member) => member.id);
+
+  const content = (group) => {
+    const topics = [...new Set(group.partitions.map((row) => row.topic))];
+    const ages = group.partitions.map(lagAge);
+    const oldest = ages.length === 0 || ages.includes(null) ? null : ages.reduce((left, right) => Math.max(left, right));
+    const lost = format.sum(group.partitions.map((row) => row.lost));
+    const rows = partitionRows(group);
+    const byMember = Map.groupBy(group.assignments, (row) => row.member);
+    return [
+      lost > 0 && notice("bad", `Retention has removed ${format.plural(lost, "record")} that this group had not read.`),
+      group.notes.map((note) => notice("warn", note)),
+      stats(
+        ["Lag", h("span", { id: "lag" }, format.count(totalOf(group.partitions.map((row) => row.lag)))), "records"],
+        ["Trend", trendText(trend(name))],
+        ["Oldest unread record", format.duration(oldest || null), oldest > 0 && "old"],
+        ["Members", format.count(group.members.length), stateBadge(group.state)]),
+      topics.length > 0 && plot("Lag", "in records", topics.map((topic) => [topic, samples(lagName(name, topic))])),
+      section("Partitions", rows.length > 0 ? partitions(rows) : h("p", { class: "faint" }, "The group has no offset in a topic that you may read.")),
+      section("Members", group.members.length > 0
+        ? members(group.members.map((member) => ({ ...member, assignments: byMember.get(member.id) ?? [] })))
+        : h("p", { class: "faint" }, "No consumer is in the group now.")),
+    ];
+  };
+  return {
+    title: format.visible(name),
+    changes: () => detail.value && button("Reset offsets", () => resetGroup(name, detail.value, known.topics.value ?? [])),
+    render: () => shown(detail, content),
+  };
+}

@@ -1,0 +1,139 @@
+// A search of a topic's records, or its live tail. logctl searches in steps and keeps nothing between them.
+
+import { call, pause } from "./api.js";
+import { fromHex, fromText, toBase64 } from "./bytes.js";
+import { redraw } from "./dom.js";
+import { sum } from "./format.js";
+
+const pageRecords = 50;
+export const mostRecords = 500; // that the page keeps
+const longestRun = 60e3; // ms after which a search waits to be continued: it loads the servers
+const tailPeriod = 1000; // ms
+
+const lengthOf = (spans) => sum(spans.map(({ start, end }) => end - start));
+
+function wholeNumber(text, name) {
+  if (!/^\d{1,15}$/.test(text ?? "")) throw new Error(`the ${name} must be a whole number, not "${text ?? ""}"`);
+  return Number(text);
+}
+
+/**
+ * Where a position is in each partition, or in the one that `place.partition` names.
+ * @param place `from` is newest, oldest, offset or time; the last two need a field of that name.
+ * @returns for each: `partition`, `earliest`, `latest` and `position`. An offset may be one that the partition does not have.
+ */
+export async function locate(topic, place, signal) {
+  const time = place.from === "time" ? Date.parse(place.time) : undefined;
+  if (Number.isNaN(time)) throw new Error(`"${place.time ?? ""}" is not a time: write one such as 2026-11-21T15:04:05Z`);
+  const offset = place.from === "offset" ? wholeNumber(place.offset, "offset") : undefined;
+  const all = (await call("offsets", { topic, time }, signal)).map(({ earliest, latest, atTime }, partition) =>
+    ({ partition, earliest, latest, position: offset ?? atTime ?? (place.from === "oldest" ? earliest : latest) }));
+  if (!place.partition) return all;
+  const one = all[wholeNumber(place.partition, "partition")];
+  if (!one) throw new Error(`there is no partition ${place.partition}: the topic has 0 to ${all.length - 1}`);
+  return [one];
+}
+
+export class Scan {
+  records = [];
+  /** Offsets in all, and those that a tail passed over because they came faster than anybody reads. */
+  total = 0;
+  skipped = 0;
+  /** Milliseconds spent searching. */
+  elapsed = 0;
+  error = null;
+  #spans = null;
+  #running = null;
+
+  /** @param query the parameters of the view's address. */
+  constructor(topic, query, signal) {
+    Object.assign(this, { topic, query });
+    this.isLive = Boolean(query.live);
+    this.isFiltered = Boolean(query.key || query.text);
+    this.order = !this.isLive && ["oldest", "offset", "time"].includes(query.from) ? "oldest" : "newest";
+    signal.addEventListener("abort", () => this.stop());
+  }
+
+  get isRunning() { return Boolean(this.#running); }
+  get isBegun() { return Boolean(this.#spans); }
+  /** Offsets that are not searched yet. */
+  get left() { return lengthOf(this.#spans ?? []); }
+
+  stop() { this.#running?.abort(); }
+
+  /** Begins, or continues where it stopped. */
+  async run() {
+    if (this.#running) return;
+    const { signal } = (this.#running = new AbortController());
+    this.error = null;
+    redraw();
+    try {
+      await (this.isLive ? this.#follow(signal) : this.#search(signal));
+    } catch (error) {
+      if (!signal.aborted) this.error = error;
+    }
+    this.#running = null;
+    redraw();
+  }
+
+  #step(spans, limit, signal) {
+    const { key, text, hex } = this.query;
+    const filter = { key: key ? toBase64((hex ? fromHex : fromText)(key)) : undefined, text: text ? toBase64(fromText(text)) : undefined };
+    return call("records", { topic: this.topic, spans, order: this.order, limit, filter, isWhole: false }, signal);
+  }
+
+  async #search(signal) {
+    const [began, before] = [performance.now(), this.elapsed];
+    if (!this.#spans) {
+      this.#spans = (await locate(this.topic, this.query, signal)).map(({ partition, earliest, latest, position }) =>
+        ({ partition, start: this.order === "newest" ? earliest : Math.min(Math.max(position, earliest), latest), end: latest }));
+      this.total = this.left;
+    }
+    for (let missing = pageRecords; missing > 0 && this.left > 0 && performance.now() - began < longestRun;) {
+      const step = await this.#step(this.#spans, missing, signal);
+      this.#spans = step.spans;
+      missing -= step.records.length;
+      this.records = [...this.records, ...step.records].slice(-mostRecords);
+      // Each partition gets on at its own pace, so that a later step can find a record that belongs further up.
+      if (this.isFiltered && new Set(this.records.map((record) => record.partition)).size > 1) {
+        this.records.sort((left, right) => (left.timestamp - right.timestamp) * (this.order === "oldest" ? 1 : -1));
+      }
+      this.elapsed = before + performance.now() - began;
+      redraw();
+    }
+  }
+
+  async #follow(signal) {
+    for (; ; await pause(tailPeriod)) {
+      try {
+        await this.#catchUp(signal);
+        this.error = null;
+      } catch (error) {
+        // A tail outlasts a change of leader.
+        if (signal.aborted || error.isFinal || !this.#spans) throw error;
+        this.error = error;
+      }
+      redraw();
+    }
+  }
+
+  /** Its spans are empty, and say where each partition goes on. */
+  async #catchUp(signal) {
+    const places = await locate(this.topic, { partition: this.query.partition }, signal);
+    const isFirst = !this.#spans;
+    const spans = places.map(({ partition, earliest, latest }, index) => {
+      const start = Math.max(earliest, this.#spans?.[index]?.end ?? (isFirst && this.isFiltered ? latest : 0));
+      return { partition, start, end: Math.max(start, latest) };
+    });
+    const found = [];
+    let left = spans;
+    while (found.length < pageRecords && lengthOf(left) > 0) {
+      const step = await this.#step(left, pageRecords - found.length, signal);
+      found.push(...step.records);
+      left = step.spans;
+    }
+    this.records = [...found, ...this.records].slice(0, mostRecords);
+    if (!isFirst) this.skipped += lengthOf(left);
+    this.#spans = spans.map(({ partition, end }) => ({ partition, start: end, end }));
+  }
+}
