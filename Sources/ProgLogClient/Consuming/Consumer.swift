@@ -79,6 +79,7 @@ extension ProgLogClient {
   /// The records from `position` on, in order.
   ///
   /// - Parameters:
+  ///   - position: where to start.
   ///   - follow: whether to wait for new records. If not, the sequence ends after the record that was the newest when
   ///     it started.
   ///   - limit: the number of records after which the sequence ends.

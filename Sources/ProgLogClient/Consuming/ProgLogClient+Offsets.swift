@@ -57,7 +57,9 @@ extension ProgLogClient {
 
   /// The record at an offset. If it is the next one to be written, waits for it.
   ///
-  /// - Parameter time: how long to wait in total.
+  /// - Parameters:
+  ///   - offset: of the record.
+  ///   - time: how long to wait in total.
   /// - Returns: `nil` if the record did not arrive in that time.
   /// - Throws: ``ProgLogError/outOfRange(requested:range:)`` and the errors of every call.
   public func consume(at offset: UInt64, waitingUpTo time: Duration) async throws -> Record? {

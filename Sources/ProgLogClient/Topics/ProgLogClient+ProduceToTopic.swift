@@ -5,7 +5,10 @@ extension ProgLogClient {
   ///
   /// For many records, a ``TopicProducer`` is many times faster.
   ///
-  /// - Parameter partition: from 0; `nil`: by the record's key, as a ``TopicProducer`` does.
+  /// - Parameters:
+  ///   - record: what to append.
+  ///   - topic: its name.
+  ///   - partition: from 0; `nil`: by the record's key, as a ``TopicProducer`` does.
   /// - Throws: ``ProgLogError/outcomeUnknown(records:cause:)`` if no answer arrived in time, and the errors of every
   ///   call.
   @discardableResult
@@ -27,6 +30,7 @@ extension ProgLogClient {
   ///
   /// - Parameters:
   ///   - records: at least one; by default, logd accepts batches of up to 1 MiB.
+  ///   - topic: its name.
   ///   - partition: from 0.
   /// - Throws: ``ProgLogError/outcomeUnknown(records:cause:)`` if no answer arrived in time, and the errors of every
   ///   call.

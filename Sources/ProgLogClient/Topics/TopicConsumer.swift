@@ -104,7 +104,9 @@ extension ProgLogClient {
   /// The records of one partition from `position` on, in order.
   ///
   /// - Parameters:
+  ///   - topic: its name.
   ///   - partition: from 0.
+  ///   - position: where to start.
   ///   - follow: whether to wait for new records. If not, the sequence ends after the record that was the newest when
   ///     it started.
   ///   - limit: the number of records after which the sequence ends.
@@ -121,6 +123,7 @@ extension ProgLogClient {
   /// The records of all partitions of a topic from `position` on.
   ///
   /// - Parameters:
+  ///   - topic: its name.
   ///   - position: where each partition starts. One that does not have this offset is an error.
   ///   - offsets: partitions that start at an offset of their own. A program that stores the offset after the last
   ///     record it has handled, for each partition, continues there.

@@ -26,8 +26,11 @@ public final class TopicProducer: Sendable {
 
   /// Queues a record, to be sent after those queued before it for the same partition. Waits while the buffer is full.
   ///
-  /// - Parameter partition: from 0; `nil`: by the record's key. To choose, the producer asks the cluster how many
-  ///   partitions the topic has, the first time before it queues the record.
+  /// - Parameters:
+  ///   - record: what to append.
+  ///   - topic: its name.
+  ///   - partition: from 0; `nil`: by the record's key. To choose, the producer asks the cluster how many
+  ///     partitions the topic has, the first time before it queues the record.
   /// - Returns: a promise of its offset. You can discard it; the record is sent anyway.
   /// - Throws: the error that the producer failed with, ``ProgLogError/closed``, the errors of every call, or
   ///   `CancellationError`; the record is not queued then.
