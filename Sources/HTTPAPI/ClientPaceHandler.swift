@@ -1,3 +1,4 @@
+import HTTPTypes
 import NIOCore
 import NIOHTTPTypes
 
@@ -14,8 +15,10 @@ final class ClientPaceHandler: ChannelDuplexHandler, RemovableChannelHandler {
   private var requests = 0
   /// Of the body that is on its way; nil when there is none.
   private var received: Int?
-  /// Answers that were written and are not in the socket.
-  private var untaken = 0
+  /// Whether the answer that is being written has no length, and so perhaps no end.
+  private var isStreaming = false
+  /// Answers and parts of streams that were written and are not in the socket, and those that are.
+  private var (untaken, taken) = (0, 0)
 
   /// - Parameter interval: a client that does nothing is closed after one to two of these.
   init(interval: TimeAmount = .seconds(30)) { self.interval = interval }
@@ -40,12 +43,21 @@ final class ClientPaceHandler: ChannelDuplexHandler, RemovableChannelHandler {
   }
 
   func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
-    guard case .end = unwrapOutboundIn(data) else { return context.write(data, promise: promise) }
+    switch unwrapOutboundIn(data) {
+    case .head(let head):
+      isStreaming = head.headerFields[.contentLength] == nil
+      return context.write(data, promise: promise)
+    case .body where !isStreaming: return context.write(data, promise: promise)
+    case .body, .end: break
+    }
     untaken += 1
     lookLater(context)
-    let taken = promise ?? context.eventLoop.makePromise()
-    taken.futureResult.assumeIsolated().whenComplete { _ in self.untaken -= 1 }
-    context.write(data, promise: taken)
+    let written = promise ?? context.eventLoop.makePromise()
+    written.futureResult.assumeIsolated().whenComplete { _ in
+      self.untaken -= 1
+      self.taken += 1
+    }
+    context.write(data, promise: written)
   }
 
   private func lookLater(_ context: ChannelHandlerContext) {
@@ -62,7 +74,7 @@ final class ClientPaceHandler: ChannelDuplexHandler, RemovableChannelHandler {
     if untaken > 0 {
       // Without an answer to that it is as if nothing moved.
       let left = try? context.channel.syncOptions?.getOption(ChannelOptions.bufferedWritableBytes)
-      return .taking(request: requests, bytesLeft: left ?? 0)
+      return .taking(write: taken, bytesLeft: left ?? 0)
     }
     return received.map { .sending(request: requests, bytes: $0) } ?? .server
   }
@@ -75,8 +87,8 @@ struct ClientPace {
     case server
     /// The body of a request is on its way, so many bytes of it have come.
     case sending(request: Int, bytes: Int)
-    /// An answer is written, and so many bytes of it have not been taken.
-    case taking(request: Int, bytesLeft: Int)
+    /// An answer or a part of a stream is written, and so many bytes have not been taken.
+    case taking(write: Int, bytesLeft: Int)
   }
 
   /// What a client has to send or to take from one look to the next, in bytes: no network that is of any use is as slow.
@@ -90,8 +102,8 @@ struct ClientPace {
     switch (last, turn) {
     case (.sending(let before, let then), .sending(let request, let bytes)):
       return request == before && bytes - then < Self.minimumBytes
-    case (.taking(let before, let then), .taking(let request, let bytesLeft)):
-      return request == before && then - bytesLeft < Self.minimumBytes
+    case (.taking(let before, let then), .taking(let write, let bytesLeft)):
+      return write == before && then - bytesLeft < Self.minimumBytes
     default: return false
     }
   }

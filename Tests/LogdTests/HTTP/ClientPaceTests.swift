@@ -12,12 +12,12 @@ struct ClientPaceTests {
     arguments: [
       ([.sending(request: 1, bytes: 0), .sending(request: 1, bytes: 9)], [false, true]),
       ([.sending(request: 1, bytes: 0), .sending(request: 1, bytes: enough)], [false, false]),
-      ([.taking(request: 1, bytesLeft: 90_000), .taking(request: 1, bytesLeft: 89_000)], [false, true]),
-      ([.taking(request: 1, bytesLeft: 90_000), .taking(request: 1, bytesLeft: 90_000 - enough)], [false, false]),
+      ([.taking(write: 1, bytesLeft: 90_000), .taking(write: 1, bytesLeft: 89_000)], [false, true]),
+      ([.taking(write: 1, bytesLeft: 90_000), .taking(write: 1, bytesLeft: 90_000 - enough)], [false, false]),
       // Of another request, or after the server had its turn.
       ([.sending(request: 1, bytes: 5), .sending(request: 2, bytes: 5)], [false, false]),
-      ([.taking(request: 1, bytesLeft: 5), .taking(request: 2, bytesLeft: 5)], [false, false]),
-      ([.sending(request: 1, bytes: 5), .taking(request: 1, bytesLeft: 5)], [false, false]),
+      ([.taking(write: 1, bytesLeft: 5), .taking(write: 2, bytesLeft: 5)], [false, false]),
+      ([.sending(request: 1, bytes: 5), .taking(write: 1, bytesLeft: 5)], [false, false]),
       (
         [.sending(request: 1, bytes: 5), .server, .server, .sending(request: 1, bytes: 5)],
         [false, false, false, false]
