@@ -7,14 +7,15 @@ import Telemetry
 struct LogctlCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "logctl",
-    abstract: "Produces to, consumes from and administers a ProgLog cluster.",
+    abstract: "Creates, writes and reads topics, and administers a ProgLog cluster.",
     discussion: """
       Examples:
-        logctl produce "Let's Go"               append a record, print its offset
-        logctl consume                          print the whole log
-        logctl tail                             print new records as they arrive
-        logctl consume --from-time 1h           print the records of the last hour
-        logctl offsets                          show where the log begins and ends
+        logctl topics create orders             create a topic
+        logctl topics list                      show the topics and their sizes
+        logctl produce --topic orders "a lamp"  append a record
+        logctl consume --topic orders           print the topic's records
+        logctl tail --topic orders              print new records as they arrive
+        logctl groups list                      show how far behind consumers are
         logctl servers                          show the members and the leader
         logctl cluster status                   show progress and problems of members
         logctl console                          show the cluster in a browser
@@ -22,6 +23,8 @@ struct LogctlCommand: AsyncParsableCommand {
         logctl import DIRECTORY                 import the records of proglog
         logctl certs init                       create a certificate authority
         logctl acl check root '*' produce       check whether the rules allow it
+
+      Without --topic, commands use the topic 'log', which every cluster has. Commands that list take --format json.
 
       The first of these that is set names the servers: --addr, --context, $\(ServerAccess.addressVariable), the \
       current context (logctl context). The default is \(ServerAccess.defaultAddress). One node is enough: it knows \
@@ -31,11 +34,10 @@ struct LogctlCommand: AsyncParsableCommand {
       """,
     version: "logctl \(BuildVersion.current)",
     subcommands: [
-      ProduceCommand.self, ConsumeCommand.self, TailCommand.self, OffsetsCommand.self, ImportCommand.self,
-      ServersCommand.self, MembersCommand.self, ClusterCommand.self, ConsoleCommand.self, BenchCommand.self,
-      LogCommand.self,
+      TopicsCommand.self, ProduceCommand.self, ConsumeCommand.self, TailCommand.self, GroupsCommand.self,
+      OffsetsCommand.self, ConsoleCommand.self, ServersCommand.self, MembersCommand.self, ClusterCommand.self,
+      BackupCommand.self, RestoreCommand.self, LogCommand.self, ImportCommand.self, BenchCommand.self,
       CertsCommand.self, ACLCommand.self, ContextCommand.self, CompletionCommand.self, VersionCommand.self,
-      TopicsCommand.self, GroupsCommand.self, BackupCommand.self, RestoreCommand.self,
     ])
 
   static func main() async {

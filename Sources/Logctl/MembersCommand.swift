@@ -15,13 +15,8 @@ struct MembersCommand: AsyncParsableCommand {
         logctl members --addr log-0.example.com:8400 --format json
       """)
 
-  enum Format: String, CaseIterable, ExpressibleByArgument {
-    case table
-    case json
-  }
-
   @Option(help: "table: for people; json: one object per line.")
-  var format = Format.table
+  var format = ListFormat.table
 
   @OptionGroup var connection: ConnectionOptions
 
@@ -29,12 +24,7 @@ struct MembersCommand: AsyncParsableCommand {
     try await self.connection.withServers { servers in
       let client = AdminClient(timeout: .seconds(self.connection.timeout), security: servers.security)
       let members = try await Self.report(of: servers.seeds, client).members
-      var output = Output(isLive: false)
-      switch self.format {
-      case .table: try output.write(Array(Self.table(members).utf8))
-      case .json: for member in members { try output.write(try JSONText.line(JSONMember(member))) }
-      }
-      try output.flush()
+      try self.format.print(members.map(JSONMember.init), Self.table(members))
     }
   }
 

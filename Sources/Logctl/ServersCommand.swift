@@ -12,28 +12,15 @@ struct ServersCommand: AsyncParsableCommand {
         logctl servers --addr log-0.example.com:8400 --format json
       """)
 
-  enum Format: String, CaseIterable, ExpressibleByArgument {
-    case table
-    case json
-  }
-
   @Option(help: "table: for people; json: one object per line.")
-  var format = Format.table
+  var format = ListFormat.table
 
   @OptionGroup var connection: ConnectionOptions
 
   func run() async throws {
     try await self.connection.withClient { client in
       let servers = try await client.servers()
-      var output = Output(isLive: false)
-      switch self.format {
-      case .table: try output.write(Array(Self.table(servers).utf8))
-      case .json:
-        for server in servers {
-          try output.write(try JSONText.line(JSONServer(server)))
-        }
-      }
-      try output.flush()
+      try self.format.print(servers.map(JSONServer.init), Self.table(servers))
     }
   }
 

@@ -15,6 +15,12 @@ struct ArgumentTests {
       (["produce", "a", "--whole"], "--whole is for --file or standard input"),
       (["produce", "--max-record-bytes", "0"], "--max-record-bytes must be more than 0, not 0"),
       (["produce", "--format", "xml"], "'xml' is invalid for '--format"),
+      (["produce", "--key-separator", ":"], "--key-separator needs --topic"),
+      (["produce", "--topic", "a", "--key-separator", ""], "a separator needs at least one character"),
+      (["produce", "--topic", "a", "--key-separator", ":", "--key", "k"], "give --key or --key-separator"),
+      (["produce", "--topic", "a", "--key-separator", ":", "--input", "json"], "is for --input text"),
+      (["produce", "--topic", "a", "--key-separator", ":", "--whole"], "--key-separator is for lines"),
+      (["consume", "--topic", "a", "--key-separator", ":", "--format", "raw"], "--key-separator is for --format text"),
       (["consume", "--from", "-1"], "--from"),
       (["consume", "--from", "first"], "'first' is neither an offset (0 or more) nor earliest nor latest"),
       (["consume", "--from-time", "yesterday"], "'yesterday' is not a valid time: write 2026-11-21T15:04:05Z"),
@@ -159,7 +165,7 @@ struct ArgumentTests {
     let command = try #require(try LogctlCommand.parseAsRoot(arguments) as? ProduceCommand)
     #expect(command.topic.topic == "a" && command.topic.partition == 3)
     #expect(
-      try command.topic.record([1], number: 1)
+      try command.topic.record(InputRecord(bytes: [1]))
         == TopicRecord(
           key: Array("k".utf8), value: [1],
           headers: [.init(name: "n", value: Array("v=w".utf8)), .init(name: "m", value: [])]))

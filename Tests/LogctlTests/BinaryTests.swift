@@ -87,6 +87,9 @@ struct BinaryTests {
     #expect(
       try await self.run(["context", "list"], environment: environment).output
         == "   NAME  ADDRS        TLS\n*  here  127.0.0.1:1  no\n")
+    #expect(
+      try await self.run(["context", "list", "--format", "json"], environment: environment).output
+        == #"{"addrs":["127.0.0.1:1"],"current":true,"name":"here","tls":false}"# + "\n")
     let servers = try await self.run(["servers"], environment: environment)
     #expect(servers.code == 3 && servers.error.contains("cannot reach 127.0.0.1:1"))
     #expect(try String(contentsOf: file, encoding: .utf8).contains("# mine\n"))

@@ -1,3 +1,4 @@
+import ArgumentParser
 import FoundationEssentials
 import ProgLogClient
 import Testing
@@ -150,5 +151,52 @@ struct TopicFormatTests {
   func sizes(text: String, bytes: UInt64) throws {
     #expect(try ByteCount.bytes(argument: text) == bytes)
     #expect(ByteCount.text(bytes).hasPrefix(text))
+  }
+
+  @Test(
+    "a line is split at its first separator, and printed as it was read",
+    arguments: [(":", "k:a:b", "k"), (#"\t"#, "k\t", "k"), ("->", "a-b->c", "a-b"), (":", ":v", "")])
+  func keySeparator(separator: String, line: String, key: String) throws {
+    let arguments = ["--topic", "orders", "--key-separator", separator]
+    let record = try ProduceCommand.parse(arguments).topic.record(InputRecord(bytes: Array(line.utf8)))
+    #expect(record.key == Array(key.utf8))
+    let format = TopicRecordFormat(format: .text, columns: try ConsumeCommand.parse(arguments).printing.columns)
+    #expect(try format.bytes(of: Self.consumed(record)) == Array("\(line)\n".utf8))
+  }
+
+  @Test("a line without the separator is named by its number")
+  func missingSeparator() async throws {
+    let options = try ProduceCommand.parse(["--topic", "orders", "--key-separator", ":"]).topic
+    let error = await #expect(throws: KeySeparator.Missing.self) {
+      for try await input in RecordInput.values(["a:1", "b:2", "c"]) { _ = try options.record(input) }
+    }
+    #expect(error?.description.hasPrefix("line 3 has no ':'") == true)
+  }
+
+  @Test(
+    "scripts get the topic log and the bytes kept only if they ask",
+    arguments: [
+      ([], true, true), ([], false, false), (["--format", "json"], true, false), (["--all"], false, true),
+      (["--no-all"], true, false),
+    ] as [([String], Bool, Bool)])
+  func showsAll(arguments: [String], onTerminal: Bool, expected: Bool) throws {
+    #expect(try TopicsListCommand.parse(arguments).showsAll(onTerminal: onTerminal) == expected)
+  }
+
+  @Test("a size that the server does not have is missing, and not 0")
+  func sizes() throws {
+    let log = TopicDescription(
+      name: "log", id: "1", partitions: [.init(offsets: 0..<4, appendedBytes: 0, keptBytes: 300)], retention: .init())
+    #expect(
+      TopicsListCommand.table([log, self.topic], withKept: true) == """
+        NAME    PARTITIONS  RECORDS  KEPT   WRITTEN  RETENTION
+        log     1           4        300 B  -        as the cluster
+        orders  2           3        -      2.0 kB   7d, 10GiB per partition
+
+        """)
+    #expect(
+      String(decoding: try JSONText.line(JSONTopic(log)), as: UTF8.self)
+        == #"{"id":"1","kept_bytes":300,"name":"log","partitions":[{"earliest":0,"kept_bytes":300,"latest":4,"partition":0}]}"#
+        + "\n")
   }
 }

@@ -25,20 +25,38 @@ struct BackupListCommand: AsyncParsableCommand {
       A cluster has several periods if its archive was out of reach for longer than it kept its segments, or if \
       objects are lost. When its log was put back from a copy, the next period is in a folder of its own: ID.2, ID.3 and so on.
 
-      Example:
+      Examples:
         logctl backup list s3://backups/orders
+        logctl backup list s3://backups/orders --format json | jq -r .to
       """)
 
   @OptionGroup var archive: ArchiveOptions
 
+  @Option(help: "table: for people; json: one object per line.")
+  var format = ListFormat.table
+
   func run() async throws {
     try await self.archive.withClusters { clusters, _ in
-      let rows = clusters.flatMap { index in
+      let periods = clusters.flatMap { index in
         index.periods.map {
-          [index.cluster, $0.seconds.first, $0.seconds.last, ProduceProgress.size(Int(clamping: index.bytes))]
+          Period(cluster: index.cluster, from: $0.seconds.first, to: $0.seconds.last, storedBytes: index.bytes)
         }
       }
-      try Console.say(String(TextTable.text([["CLUSTER", "FROM", "TO", "STORED"]] + rows).dropLast()))
+      let rows = periods.map { [$0.cluster, $0.from, $0.to, ProduceProgress.size(Int(clamping: $0.storedBytes))] }
+      try self.format.print(periods, TextTable.text([["CLUSTER", "FROM", "TO", "STORED"]] + rows))
+    }
+  }
+
+  private struct Period: Encodable {
+    let cluster: String
+    let from: String
+    let to: String
+    /// Of all periods of the cluster.
+    let storedBytes: UInt64
+
+    private enum CodingKeys: String, CodingKey {
+      case cluster, from, to
+      case storedBytes = "stored_bytes"
     }
   }
 }

@@ -1,6 +1,7 @@
 import ArgumentParser
 import Certificates
 import FoundationEssentials
+import Glibc
 
 /// Changes the key of the authority.
 struct CertsRollCommand: ParsableCommand {
@@ -126,20 +127,41 @@ struct CertsRollCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
       abstract: "Shows the current stage of the roll.",
       discussion: """
-        Example:
+        Examples:
           logctl certs roll status
+          logctl certs roll status --format json | jq -r .stage
         """)
 
     @OptionGroup var authority: AuthorityOptions
 
+    @Option(help: "text: for people; json: an object.")
+    var format = CertsShowCommand.Format.text
+
+    private struct JSON: Encodable {
+      struct Authority: Encodable {
+        let signs: Bool
+        let certificate: CertificateView.JSON
+      }
+
+      let stage: String
+      let authorities: [Authority]
+    }
+
     func run() async throws {
       try await withCertificateErrors {
-        let signing = try authority.directory.authority().certificate
-        let stage = authority.directory.rollStage()
-        try Console.say("\(stage): \(stage.next)")
-        for certificate in try authority.directory.trust().authorities {
-          let line = CertificateSummary(certificate).line
-          try Console.say("\(certificate == signing ? "signs" : "is trusted"): \(line)")
+        let directory = authority.directory
+        let (signing, stage) = (try directory.authority().certificate, directory.rollStage())
+        let trusted = try directory.trust().authorities.map { (signs: $0 == signing, summary: CertificateSummary($0)) }
+        switch format {
+        case .text:
+          try Console.say("\(stage): \(stage.next)")
+          for (signs, summary) in trusted { try Console.say("\(signs ? "signs" : "is trusted"): \(summary.line)") }
+        case .json:
+          let authorities = trusted.map {
+            JSON.Authority(signs: $0, certificate: CertificateView($1, file: directory.bundlePath, now: Date()).json)
+          }
+          let line = try JSONText.line(JSON(stage: stage.rawValue, authorities: authorities))
+          try Console.write(line, to: STDOUT_FILENO)
         }
       }
     }

@@ -34,16 +34,18 @@ struct ContextListCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "list", abstract: "Lists the contexts; a star marks the current one.",
     discussion: """
-      Example:
+      Examples:
         logctl context list
+        logctl context list --format json | jq -r .name
       """)
+
+  @Option(help: "table: for people; json: one object per line.")
+  var format = ListFormat.table
 
   func run() async throws {
     try await Failure.ending {
       let file = try ContextFile(environment: .process)
-      var output = Output(isLive: false)
-      try output.write(Array(Self.table(file).utf8))
-      try output.flush()
+      try self.format.print(file.contexts.map { JSONContext($0, in: file) }, Self.table(file))
     }
   }
 
@@ -95,6 +97,9 @@ struct ContextShowCommand: AsyncParsableCommand {
   @Argument(help: ArgumentHelp("The context.", valueName: "name"))
   var name: String?
 
+  @Option(help: "table: for people; json: an object.")
+  var format = ListFormat.table
+
   func run() async throws {
     try await Failure.ending {
       let file = try ContextFile(environment: .process)
@@ -102,9 +107,7 @@ struct ContextShowCommand: AsyncParsableCommand {
         throw ContextError(
           description: "\(file.path) has no current context: select one with 'logctl context use NAME'")
       }
-      var output = Output(isLive: false)
-      try output.write(Array(Self.text(context).utf8))
-      try output.flush()
+      try self.format.print([JSONContext(context, in: file)], Self.text(context))
     }
   }
 
@@ -116,6 +119,35 @@ struct ContextShowCommand: AsyncParsableCommand {
       ("server-name", context.tls?.serverName),
     ]
     return TextTable.text(fields.compactMap { name, value in value.map { [name, $0] } })
+  }
+}
+
+private struct JSONContext: Encodable {
+  let name: String
+  let current: Bool
+  let addrs: [String]
+  let tls: Bool
+  /// Files only: PEM text in the configuration file is not printed.
+  let caFile: String?
+  let certFile: String?
+  let keyFile: String?
+  let serverName: String?
+
+  private enum CodingKeys: String, CodingKey {
+    case name, current, addrs, tls
+    case caFile = "ca_file"
+    case certFile = "cert_file"
+    case keyFile = "key_file"
+    case serverName = "server_name"
+  }
+
+  init(_ context: ContextFile.Context, in file: ContextFile) {
+    (self.name, self.addrs, self.tls) = (context.name, context.addrs, context.tls != nil)
+    self.current = context.name == file.currentName
+    (self.caFile, self.certFile, self.keyFile) = (
+      context.tls?.ca?.file, context.tls?.cert?.file, context.tls?.key?.file
+    )
+    self.serverName = context.tls?.serverName
   }
 }
 

@@ -1,6 +1,4 @@
-import Archive
 import ArgumentParser
-import CommitLog
 import ProgLogAPI
 import ProgLogClient
 
@@ -12,15 +10,19 @@ struct LogStatusCommand: AsyncParsableCommand {
       This command asks a running cluster. A member that is LACKING files fetches them from the others, and does not \
       count as a copy until it has them.
 
-      Example:
+      Examples:
         logctl log status
+        logctl log status --format json | jq .disk.free_bytes
       """)
+
+  @Option(help: "table: for people; json: one object per line.")
+  var format = ListFormat.table
 
   @OptionGroup var connection: ConnectionOptions
 
   func run() async throws {
     try await self.connection.withServers {
-      try await ClusterFiles($0, timeout: .seconds(self.connection.timeout)).printStatus()
+      try await ClusterFiles($0, timeout: .seconds(self.connection.timeout)).printStatus(self.format)
     }
   }
 }
@@ -42,30 +44,18 @@ struct ClusterFiles {
     }
   }
 
-  func printStatus() async throws {
-    var (rows, notes) = ([["NAME", "SEGMENTS", "FILES", "MERGED", "LACKING", "FREE", "DOING"]], [String]())
-    var isAnySilent = false
+  func printStatus(_ format: ListFormat) async throws {
+    var statuses: [MemberFilesView] = []
     for (name, address) in self.members {
       do {
         let (files, report) = try await (self.client.files(at: address), self.client.status(of: address))
-        rows.append([
-          name, "\(files.segments)", "\(files.files)", ProduceProgress.size(Int(clamping: files.fileBytes)),
-          "\(files.lackingFiles)",
-          ProduceProgress.size(Int(clamping: files.freeBytes)), files.activity.isEmpty ? "-" : files.activity,
-        ])
-        if !files.failure.isEmpty { notes.append("\(name) could not carry out its last merge: \(files.failure)") }
-        if files.damagedSegments > 0 { notes.append("\(name): \(report.problem ?? "it has a damaged segment")") }
-        if let seconds = report.restorableUntil {
-          notes.append("the archive reaches \(Timestamp(milliseconds: seconds &* 1000).rfc3339)")
-        }
-        if let problem = report.archiveProblem { notes.append("the backup has a problem: \(problem)") }
+        statuses.append(MemberFilesView(name: name, files, report))
       } catch {
-        isAnySilent = true
-        notes.append("\(name) does not answer: \(Failure.text(error))")
+        statuses.append(MemberFilesView(name: name, error: Failure.text(error)))
       }
     }
-    try Console.say(([String(TextTable.text(rows).dropLast())] + notes).joined(separator: "\n"))
-    if isAnySilent { throw ExitCode(FailureCode.other.rawValue) }
+    try format.print(statuses, MemberFilesView.table(statuses))
+    if statuses.contains(where: { $0.error != nil }) { throw ExitCode(FailureCode.other.rawValue) }
   }
 
   func verify() async throws {

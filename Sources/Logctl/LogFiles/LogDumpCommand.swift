@@ -13,7 +13,7 @@ struct LogDumpCommand: ParsableCommand {
       Examples:
         logctl log dump /var/lib/proglog
         logctl log dump /var/lib/proglog --from 100 --limit 5 --records
-        logctl log dump /var/lib/proglog --json | jq .codec
+        logctl log dump /var/lib/proglog --format json | jq .codec
       """)
 
   @Argument(help: ArgumentHelp("The data directory of the server.", valueName: "directory"))
@@ -28,7 +28,15 @@ struct LogDumpCommand: ParsableCommand {
   @Flag(help: "Print the records too.")
   var records = false
 
-  @Flag(help: "Print one JSON object per batch.")
+  enum Format: String, CaseIterable, ExpressibleByArgument {
+    case text
+    case json
+  }
+
+  @Option(help: "text: for people; json: one object per batch.")
+  var format = Format.text
+
+  @Flag(help: "The same as --format json.")
   var json = false
 
   func validate() throws {
@@ -43,7 +51,7 @@ struct LogDumpCommand: ParsableCommand {
       do {
         try inspector.forEachBatch(from: Offset(from)) { batch, file, position in
           let dumped = DumpedBatch(batch, file: file, position: position, withRecords: records)
-          if json {
+          if json || format == .json {
             try output.write(try JSONText.line(dumped))
           } else {
             for line in dumped.lines { try output.write(line: line) }

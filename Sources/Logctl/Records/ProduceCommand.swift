@@ -28,6 +28,7 @@ struct ProduceCommand: AsyncParsableCommand {
 
         logctl produce --topic orders --key customer-7 "2 chairs"
         logctl produce --topic orders --partition 3 --header source=shop "1 table"
+        echo 'customer-7:1 lamp' | logctl produce --topic orders --key-separator :
         logctl consume --topic orders --format json |
           logctl produce --topic copy --input json --quiet
       """)
@@ -91,6 +92,9 @@ struct ProduceCommand: AsyncParsableCommand {
       throw ValidationError("--max-batch-bytes must be more than 0, not \(self.maxBatchBytes)")
     }
     if self.whole, self.topic.input == .json { throw ValidationError("--whole is for --input text") }
+    if self.whole, self.topic.keySeparator != nil {
+      throw ValidationError("--key-separator is for lines; with --whole, give --key")
+    }
   }
 
   func run() async throws {
@@ -138,13 +142,7 @@ struct ProduceCommand: AsyncParsableCommand {
     let producer = client.makeTopicProducer(self.producerConfiguration)
     let options = self.topic
     return { input in
-      let record: TopicRecord
-      do throws(InvalidRecordLine) {
-        record = try options.record(input.bytes, number: input.place.line)
-      } catch var error {
-        error.column = input.place.column
-        throw error
-      }
+      let record = try options.record(input)
       let sent = try await producer.send(record, to: topic, partition: options.partition.map { Int($0) })
       return SentRecord(acknowledgement: sent.acknowledgement, partition: sent.partition)
     }

@@ -3,7 +3,7 @@ import Glibc
 /// The bytes of one record, as they were read.
 struct InputRecord: Equatable, Sendable {
   var bytes: [UInt8]
-  /// Where it begins, for errors. Known for JSON only: other input cannot be invalid.
+  /// Where it begins, for errors. Each argument counts as a line.
   var place = TextPlace()
 }
 
@@ -33,6 +33,7 @@ enum RecordInput: AsyncSequence, Sendable {
     private var objects: JSONSplitter
     private var ready: ArraySlice<InputRecord> = []
     private var hasEnded = false
+    private var linesRead = 0
     /// Thrown after the records before it, so that the size of a read does not decide which are appended.
     private var failure: InvalidJSONInput?
 
@@ -57,13 +58,13 @@ enum RecordInput: AsyncSequence, Sendable {
       while self.ready.isEmpty, !self.hasEnded {
         switch self.input {
         case .values(let values):
-          self.ready = values.map { InputRecord(bytes: Array($0.utf8)) }[...]
+          self.ready = self.numbered(values.map { Array($0.utf8) })
           self.hasEnded = true
         case .lines(let file, _):
           if let chunk = try await file.read() {
-            self.ready = try self.lines.lines(in: chunk).map { InputRecord(bytes: $0) }[...]
+            self.ready = self.numbered(try self.lines.lines(in: chunk))
           } else {
-            self.ready = self.lines.finish().map { [InputRecord(bytes: $0)] } ?? []
+            self.ready = self.numbered(self.lines.finish().map { [$0] } ?? [])
             self.hasEnded = true
           }
         case .whole(let file, let limit):
@@ -73,6 +74,11 @@ enum RecordInput: AsyncSequence, Sendable {
         case .json(let file, _): self.splitJSON([try await file.read()])
         }
       }
+    }
+
+    private mutating func numbered(_ lines: [[UInt8]]) -> ArraySlice<InputRecord> {
+      defer { self.linesRead += lines.count }
+      return zip(lines, (self.linesRead + 1)...).map { InputRecord(bytes: $0, place: TextPlace(line: $1)) }[...]
     }
 
     /// - Parameter chunks: `nil` stands for the end of the input.

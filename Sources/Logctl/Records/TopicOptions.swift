@@ -17,12 +17,18 @@ struct TopicOptions: ParsableArguments {
 /// How records of a topic are printed.
 struct TopicPrintOptions: ParsableArguments {
   /// What can stand in front of a value.
-  enum Column: String, CaseIterable, ExpressibleByArgument {
+  enum Column: Equatable {
     case partition
     case offset
     case timestamp
     case headers
     case key
+    /// Not followed by a tab.
+    case keyBefore(KeySeparator)
+
+    fileprivate static let named: KeyValuePairs<String, Self> = [
+      "partition": .partition, "offset": .offset, "timestamp": .timestamp, "headers": .headers, "key": .key,
+    ]
   }
 
   @Option(
@@ -33,13 +39,25 @@ struct TopicPrintOptions: ParsableArguments {
       headers and key, separated by commas.
       """, valueName: "columns"),
     transform: Self.columns(argument:))
-  var columns: [Column] = []
+  var printed: [Column] = []
+
+  @Option(
+    parsing: .unconditional,
+    help: ArgumentHelp(
+      "With --format text, print the key and this text before each value, as 'logctl produce --key-separator' reads them.",
+      valueName: "text"),
+    transform: KeySeparator.init(argument:))
+  var keySeparator: KeySeparator?
+
+  var columns: [Column] {
+    self.keySeparator.map { self.printed.filter { $0 != .key } + [.keyBefore($0)] } ?? self.printed
+  }
 
   private static func columns(argument: String) throws(ValidationError) -> [Column] {
     var columns: [Column] = []
     for name in argument.split(separator: ",", omittingEmptySubsequences: false) {
-      guard let column = Column(rawValue: String(name)) else {
-        let all = Column.allCases.map(\.rawValue).joined(separator: ", ")
+      guard let column = Column.named.first(where: { $0.key == name })?.value else {
+        let all = Column.named.map(\.key).joined(separator: ", ")
         throw ValidationError("'\(name)' cannot be printed: choose from \(all)")
       }
       columns.append(column)
@@ -50,8 +68,9 @@ struct TopicPrintOptions: ParsableArguments {
   /// - Throws: `ValidationError` where the columns have no place.
   func validate(with topic: TopicOptions, _ format: RecordFormat) throws {
     guard !self.columns.isEmpty else { return }
-    if topic.topic == nil { throw ValidationError("--print needs --topic: other records have only a value") }
-    if format != .text { throw ValidationError("--print is for --format text; json has everything") }
+    let option = self.printed.isEmpty ? "--key-separator" : "--print"
+    if topic.topic == nil { throw ValidationError("\(option) needs --topic: other records have only a value") }
+    if format != .text { throw ValidationError("\(option) is for --format text; json has everything") }
   }
 }
 
@@ -73,6 +92,13 @@ struct TopicProduceOptions: ParsableArguments {
 
   @Option(help: ArgumentHelp("The key of all records. Records with the same key stay in order.", valueName: "key"))
   var key: String?
+
+  @Option(
+    parsing: .unconditional,
+    help: ArgumentHelp(
+      #"Split each line at the first occurrence of this text, into key and value. '\t' is a tab."#, valueName: "text"),
+    transform: KeySeparator.init(argument:))
+  var keySeparator: KeySeparator?
 
   @Option(
     name: .customLong("header"),
@@ -98,23 +124,33 @@ struct TopicProduceOptions: ParsableArguments {
     if self.topic == nil {
       let given = [
         ("--partition", self.partition != nil), ("--key", self.key != nil), ("--header", !self.headers.isEmpty),
-        ("--input", self.input != .text),
+        ("--input", self.input != .text), ("--key-separator", self.keySeparator != nil),
       ]
       if let (option, _) = given.first(where: \.1) { throw ValidationError("\(option) needs --topic") }
     }
     if self.input == .json, self.key != nil || !self.headers.isEmpty {
       throw ValidationError("with --input json, keys and headers are in the input: leave out --key and --header")
     }
+    guard self.keySeparator != nil else { return }
+    if self.key != nil { throw ValidationError("give --key or --key-separator, not both") }
+    if self.input == .json { throw ValidationError("--key-separator is for --input text; in JSON, records have a key") }
   }
 
-  /// - Parameters:
-  ///   - bytes: of a value, or of a line.
-  ///   - number: of the line, from 1.
-  /// - Throws: ``InvalidRecordLine``.
-  func record(_ bytes: [UInt8], number: Int) throws(InvalidRecordLine) -> TopicRecord {
-    switch self.input {
-    case .text: return TopicRecord(key: self.key.map { Array($0.utf8) }, value: bytes, headers: self.headers)
-    case .json: return try JSONTopicRecord.record(line: bytes, number: number)
+  /// - Throws: ``InvalidRecordLine`` or ``KeySeparator/Missing``.
+  func record(_ input: InputRecord) throws -> TopicRecord {
+    switch (self.input, self.keySeparator) {
+    case (.text, nil):
+      return TopicRecord(key: self.key.map { Array($0.utf8) }, value: input.bytes, headers: self.headers)
+    case (.text, let separator?):
+      let (key, value) = try separator.split(input.bytes, number: input.place.line)
+      return TopicRecord(key: key, value: value, headers: self.headers)
+    case (.json, _):
+      do throws(InvalidRecordLine) {
+        return try JSONTopicRecord.record(line: input.bytes, number: input.place.line)
+      } catch var error {
+        error.column = input.place.column
+        throw error
+      }
     }
   }
 }

@@ -11,7 +11,7 @@ struct TopicRecordFormat: Sendable {
     let value = record.value ?? []
     let lineEnd = [UInt8(ascii: "\n")]
     return switch self.format {
-    case .text: self.columns.flatMap { Self.text($0, of: record) + [UInt8(ascii: "\t")] } + value + lineEnd
+    case .text: self.columns.flatMap { Self.text($0, of: record) + Self.ending(of: $0) } + value + lineEnd
     case .raw: value
     case .base64: Array(Data(value).base64EncodedString().utf8) + lineEnd
     case .offsetValue: Array("\(record.offset)\t".utf8) + value + lineEnd
@@ -28,8 +28,12 @@ struct TopicRecordFormat: Sendable {
       Array(
         record.headers.map { header in Array("\(header.name)=".utf8) + (header.value ?? []) }
           .joined(separator: [UInt8(ascii: ",")]))
-    case .key: record.key ?? []
+    case .key, .keyBefore: record.key ?? []
     }
+  }
+
+  private static func ending(of column: TopicPrintOptions.Column) -> [UInt8] {
+    if case .keyBefore(let separator) = column { separator.bytes } else { [UInt8(ascii: "\t")] }
   }
 
   /// RFC 3339 with milliseconds, in UTC.

@@ -34,7 +34,7 @@ struct GroupsListCommand: AsyncParsableCommand {
       """)
 
   @Option(help: "table: for people; json: one object per line.")
-  var format = TopicsCommand.Format.table
+  var format = ListFormat.table
 
   @OptionGroup var connection: ConnectionOptions
 
@@ -62,7 +62,7 @@ struct GroupsDescribeCommand: AsyncParsableCommand {
   var name: String
 
   @Option(help: "table: for people; json: an object.")
-  var format = TopicsCommand.Format.table
+  var format = ListFormat.table
 
   @OptionGroup var connection: ConnectionOptions
 
@@ -119,6 +119,9 @@ struct GroupsResetCommand: AsyncParsableCommand {
   @Flag(help: "Only print what would change.")
   var dryRun = false
 
+  @Option(help: "table: for people; json: one object per line.")
+  var format = ListFormat.table
+
   @OptionGroup var connection: ConnectionOptions
 
   func validate() throws {
@@ -136,9 +139,16 @@ struct GroupsResetCommand: AsyncParsableCommand {
         new[partition] = try await self.offset(in: partition, client)
       }
       if !self.dryRun { try await client.commit(new, group: self.name, topic: self.topic) }
-      let rows = new.sorted { $0.key < $1.key }.map { ["\($0)", old[$0].map { "\($0)" } ?? "-", "\($1)"] }
-      try Console.say(String(TextTable.text([["PARTITION", "OLD", "NEW"]] + rows).dropLast()))
+      let moves = new.sorted { $0.key < $1.key }.map { Move(partition: $0, old: old[$0], new: $1) }
+      let rows = moves.map { ["\($0.partition)", $0.old.map { "\($0)" } ?? "-", "\($0.new)"] }
+      try self.format.print(moves, TextTable.text([["PARTITION", "OLD", "NEW"]] + rows))
     }
+  }
+
+  private struct Move: Encodable {
+    let partition: Int
+    let old: UInt64?
+    let new: UInt64
   }
 
   private func offset(in partition: Int, _ client: ProgLogClient) async throws -> UInt64 {

@@ -1,4 +1,5 @@
 import ArgumentParser
+import Glibc
 import ProgLogClient
 
 /// Shows and changes topics.
@@ -26,20 +27,6 @@ struct TopicsCommand: ParsableCommand {
       TopicsListCommand.self, TopicsDescribeCommand.self, TopicsCreateCommand.self, TopicsAlterCommand.self,
       TopicsDeleteCommand.self,
     ])
-
-  enum Format: String, CaseIterable, ExpressibleByArgument {
-    case table
-    case json
-
-    func print(_ objects: [some Encodable & Sendable], _ table: @autoclosure () -> String) throws {
-      var output = Output(isLive: false)
-      switch self {
-      case .table: try output.write(Array(table().utf8))
-      case .json: for object in objects { try output.write(try JSONText.line(object)) }
-      }
-      try output.flush()
-    }
-  }
 }
 
 /// Lists them.
@@ -47,35 +34,44 @@ struct TopicsListCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "list", abstract: "Lists the topics that you may see.",
     discussion: """
-      RECORDS are those that can be read now, counting those that compaction has removed between them. WRITTEN is the size of all that were ever appended.
+      RECORDS are those that can be read now, counting those that compaction has removed between them. KEPT is what they \
+      take on one server's disk, and WRITTEN the size of all that were ever appended. A dash is a figure that the server \
+      does not have.
+
+      Only a table on a terminal has the topic 'log' and KEPT by default. Scripts get them with --all, so that those which \
+      count columns, or change every topic listed, keep working.
 
       Examples:
         logctl topics list
         logctl topics list --format json | jq -r .name
+        logctl topics list --all --format json | jq '{name, kept_bytes}'
       """)
 
+  @Flag(inversion: .prefixedNo, help: "Also the topic 'log', and the bytes kept. Default: in a table on a terminal.")
+  var all: Bool?
+
   @Option(help: "table: for people; json: one object per line.")
-  var format = TopicsCommand.Format.table
+  var format = ListFormat.table
 
   @OptionGroup var connection: ConnectionOptions
 
+  func showsAll(onTerminal: Bool) -> Bool { self.all ?? (onTerminal && self.format == .table) }
+
   func run() async throws {
+    let showsAll = self.showsAll(onTerminal: Console.isTerminal(STDOUT_FILENO))
     try await self.connection.withClient { client in
-      let topics = try await client.topics()
-      try self.format.print(topics.map(JSONTopic.init), Self.table(topics))
+      let topics = try await showsAll ? client.topicsWithUsage() : client.topics()
+      try self.format.print(topics.map(JSONTopic.init), Self.table(topics, withKept: showsAll))
     }
   }
 
-  static func table(_ topics: [TopicDescription]) -> String {
-    TextTable.text(
-      [["NAME", "PARTITIONS", "RECORDS", "WRITTEN", "RETENTION"]]
-        + topics.map { topic in
-          [
-            topic.name, "\(topic.partitions.count)", "\(topic.recordCount)",
-            ProduceProgress.size(Int(clamping: topic.partitions.reduce(0) { $0 + $1.appendedBytes })),
-            topic.retentionText,
-          ]
-        })
+  static func table(_ topics: [TopicDescription], withKept: Bool = false) -> String {
+    let rows = topics.map { topic in
+      [topic.name, "\(topic.partitions.count)", "\(topic.recordCount)"] + (withKept ? [sizeText(topic.keptBytes)] : [])
+        + [sizeText(topic.appendedBytes(of: topic.partitions)), topic.retentionText]
+    }
+    return TextTable.text(
+      [["NAME", "PARTITIONS", "RECORDS"] + (withKept ? ["KEPT"] : []) + ["WRITTEN", "RETENTION"]] + rows)
   }
 }
 
@@ -96,13 +92,15 @@ struct TopicsDescribeCommand: AsyncParsableCommand {
   var name: String
 
   @Option(help: "table: for people; json: an object.")
-  var format = TopicsCommand.Format.table
+  var format = ListFormat.table
 
   @OptionGroup var connection: ConnectionOptions
 
   func run() async throws {
     try await self.connection.withClient { client in
-      for topic in try await client.topics([self.name]) { try self.format.print([JSONTopic(topic)], Self.text(topic)) }
+      // Servers describe `log` only together with its usage.
+      let topics = try await self.name == logTopic ? client.topicsWithUsage([self.name]) : client.topics([self.name])
+      for topic in topics { try self.format.print([JSONTopic(topic)], Self.text(topic)) }
     }
   }
 
@@ -117,7 +115,7 @@ struct TopicsDescribeCommand: AsyncParsableCommand {
     let partitions = topic.partitions.enumerated().map { number, partition in
       [
         "\(number)", "\(partition.offsets.lowerBound)", "\(partition.offsets.upperBound)",
-        ProduceProgress.size(Int(clamping: partition.appendedBytes)),
+        sizeText(topic.appendedBytes(of: [partition])),
       ]
     }
     return TextTable.text(fields) + "\n"
@@ -125,7 +123,17 @@ struct TopicsDescribeCommand: AsyncParsableCommand {
   }
 }
 
+/// The topic that every cluster has.
+private let logTopic = "log"
+
+private func sizeText(_ bytes: UInt64?) -> String { bytes.map { ProduceProgress.size(Int(clamping: $0)) } ?? "-" }
+
 extension TopicDescription {
+  /// nil for `log`, which has no such count.
+  fileprivate func appendedBytes(of partitions: [Partition]) -> UInt64? {
+    self.name == logTopic ? nil : partitions.reduce(0) { $0 + $1.appendedBytes }
+  }
+
   fileprivate var retentionText: String {
     switch self.cleanup.policy {
     case .delete: self.retention.text
@@ -154,19 +162,22 @@ struct JSONTopic: Encodable, Sendable {
     let partition: Int
     let earliest: UInt64
     let latest: UInt64
-    let appendedBytes: UInt64
+    let appendedBytes: UInt64?
+    let keptBytes: UInt64?
 
     private enum CodingKeys: String, CodingKey {
       case partition
       case earliest
       case latest
       case appendedBytes = "appended_bytes"
+      case keptBytes = "kept_bytes"
     }
   }
 
   let name: String
   let id: String
   let partitions: [Partition]
+  let keptBytes: UInt64?
   let retentionMilliseconds: Int64?
   let retentionBytes: UInt64?
   let cleanup: String?
@@ -176,6 +187,7 @@ struct JSONTopic: Encodable, Sendable {
     case name
     case id
     case partitions
+    case keptBytes = "kept_bytes"
     case retentionMilliseconds = "retention_milliseconds"
     case retentionBytes = "retention_bytes"
     case cleanup
@@ -188,8 +200,9 @@ struct JSONTopic: Encodable, Sendable {
     self.partitions = topic.partitions.enumerated().map { number, partition in
       Partition(
         partition: number, earliest: partition.offsets.lowerBound, latest: partition.offsets.upperBound,
-        appendedBytes: partition.appendedBytes)
+        appendedBytes: topic.appendedBytes(of: [partition]), keptBytes: partition.keptBytes)
     }
+    self.keptBytes = topic.keptBytes
     self.retentionMilliseconds = topic.retention.age.map(\.wholeMilliseconds)
     self.cleanup = topic.cleanup.policy == .delete ? nil : topic.cleanup.policy.rawValue
     self.retentionBytes = topic.retention.bytes

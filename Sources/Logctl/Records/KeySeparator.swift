@@ -1,0 +1,35 @@
+import ArgumentParser
+
+/// What stands between the key and the value in a line.
+struct KeySeparator: Equatable, Sendable {
+  /// A line that cannot be split.
+  struct Missing: Error, CustomStringConvertible {
+    let separator: String
+    /// From 1.
+    let line: Int
+
+    var description: String {
+      "line \(self.line) has no '\(self.separator)' after its key: correct the line, or --key-separator"
+    }
+  }
+
+  let bytes: [UInt8]
+  private let argument: String
+
+  /// `\t` is a tab, which is hard to type in most shells.
+  init(argument: String) throws(ValidationError) {
+    self.argument = argument
+    self.bytes = Array((argument == #"\t"# ? "\t" : argument).utf8)
+    guard !self.bytes.isEmpty, !self.bytes.contains(UInt8(ascii: "\n")) else {
+      throw ValidationError(#"a separator needs at least one character, and no newline: for example : or '\t'"#)
+    }
+  }
+
+  /// At the first separator, so a value may have more of them.
+  func split(_ line: [UInt8], number: Int) throws(Missing) -> (key: [UInt8], value: [UInt8]) {
+    guard let start = line.indices.first(where: { line[$0...].starts(with: self.bytes) }) else {
+      throw Missing(separator: self.argument, line: number)
+    }
+    return (Array(line[..<start]), Array(line[(start + self.bytes.count)...]))
+  }
+}
