@@ -309,7 +309,7 @@ let allTargets: [Target] =
       dependencies: [
         "Authorization", "Broker", "Certificates", "CommitLog", "Compression", "ReplicaInterface", "Telemetry",
         "Transport", nioCore, logging, tracing, serviceLifecycle, hummingbird,
-      ], swiftSettings: swiftSettings),
+      ], resources: [.embedInCode("openapi.yaml")], swiftSettings: swiftSettings),
     // Settings, membership and wiring.
     .target(
       name: "Logd",

@@ -2,7 +2,7 @@ import FuzzSupport
 
 let logdTargets: [FuzzTarget] = [
   .produceRequest, .consumeRequest, .logResponses, .httpBodies, .configurationFile, .settings,
-  .topicProduceRequest, .topicConsumeRequest, .topicResponses,
+  .topicProduceRequest, .topicConsumeRequest, .topicResponses, .jsonRecords, .eventID,
   .peerGreeting, .peerFrames,
   .kafkaLogin, .consumerProtocol,
 ]

@@ -26,12 +26,14 @@ package struct HTTPAnswers: Sendable {
 
   /// Base64 makes four bytes of three, and JSON up to six of one byte of text; the rest is for the JSON around it. A batch of many
   /// small records runs into this limit before it runs into its own.
-  private var maximumBodyBytes: Int {
+  private func maximumBodyBytes(_ values: HTTPValues) -> Int {
     let bytes = max(batchLimits.maximumRecordBytes, batchLimits.maximumBatchBytes)
     return (values == .text ? 6 * bytes : (bytes + 2) / 3 * 4) + 4096
   }
 
-  func body(_ request: Request, _ context: APIRequestContext) async throws -> ByteBuffer {
+  /// - Parameter values: how the body has them; nil: as the server is set.
+  func body(_ request: Request, _ context: APIRequestContext, values: HTTPValues? = nil) async throws -> ByteBuffer {
+    let maximumBodyBytes = maximumBodyBytes(values ?? self.values)
     if let length = request.headers[.contentLength].flatMap({ Int($0) }), length > maximumBodyBytes {
       throw BodyTooLarge(maximum: maximumBodyBytes)
     }
@@ -59,25 +61,40 @@ package struct HTTPAnswers: Sendable {
     _ kind: RequestKind, on resource: Resource = .cluster, _ request: Request, _ context: APIRequestContext,
     _ handler: (Caller) async throws -> any Encodable & Sendable
   ) async -> Response {
+    await respond(kind, on: resource, request, context) { response(.ok, try await handler($0)) }
+  }
+
+  /// As ``answer(_:on:_:_:_:)``, for a handler that encodes its answer itself.
+  func respond(
+    _ kind: RequestKind, on resource: Resource, _ request: Request, _ context: APIRequestContext,
+    _ handler: (Caller) async throws -> Response
+  ) async -> Response {
     let caller = Caller(
       identity: await identity(at: context.channel), address: context.channel.remoteAddress,
       authority: request.head.authority)
     do {
       try gate.permit(kind, on: resource, to: caller)
-      return response(.ok, try await handler(caller))
-    } catch let error as RecordMessages.BadBody {
-      return failure(.badRequest, error.description)
-    } catch let error as BodyTooLarge {
-      return failure(
+      return try await handler(caller)
+    } catch {
+      let refusal = refusal(error, to: caller)
+      return failure(refusal.status, refusal.text, leader: refusal.leader)
+    }
+  }
+
+  func refusal(_ error: any Error, to caller: Caller) -> Refusal {
+    switch error {
+    case let refusal as Refusal: return refusal
+    case let error as RecordMessages.BadBody: return Refusal(.badRequest, error.description)
+    case let error as BodyTooLarge:
+      return Refusal(
         .contentTooLarge,
         "the body is larger than \(error.maximum) bytes, the most that a record or batch can need; "
           + "send less at a time, or raise --max-record-bytes or --max-batch-bytes")
-    } catch let error as BrokerError {
+    case let error as BrokerError:
       let error = gate.tailor(error, to: caller)
       let leader = if case .notWritten(let refusal) = error { refusal.leader } else { LeaderHint?.none }
-      return failure(status(of: error), error.description, leader: leader)
-    } catch {
-      return failure(.internalServerError, "\(error)")
+      return Refusal(status(of: error), error.description, leader: leader)
+    default: return Refusal(.internalServerError, "\(error)")
     }
   }
 
@@ -127,15 +144,18 @@ package struct HTTPAnswers: Sendable {
     return response(status, RecordMessages.ErrorResponse(error: text, leader: leader))
   }
 
-  private func response(_ status: HTTPResponse.Status, _ body: any Encodable) -> Response {
+  func response(_ status: HTTPResponse.Status, _ body: any Encodable) -> Response {
     let encoder = JSONEncoder()
     encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
     // A struct of strings and numbers always encodes; the alternative would hide a mistake of ours behind a 500.
     guard let data = try? encoder.encode(body) else { preconditionFailure("\(body) cannot be encoded as JSON") }
     var buffer = ByteBuffer(bytes: data)
     buffer.writeString("\n")
-    return Response(
-      status: status, headers: [.contentType: "application/json"], body: ResponseBody(byteBuffer: buffer))
+    return response(status, json: buffer)
+  }
+
+  func response(_ status: HTTPResponse.Status, json: ByteBuffer) -> Response {
+    Response(status: status, headers: [.contentType: "application/json"], body: ResponseBody(byteBuffer: json))
   }
 }
 

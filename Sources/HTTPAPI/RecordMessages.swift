@@ -84,6 +84,8 @@ enum RecordMessages {
     var description: String
   }
 
+  static let notText = BadBody(description: "the body is neither UTF-8, which JSON requires, nor gzip")
+
   /// What a record is in a request. Either field, whichever way values are written: so what was read can be sent.
   private struct Value: Decodable {
     var value: String?
@@ -214,7 +216,7 @@ enum RecordMessages {
   /// With its beginning: a shell may have taken the quotation marks.
   private static func describe(noJSON body: ByteBuffer) -> String {
     guard let text = String(validating: body.readableBytesView, as: UTF8.self) else {
-      return "the body is neither UTF-8, which JSON requires, nor gzip"
+      return notText.description
     }
     return "the body is not JSON: \(text.prefix(40))\(text.count > 40 ? "…" : "")"
   }

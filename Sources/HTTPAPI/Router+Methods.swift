@@ -5,7 +5,7 @@ extension Router {
   package typealias Handler = @concurrent @Sendable (Request, Context) async throws -> Response
 
   private static var methods: [HTTPRequest.Method] {
-    [.get, .head, .post, .put, .delete, .patch, .options, .trace, .connect]
+    [.get, .head, .post, .put, .delete, .patch, .options, .trace, .connect, .query]
   }
 
   /// Routes every method of a path: HEAD is answered as GET without the body, and what is not in `handlers` with 405 and the methods
@@ -46,7 +46,9 @@ struct UnknownPaths<Context: RequestContext>: RouterMiddleware {
       // Thrown again, so that it is counted as before.
       throw NotFound(
         answer: refusal(
-          .notFound, "there is no \(request.uri.path); records are at /, the offset of a time at /offsets"))
+          .notFound,
+          "there is no \(request.uri.path); records are at /, the offset of a time at /offsets, topics at /topics; "
+            + "/openapi.yaml describes all paths"))
     }
   }
 

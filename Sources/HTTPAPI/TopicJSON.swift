@@ -99,10 +99,28 @@ enum TopicJSON {
     }
   }
 
-  struct ProduceBody: Decodable {
+  private struct ProduceBody: Decodable {
     var record: Record?
     var records: [Record]?
     var partition: UInt32?
+  }
+
+  static func produceRequest(
+    _ body: ByteBuffer, _ values: HTTPValues, now: Timestamp
+  ) throws(RecordMessages.BadBody) -> TopicProduceRequest {
+    let example = #"{"records": [{"key": "…", "value": "…"}]}"#
+    let decoded = try RecordMessages.decode(ProduceBody.self, body, expected: example)
+    var request = TopicProduceRequest(partition: decoded.partition, isSingle: decoded.record != nil)
+    switch (decoded.record, decoded.records) {
+    case (let record?, nil): request.records = [try record.decoded(values, of: "record", now: now)]
+    case (nil, let records?) where !records.isEmpty:
+      for (number, record) in records.enumerated() {
+        request.records.append(try record.decoded(values, of: "records.\(number)", now: now))
+      }
+    case (_?, _?): throw RecordMessages.BadBody(description: "record and records are both set; send one of them")
+    default: throw RecordMessages.BadBody(description: "there are no records; send \(example)")
+    }
+    return request
   }
 
   struct Place: Codable, Equatable {

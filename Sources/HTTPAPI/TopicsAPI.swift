@@ -9,7 +9,10 @@ import Telemetry
 import Tracing
 
 /// The HTTP API for topics: `GET /topics` lists them, `POST /topics/NAME` appends records, `GET /topics/NAME` reads them.
-package struct TopicsAPI {
+/// `/topics/NAME/records` does both with values in JSON, and `GET /topics/NAME/events` streams them.
+///
+/// JSON values have a path of their own, and not a parameter: a node of an earlier release would ignore that, and read text as base64.
+package struct TopicsAPI: Sendable {
   let broker: Broker
   let answers: HTTPAnswers
 
@@ -25,25 +28,31 @@ package struct TopicsAPI {
       [.get: { request, context in await answers.answer(.topic, request, context) { try await list(for: $0) } }],
       refusal: refuse)
     router.serve(
-      "/topics/:topic",
-      [
-        .post: { request, context in
-          let topic = Self.topic(of: context)
-          return await answers.answer(.produce, on: .topic(topic), request, context) {
-            try await produce(request, context, topic, $0)
-          }
-        },
-        .get: { request, context in
-          let topic = Self.topic(of: context)
-          return await answers.answer(.consume, on: .topic(topic), request, context) {
-            try await consume(request, context, topic, $0)
-          }
-        },
-      ], refusal: refuse)
+      "/topics/:topic", [.post: handler(.produce, produceBytes), .get: handler(.consume, consumeBytes)],
+      refusal: refuse)
+    router.serve(
+      "/topics/:topic/records", [.post: handler(.produce, produceJSON), .get: handler(.consume, consumeJSON)],
+      refusal: refuse)
+    router.serve("/topics/:topic/events", [.get: handler(.consume, stream)], refusal: refuse)
   }
 
-  private static func topic(of context: APIRequestContext) -> String {
-    context.parameters["topic"].map { String($0) } ?? ""
+  /// A request about the topic in its path, of a caller that is permitted to make it.
+  private struct Call {
+    let request: Request
+    let context: APIRequestContext
+    let topic: String
+    let caller: Caller
+  }
+
+  private func handler(
+    _ kind: RequestKind, _ serve: @escaping @Sendable (Call) async throws -> Response
+  ) -> Router<APIRequestContext>.Handler {
+    { request, context in
+      let topic = context.parameters["topic"].map { String($0) } ?? ""
+      return await answers.respond(kind, on: .topic(topic), request, context) {
+        try await serve(Call(request: request, context: context, topic: topic, caller: $0))
+      }
+    }
   }
 
   // MARK: Listing
@@ -56,33 +65,38 @@ package struct TopicsAPI {
 
   // MARK: Appending
 
-  private func produce(
-    _ request: Request, _ context: APIRequestContext, _ topic: String, _ caller: Caller
-  ) async throws -> any Encodable & Sendable {
-    let body = try await answers.body(request, context)
-    let example = #"{"records": [{"key": "…", "value": "…"}]}"#
-    let decoded = try RecordMessages.decode(TopicJSON.ProduceBody.self, body, expected: example)
+  private func produceBytes(_ call: Call) async throws -> Response {
+    let body = try await answers.body(call.request, call.context)
+    let decoded: TopicProduceRequest
+    do throws(RecordMessages.BadBody) {
+      decoded = try TopicJSON.produceRequest(body, answers.values, now: .now)
+    } catch {
+      guard (try? JSONRecords.produceRequest(body, now: .now)) != nil else { throw error }
+      throw RecordMessages.BadBody(
+        description: "\(error); for values in JSON and keys as text, POST to /topics/\(call.topic)/records")
+    }
+    return try await produce(decoded, call)
+  }
+
+  private func produceJSON(_ call: Call) async throws -> Response {
+    let body = try await answers.body(call.request, call.context, values: .text)
+    return try await produce(try JSONRecords.produceRequest(body, now: .now), call)
+  }
+
+  private func produce(_ decoded: TopicProduceRequest, _ call: Call) async throws -> Response {
     var message = TopicAppend()
-    message.topic = topic
-    message.partition = try decoded.partition ?? request.uri.queryParameters["partition"].map { try Self.partition($0) }
-    switch (decoded.record, decoded.records) {
-    case (let record?, nil): message.records = [try record.decoded(answers.values, of: "record", now: .now)]
-    case (nil, let records?) where !records.isEmpty:
-      for (number, record) in records.enumerated() {
-        message.records.append(try record.decoded(answers.values, of: "records.\(number)", now: .now))
-      }
-    case (_?, _?): throw RecordMessages.BadBody(description: "record and records are both set; send one of them")
-    default: throw RecordMessages.BadBody(description: "there are no records; send \(example)")
-    }
+    (message.topic, message.records) = (call.topic, decoded.records)
+    message.partition =
+      try decoded.partition ?? call.request.uri.queryParameters["partition"].map { try Self.partition($0) }
     let (bytes, trace) = (message.records.reduce(0) { $0 + $1.byteCount }, ServiceContext.current?.traceContext)
-    let appended = try await broker.append(bytes: bytes, to: topic, for: caller) { [message] in
-      broker.appender.append(message, by: caller, trace: trace, completion: $0)
+    let appended = try await broker.append(bytes: bytes, to: call.topic, for: call.caller) { [message] in
+      broker.appender.append(message, by: call.caller, trace: trace, completion: $0)
     }
-    return TopicJSON.ProduceResponse(
-      places: appended.ranges.map { range in
-        TopicJSON.Place(
-          partition: range.partition, offset: range.offset.rawValue, count: decoded.record == nil ? range.count : nil)
-      })
+    let places = appended.ranges.map { range in
+      TopicJSON.Place(
+        partition: range.partition, offset: range.offset.rawValue, count: decoded.isSingle ? nil : range.count)
+    }
+    return answers.response(.ok, TopicJSON.ProduceResponse(places: places))
   }
 
   private static func partition(_ text: Substring) throws(RecordMessages.BadBody) -> UInt32 {
@@ -94,9 +108,20 @@ package struct TopicsAPI {
 
   // MARK: Reading
 
-  private func consume(
-    _ request: Request, _ context: APIRequestContext, _ topic: String, _ caller: Caller
-  ) async throws -> any Encodable & Sendable {
+  private func consumeBytes(_ call: Call) async throws -> Response {
+    let read = try await consume(call)
+    let page = TopicJSON.ConsumeResponse(
+      records: read.records.map { TopicJSON.Record($0.record, at: $0.offset, answers.values) },
+      nextOffset: read.next.rawValue, endOffset: read.end.rawValue)
+    return answers.response(.ok, page)
+  }
+
+  private func consumeJSON(_ call: Call) async throws -> Response {
+    answers.response(.ok, json: JSONRecords.page(try await consume(call)))
+  }
+
+  private func consume(_ call: Call) async throws -> ConsumedRecords {
+    let (request, topic, caller) = (call.request, call.topic, call.caller)
     var fields = Dictionary(
       request.uri.queryParameters.map { (String($0.key), ConsumeFields.Field($0.value)) },
       uniquingKeysWith: { first, _ in first })
@@ -104,13 +129,27 @@ package struct TopicsAPI {
     let wanted = try ConsumeFields(fields).request()
     let index = try request.uri.queryParameters["partition"].map { try Self.partition($0) } ?? 0
     let found = try await broker.perform { broker.catalog.find(topic, for: caller, $0) }
-    let read = try await broker.records(
+    return try await broker.records(
       of: broker.catalog.partition(try found.number(at: Int(index))), in: topic, from: wanted.offset,
       ConsumeLimits(records: wanted.maximumRecords, bytes: wanted.maximumBytes), wait: wanted.wait, for: caller)
-    return TopicJSON.ConsumeResponse(
-      records: read.records.map { TopicJSON.Record($0.record, at: $0.offset, answers.values) },
-      nextOffset: read.next.rawValue, endOffset: read.end.rawValue)
   }
+
+  private func stream(_ call: Call) async throws -> Response {
+    let lastEventID = call.request.headers[.lastEventID]
+    let wanted = try StreamRequest(
+      query: call.request.uri.queryParameters.map { (String($0.key), String($0.value)) }, lastEventID: lastEventID)
+    let refusal: @Sendable (any Error) -> Refusal = { answers.refusal($0, to: call.caller) }
+    do {
+      return try await EventStream(of: call.topic, wanted, for: call.caller, broker).response(refusal: refusal)
+    } catch {
+      guard lastEventID != nil, let response = EventStream.response(postponedBy: refusal(error)) else { throw error }
+      return response
+    }
+  }
+}
+
+extension HTTPField.Name {
+  fileprivate static let lastEventID = Self("Last-Event-ID")!
 }
 
 extension TopicJSON.Topics.Topic {

@@ -119,6 +119,7 @@ struct NodeService: Service {
       batchLimits: replica.batchLimits)
     RecordsAPI(broker: broker, answers: answers).addRoutes(to: router)
     TopicsAPI(broker: broker, answers: answers).addRoutes(to: router)
+    DescriptionAPI(answers: answers).addRoutes(to: router)
     let http = HTTPListener(
       responder: router.buildResponder(), tls: security?.tls,
       address: HostPort(host: configuration.bindAddress.host, port: configuration.httpPort),

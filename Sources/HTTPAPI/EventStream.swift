@@ -1,0 +1,126 @@
+import Broker
+import CommitLog
+import HTTPTypes
+import Hummingbird
+import NIOCore
+import ReplicaInterface
+import ServiceLifecycle
+
+/// One answer of server-sent events. It asks for more records only when the connection has taken the last ones, and encodes them
+/// off the broker's event loop.
+struct EventStream: Sendable {
+  /// Of events that are written at once. A batch of small records grows many times over, so it is not encoded in one piece.
+  private static let writeBytes = 64 << 10
+
+  private static let headers: HTTPFields = [
+    .contentType: "text/event-stream", .cacheControl: "no-store", .buffering: "no",
+  ]
+
+  private let tail: NIOLoopBound<TopicTail>
+  private let start: StreamPosition
+
+  /// Finds where the stream begins.
+  ///
+  /// The caller has to be permitted to consume the topic.
+  init(of name: String, _ request: StreamRequest, for caller: Caller, _ broker: Broker) async throws {
+    let (catalog, loop) = (broker.catalog, broker.environment.eventLoop)
+    // An ID may come from a member that is ahead of this one.
+    let topic: CatalogTopic = try await broker.perform { done in
+      catalog.confirmEnd { if let error = $0 { done(.failure(error)) } else { catalog.find(name, for: caller, done) } }
+    }
+    let indices = try request.indices(among: topic.partitions.count)
+    let partitions = try indices.map { catalog.partition(try topic.number(at: $0)) }
+    let extents = try await loop.submit {
+      try zip(indices, partitions).map { index, partition in
+        guard let extent = partition.extent else { throw BrokerError.partitionDeleted }
+        return (index: index, extent: extent)
+      }
+    }.get()
+    var position = try request.position(in: StreamPosition.tag(of: topic.listedID), extents)
+    if case .position(.time(let time)) = request.start {
+      for (place, partition) in partitions.enumerated() {
+        position.partitions[place].next = try await broker.perform { partition.findOffset(.time(time), completion: $0) }
+          .offset
+      }
+    }
+    start = position
+    tail = try await loop.submit { [position] in
+      NIOLoopBound(try TopicTail(topic, from: position, request, for: caller, broker), eventLoop: loop)
+    }.get()
+  }
+
+  /// - Parameter refusal: says why the stream has ended.
+  func response(refusal: @escaping @Sendable (any Error) -> Refusal) -> Response {
+    let body = ResponseBody { writer in
+      defer { stop() }
+      var events = ServerSentEvents(from: start)
+      var ending: Refusal?
+      // If it is the connection that has failed, the next write throws too.
+      do { try await send(&events, to: &writer) } catch { ending = refusal(error) }
+      events.end(ending)
+      try await writer.write(events.take())
+      try await writer.finish(nil)
+    }
+    return Response(status: .ok, headers: Self.headers, body: body)
+  }
+
+  /// For a client that resumes, and is refused for now. After any status but 200, a browser would give up for good, so an election
+  /// would end its stream.
+  static func response(postponedBy refusal: Refusal) -> Response? {
+    guard [.serviceUnavailable, .tooManyRequests].contains(refusal.status) else { return nil }
+    return Response(status: .ok, headers: headers, body: ResponseBody(byteBuffer: ServerSentEvents.ended(by: refusal)))
+  }
+
+  @concurrent private func send(_ events: inout ServerSentEvents, to writer: inout any ResponseBodyWriter) async throws
+  {
+    var wait = TimeAmount.zero
+    while true {
+      events.tellPosition()
+      if events.pending.readableBytes > 0 { try await writer.write(events.take()) }
+      let step = try await next(after: wait)
+      wait = .zero
+      switch step {
+      case .caughtUp: return
+      case .idle: events.keepAlive()
+      case .added(let partitions): events.add(partitions)
+      case .batches(let batches, let place, let meter):
+        for batch in batches { wait = max(wait, try await send(batch, place: place, meter, &events, to: &writer)) }
+      }
+    }
+  }
+
+  /// - Returns: how long the caller's limits hold the next read back.
+  @concurrent private func send(
+    _ batch: StoredRecords, place: Int, _ meter: ReadMeter, _ events: inout ServerSentEvents,
+    to writer: inout any ResponseBodyWriter
+  ) async throws -> TimeAmount {
+    var opened = batch.isHidden ? nil : try batch.open()
+    var (records, bytes, wait) = (0, 0, TimeAmount.zero)
+    do {
+      // Also when the client leaves in the middle, or it could read without limit by reconnecting.
+      defer { wait = meter.charge(records: records, bytes: bytes) }
+      while let (offset, record) = opened?.next() {
+        guard events.record(record, at: offset, place: place) else { continue }
+        (records, bytes) = (records + 1, bytes + record.byteCount)
+        if events.pending.readableBytes >= Self.writeBytes { try await writer.write(events.take()) }
+      }
+    }
+    events.pass(to: batch.nextOffset, place: place)
+    return wait
+  }
+
+  private func next(after wait: TimeAmount) async throws -> TopicTail.Step {
+    try await withTaskCancellationOrGracefulShutdownHandler {
+      try await tail.eventLoop.flatSubmit { tail.value.next(after: wait) }.get()
+    } onCancelOrGracefulShutdown: {
+      stop()
+    }
+  }
+
+  private func stop() { tail.eventLoop.execute { tail.value.stop() } }
+}
+
+extension HTTPField.Name {
+  /// Without it, nginx holds events back until its buffer is full.
+  fileprivate static let buffering = Self("X-Accel-Buffering")!
+}

@@ -1,0 +1,163 @@
+import CommitLog
+import FoundationEssentials
+import NIOCore
+
+/// Records whose values are JSON as it was written, and whose keys and headers are text. Other bytes go under a name that ends in `_text`
+/// or `_base64`, so every record has a form, and `--http-values` plays no part.
+enum JSONRecords {
+  typealias BadBody = RecordMessages.BadBody
+
+  // MARK: Reading
+
+  /// The contents of `{"record": {…}}` or `{"records": [{…}, …]}`. Unknown names are errors: with a misspelt `value`, a record would
+  /// be a tombstone.
+  static func produceRequest(_ body: ByteBuffer, now: Timestamp) throws(BadBody) -> TopicProduceRequest {
+    let example = #"{"records": [{"key": "customer-7", "value": {"item": "lamp"}}]}"#
+    guard body.readableBytes > 0 else { throw BadBody(description: "the body is empty; send \(example)") }
+    guard var reader = JSONReader(body) else { throw RecordMessages.notText }
+    var request = TopicProduceRequest()
+    var given: String?
+    try reader.object("the body") { reader, name throws(BadBody) in
+      switch name {
+      case "partition": request.partition = try reader.integer(name) as UInt32
+      case "record":
+        try choose(name, &given, in: nil)
+        (request.records, request.isSingle) = ([try record(&reader, name, now: now)], true)
+      case "records":
+        try choose(name, &given, in: nil)
+        try reader.list(name) { reader throws(BadBody) in
+          request.records.append(try record(&reader, "records.\(request.records.count)", now: now))
+        }
+      default: throw BadBody(description: "\(name) is not one of record, records, partition; send \(example)")
+      }
+    }
+    try reader.end()
+    guard !request.records.isEmpty else { throw BadBody(description: "there are no records; send \(example)") }
+    return request
+  }
+
+  private static func record(_ reader: inout JSONReader, _ path: String, now: Timestamp) throws(BadBody) -> TopicRecord
+  {
+    var record = TopicRecord(value: nil, timestamp: now)
+    var (key, value): (String?, String?) = (nil, nil)
+    try reader.object(path) { reader, name throws(BadBody) in
+      switch name {
+      case "key", "key_base64":
+        try choose(name, &key, in: path)
+        record.key = name == "key" && reader.null() ? nil : try bytes(&reader, name, in: path)
+      case "value":
+        try choose(name, &value, in: path)
+        record.value = reader.null() ? nil : try reader.value()
+      case "value_text", "value_base64":
+        try choose(name, &value, in: path)
+        record.value = try bytes(&reader, name, in: path)
+      case "headers":
+        try reader.list("\(path).headers") { reader throws(BadBody) in
+          record.headers.append(try header(&reader, "\(path).headers.\(record.headers.count)"))
+        }
+      case "timestamp": record.timestamp = Timestamp(milliseconds: try reader.integer("\(path).timestamp"))
+      // So that what was read can be sent.
+      case "offset": _ = try reader.integer("\(path).offset") as UInt64
+      default:
+        throw BadBody(
+          description: "\(path).\(name) is not one of key, key_base64, value, value_text, value_base64, headers, "
+            + "timestamp, offset; put your own fields into value")
+      }
+    }
+    guard value != nil else { throw BadBody(description: "\(path).value is missing; write null for no value") }
+    return record
+  }
+
+  private static func header(_ reader: inout JSONReader, _ path: String) throws(BadBody) -> TopicRecord.Header {
+    var (headerName, given, value): (String?, String?, ByteBuffer?) = (nil, nil, nil)
+    try reader.object(path) { reader, name throws(BadBody) in
+      switch name {
+      case "name": headerName = try reader.string("\(path).name")
+      case "value", "value_base64":
+        try choose(name, &given, in: path)
+        value = name == "value" && reader.null() ? nil : try bytes(&reader, name, in: path)
+      default: throw BadBody(description: "\(path).\(name) is not one of name, value, value_base64")
+      }
+    }
+    guard let headerName else { throw BadBody(description: "\(path).name is missing") }
+    return TopicRecord.Header(name: headerName, value: value)
+  }
+
+  /// Of a string, which is text or base64 as its name says.
+  private static func bytes(_ reader: inout JSONReader, _ name: String, in path: String) throws(BadBody) -> ByteBuffer {
+    let text = try reader.string("\(path).\(name)")
+    guard name.hasSuffix("_base64") else { return ByteBuffer(string: text) }
+    return ByteBuffer(bytes: try RecordMessages.decodeBase64(text, of: "\(path).\(name)"))
+  }
+
+  /// Notes which of several names that exclude each other was given.
+  private static func choose(_ name: String, _ given: inout String?, in path: String?) throws(BadBody) {
+    if let given {
+      let prefix = path.map { "\($0)." } ?? ""
+      throw BadBody(description: "\(prefix)\(given) and \(prefix)\(name) are both set; send one of them")
+    }
+    given = name
+  }
+
+  // MARK: Writing
+
+  static func page(_ read: ConsumedRecords) -> ByteBuffer {
+    var buffer = ByteBuffer(string: #"{"end_offset":\#(read.end),"next_offset":\#(read.next),"records":["#)
+    for (number, (offset, record)) in read.records.enumerated() {
+      if number > 0 { buffer.writeString(",") }
+      write(record, at: offset, to: &buffer)
+    }
+    buffer.writeString("]}\n")
+    return buffer
+  }
+
+  /// One object on one line, as an event needs it.
+  static func write(_ record: TopicRecord, at offset: Offset, in partition: Int? = nil, to buffer: inout ByteBuffer) {
+    buffer.writeString(partition.map { #"{"partition":\#($0),"# } ?? "{")
+    buffer.writeString(#""offset":\#(offset),"timestamp":\#(record.timestamp.milliseconds)"#)
+    if let key = record.key { write(key, text: "key", base64: "key_base64", to: &buffer) }
+    for (number, header) in record.headers.enumerated() {
+      buffer.writeString(number == 0 ? #","headers":[{"name":"# : #",{"name":"#)
+      write(string: header.name.utf8, to: &buffer)
+      if let value = header.value { write(value, text: "value", base64: "value_base64", to: &buffer) }
+      buffer.writeString(number == record.headers.count - 1 ? "}]" : "}")
+    }
+    switch record.value {
+    case nil: buffer.writeString(#","value":null"#)
+    case let value? where standsAsItIs(value):
+      buffer.writeString(#","value":"#)
+      // JSON has line breaks only as white space.
+      buffer.writeBytes(value.readableBytesView.lazy.map { $0 == 0x0A || $0 == 0x0D ? UInt8(ascii: " ") : $0 })
+    case let value?: write(value, text: "value_text", base64: "value_base64", to: &buffer)
+    }
+    buffer.writeString("}")
+  }
+
+  /// Not the value `null`, which would read as a record without one.
+  private static func standsAsItIs(_ value: ByteBuffer) -> Bool {
+    JSONReader.isValue(value) && value.readableBytesView.first { $0 > UInt8(ascii: " ") } != UInt8(ascii: "n")
+  }
+
+  /// A further member, under one of two names.
+  private static func write(_ bytes: ByteBuffer, text: String, base64: String, to buffer: inout ByteBuffer) {
+    if String(validating: bytes.readableBytesView, as: UTF8.self) == nil {
+      buffer.writeString(#","\#(base64)":"\#(Data(bytes.readableBytesView).base64EncodedString())""#)
+    } else {
+      buffer.writeString(#","\#(text)":"#)
+      write(string: bytes.readableBytesView, to: &buffer)
+    }
+  }
+
+  static func write(string: some Sequence<UInt8>, to buffer: inout ByteBuffer) {
+    buffer.writeString("\"")
+    for byte in string {
+      switch byte {
+      case UInt8(ascii: "\""), UInt8(ascii: "\\"): buffer.writeMultipleIntegers(UInt8(ascii: "\\"), byte)
+      case UInt8(ascii: "\n"): buffer.writeString(#"\n"#)
+      case ..<0x20: buffer.writeString((byte < 0x10 ? #"\u000"# : #"\u00"#) + String(byte, radix: 16))
+      default: buffer.writeInteger(byte)
+      }
+    }
+    buffer.writeString("\"")
+  }
+}

@@ -1,0 +1,41 @@
+import CommitLog
+
+/// Where a stream of events continues in each of its partitions. Its text is an event's ID: `5f3a9c01/0:12,1:7`.
+///
+/// It holds all that a server needs, so that any member can resume the stream.
+struct StreamPosition: Equatable, Sendable, CustomStringConvertible {
+  /// Of one stream. Every event carries all their offsets, and a client sends them back in a header: with this many, the longest
+  /// ID is below the 8 KiB that common proxies allow.
+  static let maximumPartitions = 256
+
+  /// Tells the topic from an earlier one of its name, whose offsets mean other records.
+  let topic: UInt32
+  /// The next offset, by ascending partition.
+  var partitions: [(index: Int, next: Offset)]
+
+  static func tag(of topic: TopicID) -> UInt32 { UInt32(truncatingIfNeeded: topic.low) }
+
+  var description: String {
+    "\(String(topic, radix: 16))/" + partitions.map { "\($0.index):\($0.next)" }.joined(separator: ",")
+  }
+
+  static func == (one: Self, other: Self) -> Bool {
+    one.topic == other.topic && one.partitions.elementsEqual(other.partitions, by: ==)
+  }
+}
+
+extension StreamPosition {
+  /// nil: no stream has such an ID.
+  init?(_ text: some StringProtocol) {
+    let halves = text.split(separator: "/", omittingEmptySubsequences: false)
+    guard halves.count == 2, let topic = UInt32(halves[0], radix: 16) else { return nil }
+    self.init(topic: topic, partitions: [])
+    for part in halves[1].split(separator: ",", omittingEmptySubsequences: false) {
+      let pair = part.split(separator: ":", omittingEmptySubsequences: false)
+      guard pair.count == 2, let index = UInt32(pair[0]).map(Int.init), let next = UInt64(pair[1]),
+        index > partitions.last?.index ?? -1, partitions.count < Self.maximumPartitions
+      else { return nil }
+      partitions.append((index, Offset(next)))
+    }
+  }
+}

@@ -1,0 +1,9 @@
+import CommitLog
+
+/// What the body of a `POST` to a topic says, in either of its forms.
+struct TopicProduceRequest: Equatable {
+  var records: [TopicRecord] = []
+  var partition: UInt32?
+  /// Whether it has `record` and not `records`. The answer then has no counts.
+  var isSingle = false
+}

@@ -1,0 +1,236 @@
+"""Values in JSON and server-sent events, on a real logd.
+
+usage: http_topics.py LOGD LOGCTL [TEST...]
+"""
+
+import collections
+import itertools
+import json
+import pathlib
+import signal
+import ssl
+import subprocess
+import sys
+import tempfile
+import time
+import unittest
+
+import confluent_kafka
+import confluent_kafka.admin
+
+from http_support import PATIENCE, Server
+
+PROGRAMS = sys.argv[1:3]
+Event = collections.namedtuple("Event", "name id data")
+MODEL = """[request_definition]
+r = sub, obj, act
+[policy_definition]
+p = sub, obj, act
+[policy_effect]
+e = some(where (p.eft == allow))
+[matchers]
+m = r.sub == p.sub && r.obj == p.obj && r.act == p.act
+"""
+
+
+def events(response):
+    """As a browser parses them. A comment is an event called ":"."""
+    assert response.status == 200, response.read()
+    assert response.headers["Content-Type"] == "text/event-stream"
+    fields = {}
+    for line in response:
+        assert b"\r" not in line, "a browser would end the line there"
+        name, _, value = line.decode().removesuffix("\n").partition(": ")
+        if line.startswith(b":"):
+            yield Event(":", None, None)
+        elif name:
+            assert name not in fields
+            fields[name] = value
+        else:
+            if "data" in fields:
+                yield Event(fields.get("event", "message"), fields.get("id"), json.loads(fields["data"]))
+            fields = {}
+
+
+def but_comments(stream):
+    deadline = time.monotonic() + PATIENCE
+    for event in stream:
+        assert time.monotonic() < deadline, "the stream goes on and on"
+        if event.name != ":":
+            yield event
+
+
+def values(stream):
+    return [event.data["value"] for event in stream if event.name == "message"]
+
+
+class Case(unittest.TestCase):
+    def create(self, partitions=1):
+        self.topic = self.id().rpartition(".")[2]
+        self.server.logctl("topics", "create", self.topic, "--partitions", str(partitions))
+
+    def append(self, *values, partition=0):
+        body = json.dumps({"partition": partition, "records": [{"value": value} for value in values]})
+        response = self.server.request("POST", f"/topics/{self.topic}/records", body)
+        self.assertEqual(response.status, 200, response.read())
+
+    def open(self, query="", after=None):
+        response = self.server.request("GET", f"/topics/{self.topic}/events?{query}", headers={"Last-Event-ID": after} if after else {})
+        self.addCleanup(response.close)
+        return response
+
+    def stream(self, query="", after=None):
+        return but_comments(events(self.open(query, after)))
+
+
+class OneServer(Case):
+    @classmethod
+    def setUpClass(cls):
+        cls.server = cls.enterClassContext(Server(PROGRAMS))
+
+    def test_a_value_is_stored_as_it_was_written(self):
+        self.create()
+        value = '{"z": 19.90,\r\n "a": "é\\n"}'
+        body = ('{"record": {"key": "customer-7", "timestamp": 5, "value": %s}}' % value).encode()
+        refused = self.server.request("POST", f"/topics/{self.topic}", body)
+        self.assertEqual(refused.status, 400)
+        self.assertIn(f"POST to /topics/{self.topic}/records", json.load(refused)["error"])
+        self.assertEqual(self.server.request("POST", f"/topics/{self.topic}/records", body).read(), b'{"places":[{"offset":0,"partition":0}]}\n')
+        self.assertEqual(self.server.logctl("consume", "--topic", self.topic, "--key-separator", "="), f"customer-7={value}\n".encode())
+        self.server.logctl("produce", "--topic", self.topic, "--key-separator", "=", input=b"a=two\rlines\nb=\xff")
+        expected = [{"key": "customer-7", "value": {"z": 19.9, "a": "é\n"}}, {"key": "a", "value_text": "two\rlines"}, {"key": "b", "value_base64": "/w=="}]
+        page = json.load(self.server.request("GET", f"/topics/{self.topic}/records"))["records"]
+        streamed = [event.data for event in self.stream("from=earliest&follow=false") if event.name == "message"]
+        for records in (page, streamed):
+            self.assertEqual([{name: found for name, found in record.items() if name.startswith(("key", "value"))} for record in records], expected)
+
+    def test_a_stream_resumes_after_any_event_without_gaps_or_duplicates(self):
+        self.create(3)
+        for number in range(0, 18, 3):
+            self.append(number, number + 1, number + 2, partition=number // 3 % 3)
+        whole = list(self.stream("from=earliest&follow=false"))
+        self.assertEqual((sorted(values(whole)), whole[-1]), (list(range(18)), Event("end", None, {"status": 200})))
+        for count, event in enumerate(whole[:-1], 1):
+            rest = values(self.stream("from=earliest&follow=false", after=event.id))
+            self.assertEqual(sorted(values(whole[:count]) + rest), list(range(18)), event)
+
+    def test_a_stream_begins_at_a_time(self):
+        self.create(2)
+        self.append("old")
+        self.assertEqual(values(self.stream("from=2000-01-01T00:00:00Z&follow=false")), ["old"])
+        self.assertEqual(values(self.stream("from=2200-01-01T00:00:00%2B02:00&follow=false")), [])
+
+    def test_an_idle_stream_has_comments_and_finds_new_partitions(self):
+        self.create()
+        self.append("old")
+        stream = events(self.open())
+        start = next(stream)
+        self.assertEqual(start.data, {"partitions": [{"partition": 0, "next_offset": 1}]})
+        self.server.logctl("topics", "alter", self.topic, "--partitions", "2")
+        self.append("new", partition=1)
+        self.assertEqual([event.name for event in itertools.islice(stream, 3)], [":", "position", "message"])
+        self.append("newer")
+        self.assertEqual(next(but_comments(stream)).data["value"], "newer")
+        self.assertEqual(values(self.stream("follow=false", after=start.id)), ["newer", "new"])
+
+    def test_aborted_records_are_passed(self):
+        self.create()
+        producer = confluent_kafka.Producer({"bootstrap.servers": self.server.addresses["kafka_addr"], "transactional.id": "t", "compression.type": "lz4"})
+        producer.init_transactions(PATIENCE)
+        for value, end in (('"aborted"', producer.abort_transaction), ('"committed"', producer.commit_transaction)):
+            producer.begin_transaction()
+            producer.produce(self.topic, value)
+            producer.flush(PATIENCE)
+            end(PATIENCE)
+        whole = list(self.stream("from=0&follow=false"))
+        self.assertEqual(values(whole), ["committed"])
+        self.assertEqual(whole[-2].data, {"partitions": [{"partition": 0, "next_offset": 4}]})
+
+    def test_a_slow_reader_is_told_when_retention_passes_it(self):
+        self.create()
+        stream = self.stream()
+        next(stream)
+        # Several times what the buffers of both sockets hold. A server that read ahead would deliver all of it.
+        count = 40
+        self.server.logctl("produce", "--topic", self.topic, input=(b"\xff" * 1_000_000 + b"\n") * count)
+        admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": self.server.addresses["kafka_addr"]})
+        for future in admin.delete_records([confluent_kafka.TopicPartition(self.topic, 0, count)]).values():
+            future.result(PATIENCE)
+        *records, end = stream
+        self.assertEqual([event.data["offset"] for event in records], list(range(len(records))))
+        self.assertEqual((end.name, end.data["status"]), ("end", 404))
+        self.assertIn(f"partition 0: offset {len(records)} is outside", end.data["error"])
+        self.assertEqual(self.open(after=records[-1].id).status, 404)
+
+    def test_a_deleted_topic_ends_its_streams_and_its_successor_refuses_their_ids(self):
+        self.create()
+        stream = self.stream()
+        start = next(stream)
+        self.server.logctl("topics", "delete", self.topic, "--yes")
+        self.assertEqual([(event.name, event.data["status"]) for event in stream], [("end", 404)])
+        self.create()
+        self.assertIn("created again", json.load(self.open(after=start.id))["error"])
+
+    def test_the_topic_log_is_streamed_and_listed(self):
+        self.topic = "log"
+        stream = self.stream()
+        next(stream)
+        self.append({"a": 1})
+        self.assertEqual(next(stream).data["value"], {"a": 1})
+        self.assertNotIn(b"\nlog ", self.server.logctl("topics", "list"))
+        self.assertRegex(self.server.logctl("topics", "list", "--all"), rb"KEPT.*\nlog +1 +1 +\d")
+
+
+class OwnServers(Case):
+    def test_a_shutdown_ends_streams_at_once_and_they_resume(self):
+        self.server = self.enterContext(Server(PROGRAMS, "--shutdown-timeout", "10m"))
+        self.create()
+        stream = self.stream()
+        start = next(stream)
+        self.server.process.terminate()
+        self.assertEqual([event.data for event in stream], [{"status": 503, "error": "the server is shutting down"}])
+        self.assertEqual(self.server.process.wait(PATIENCE), 0)
+        self.server.start()
+        self.server.logctl("produce", "--topic", self.topic, "1")
+        self.assertEqual(next(itertools.islice(self.stream(after=start.id), 1, None)).data["value"], 1)
+
+    def test_a_browser_that_resumes_is_not_turned_away_for_want_of_a_leader(self):
+        self.server = self.enterContext(Server(PROGRAMS, bootstrap=False))
+        self.topic = "log"
+        self.assertEqual(self.open().status, 503)
+        self.assertEqual([(event.name, event.id, event.data["status"]) for event in self.stream(after="1/0:0")], [("end", None, 503)])
+
+    def test_a_quota_slows_a_stream(self):
+        limits = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "limits.yaml")
+        limits.write_text("topics:\n  test_*: {consume-rate: 200KiB}\n")
+        self.server = self.enterContext(Server(PROGRAMS, "--limits-file", limits))
+        self.create()
+        self.server.logctl("produce", "--topic", self.topic, input=(b"\xff" * (200 << 10) + b"\n") * 3)
+        began = time.monotonic()
+        self.assertEqual([event.name for event in self.stream("from=0&follow=false")], ["position", *["message"] * 3, "end"])
+        self.assertGreater(time.monotonic() - began, 1)
+
+    def test_a_withdrawn_right_ends_a_silent_stream(self):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for arguments in (["init"], ["issue", "--profile", "node", "--name", "n1", "--ip", "127.0.0.1"], ["issue", "--profile", "client", "--name", "ada"]):
+            subprocess.run([PROGRAMS[1], "certs", *arguments, "--dir", folder], check=True, capture_output=True)
+        (folder / "model.conf").write_text(MODEL)
+        (folder / "policy.csv").write_text("p, ada, *, consume\n")
+        files = {"cert": "n1.pem", "key": "n1-key.pem", "ca": "ca.pem"}
+        flags = [word for side in ("server", "peer") for kind, name in files.items() for word in (f"--{side}-tls-{kind}-file", folder / name)]
+        self.server = self.enterContext(Server(PROGRAMS, *flags, "--acl-model-file", folder / "model.conf", "--acl-policy-file", folder / "policy.csv"))
+        self.server.tls = ssl.create_default_context(cafile=folder / "ca.pem")
+        self.server.tls.load_cert_chain(folder / "ada.pem", folder / "ada-key.pem")
+        self.topic = "log"
+        stream = self.stream()
+        start = next(stream)
+        self.assertEqual(self.server.request("POST", "/topics/log/records", '{"record": {"value": 1}}').status, 403)
+        (folder / "policy.csv").write_text("p, bob, *, consume\n")
+        self.server.process.send_signal(signal.SIGHUP)
+        self.assertEqual([(event.name, event.data["status"]) for event in stream], [("end", 403)])
+        self.assertEqual(self.open(after=start.id).status, 403)
+        self.assertEqual(self.server.request("GET", "/topics/log/records").status, 403)
+        self.assertEqual(self.server.request("GET", "/openapi.yaml").status, 200)
+
+
+unittest.main(argv=sys.argv[:1] + sys.argv[3:], warnings="ignore")
