@@ -2,7 +2,7 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help deps build run stop check test test-release test-long test-package test-upgrade crash cluster-faults kafka-faults scale simulate fuzz sanitize bench proto manifests format lint image build-docker kube-up kube-down clean
+.PHONY: help deps build run stop check test test-release test-long test-package test-upgrade test-openapi crash cluster-faults kafka-faults scale simulate fuzz sanitize bench proto manifests format lint image build-docker kube-up kube-down clean
 
 # The parts of `make test`, in order.
 PARTS ?= unit scripts kube
@@ -40,6 +40,7 @@ test-long: ## Run the tests in full, then all that repeats for hours: what a rel
 	PROGLOG_LONG_TESTS=1 hack/test $(PARTS)
 	$(MAKE) test-release
 	$(MAKE) test-package
+	$(MAKE) test-openapi EXAMPLES=1000
 	$(MAKE) simulate WHAT=log SEEDS=20000
 	$(MAKE) simulate WHAT=cluster SEEDS=100000
 	$(MAKE) simulate WHAT=node SEEDS=20000
@@ -55,6 +56,10 @@ test-package: ## Run the README's Swift example from a package that depends on t
 
 test-upgrade: ## Test the way from an earlier release of the servers, FROM=COMMIT: its data, and a roll under load
 	@hack/test-upgrade $(or $(FROM),$(error FROM=COMMIT names the earlier release))
+
+test-openapi: deps ## Run schemathesis against the HTTP API and its OpenAPI file; SEED=N (default 1); EXAMPLES=N (default 100)
+	hack/quick build --product proglog
+	.venv/bin/python3 -B Tests/ClusterTests/Python/http_openapi.py .build/quick/release/{logd,logctl} $(or $(SEED),1) $(or $(EXAMPLES),100)
 
 crash: ## Kill a server under load, ROUNDS times (default 200), and look for lost records
 	PROGLOG_CRASH_ROUNDS=$(or $(ROUNDS),200) hack/quick test --filter ClusterTests.CrashTests

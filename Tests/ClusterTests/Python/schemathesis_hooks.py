@@ -1,0 +1,25 @@
+"""The reasons for which a request that fits the OpenAPI file may get 400. Any other reason is a mismatch."""
+
+import re
+
+import schemathesis
+from schemathesis.openapi.checks import RejectedPositiveData
+
+# No schema can express these rules. The file has them in its descriptions.
+REASONS = re.compile("|".join([
+    # They depend on the topic.
+    r'records of topic "log" have a value, and neither key nor headers',
+    r"the topic is compacted, so every record needs a key",
+    r"an offset belongs to one partition",
+    # It depends on --http-values. The fields that end in _base64 have a pattern, and are not excused.
+    r"\.(key|value) is not base64",
+    # An ID has to be one that the server has sent.
+    r"^Last-Event-ID is not the id of an event|^from is not valid: [0-9a-f]+/|^the event's id has partition",
+    # GET / needs any one of its parameters.
+    r"^the body is empty; ask for /\?offset=0",
+]))
+
+
+@schemathesis.hook
+def filter_failure(context, failure, case, response):
+    return not (isinstance(failure, RejectedPositiveData) and response.status_code == 400 and REASONS.search(response.json()["error"]))
