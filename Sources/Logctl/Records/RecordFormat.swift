@@ -44,15 +44,6 @@ private struct JSONRecord: Encodable {
   }
 }
 
-/// JSON for one line.
-enum JSONText {
-  static func line(_ value: some Encodable) throws -> [UInt8] {
-    let encoder = JSONEncoder()
-    encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-    return Array(try encoder.encode(value)) + [UInt8(ascii: "\n")]
-  }
-}
-
 /// Prints records as they come.
 struct RecordPrinter: Sendable {
   let format: RecordFormat
