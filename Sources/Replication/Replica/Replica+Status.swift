@@ -14,9 +14,11 @@ extension Replica {
 
   package func surveyDisk(updating previous: DiskSurvey) -> EventLoopFuture<DiskSurvey>? {
     guard let committed = state.views.committed.state else { return nil }
+    // The committed view skips the records of `log`, and so their bytes. What is not committed yet takes space too.
+    let stored = state.views.proposed.state ?? committed
     return environment.runBlocking { [log, end = state.views.end, environment] in
       var survey = previous.log
-      try survey.update(log, committed, end: end, now: environment.time)
+      try survey.update(log, stored, end: end, now: environment.time)
       return DiskSurvey(log: survey, volume: log.volume)
     }
   }
