@@ -65,6 +65,23 @@ import Testing
     #expect(try plan([(TopicSettings(), 900)]) { $0.retention.maximumBytes = 1801 } == "starts t1:30, needed 31")
   }
 
+  @Test func `The outlook of a record reaches 1 before the planner deletes it`() throws {
+    func outlook(
+      _ settings: TopicSettings, _ offset: UInt64, _ policy: RetentionPolicy = .init()
+    ) throws -> RecordOutlook? {
+      let number = PartitionNumber(1)
+      return try survey([(settings, 900), (TopicSettings(), 100)])
+        .outlooks(of: [number: [Offset(offset)]], by: policy, now: time(4.5))[number]?[Offset(offset)]
+    }
+    #expect(try outlook(Self.brief, 25) == RecordOutlook(appended: time(2)...time(2.4), maximumAge: .seconds(86_400)))
+    #expect(try outlook(TopicSettings(retentionBytes: 1800), 35)?.sizeRatio == 0.75)
+    // The cluster's limit is shared with the other topic, and applies to whole segments.
+    let shared = RetentionPolicy(maximumBytes: 2500, maximumAge: .seconds(1))
+    #expect(try [45, 35, 29].map { try outlook(TopicSettings(), $0, shared)?.sizeRatio } == [0.18, 0.8, 1.2])
+    #expect(try outlook(Self.compacted(), 0, shared) == RecordOutlook(appended: time(0)...time(0.4)))
+    #expect(try outlook(Self.brief, 50) == nil)
+  }
+
   @Test func `Segments are merged when that frees a quarter`() throws {
     #expect(try plan([(Self.forever, 700), (Self.brief, 200)]) == "starts t2:40, needed 1")
     #expect(try plan([(Self.forever, 600), (Self.brief, 200)]) == "starts t2:40, needed 1; merge 1..<41")

@@ -225,16 +225,8 @@ package struct MergePlanner {
 
   /// Runs that ended before this time must go for the rest to fit the cluster's limit in bytes.
   private var crowdedOut: Timestamp? {
-    guard var budget = limits.retention.maximumBytes else { return nil }
-    var bytesByEnd: [Timestamp: UInt64] = [:]
-    for (_, history) in PartitionHistories(survey) where history.settings.followsCluster {
-      for (run, _) in history.runs { bytesByEnd[run.times.upperBound, default: 0] += run.bytes }
-    }
-    for (end, bytes) in bytesByEnd.sorted(by: { $0.key > $1.key }) {
-      guard bytes <= budget else { return end.advanced(by: .microseconds(1)) }
-      budget -= bytes
-    }
-    return nil
+    guard let limit = limits.retention.maximumBytes else { return nil }
+    return survey.sharedBytesFromEachEnd.filter { $0.value > limit }.keys.max()?.advanced(by: .microseconds(1))
   }
 
   // MARK: Merging

@@ -1,0 +1,57 @@
+/// What the survey knows of the record at one offset, and how near retention is to it.
+package struct RecordOutlook: Equatable, Sendable {
+  /// Of the run that holds it.
+  package var appended: ClosedRange<Timestamp>
+  /// The age from which it may be deleted; nil: none.
+  package var maximumAge: Duration?
+  /// The share of a limit in bytes that it and the later records take. From 1 on it may be deleted; 0 without such a limit.
+  package var sizeRatio: Double
+
+  package init(appended: ClosedRange<Timestamp>, maximumAge: Duration? = nil, sizeRatio: Double = 0) {
+    (self.appended, self.maximumAge, self.sizeRatio) = (appended, maximumAge, sizeRatio)
+  }
+}
+
+extension LogSurvey {
+  /// Offsets behind all that the survey has are left out. It takes time for each run of each partition.
+  package func outlooks(
+    of wanted: [PartitionNumber: Set<Offset>], by cluster: RetentionPolicy, now: Timestamp
+  ) -> [PartitionNumber: [Offset: RecordOutlook]] {
+    guard !wanted.isEmpty else { return [:] }
+    let sharedBytes = cluster.maximumBytes == nil ? [:] : sharedBytesFromEachEnd
+    var outlooks: [PartitionNumber: [Offset: RecordOutlook]] = [:]
+    for (number, history) in PartitionHistories(self) {
+      guard let offsets = wanted[number] else { continue }
+      let age = history.expiry(by: cluster, now: now).map {
+        Duration.microseconds(now.microseconds) - .microseconds($0.microseconds)
+      }
+      for offset in offsets {
+        let index = history.runs.sortedIndex { $0.run.offsets.upperBound <= offset }
+        guard index < history.runs.count else { continue }
+        let (run, source) = history.runs[index]
+        let own = history.runs[(index + 1)...].reduce(run.suffix(from: offset)?.bytes ?? 0) { $0 + $1.run.bytes }
+        var ratio = history.settings.keptBytes.map { Double(own) / Double(max($0, 1)) } ?? 0
+        if history.settings.followsCluster, let limit = cluster.maximumBytes {
+          // The segment that is being written is never deleted for its size, so the other records in it push nothing out yet.
+          ratio = Double(source == .tail ? own : sharedBytes[run.times.upperBound] ?? own) / Double(max(limit, 1))
+        }
+        outlooks[number, default: [:]][offset] = RecordOutlook(appended: run.times, maximumAge: age, sizeRatio: ratio)
+      }
+    }
+    return outlooks
+  }
+
+  /// Of the partitions that share the cluster's limit in bytes: for each time at which runs end, the bytes of those and all later runs.
+  var sharedBytesFromEachEnd: [Timestamp: UInt64] {
+    var bytesByEnd: [Timestamp: UInt64] = [:]
+    for (_, history) in PartitionHistories(self) where history.settings.followsCluster {
+      for (run, _) in history.runs { bytesByEnd[run.times.upperBound, default: 0] += run.bytes }
+    }
+    var sum: UInt64 = 0
+    for (end, bytes) in bytesByEnd.sorted(by: { $0.key > $1.key }) {
+      sum += bytes
+      bytesByEnd[end] = sum
+    }
+    return bytesByEnd
+  }
+}
