@@ -37,7 +37,7 @@ import Testing
     case .kafkaPort: "9192"
     case .kafkaExternalPort: "9194"
     case .kafkaExternalCertificateFile, .kafkaExternalKeyFile: "/nowhere/\(key.rawValue)"
-    case .kafkaAutoCreate, .ioThreads: "4"
+    case .kafkaAutoCreate, .ioThreads, .maximumMetricSeries: "4"
     case .mergeRate, .scrubRate: "1MiB"
     case .scrubInterval: "2h"
     case .archiveURL: "s3://backups/logs"

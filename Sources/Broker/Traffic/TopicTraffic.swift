@@ -11,17 +11,18 @@ package final class TopicTraffic: Sendable {
 
   private struct State {
     /// The partitions of a topic share one object, and the first of them has it if any has.
-    var counters: [PartitionNumber: TopicCounters] = [:]
+    var counters: [PartitionNumber: TopicCounters]
     var entriesToPrune = TopicTraffic.leastEntriesToPrune
   }
 
   private let log: any ReplicatedLog
+  /// By itself too, for `log` is written one record at a time.
   private let ofLog = TopicCounters()
   private let state: NIOLoopBoundBox<State>
 
   init(log: any ReplicatedLog) {
     self.log = log
-    state = .makeBoxSendingValue(State(), eventLoop: log.environment.eventLoop)
+    state = .makeBoxSendingValue(State(counters: [.log: ofLog]), eventLoop: log.environment.eventLoop)
   }
 
   /// On the event loop. nil: the topic was deleted.
@@ -31,7 +32,7 @@ package final class TopicTraffic: Sendable {
 
   /// On the event loop. Zeros for a topic that nobody has used.
   package func totals(of partitions: Topic.Partitions) -> TopicCounters.Totals {
-    (partitions == .log ? ofLog : state.value.counters[partitions[0]])?.totals ?? TopicCounters.Totals()
+    state.value.counters[partitions[0]]?.totals ?? TopicCounters.Totals()
   }
 
   /// From any thread. Nothing is counted for a topic that does not exist, so clients cannot add names.
@@ -42,7 +43,7 @@ package final class TopicTraffic: Sendable {
   }
 
   /// On the event loop. Of each topic that was used, under the number of its first partition, among others.
-  var all: (log: TopicCounters, others: [PartitionNumber: TopicCounters]) { (ofLog, state.value.counters) }
+  var all: [PartitionNumber: TopicCounters] { state.value.counters }
 
   private func add(_ number: PartitionNumber) -> TopicCounters? {
     guard let table = log.topics, let first = table.topic(of: number)?.partitions[0] else { return nil }

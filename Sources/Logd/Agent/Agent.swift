@@ -56,14 +56,16 @@ struct Agent {
     metrics: PrometheusRegistry, health: NodeHealth, board: ListenerBoard, reloads: ReloadRequests
   ) -> ServiceGroupConfiguration {
     let router = Router()
-    OpsAPI(health: health, metrics: metrics).addRoutes(to: router)
+    let usage = UsageScrapes()
+    OpsAPI(health: health, metrics: metrics, usage: usage).addRoutes(to: router)
     let ops = HTTPListener(
       responder: router.buildResponder(),
       address: HostPort(host: configuration.bindAddress.host, port: configuration.opsPort),
       what: "ops endpoints", setting: .opsPort, shutdownTimeout: .seconds(1), logger: logger
     ) { board.post(.ops, $0) }
     let node = NodeService(
-      configuration: configuration, health: health, board: board, reloads: reloads, tracer: traces?.tracer,
+      configuration: configuration, health: health, board: board, reloads: reloads, usage: usage,
+      tracer: traces?.tracer,
       logger: logger)
     var group = ServiceGroupConfiguration(
       // Services stop in reverse order: spans of the others are exported last.

@@ -31,6 +31,7 @@ struct NodeService: Service {
   let health: NodeHealth
   let board: ListenerBoard
   let reloads: ReloadRequests
+  let usage: UsageScrapes
   let tracer: SpanTracer?
   let logger: Logger
 
@@ -159,6 +160,12 @@ struct NodeService: Service {
     }
     services.append(
       FileReloader(security: security, files: files, requests: reloads, readers: readers, logger: logger))
+    if configuration.maximumMetricSeries > 0 {
+      services.append(
+        UsageMetricsService(
+          monitor: UsageMonitor(broker: broker, retention: configuration.retention), scrapes: usage,
+          limit: configuration.maximumMetricSeries, logger: logger))
+    }
     services.append(LeadershipService(replica: replica))
     services.append(NodeFilesService(files: nodeFiles, environment: fileEnvironment))
     if let location = try configuration.files.locateArchive() {

@@ -80,6 +80,8 @@ package struct NodeConfiguration: Sendable, Equatable {
   package var limitsFile: String?
   /// Event loops for the connections of gRPC clients; 0: the replica's serves them too.
   package var ioThreads = 0
+  /// Of topics and groups; 0: none. Enough for 1,500 topics, and as many groups that read two each.
+  package var maximumMetricSeries = 30_000
   var kafka = KafkaSettings()
   var files = FileSettings()
 }

@@ -190,6 +190,10 @@ extension SettingKey {
       Setting(
         .duration, \.files.eraseWithin, default: "7d, plus archive-retention if there is an archive",
         "How soon deleted, expired and superseded records must leave all disks and the archive; 0s sets no deadline.")
+    case .maximumMetricSeries:
+      Setting(
+        .count(0...2_000_000), \.maximumMetricSeries,
+        "The most series of topics and consumer groups in /metrics. 0 shows none, and so none of their names.")
     }
   }
 }

@@ -60,6 +60,7 @@ package enum SettingKey: String, CaseIterable, Sendable {
   case initialClusterVersion = "initial-cluster-version"
   case development = "dev"
   case eraseWithin = "erase-within"
+  case maximumMetricSeries = "max-metric-series"
 
   package static let environmentPrefix = "LOGD_"
 

@@ -3,10 +3,11 @@ import Hummingbird
 import NIOCore
 import Telemetry
 
-/// `/livez`, `/readyz`, `/startupz` and `/metrics`: plaintext and no data, for kubelets and Prometheus.
+/// `/livez`, `/readyz`, `/startupz` and `/metrics`: plaintext and no records, for kubelets and Prometheus.
 struct OpsAPI {
   let health: NodeHealth
   let metrics: PrometheusRegistry
+  let usage: UsageScrapes
 
   func addRoutes(to router: Router<BasicRequestContext>) {
     get("/livez", router) { _ in response(health.liveness(now: .now)) }
@@ -14,16 +15,17 @@ struct OpsAPI {
     get("/startupz", router) { _ in response(health.startup()) }
     get("/metrics", router) { request in
       let format = ExpositionFormat(accept: request.headers[.accept])
+      let text = metrics.expose(as: format, adding: await usage.series())
       return Response(
         status: .ok, headers: [.contentType: format.contentType],
-        body: ResponseBody(byteBuffer: ByteBuffer(string: metrics.expose(as: format))))
+        body: ResponseBody(byteBuffer: ByteBuffer(string: text)))
     }
   }
 
   private func get(
-    _ path: RouterPath, _ router: Router<BasicRequestContext>, _ answer: @escaping @Sendable (Request) -> Response
+    _ path: RouterPath, _ router: Router<BasicRequestContext>, _ answer: @escaping @Sendable (Request) async -> Response
   ) {
-    router.serve(path, [.get: { request, _ in answer(request) }]) { text($0, "\($1)\n") }
+    router.serve(path, [.get: { request, _ in await answer(request) }]) { text($0, "\($1)\n") }
   }
 
   private func response(_ answer: ProbeAnswer) -> Response {

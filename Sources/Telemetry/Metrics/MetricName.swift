@@ -72,7 +72,7 @@ enum ExpositionNumber {
 
 extension String {
   /// Its beginning, in so many bytes of UTF-8 at most.
-  func cut(toBytes limit: Int) -> String {
+  package func cut(toBytes limit: Int) -> String {
     guard self.utf8.count > limit else { return self }
     var end = self.utf8.index(self.utf8.startIndex, offsetBy: limit)
     // Not in the middle of a scalar: the text must stay UTF-8.

@@ -2,14 +2,16 @@ import Synchronization
 
 extension PrometheusRegistry {
   /// One scrape: the callbacks' samples and every registered metric, sorted by name and then by labels.
-  package func expose(as format: ExpositionFormat = .text) -> String {
+  ///
+  /// - Parameter others: with names of their own. Their series keep their order.
+  package func expose(as format: ExpositionFormat = .text, adding others: [SeriesFamily] = []) -> String {
     var samples = ScrapeSamples(limits: self.limits)
     for collect in self.state.withLock({ $0.collectors }) {
       collect(&samples)
     }
     // Series are read outside the lock: their values are atomics, and a scrape must not hold up who makes a metric.
     let (families, descriptions, refusals) = self.state.withLock { ($0.families, $0.descriptions, $0.refusals) }
-    var sections: [Section] = []
+    var sections = others.filter { !$0.lines.isEmpty }.map { Section(name: $0.name, kind: $0.kind, lines: $0.lines) }
     for (name, family) in families {
       var lines = ""
       for (_, metric) in family.series.sorted(by: { $0.key < $1.key }) {

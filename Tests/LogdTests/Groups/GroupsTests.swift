@@ -144,6 +144,17 @@ import Testing
     withExtendedLifetime(directory) {}
   }
 
+  @Test func `A denial counts for its topic if that exists, from whichever thread`() async throws {
+    try await withNode { node in
+      for resource in [Resource.topic("secret"), .topic("secret"), .topic("missing"), .group("orders"), .cluster] {
+        #expect(throws: BrokerError.self) { try node.broker.gate.permit(.consume, on: resource, to: node.bob) }
+      }
+      let report = try #require(await UsageMonitor(broker: node.broker, retention: RetentionPolicy()).report())
+      #expect(report.topics.map(\.name.rawValue) == ["log", "orders", "secret"])
+      #expect(report.topics.map(\.traffic.refusals) == [[.denied: 1], [:], [.denied: 2]])
+    }
+  }
+
   @Test func `A group is listed only to a caller that may consume in it`() async throws {
     try await withNode { node in
       #expect(try await node.commit(1) == [:])

@@ -1,0 +1,138 @@
+import CommitLog
+import ReplicaInterface
+
+/// Works out how far consumer groups are behind, from snapshots and from the few records that it asks for. A value without I/O.
+struct LagTracker {
+  /// Each transaction ends with a marker that takes an offset, and some clients commit the offset in front of it. A group that is
+  /// no further than this from the end may have read everything.
+  private static let mostTrailingMarkers: UInt64 = 8
+  /// After the last append, a group that keeps up has committed within this time, and its partition need not be read.
+  private static let quietSeconds = 10.0
+
+  /// What only the stored records can tell.
+  enum Question: Equatable {
+    /// When the first and the last of these were appended; for ``learn(_:of:first:last:)``.
+    case times(Range<Offset>, PartitionNumber)
+    /// From where on these hold nothing for consumers; for ``learn(hidden:of:)``.
+    case hidden(Range<Offset>, PartitionNumber)
+  }
+
+  private struct Watched {
+    var timeline: AppendTimeline
+    /// Of all groups, the next offsets that they can read here.
+    var positions: Set<Offset> = []
+    /// Markers and aborted records that were last found at the end.
+    var hidden = Offset(0)..<Offset(0)
+
+    /// The next record that a consumer at `position` gets; nil: there is none yet.
+    func nextRecord(from position: Offset) -> Offset? {
+      let next = hidden.contains(position) ? hidden.upperBound : position
+      return next < timeline.end ? next : nil
+    }
+  }
+
+  /// Those in which a group has an offset.
+  private var partitions: [PartitionNumber: Watched] = [:]
+
+  mutating func observe(_ snapshot: UsageSnapshot) {
+    var committed: [PartitionNumber: Set<Offset>] = [:]
+    for group in (snapshot.groups?.groups ?? [:]).values {
+      for (number, offset) in group.offsets {
+        if let offset = offset.position { committed[number, default: []].insert(offset) }
+      }
+    }
+    var before = exchange(&partitions, with: Dictionary(minimumCapacity: committed.count))
+    for (number, offsets) in committed {
+      guard let extent = snapshot.extent(of: number), let lowest = offsets.min() else { continue }
+      var watched = before.removeValue(forKey: number) ?? Watched(timeline: .init(end: extent.end, now: snapshot.time))
+      watched.timeline.observe(end: extent.end, now: snapshot.time)
+      watched.timeline.forget(before: max(lowest, extent.start))
+      watched.positions = lowest >= extent.start ? offsets : Set(offsets.map { max($0, extent.start) })
+      partitions[number] = watched
+    }
+  }
+
+  // MARK: Questions
+
+  /// In the order of their partitions.
+  var questions: [Question] {
+    var found: [(PartitionNumber, Question)] = []
+    for (number, watched) in partitions {
+      let (timeline, unread) = (watched.timeline, watched.positions.compactMap(watched.nextRecord))
+      if let lowest = unread.min(), lowest < timeline.start {
+        found.append((number, .times(lowest..<timeline.start, number)))
+      }
+      guard timeline.quietSeconds >= Self.quietSeconds, watched.hidden.upperBound != timeline.end, !unread.isEmpty
+      else { continue }
+      // Also for groups that will get there later: the end is looked at once.
+      let from = timeline.end.rawValue - min(timeline.end.rawValue, Self.mostTrailingMarkers)
+      if unread.contains(where: { $0.rawValue >= from }) {
+        found.append((number, .hidden(Offset(from)..<timeline.end, number)))
+      }
+    }
+    return found.sorted { $0.0 < $1.0 }.map(\.1)
+  }
+
+  mutating func learn(_ offsets: Range<Offset>, of number: PartitionNumber, first: Timestamp, last: Timestamp) {
+    partitions[number]?.timeline.prepend(offsets, first: first, last: last)
+  }
+
+  mutating func learn(hidden: Range<Offset>, of number: PartitionNumber) { partitions[number]?.hidden = hidden }
+
+  // MARK: Lag
+
+  /// The oldest unread record of each group in each partition.
+  var unreadRecords: [PartitionNumber: Set<Offset>] {
+    partitions.compactMapValues { watched in
+      let unread = Set(watched.positions.lazy.compactMap(watched.nextRecord))
+      return unread.isEmpty ? nil : unread
+    }
+  }
+
+  /// - Parameters:
+  ///   - snapshot: the one that was observed last.
+  ///   - outlooks: of ``unreadRecords``; nil: the files cannot be read.
+  func groups(in snapshot: UsageSnapshot, outlooks: [PartitionNumber: [Offset: RecordOutlook]]?) -> [UsageReport.Group]
+  {
+    guard let stored = snapshot.groups?.groups else { return [] }
+    return Set(stored.keys).union(snapshot.activities.keys).sorted().map { name in
+      // By the first partition of each topic.
+      var lags: [PartitionNumber: UsageReport.Lag] = [:]
+      for (number, committed) in stored[name]?.offsets ?? [:] {
+        guard let position = committed.position, let extent = snapshot.extent(of: number) else { continue }
+        let topic = snapshot.topics.topic(of: number)
+        let next = partitions[number]?.nextRecord(from: max(position, extent.start))
+        let age =
+          next.map { partitions[number]?.timeline.time(of: $0).map { max(0, snapshot.time.seconds(since: $0)) } } ?? 0
+        // A record that the survey lacks has just been appended.
+        let ratio =
+          next.map { next in outlooks.flatMap { all in age.map { all[number]?[next]?.ratio(atAge: $0) ?? 0 } } } ?? 0
+        lags[topic?.partitions[0] ?? .log, default: UsageReport.Lag(topic: topic?.name ?? .log)]
+          .add(position, in: extent, seconds: age, retentionRatio: ratio)
+      }
+      return UsageReport.Group(
+        name: name, activity: snapshot.activity(of: name), lags: lags.values.sorted { $0.topic < $1.topic })
+    }
+  }
+}
+
+extension CommittedOffset {
+  /// nil: the client has committed that it has no offset.
+  fileprivate var position: Offset? { UInt64(exactly: offset).map { Offset($0) } }
+}
+
+extension RecordOutlook {
+  fileprivate func ratio(atAge seconds: Double) -> Double {
+    max(sizeRatio, maximumAge.map { seconds / max($0 / .seconds(1), 0.001) } ?? 0)
+  }
+}
+
+extension UsageReport.Lag {
+  /// Takes in one partition. A maximum is unknown if any of its parts is.
+  fileprivate mutating func add(_ position: Offset, in extent: LogExtent, seconds: Double?, retentionRatio: Double?) {
+    records += max(extent.end, position).rawValue - position.rawValue
+    lostRecords += max(extent.start, position).rawValue - position.rawValue
+    self.seconds = self.seconds.flatMap { known in seconds.map { max(known, $0) } }
+    self.retentionRatio = self.retentionRatio.flatMap { known in retentionRatio.map { max(known, $0) } }
+  }
+}

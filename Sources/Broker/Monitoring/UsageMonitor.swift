@@ -1,0 +1,124 @@
+package import CommitLog
+import NIOCore
+import ReplicaInterface
+
+/// Makes reports of topics and groups. The event loop only hands out its tables; all that takes time for each partition runs here.
+package actor UsageMonitor {
+  /// Between calls of ``observe()``: how exactly the age of a record is known. Kafka's consumers commit this often.
+  package static let interval = Duration.seconds(5)
+  /// Read at the end of a partition in search of markers, which have under 100 bytes each.
+  private static let trailingBytes = 4 << 10
+
+  private let broker: Broker
+  private let retention: RetentionPolicy
+  private var tracker = LagTracker()
+
+  /// - Parameter retention: the cluster's.
+  package init(broker: Broker, retention: RetentionPolicy) {
+    self.broker = broker
+    self.retention = retention
+  }
+
+  /// nil until this node knows what is committed.
+  package func report() async throws -> UsageReport? {
+    let survey = try await surveyAsLeader()
+    guard let snapshot = try await snapshot() else { return nil }
+    tracker.observe(snapshot)
+    let outlooks = survey?.outlooks(of: tracker.unreadRecords, by: retention, now: snapshot.time)
+    return UsageReport(
+      topics: snapshot.topicUsage(keptBytes: survey?.partitionBytes),
+      groups: tracker.groups(in: snapshot, outlooks: outlooks))
+  }
+
+  /// Notes where the partitions end. Call it every ``interval``.
+  package func observe() async throws {
+    if let snapshot = try await snapshot() { tracker.observe(snapshot) }
+  }
+
+  /// Reads what observations cannot tell, such as the age of records from before this node led. Call it every ``interval``.
+  ///
+  /// One read is under way at a time, so that consumers keep a reader thread.
+  package func readMissingRecords() async throws {
+    let questions = tracker.questions
+    var undated: [PartitionNumber: Set<Offset>] = [:]
+    for case .times(let offsets, let number) in questions { undated[number] = [offsets.lowerBound, offsets.last] }
+    let survey = undated.isEmpty ? nil : try await surveyAsLeader()
+    let outlooks = survey?.outlooks(of: undated, by: retention, now: broker.environment.time)
+    for question in questions {
+      try Task.checkCancellation()
+      switch question {
+      case .times(let offsets, let number):
+        guard let first = outlooks?[number]?[offsets.lowerBound], let last = outlooks?[number]?[offsets.last] else {
+          continue
+        }
+        let earliest = await time(of: offsets.lowerBound, in: number, within: first.appended)
+        let latest = await time(of: offsets.last, in: number, within: last.appended)
+        tracker.learn(offsets, of: number, first: earliest, last: latest)
+      case .hidden(let offsets, let number):
+        tracker.learn(hidden: await hiddenEnd(of: offsets, in: number), of: number)
+      }
+    }
+  }
+
+  // MARK: On the event loop
+
+  private func snapshot() async throws -> UsageSnapshot? {
+    try await broker.environment.eventLoop.submit { [broker] in broker.usageSnapshot }.get()
+  }
+
+  /// nil on other nodes, and while the files cannot be read.
+  private func surveyAsLeader() async throws -> LogSurvey? {
+    let loop = broker.environment.eventLoop
+    return try await loop.flatSubmit { [broker] in
+      guard broker.catalog.log.termAsLeader != nil else { return loop.makeSucceededFuture(nil) }
+      // A coordinator that no client has called yet would go on showing members that are long gone.
+      if broker.catalog.log.groups?.groups.isEmpty == false { broker.groups.coordinator.prepare { _ in } }
+      let promise = loop.makePromise(of: LogSurvey?.self)
+      broker.diskUsage.measure { promise.succeed($0?.log) }
+      return promise.futureResult
+    }.get()
+  }
+
+  /// Empty if they cannot be read. The consumers that meet the damage report it.
+  private func batches(of number: PartitionNumber, from offset: Offset, maximumBytes: Int) async -> [StoredRecords] {
+    let read = broker.environment.eventLoop.flatSubmit { [broker] in
+      let partition = broker.catalog.partition(number)
+      return partition.read(from: max(offset, partition.extent?.start ?? offset), maximumBytes: maximumBytes)
+    }
+    return (try? await read.get()) ?? []
+  }
+
+  // MARK: Reading records
+
+  /// A batch of a topic has only its producer's time, which may be any.
+  ///
+  /// - Parameter bounds: when the part of the file that holds it was appended.
+  private func time(
+    of offset: Offset, in number: PartitionNumber, within bounds: ClosedRange<Timestamp>
+  ) async -> Timestamp {
+    let time: Timestamp =
+      switch await batches(of: number, from: offset, maximumBytes: 1).first {
+      case .topic(let batch), .aborted(let batch): max(batch.firstTimestamp, batch.maximumTimestamp)
+      case .log(let batch): batch.appendTime
+      case nil: bounds.upperBound
+      }
+    return min(max(time, bounds.lowerBound), bounds.upperBound)
+  }
+
+  /// The last of the offsets, as far as they hold nothing for consumers.
+  private func hiddenEnd(of offsets: Range<Offset>, in number: PartitionNumber) async -> Range<Offset> {
+    var (next, start) = (offsets.lowerBound, offsets.lowerBound)
+    while next < offsets.upperBound {
+      let read = await batches(of: number, from: next, maximumBytes: Self.trailingBytes)
+      guard let end = read.last?.nextOffset, end > next else { return offsets.upperBound..<offsets.upperBound }
+      start = read.last { !$0.isHidden && $0.nextOffset <= offsets.upperBound }?.nextOffset ?? start
+      next = end
+    }
+    return start..<offsets.upperBound
+  }
+}
+
+extension Range<Offset> {
+  /// Of one that is not empty.
+  fileprivate var last: Offset { Offset(upperBound.rawValue - 1) }
+}
