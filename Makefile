@@ -2,7 +2,7 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help deps build run stop check test test-release test-long test-package test-upgrade test-openapi crash cluster-faults kafka-faults scale simulate fuzz sanitize bench proto manifests format lint image build-docker kube-up kube-down clean
+.PHONY: help deps build run stop check test test-release test-long test-package test-upgrade test-openapi crash cluster-faults kafka-faults test-monitoring scale simulate fuzz sanitize bench proto manifests format lint image build-docker kube-up kube-down clean
 
 # The parts of `make test`, in order.
 PARTS ?= unit scripts kube
@@ -10,7 +10,7 @@ PARTS ?= unit scripts kube
 RUNS ?= 10000000
 
 help: ## List the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-15s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 	@echo
 	@echo "  CLUSTER=auto|kind|kube|current chooses the Kubernetes of 'run' and 'stop' (hack/cluster.sh)"
 
@@ -50,6 +50,7 @@ test-long: ## Run the tests in full, then all that repeats for hours: what a rel
 	$(MAKE) crash
 	$(MAKE) cluster-faults
 	$(MAKE) kafka-faults
+	$(MAKE) test-monitoring
 
 test-package: ## Run the README's Swift example from a package that depends on this one by URL, and build the DocC pages
 	@hack/test-package
@@ -73,6 +74,9 @@ kafka-faults: ## Run Kafka's clients through ROUNDS faults (default 300); Java t
 	@hack/deps --librdkafka
 	PROGLOG_KAFKA_FAULTS=$(or $(ROUNDS),300) $(if $(SEED),PROGLOG_CLUSTER_SEED=$(SEED)) \
 		$(if $(LOGS),PROGLOG_KAFKA_LOGS=$(LOGS)) hack/quick test --filter 'ClusterTests.*UnderFaults'
+
+test-monitoring: deps ## Run Prometheus on a cluster until each alert about groups has fired (17 minutes); Kafka's tool too with KAFKA_HOME
+	PROGLOG_MONITORING=$(CURDIR)/manifests/monitoring hack/quick test --filter ClusterTests.ReplicationTests/MetricsTests
 
 scale: ## Measure the operator with RESOURCES ProgLogs (default 1000) at rest for SECONDS (default 600), and after a 410
 	@hack/scale $(or $(RESOURCES),1000) $(or $(SECONDS),600)

@@ -175,3 +175,51 @@ tests:
       - eval_time: 5m
         expr: count by (alertname, pod) (ALERTS{alertstate="firing", pod!=""})
         exp_samples: [{labels: '{alertname="ProgLogDiskLostEntries", pod="a-1"}', value: 1}]
+  - name: groups that keep up, lag for a moment, and stay behind through a change of leader
+    interval: 1m
+    input_series:
+      - {series: 'proglog_group_lag_seconds{job="shop/log",pod="log-0",group="steady",topic="orders"}', values: 5x30}
+      - {series: 'proglog_group_lag_seconds{job="shop/log",pod="log-0",group="nightly",topic="orders"}', values: 0x10 900 700 0x20}
+      - {series: 'proglog_group_lag_seconds{job="shop/log",pod="log-0",group="a \"b\" <c>",topic="orders"}', values: 0+60x13 stale}
+      - {series: 'proglog_group_lag_seconds{job="shop/log",pod="log-1",group="a \"b\" <c>",topic="orders"}', values: _x15 900+60x15}
+    promql_expr_test:
+      - eval_time: 30m
+        expr: count by (group) (max_over_time(ALERTS{alertname="ProgLogGroupBehind", alertstate="firing"}[30m]))
+        exp_samples: [{labels: '{group="a \"b\" <c>"}', value: 1}]
+    alert_rule_test:
+      - {eval_time: 15m, alertname: ProgLogGroupBehind, exp_alerts: []}
+      - eval_time: 16m
+        alertname: ProgLogGroupBehind
+        exp_alerts:
+          - exp_labels: {severity: warning, job: shop/log, group: a "b" <c>, topic: orders}
+            exp_annotations:
+              summary: Consumer group a "b" <c> of shop/log is 16m 0s behind in topic orders.
+              description: Its consumers are down or too slow. logctl groups describe shows its members and partitions.
+              runbook_url: docs/operations.md#progloggroupbehind
+  - name: a group that is about to lose records, and one that has
+    interval: 1m
+    input_series:
+      - {series: 'proglog_group_retention_used_ratio{job="shop/log",group="slow",topic="clicks"}', values: 0.85x10}
+      - {series: 'proglog_group_retention_used_ratio{job="shop/log",group="steady",topic="clicks"}', values: 0.7x10}
+      - {series: 'proglog_group_lost_records{job="shop/log",group="slow",topic="clicks"}', values: 0x10}
+      - {series: 'proglog_group_lost_records{job="shop/log",group="late",topic="clicks"}', values: 12x10}
+    promql_expr_test:
+      - eval_time: 3m
+        expr: count by (alertname, group) (ALERTS{alertstate="firing", group!=""})
+        exp_samples:
+          - {labels: '{alertname="ProgLogGroupNearRetention", group="slow"}', value: 1}
+          - {labels: '{alertname="ProgLogGroupLostRecords", group="late"}', value: 1}
+  - name: metrics that leave something out
+    interval: 1m
+    input_series:
+      - {series: 'proglog_metrics_omitted{job="full",pod="a-0",kind="topics"}', values: 3x20}
+      - {series: 'proglog_metrics_omitted{job="full",pod="a-1",kind="topics"}', values: 3x20}
+      - {series: 'proglog_metrics_timed_out{job="stalled",pod="b-0"}', values: 1x20}
+      - {series: 'proglog_metrics_omitted{job="well",pod="c-0",kind="groups"}', values: 0x20}
+      - {series: 'proglog_metrics_timed_out{job="well",pod="c-0"}', values: 0x8 1 0x11}
+    promql_expr_test:
+      - eval_time: 12m
+        expr: count by (alertname, job) (ALERTS{alertstate="firing", job!=""})
+        exp_samples:
+          - {labels: '{alertname="ProgLogMetricsIncomplete", job="full"}', value: 1}
+          - {labels: '{alertname="ProgLogMetricsIncomplete", job="stalled"}', value: 1}

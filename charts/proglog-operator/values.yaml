@@ -76,13 +76,16 @@ monitoring:
     # Such as 30s. Empty: Prometheus' default.
     interval: ""
   # A PrometheusRule with alerts: not ready, no leader, quorum at risk, expiring certificates, disks filling up, a plan that is
-  # held back, an operator that is down or failing. They need the metrics of the operator's PodMonitor.
+  # held back, an operator that is down or failing, consumer groups that fall behind. They need the PodMonitors of the operator
+  # and of the logs.
   alerts:
     enabled: false
     labels: {}
     # The address of docs/operations.md: each alert links to its section there.
     runbooks: docs/operations.md
-  # Dashboards for Grafana, one for the logs and one for the operator, in a ConfigMap. Grafana's chart loads those with this label.
+    # How old a consumer group's oldest unread record may be before ProgLogGroupBehind fires.
+    groupLagSeconds: 600
+  # Dashboards for Grafana, of logs, topics, groups and the operator, in a ConfigMap. Grafana's chart loads those with this label.
   dashboards:
     enabled: false
     labels: {grafana_dashboard: "1"}

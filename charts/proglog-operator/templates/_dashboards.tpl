@@ -25,7 +25,10 @@
 {{- $variables := list (dict "name" "datasource" "label" "Prometheus" "type" "datasource" "query" "prometheus" "hide" 0 "refresh" 1) -}}
 {{- range .variables -}}
 {{- if .query -}}
-{{- $variables = append $variables (dict "name" .name "label" .label "type" "query" "datasource" $source "query" (dict "query" .query "refId" .name) "refresh" 2 "sort" 1 "hide" 0) -}}
+{{- $variable := dict "name" .name "label" .label "type" "query" "datasource" $source "query" (dict "query" .query "refId" .name) "refresh" 2 "sort" 1 "hide" 0 -}}
+{{- /* "All" is a pattern, for a list of thousands of names would be too long for a query. */ -}}
+{{- if .many }}{{ $variable = merge $variable (dict "multi" true "includeAll" true "allValue" ".*" "current" (dict "text" "All" "value" "$__all")) }}{{ end -}}
+{{- $variables = append $variables $variable -}}
 {{- else -}}
 {{- $first := first .options -}}
 {{- $options := list -}}

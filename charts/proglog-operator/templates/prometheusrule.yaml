@@ -159,6 +159,48 @@ spec:
             summary: {{ `The leader {{ $labels.namespace }}/{{ $labels.pod }} refuses consumer groups of {{ $labels.team }}: {{ $labels.reason }}.` | quote }}
             description: {{ `Its log names a group and a client.` | quote }}
             runbook_url: {{ print $runbooks "#progloggroupsrefused" | quote }}
+        # The leader alone reports groups. These four name no server and look back, so that a change of leader does not restart them.
+        - alert: ProgLogGroupBehind
+          expr: |
+            max by (namespace, job, group, topic) (last_over_time(proglog_group_lag_seconds[2m])) > {{ dig "groupLagSeconds" 600 .Values.monitoring.alerts | int }}
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: {{ `Consumer group {{ $labels.group }} of {{ $labels.job }} is {{ $value | humanizeDuration }} behind in topic {{ $labels.topic }}.` | quote }}
+            description: {{ `Its consumers are down or too slow. logctl groups describe shows its members and partitions.` | quote }}
+            runbook_url: {{ print $runbooks "#progloggroupbehind" | quote }}
+        - alert: ProgLogGroupNearRetention
+          expr: |
+            max by (namespace, job, group, topic) (last_over_time(proglog_group_retention_used_ratio[2m])) > 0.8
+          for: 2m
+          labels:
+            severity: critical
+          annotations:
+            summary: {{ `Consumer group {{ $labels.group }} of {{ $labels.job }} is about to lose records of topic {{ $labels.topic }}.` | quote }}
+            description: {{ `Its oldest unread record has used {{ $value | humanizePercentage }} of the retention. Raise that until the group has caught up.` | quote }}
+            runbook_url: {{ print $runbooks "#progloggroupnearretention" | quote }}
+        - alert: ProgLogGroupLostRecords
+          expr: |
+            max by (namespace, job, group, topic) (last_over_time(proglog_group_lost_records[2m])) > 0
+          for: 1m
+          labels:
+            severity: critical
+          annotations:
+            summary: {{ `Consumer group {{ $labels.group }} of {{ $labels.job }} has lost {{ $value | humanize }} records of topic {{ $labels.topic }}.` | quote }}
+            description: {{ `They were deleted before it read them. Its consumers will skip them or stop, as auto.offset.reset says.` | quote }}
+            runbook_url: {{ print $runbooks "#progloggrouplostrecords" | quote }}
+        - alert: ProgLogMetricsIncomplete
+          expr: |
+            max by (namespace, job) (max_over_time(proglog_metrics_omitted[2m])) > 0
+              or max by (namespace, job) (min_over_time(proglog_metrics_timed_out[2m])) > 0
+          for: 10m
+          labels:
+            severity: warning
+          annotations:
+            summary: {{ `The metrics of {{ $labels.job }} leave out topics or consumer groups.` | quote }}
+            description: {{ `No alert can fire for those. Raise max-metric-series, or look for a stalled disk.` | quote }}
+            runbook_url: {{ print $runbooks "#proglogmetricsincomplete" | quote }}
         - alert: ProgLogProducerShareNearlyUsed
           expr: |
             proglog_team_producer_pairs > 0.8 * proglog_team_producer_pairs_limit
