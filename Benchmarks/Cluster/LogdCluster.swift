@@ -4,7 +4,7 @@ extension ServerCluster {
   /// Ours, with the defaults. The first node begins the cluster and the others join it.
   static func logd(
     _ environment: BenchmarkEnvironment, program: String = Products.path("logd"), name: String = "logd",
-    variables: (Int) -> [String: String] = { _ in [:] }
+    opsPorts: [Int]? = nil, variables: (Int) -> [String: String] = { _ in [:] }
   ) async throws -> ServerCluster {
     let ports = try freePorts(size)
     let nodes = ports.indices.map { index in
@@ -13,7 +13,7 @@ extension ServerCluster {
         arguments: [
           "--node-name", "node-\(index + 1)", "--data-dir", "\(environment.directory)/\(name)-\(index + 1)",
           "--bind-addr",
-          "127.0.0.1:0", "--rpc-port", "\(ports[index])", "--http-port", "0", "--ops-port", "0",
+          "127.0.0.1:0", "--rpc-port", "\(ports[index])", "--http-port", "0", "--ops-port", "\(opsPorts?[index] ?? 0)",
         ] + (index == 0 ? ["--bootstrap"] : ["--start-join-addrs", "127.0.0.1:\(ports[0])"]),
         // By the name that earlier releases ignore.
         environment: variables(index).merging(["PROGLOG_KAFKA_PORT": "0"]) { $1 }, address: "127.0.0.1:\(ports[index])",
