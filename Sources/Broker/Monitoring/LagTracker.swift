@@ -56,21 +56,22 @@ struct LagTracker {
 
   /// In the order of their partitions.
   var questions: [Question] {
-    var found: [(PartitionNumber, Question)] = []
-    for (number, watched) in partitions {
+    var found: [Question] = []
+    for (number, watched) in partitions.sorted(by: { $0.key < $1.key }) {
       let (timeline, unread) = (watched.timeline, watched.positions.compactMap(watched.nextRecord))
-      if let lowest = unread.min(), lowest < timeline.start {
-        found.append((number, .times(lowest..<timeline.start, number)))
-      }
-      guard timeline.quietSeconds >= Self.quietSeconds, watched.hidden.upperBound != timeline.end, !unread.isEmpty
-      else { continue }
+      guard let lowest = unread.min(), let highest = unread.max() else { continue }
+      let isUndated = lowest < timeline.start
       // Also for groups that will get there later: the end is looked at once.
-      let from = timeline.end.rawValue - min(timeline.end.rawValue, Self.mostTrailingMarkers)
-      if unread.contains(where: { $0.rawValue >= from }) {
-        found.append((number, .hidden(Offset(from)..<timeline.end, number)))
+      let from = Offset(timeline.end.rawValue - min(timeline.end.rawValue, Self.mostTrailingMarkers))
+      // First, or a new leader would report the age of an old marker until the partition counts as quiet.
+      if highest >= from, watched.hidden.upperBound != timeline.end,
+        isUndated || timeline.quietSeconds >= Self.quietSeconds
+      {
+        found.append(.hidden(from..<timeline.end, number))
       }
+      if isUndated { found.append(.times(lowest..<timeline.start, number)) }
     }
-    return found.sorted { $0.0 < $1.0 }.map(\.1)
+    return found
   }
 
   mutating func learn(_ offsets: Range<Offset>, of number: PartitionNumber, first: Timestamp, last: Timestamp) {

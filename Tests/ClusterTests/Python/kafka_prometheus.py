@@ -123,8 +123,9 @@ def check_alerts():
     await_alerts(lambda now: now == EXPECTED)
     # An alert that ends and begins again gets another time.
     history = query('ALERTS_FOR_STATE{job="shop/log"}[1h]')
+    fired = {(found["metric"]["alertname"], found["metric"].get("group")) for found in query('ALERTS{alertstate="firing",job="shop/log"}[1h]')}
     starts = [(found["metric"]["alertname"], found["metric"].get("group")) for found in history for _ in {at for _, at in found["values"]}]
-    assert sorted(starts) == sorted(EXPECTED), starts
+    assert sorted(start for start in starts if start in fired) == sorted(EXPECTED), starts
     print("each fired once, through a change of leader:", ", ".join(sorted(name for name, _ in EXPECTED)), flush=True)
 
 

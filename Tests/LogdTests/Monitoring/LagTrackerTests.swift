@@ -66,6 +66,13 @@ import Testing
     #expect(try lag(&tracker, try snapshot(at: 9005, ends: [30, 0], committed: [20, 0])).seconds == 5)
   }
 
+  @Test func `A new leader looks for a marker before it dates it`() throws {
+    var tracker = LagTracker()
+    tracker.observe(try snapshot(at: 0, ends: [21, 0], committed: [20, 0]))
+    #expect(
+      tracker.questions == [.hidden(Offset(13)..<Offset(21), Self.first), .times(Offset(20)..<Offset(21), Self.first)])
+  }
+
   @Test func `Deleted records are lost, and retention is judged by the first one that is left`() throws {
     var tracker = LagTracker()
     tracker.observe(try snapshot(at: 0, ends: [0, 0], committed: [0, 0]))
