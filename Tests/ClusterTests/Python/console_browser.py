@@ -25,6 +25,8 @@ RECORDS = int(os.environ["RECORDS"])
 PATIENCE = 90
 MARKUP = "<img src=x onerror=alert(1)></td><script>alert(2)</script>"
 expect.set_options(timeout=PATIENCE * 1000)
+# These mostly wait for the page's next question, or for the first backup.
+long = unittest.skipUnless(os.environ.get("PROGLOG_LONG_TESTS") == "1", "make test-long")
 
 
 def command(user, *arguments):
@@ -108,6 +110,10 @@ class Console(unittest.TestCase):
         page.keyboard.type("key-7")
         start = time.monotonic()
         page.keyboard.press("Enter")
+        # A program without optimization may need more than the minute after which a search stops.
+        while "searched all" not in page.locator("#found[aria-busy=false]", has_text="searched").inner_text():
+            page.get_by_role("button", name="Continue").click()
+            expect(page.get_by_role("button", name="Continue")).to_have_count(0)
         expect(page.locator("#found")).to_contain_text(f"1 record · searched all {RECORDS:,} offsets")
         print(f"found one key among {RECORDS:,} records in {time.monotonic() - start:.1f} s; the page says:", page.inner_text("#found"))
         for _ in range(10):
@@ -126,6 +132,7 @@ class Console(unittest.TestCase):
         page.keyboard.press("Escape")
         expect(record).to_have_count(0)
 
+    @long
     def test_a_search_can_be_stopped_and_continued(self):
         logctl("topics", "create", "words")
         logctl("produce", "--topic", "words", "one", "two", "three")
@@ -136,6 +143,7 @@ class Console(unittest.TestCase):
         expect(page.get_by_role("progressbar")).to_have_attribute("max", "2")
         with page.expect_event("requestfailed"):
             page.get_by_role("button", name="Stop").click()
+        held[0].abort()
         page.get_by_role("button", name="Continue").click()
         expect(page.locator(".records td.value")).to_have_text(["two", "three"])
         page.goto(f"{admin}#/topics/words?from=time&time=2100-01-01T00:00:00Z")
@@ -145,6 +153,7 @@ class Console(unittest.TestCase):
         logctl("produce", "--topic", "words", "four")
         expect(page.locator(".records td.value")).to_have_text(["four", "three", "two", "one"])
 
+    @long
     def test_lag_grows_and_shrinks(self):
         logctl("topics", "create", "jobs", "--partitions", "2")
         logctl("produce", "--topic", "jobs", "--partition", "1", "first")
@@ -219,6 +228,7 @@ class Console(unittest.TestCase):
         page.locator(".records tbody tr", has_text="00 ff 10").click()
         expect(page.locator("dialog pre")).to_contain_text("00 ff 10 62 69 6e 61 72  ...binar")
 
+    @long
     def test_changes(self):
         page = self.open(f"{admin}#/topics")
         dialog = page.get_by_role("dialog")
@@ -305,6 +315,7 @@ class Console(unittest.TestCase):
         self.assertEqual([post(admin, path) for path in changes], [200] * 3)
         self.assertEqual(made(), [True] * 3)
 
+    @long
     def test_the_cluster_and_its_backups(self):
         logctl("produce", "in the log")
         page = self.open(f"{admin}#/cluster")
