@@ -89,6 +89,13 @@ import Testing
     #expect(try await self.all(self.query(end: 20, order, limit: 8), search).map(\.offset).sorted() == [17, 18, 19])
   }
 
+  @Test func `Steps that have time for only one read grow where matches are rare`() async throws {
+    let search = RecordSearch(fetch: Self.fetch([[]]), time: .zero)
+    var query = self.query(end: 1_000, .newest, limit: 1, key: "k")
+    for _ in 0..<3 { query.spans = try await search.step(query).spans }
+    #expect(query.spans.map(\.end) == [416])
+  }
+
   @Test func `Large records make a step read fewer, and only their beginnings are sent`() async throws {
     let value = Data(count: 1 << 20)
     let fetch = Self.fetch([(0..<400).map { Self.record($0, key: "k", value: value) }], most: 1)

@@ -19,7 +19,8 @@ struct PartitionSearch: Sendable {
 
   init(_ span: RecordSearch.Span, _ query: RecordSearch.Query) {
     (self.span, self.query) = (span, query)
-    self.window = UInt64(query.limit) * (query.filter.isEmpty ? 1 : Self.windowFactor)
+    let first = UInt64(query.limit) * (query.filter.isEmpty ? 1 : Self.windowFactor)
+    self.window = min(max(span.window ?? first, 1), Self.largestWindow)
   }
 
   private var missing: Int { self.query.limit - self.found.count }
@@ -38,6 +39,8 @@ struct PartitionSearch: Sendable {
         self.span.start = kept.lowerBound
       }
     }
+    // Where matches are many, the first window was large enough.
+    self.span.window = self.missing > 0 ? self.window : nil
     return self
   }
 

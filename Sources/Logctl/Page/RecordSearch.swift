@@ -17,6 +17,8 @@ struct RecordSearch: Sendable {
     var partition: UInt32
     var start: UInt64
     var end: UInt64
+    /// How many offsets the last step read at a time, for the next one to go on with.
+    var window: UInt64?
 
     var isEmpty: Bool { self.start >= self.end }
   }
