@@ -22,7 +22,9 @@ enum LogMessages {
     while let field = try scanner.next(in: message) {
       switch field {
       case .bytes(number: 1, let range): record = try value(ofRecord: range, in: message) ?? record ?? 0..<0
-      case .bytes(number: 2, let range): records.append(message.slice(try value(ofRecord: range, in: message) ?? 0..<0))
+      case .bytes(number: 2, let range):
+        if records.isEmpty { records.reserveCapacity(expectedRecords(in: message, like: range)) }
+        records.append(message.slice(try value(ofRecord: range, in: message) ?? 0..<0))
       // proto3 does not tell empty bytes from none.
       case .bytes(number: 3, let range): batch = range.isEmpty ? nil : message.slice(range)
       case .bytes(number: 4, let range): producer = try Self.producer(message.slice(range), over: producer)
@@ -39,6 +41,13 @@ enum LogMessages {
         parent: String(buffer: message.slice($0)), state: traceState.map { String(buffer: message.slice($0)) })
     }
     return LogProduceRequest(contents: try contents(record.map(message.slice), records, batch, producer), trace: trace)
+  }
+
+  /// Beyond this the array grows as records are found, so that a small first record cannot make a request reserve much.
+  private static let maximumExpectedRecords = 1024
+
+  private static func expectedRecords(in message: ByteBuffer, like first: Range<Int>) -> Int {
+    min(message.readableBytes / max(first.count, 1), maximumExpectedRecords)
   }
 
   private static func contents(

@@ -36,22 +36,21 @@ final class LogProduceMethods: ProduceMethods {
   @inline(__always)
   func append(
     _ contents: ProduceContents, from caller: Caller, for call: RPCCall, trace: TraceContext?,
-    handedOver: @escaping () -> Void,
-    completion: @escaping (Result<AppendedRecords, ProduceRefusal>) -> Void
+    reportingTo receiver: some ProduceReceiver<AppendedRecords>
   ) {
     // The most frequent request, with one closure instead of two.
     if case .record(let value) = contents {
       partition.append(value, trace: trace) { [bytes = value.readableBytes] result in
         self.partition.count(result, records: 1, bytes: bytes)
-        completion(
+        receiver.complete(
           result.map { AppendedRecords(first: $0, count: nil) }.mapError {
             ProduceRefusal(.notWritten($0), self.gate, for: call)
           })
       }
-      return handedOver()
+      return receiver.handedOver()
     }
-    partition.append(contents, trace: trace, handedOver: handedOver) { result in
-      completion(result.mapError { ProduceRefusal(.notWritten($0), self.gate, for: call) })
+    partition.append(contents, trace: trace, handedOver: receiver.handedOver) { result in
+      receiver.complete(result.mapError { ProduceRefusal(.notWritten($0), self.gate, for: call) })
     }
   }
 

@@ -21,19 +21,52 @@ protocol ProduceMethods: Sendable {
   /// - Returns: how long it has to wait before its next request.
   func admit(_ contents: Contents, bytes: Int, from caller: Caller) throws(BrokerError) -> TimeAmount
 
-  /// Appends it. Both closures run on the log's event loop.
-  ///
-  /// - Parameters:
-  ///   - trace: the request's, if it is being traced.
-  ///   - handedOver: runs once: what is appended from then on comes after this.
+  /// - Parameter trace: the request's, if it is being traced.
   func append(
     _ contents: Contents, from caller: Caller, for call: RPCCall, trace: TraceContext?,
-    handedOver: @escaping () -> Void,
-    completion: @escaping (Result<Appended, ProduceRefusal>) -> Void)
+    reportingTo receiver: some ProduceReceiver<Appended>)
 
   func send(_ appended: Appended, on call: RPCCall)
 
   func describe(_ appended: Appended, on span: any Span)
+}
+
+/// Learns what becomes of one request, on the log's event loop. A value and not two closures, which would be allocated for each record.
+protocol ProduceReceiver<Appended> {
+  associatedtype Appended
+
+  /// Runs once: what is appended from then on comes after this request.
+  func handedOver()
+
+  func complete(_ result: Result<Appended, ProduceRefusal>)
+}
+
+/// Answers a call of Produce.
+private struct UnaryProduce<Methods: ProduceMethods>: ProduceReceiver {
+  let methods: Methods
+  let call: RPCCall
+  /// The delay of the answer, for a caller that is over its limit.
+  let wait: TimeAmount
+
+  func handedOver() {}
+
+  func complete(_ result: Result<Methods.Appended, ProduceRefusal>) {
+    guard wait > .zero else { return answer(result) }
+    call.eventLoop.assumeIsolated().scheduleTask(in: wait) { answer(result) }
+  }
+
+  private func answer(_ result: Result<Methods.Appended, ProduceRefusal>) {
+    if let span = call.span { methods.describe(result, on: span) }
+    // A call that its client gave up may still have been written; nobody is there to be told.
+    guard !call.isEnded else { return }
+    call.settle(by: result)
+    switch result {
+    case .success(let appended):
+      methods.send(appended, on: call)
+      call.finish(.ok)
+    case .failure(let refusal): call.finish(refusal.status)
+    }
+  }
 }
 
 /// Why a request was not appended, as its client is told.
@@ -62,25 +95,9 @@ extension ProduceMethods {
     do throws(BrokerError) { wait = try admit(contents, bytes: request.readableBytes, from: caller) } catch {
       return call.finish(RPCStatus(error))
     }
-    let settle: (Result<Appended, ProduceRefusal>) -> Void = { result in
-      if let span = call.span { describe(result, on: span) }
-      // A call that its client gave up may still have been written; nobody is there to be told.
-      guard !call.isEnded else { return }
-      call.settle(by: result)
-      switch result {
-      case .success(let appended):
-        send(appended, on: call)
-        call.finish(.ok)
-      case .failure(let refusal): call.finish(refusal.status)
-      }
-    }
-    guard wait > .zero else {
-      return append(contents, from: caller, for: call, trace: call.trace, handedOver: {}, completion: settle)
-    }
-    let settleLater: (Result<Appended, ProduceRefusal>) -> Void = { result in
-      call.eventLoop.assumeIsolated().scheduleTask(in: wait) { settle(result) }
-    }
-    append(contents, from: caller, for: call, trace: call.trace, handedOver: {}, completion: settleLater)
+    append(
+      contents, from: caller, for: call, trace: call.trace,
+      reportingTo: UnaryProduce(methods: self, call: call, wait: wait))
   }
 
   func describe(_ result: Result<Appended, ProduceRefusal>, on span: any Span) {

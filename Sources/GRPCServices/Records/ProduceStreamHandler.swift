@@ -6,6 +6,25 @@ import Tracing
 
 /// One ProduceStream call: an answer for every request, in their order, and back-pressure by bytes.
 final class ProduceStreamHandler<Methods: ProduceMethods>: RPCCallHandler {
+  private struct Request: ProduceReceiver {
+    let stream: ProduceStreamHandler
+    let number: Int
+    let bytes: Int
+    /// Before the next request is read, for a caller that is over its limit.
+    let wait: TimeAmount
+    let span: RecordedSpan?
+
+    func handedOver() { wait > .zero ? stream.takeNext(after: wait) : stream.takeNext() }
+
+    func complete(_ result: Result<Methods.Appended, ProduceRefusal>) {
+      if let span {
+        stream.methods.describe(result, on: span)
+        span.end()
+      }
+      stream.complete(result, request: number, bytes: bytes)
+    }
+  }
+
   private let methods: Methods
   private let tracer: SpanTracer?
   private let call: RPCCall
@@ -50,16 +69,9 @@ final class ProduceStreamHandler<Methods: ProduceMethods>: RPCCallHandler {
       unacknowledgedBytes += bytes
       isHandingOver = true
       let span = tracer?.followPart("request", of: call, below: decoded.trace)
-      // A closure that holds only `self` needs no allocation.
-      let handedOver = wait > .zero ? { self.takeNext(after: wait) } : { self.takeNext() }
-      methods.append(decoded.contents, from: caller, for: call, trace: span?.traceContext, handedOver: handedOver) {
-        result in
-        if let span {
-          self.methods.describe(result, on: span)
-          span.end()
-        }
-        self.complete(result, request: request, bytes: bytes)
-      }
+      methods.append(
+        decoded.contents, from: caller, for: call, trace: span?.traceContext,
+        reportingTo: Request(stream: self, number: request, bytes: bytes, wait: wait, span: span))
     } catch {
       fail(at: requests, .malformed(error))
     }

@@ -33,10 +33,10 @@ final class TopicProduceMethods: ProduceMethods {
 
   func append(
     _ request: TopicAppend, from caller: Caller, for call: RPCCall, trace: TraceContext?,
-    handedOver: @escaping () -> Void, completion: @escaping (Result<AppendedToTopic, ProduceRefusal>) -> Void
+    reportingTo receiver: some ProduceReceiver<AppendedToTopic>
   ) {
-    appender.append(request, by: caller, trace: trace, handedOver: handedOver) { result in
-      completion(result.mapError { ProduceRefusal($0, self.gate, for: call) })
+    appender.append(request, by: caller, trace: trace, handedOver: receiver.handedOver) { result in
+      receiver.complete(result.mapError { ProduceRefusal($0, self.gate, for: call) })
     }
   }
 
