@@ -16,6 +16,8 @@ struct EndMark {
   private var marked: EntryID
   /// The log was found shorter than the mark, and has not caught up: the mark stays, whatever is cut meanwhile.
   private var isAhead: Bool
+  /// One buffer, in the array that a write takes. Kept, because the mark is written after every sync.
+  private var scratch = [ByteBuffer()]
 
   /// Opens or creates the mark of a log that ends at `end`.
   ///
@@ -56,7 +58,8 @@ struct EndMark {
     let last = end.lastEntry
     guard last >= marked else { return }
     (marked, isAhead) = (last, false)
-    try? file.write([Self.encode(marked, seed)], at: 0)
+    Self.encode(marked, seed, into: &scratch[0])
+    try? file.write(scratch, at: 0)
   }
 
   /// The log is about to be cut or replaced, and will end there. Durable on return.
@@ -77,6 +80,11 @@ struct EndMark {
     var buffer = ByteBuffer()
     buffer.writeMultipleIntegers(magic, UInt32(0), last.index.rawValue, last.term.rawValue, endianness: .little)
     buffer.setInteger(Checksummed.checksum(of: buffer, seed: seed), at: Checksummed.position, endianness: .little)
+    encode(last, seed, into: &buffer)
     return buffer
+  }
+
+  private static func encode(_ last: EntryID, _ seed: UInt32, into buffer: inout ByteBuffer) {
+    buffer.clear()
   }
 }

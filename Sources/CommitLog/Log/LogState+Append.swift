@@ -89,7 +89,7 @@ extension LogState {
 
   /// Batches for one segment, with what its index gets.
   private struct Run {
-    var batches: [RecordBatch] = []
+    var batches: ArraySlice<RecordBatch> = []
     var entries: [IndexEntry] = []
     var indexBuilder: IndexBuilder
     var end: FilePosition
@@ -109,7 +109,7 @@ extension LogState {
       let fits = (next.rawValue <= limit && !batch.beginsSegment) || (isEmpty && run.batches.isEmpty)
       guard fits, entry == nil || run.entries.count < freeEntries else { break }
       if let entry { run.entries.append(entry) }
-      run.batches.append(batch)
+      run.batches = batches.prefix(run.batches.count + 1)
       run.indexBuilder = builder
       run.end = next
     }
@@ -124,9 +124,12 @@ extension LogState {
   private mutating func write(_ run: Run) throws(LogError) {
     try allocate(to: run.end.advanced(by: SyncMark.bytes))
     // The mark of the last sync goes with the batches after it: true before they are written, and no call of its own.
-    let mark = owesMark ? [active.store.mark(at: end)] : []
+    var buffers: [ByteBuffer] = []
+    buffers.reserveCapacity(run.batches.count + 1)
+    if owesMark { buffers.append(active.store.mark(at: end)) }
+    for batch in run.batches { buffers.append(batch.buffer) }
     let zeroedEnd = zeroedEnd(ahead: run)
-    try active.store.file.write(mark + run.batches.map(\.buffer), at: end.rawValue)
+    try active.store.file.write(buffers, at: end.rawValue)
     try writeZeros(from: run.end, to: zeroedEnd)
     wrote(to: zeroedEnd)
     for entry in run.entries where !active.index.append(entry) {

@@ -105,7 +105,7 @@ struct SyncMark: Hashable, Sendable {
   static let magic: UInt32 = 0x01_59_4C_50
 
   func encoded(seed: UInt32) -> ByteBuffer {
-    var buffer = ByteBuffer()
+    var buffer = ByteBufferAllocator().buffer(capacity: Self.bytes)
     buffer.writeMultipleIntegers(Self.magic, UInt32(0), position.rawValue, UInt64(0), endianness: .little)
     buffer.setInteger(Checksummed.checksum(of: buffer, seed: seed), at: Checksummed.position, endianness: .little)
     return buffer

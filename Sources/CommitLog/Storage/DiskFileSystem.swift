@@ -104,24 +104,24 @@ package final class DiskFile: File {
   /// As few calls as the kernel allows.
   package func write(_ buffers: [ByteBuffer], at position: UInt64) throws(LogError) {
     // The storage of each buffer is held by `buffers` until the end of this function, so the addresses stay valid.
-    var vectors = buffers.map { buffer in
-      buffer.withUnsafeReadableBytes { bytes in
-        iovec(iov_base: UnsafeMutableRawPointer(mutating: bytes.baseAddress), iov_len: bytes.count)
+    defer { withExtendedLifetime(buffers) {} }
+    try withUnsafeTemporaryAllocation(of: iovec.self, capacity: buffers.count) { (vectors) throws(LogError) in
+      for (index, buffer) in buffers.enumerated() {
+        let vector = buffer.withUnsafeReadableBytes { bytes in
+          iovec(iov_base: UnsafeMutableRawPointer(mutating: bytes.baseAddress), iov_len: bytes.count)
+        }
+        vectors.initializeElement(at: index, to: vector)
       }
-    }
-    try withExtendedLifetime(buffers) { () throws(LogError) in
-      try write(&vectors, at: position)
+      try write(vectors, at: position)
     }
   }
 
-  private func write(_ vectors: inout [iovec], at position: UInt64) throws(LogError) {
+  private func write(_ vectors: UnsafeMutableBufferPointer<iovec>, at position: UInt64) throws(LogError) {
     var position = off_t(position)
     var first = 0
     while first < vectors.count {
       let number = Int32(min(vectors.count - first, Self.maximumVectors))
-      let written = vectors.withUnsafeBufferPointer { pointer in
-        retrying { pwritev(descriptor, pointer.baseAddress?.advanced(by: first), number, position) }
-      }
+      let written = retrying { pwritev(descriptor, vectors.baseAddress?.advanced(by: first), number, position) }
       guard written >= 0 else { throw .failed("write", path, errno: errno) }
       position += off_t(written)
       var rest = written

@@ -40,14 +40,19 @@ extension RaftCore {
   func quorumIndex(
     of configuration: Configuration, own: LogIndex, _ index: (Progress) -> LogIndex
   ) -> LogIndex {
-    var indexes = configuration.members.compactMap { member -> LogIndex? in
-      guard member.role == .voter || has(.nonVoterCounts) else { return nil }
-      if member.peer == peer { return own }
-      return leadership?.followers.first { $0.peer == member.peer }.map(index) ?? LogIndex(0)
+    // This runs for each acknowledgement, so it allocates nothing.
+    withUnsafeTemporaryAllocation(of: LogIndex.self, capacity: configuration.members.count) { indexes in
+      var count = 0
+      for member in configuration.members where member.role == .voter || has(.nonVoterCounts) {
+        let reached = member.peer == peer ? own : leadership?.followers.first { $0.peer == member.peer }.map(index)
+        indexes.initializeElement(at: count, to: reached ?? LogIndex(0))
+        count += 1
+      }
+      let quorum = configuration.quorum
+      return indexes[..<count].reduce(LogIndex(0)) { highest, candidate in
+        candidate > highest && indexes[..<count].count { $0 >= candidate } >= quorum ? candidate : highest
+      }
     }
-    guard indexes.count >= configuration.quorum else { return LogIndex(0) }
-    indexes.sort(by: >)
-    return indexes[configuration.quorum - 1]
   }
 
   /// Whether this node leads and has committed an entry of its term, and with it all that came before.
