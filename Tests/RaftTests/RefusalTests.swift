@@ -76,6 +76,26 @@ struct RefusalTests {
     #expect(cluster["b"].status.flushedIndex == cluster["a"].status.lastIndex)
   }
 
+  @Test("a leader that cannot read an entry that it alone has steps down, and the others go on without the entry")
+  func unreadableUncommitted() {
+    var cluster = TestCluster(voters: ["a", "b", "c"])
+    cluster.elect("a")
+    cluster.isolate("a")
+    cluster.propose("damaged", at: "a")
+    cluster.deliver()
+    cluster.heal()
+    cluster.nodes["a"]?.isFetchSlow = true
+    for _ in 0..<200 {
+      while case .fetch(let id, _, _)? = cluster.nodes["a"]?.fetches.popLast() { cluster.step("a", .fetched(id, [])) }
+      cluster.advance(by: .milliseconds(100))
+      for name in ["a", "b", "c"] { cluster.step(name, .timer) }
+      cluster.deliver()
+    }
+    #expect(cluster["a"].status.role.role == .follower)
+    #expect(["b", "c"].count { cluster[$0].status.hasCommittedInTerm } == 1)
+    #expect(cluster.values(of: "a") == [])
+  }
+
   @Test("what the leader cannot read from its own log is tried more and more seldom, and is no refusal")
   func unreadable() {
     var cluster = TestCluster(voters: ["a", "b", "c"])

@@ -15,6 +15,17 @@ extension RaftCore {
     }
     leadership?.quorumCheckAt = now.instant + settings.electionTimeout
     if !hasCommittedInTerm, configuration.quorum > 1 { checkFollowing(configuration) }
+    checkReadable(configuration)
+  }
+
+  /// Nothing more can be committed if every quorum needs an entry that is damaged here, and only committed entries are repaired. So
+  /// this node lets the others elect a leader, which has the entry or replaces it.
+  private mutating func checkReadable(_ configuration: Configuration) {
+    guard log.lastIndex > commitIndex, let followers = leadership?.followers else { return }
+    let blocked = followers.filter(\.lacksUnreadableEntry).map(\.peer)
+    guard !blocked.isEmpty, !configuration.hasQuorum({ isActive($0) && !blocked.contains($0) }) else { return }
+    wasNotFollowed = true
+    becomeFollower(term: term, leader: nil)
   }
 
   /// A quorum answers and takes nothing: its disks are full, and lack what this log has before the first entry of the term. Without

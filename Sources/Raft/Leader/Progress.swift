@@ -30,6 +30,8 @@ struct Progress: Sendable {
   private(set) var setbacks = Setbacks()
   /// Of reading what it lacks from the leader's own log: no fault of the follower's.
   private(set) var unreadable = Setbacks()
+  /// The entry at which that last failed.
+  private var unreadableEntry: LogIndex?
   /// What the shell was asked to read for it.
   var fetch: FetchID?
   /// When it last answered.
@@ -151,7 +153,11 @@ struct Progress: Sendable {
   mutating func fetched(isRead: Bool, at now: Instant, _ settings: Settings) {
     fetch = nil
     if isRead { unreadable = Setbacks() } else { unreadable.add(at: now, settings) }
+    unreadableEntry = isRead ? nil : next
   }
+
+  /// The leader has failed again and again to read the entry that this follower needs next.
+  var lacksUnreadableEntry: Bool { unreadable.isRefusal && unreadableEntry == next }
 
   func mayBeSent(at now: Instant) -> Bool { setbacks.permit(at: now) && unreadable.permit(at: now) }
 
