@@ -63,20 +63,22 @@ extension Replica {
     }
   }
 
-  /// Commits what was planned by a view, unless a setting, the manifest or the hold has changed since.
+  /// Commits what was planned by a view, unless a setting, the manifest or the hold has changed since. A cancelled task stops
+  /// waiting, for a node that is to stop may have no quorum.
   func commit(_ entries: [RecordBatch], plannedBy view: FileView) async throws {
-    try await eventLoop.flatSubmit { [self] in
-      let done = eventLoop.makePromise(of: Void.self)
+    let done = eventLoop.makePromise(of: Void.self)
+    eventLoop.execute { [self] in
       proposeTurn()
-      if !entries.isEmpty, decidesRetention, state.files.retention.note.hold == view.status.retention.note.hold,
+      guard !entries.isEmpty, decidesRetention, state.files.retention.note.hold == view.status.retention.note.hold,
         state.views.proposed.state?.manifest.revision == view.committed.state.manifest.revision
-      {
-        propose(entries) { _ in done.succeed() }
-      } else {
-        done.succeed()
-      }
-      return done.futureResult
-    }.get()
+      else { return done.succeed() }
+      propose(entries) { _ in done.succeed() }
+    }
+    try await withTaskCancellationHandler {
+      try await done.futureResult.get()
+    } onCancel: {
+      done.fail(CancellationError())
+    }
   }
 
   /// From any thread.
