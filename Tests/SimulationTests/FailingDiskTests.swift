@@ -261,6 +261,21 @@ struct FailingDiskTests {
     #expect(try values(self.log(on: disk.afterCrash(seed: 1))) == expected + ["room"])
   }
 
+  @Test("a snapshot replaces the log on a full disk, with the blocks of the last segment when the reserve is used up")
+  func resetWithoutReserve() throws {
+    let disk = SimulatedDisk(seed: 1)
+    var configuration = Self.configuration
+    configuration.reserveBytes = 0
+    let log = try Log(directory: "/log", configuration: configuration, fileSystem: disk)
+    try log.append([batch("old", after: log.acceptedEnd)])
+    try log.flush()
+    // For the note alone.
+    disk.capacityBytes = disk.usedBytes + 4096
+    let start = LogEnd(nextIndex: LogIndex(9), nextOffset: Offset(8), lastTerm: Term(1))
+    try log.reset(to: start, state: log.derivedState)
+    #expect(try self.log(on: disk.afterCrash(seed: 1)).flushedEnd == start)
+  }
+
   @Test("a snapshot replaces the log on a full disk, with blocks from the reserve")
   func resetOnFullDisk() throws {
     let disk = SimulatedDisk(seed: 1)

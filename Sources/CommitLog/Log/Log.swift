@@ -170,7 +170,7 @@ package final class Log: Sendable {
     try change { (state) throws(LogError) in
       let intent = try state.announceReset(to: start, state: reset)
       try state.failing { (state) throws(LogError) in
-        // The old segments that are still open keep their blocks, so removing them may free nothing.
+        // The new checkpoint may be larger than all of the old log.
         try state.drawingOnReserve { (state) throws(LogError) in try state.perform(intent) }
       }
       published.withLock { $0.truncations += 1 }

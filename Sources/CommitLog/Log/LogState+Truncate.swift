@@ -109,7 +109,13 @@ extension LogState {
       segment.retire()
       cache.forget(segment)
     }
-    let files = try reset.perform(in: directory, configuration)
+    let files: OpenSegment
+    do throws(LogError) { files = try reset.perform(in: directory, configuration) } catch {
+      guard case .noSpace = error else { throw error }
+      // The last store has lost its name, but keeps its blocks while it is open.
+      try active.store.file.truncate(to: 0)
+      files = try reset.perform(in: directory, configuration)
+    }
     segments = [
       Segment(active: files, in: directory, readableEnd: files.store.firstPosition, rebuilds: cache.rebuilds)
     ]
