@@ -133,6 +133,23 @@ import Testing
     #expect(try damaged.values() == Array(values.prefix(15)))
   }
 
+  @Test func `A replicated log that cannot be truncated for damage fails, and opens with a loss from the damage on`()
+    throws
+  {
+    let replicas = try Replicas()
+    let (path, end) = (replicas.damaged.path, replicas.damaged.flushedEnd)
+    try #require(try replicas.stores.count > 1)
+    try flip("value 2", in: path)
+    #expect(throws: LogError.self) { try replicas.damaged.truncate(from: LogIndex(6)) }
+    #expect(!replicas.damaged.hasFailed)
+    #expect(throws: LogError.self) { try replicas.damaged.truncate(from: LogIndex(6), isReplicated: true) }
+    #expect(replicas.damaged.hasFailed)
+    try replicas.damaged.close()
+    let log = try Log(directory: path, configuration: small) { _ in true }
+    #expect(try log.values() == ["value 0", "value 1"])
+    #expect(log.recovery.lostThrough == end.lastEntry)
+  }
+
   @Test func `Where the others have removed the damaged entries, the log starts later, once they have expired`() throws
   {
     let replicas = try Replicas()

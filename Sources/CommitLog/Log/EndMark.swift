@@ -69,6 +69,9 @@ struct EndMark {
     marked = end.lastEntry
   }
 
+  /// Durable on return, even if the last write has failed.
+  func persist() throws(LogError) { try save(marked) }
+
   func sync() throws(LogError) { try file.sync() }
 
   private func save(_ last: EntryID) throws(LogError) {
@@ -78,13 +81,13 @@ struct EndMark {
 
   private static func encode(_ last: EntryID, _ seed: UInt32) -> ByteBuffer {
     var buffer = ByteBuffer()
-    buffer.writeMultipleIntegers(magic, UInt32(0), last.index.rawValue, last.term.rawValue, endianness: .little)
-    buffer.setInteger(Checksummed.checksum(of: buffer, seed: seed), at: Checksummed.position, endianness: .little)
     encode(last, seed, into: &buffer)
     return buffer
   }
 
   private static func encode(_ last: EntryID, _ seed: UInt32, into buffer: inout ByteBuffer) {
     buffer.clear()
+    buffer.writeMultipleIntegers(magic, UInt32(0), last.index.rawValue, last.term.rawValue, endianness: .little)
+    buffer.setInteger(Checksummed.checksum(of: buffer, seed: seed), at: Checksummed.position, endianness: .little)
   }
 }

@@ -148,9 +148,18 @@ package final class Log: Sendable {
 
   /// Removes the batch with that index and all after it, which another leader's log contradicts. Durable on return. When it
   /// throws and the log has not failed, nothing was removed.
-  package func truncate(from index: LogIndex) throws(LogError) {
+  ///
+  /// - Parameter isReplicated: other members have the entries before the index. If damage among those prevents the cut, the log
+  ///   fails, and its next opening gives them up from the damage on.
+  package func truncate(from index: LogIndex, isReplicated: Bool = false) throws(LogError) {
     try change { (state) throws(LogError) in
-      guard let cut = try notingDamage({ [state] () throws(LogError) in try state.cut(from: index) }) else { return }
+      let found: LogState.Cut?
+      do throws(LogError) { found = try state.cut(from: index) } catch {
+        noteDamage(error)
+        if isReplicated { try state.leaveDamagedTail(error, cuttingFrom: index) }
+        throw error
+      }
+      guard let cut = found else { return }
       try state.announce(cut)
       published.withLock { view in
         view.segments.removeLast(view.segments.count - cut.segments)

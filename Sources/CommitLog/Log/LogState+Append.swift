@@ -57,7 +57,7 @@ extension LogState {
       try write(batches)
     } catch {
       if case .syncFailed = error { failure = error } else { revert(to: before) }
-      throw error
+      throw failure ?? error
     }
     return Accepted(end: accepted)
   }
@@ -222,7 +222,7 @@ extension LogState {
       try roll(to: format)
     } catch {
       if case .syncFailed = error { failure = error } else { revert(to: before) }
-      throw error
+      throw failure ?? error
     }
   }
 

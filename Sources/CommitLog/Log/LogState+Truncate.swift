@@ -47,6 +47,21 @@ extension LogState {
     return beginsFormat && segments[last].base.nextIndex == index ? last - 1 : last
   }
 
+  /// Makes the damaged segment the last one and fails, so that the next opening finds a ``DamagedTail``. Does nothing for other errors.
+  ///
+  /// A repair cannot be relied on here: it needs every entry of the segment, and no member has those that are to be cut.
+  mutating func leaveDamagedTail(_ error: LogError, cuttingFrom index: LogIndex) throws(LogError) {
+    guard failure == nil, case .damaged(_, let position, _) = error, let last = segmentToCut(at: index),
+      position >= segments[last].header.firstPosition, let endMark
+    else { return }
+    try failing { (state) throws(LogError) in
+      // The node must go on voting as if it had all that it acknowledged.
+      try endMark.persist()
+      while state.segments.count > last + 1 { try state.remove(state.segments.removeLast()) }
+    }
+    failure = error
+  }
+
   /// Notes the cut on the disk. When that is refused, as by a full disk, the log is as it was and goes on: its records can be
   /// read still, and the cut be tried again, which is better than a process that ends and meets the same disk.
   mutating func announce(_ cut: Cut) throws(LogError) {

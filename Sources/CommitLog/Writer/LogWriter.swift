@@ -6,7 +6,7 @@ import Synchronization
 package final class LogWriter: Sendable {
   private enum Work {
     case append([RecordBatch], WriteTicket?)
-    case truncate(from: LogIndex, WriteTicket?)
+    case truncate(from: LogIndex, isReplicated: Bool, WriteTicket?)
     case reset(to: LogEnd, DerivedState, WriteTicket?)
     case saveVote(ByteBuffer, WriteTicket?)
     case remove(before: Offset, committed: LogIndex)
@@ -79,9 +79,11 @@ package final class LogWriter: Sendable {
     try enqueue(.append(batches, ticket), bytes: batches.reduce(0) { $0 + $1.byteCount })
   }
 
-  /// Queues a cut from the back, in order with the batches.
-  package func submitTruncation(from index: LogIndex, ticket: WriteTicket? = nil) throws(LogWriterError) {
-    try enqueue(.truncate(from: index, ticket), bytes: 0)
+  /// Queues ``Log/truncate(from:isReplicated:)``, in order with the batches.
+  package func submitTruncation(
+    from index: LogIndex, isReplicated: Bool = false, ticket: WriteTicket? = nil
+  ) throws(LogWriterError) {
+    try enqueue(.truncate(from: index, isReplicated: isReplicated, ticket), bytes: 0)
   }
 
   /// Queues the replacement of the whole log by an empty one.
@@ -219,8 +221,8 @@ package final class LogWriter: Sendable {
   private func carryOut(_ item: Work) throws(LogError) {
     switch item {
     case .append: preconditionFailure("batches are written together")
-    case .truncate(let index, let ticket):
-      try log.truncate(from: index)
+    case .truncate(let index, let isReplicated, let ticket):
+      try log.truncate(from: index, isReplicated: isReplicated)
       onEvent(.truncated(log.flushedEnd, log.derivedState, ticket))
     case .reset(let start, let state, let ticket):
       try log.reset(to: start, state: state)

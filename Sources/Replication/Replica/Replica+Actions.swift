@@ -63,7 +63,7 @@ extension Replica {
     metrics.truncations.increment()
     logger.notice("truncating entries that the leader does not have", metadata: ["from_index": "\(index)"])
     storage.submit { (writer) throws(LogWriterError) in
-      try writer.submitTruncation(from: index, ticket: WriteTicket(id))
+      try writer.submitTruncation(from: index, isReplicated: hasOtherVoters, ticket: WriteTicket(id))
     }
   }
 

@@ -39,6 +39,16 @@ extension Replica {
       state.deliveries.run()
     case .refused(let end, let error): storageRefused(end, error)
     case .failed(let error):
+      if case .damaged = error, hasOtherVoters {
+        logger.critical(
+          "damage prevents a truncation of the log: ending the process",
+          metadata: [
+            "damage": "\(error.finding)",
+            "what_to_do":
+              "start the node again: it discards its entries from the damage on, and gets them from the leader",
+          ])
+        fatalError("the log has failed: \(error.finding)")
+      }
       // The kernel has marked the pages clean: nobody knows what is on the disk, and a second fsync would say yes.
       // What was acknowledged is safe; recovery at the next start finds the rest.
       logger.critical("the log has failed: ending the process", metadata: ["error": "\(error)"])
@@ -46,6 +56,8 @@ extension Replica {
     }
     recordExtent()
   }
+
+  var hasOtherVoters: Bool { state.cluster.members?.voters.count ?? 1 > 1 }
 
   private func written(_ ticket: WriteTicket?) {
     guard let ticket else { return }
