@@ -74,6 +74,12 @@ package final class Transactions: Sendable {
     _ offsets: [(PartitionName, CommittedOffset)], of group: GroupHandle, as member: GroupMember, in name: String,
     by producer: ProducerEpoch, _ completion: @escaping (PartitionErrors) -> Void
   ) {
+    // Before the offsets count against the team's quota.
+    if !gate.allows(.produce, on: .transactionalID(name), to: group.caller),
+      let refusal = refusal(of: name, to: group.caller)
+    {
+      return completion(PartitionErrors(shared: refusal))
+    }
     group.commitInTransaction(offsets, as: member, completion) { admitted, done in
       change(.move(producer, group: group.name, admitted), of: name, for: group.caller, done)
     }
@@ -112,10 +118,15 @@ package final class Transactions: Sendable {
     _ request: TransactionRequest, of name: String, for caller: Caller,
     _ completion: @escaping (Result<Command.Answer, BrokerError>) -> Void
   ) {
-    guard !name.isEmpty else { return completion(.failure(.coordinator(.emptyTransactionalID))) }
-    do throws(BrokerError) { try gate.permit(.produce, on: .transactionalID(name), to: caller) } catch {
-      return completion(.failure(.coordinator(.transactionalIDDenied(error))))
-    }
+    if let refusal = refusal(of: name, to: caller) { return completion(.failure(refusal)) }
     log.submit(.transaction(name, request)) { completion($0.mapError(BrokerError.init)) }
+  }
+
+  private func refusal(of name: String, to caller: Caller) -> BrokerError? {
+    guard !name.isEmpty else { return .coordinator(.emptyTransactionalID) }
+    do throws(BrokerError) { try gate.permit(.produce, on: .transactionalID(name), to: caller) } catch {
+      return .coordinator(.transactionalIDDenied(error))
+    }
+    return nil
   }
 }
