@@ -113,8 +113,10 @@ struct NodeCommand: AsyncParsableCommand {
       }
       for _ in 0..<processes { startWorker() }
       while let output = try await workers.next() {
+        let known = tally.failures.count
         tally.add(output)
-        print("\(tally.passed) seeds passed, \(tally.failures.count) failed")
+        let failed = tally.failures[known...].map { " (\($0.seed))" }.joined()
+        print("\(tally.passed) seeds passed, \(tally.failures.count) failed\(failed)")
         fflush(nil)
         startWorker()
       }

@@ -45,6 +45,7 @@ final class BitRot {
     guard first <= last else { return }
     let (position, bit) = (scheduler.dice.within(first...last), scheduler.dice.below(8))
     node.disk.flip(bit: bit, ofByte: position, in: path)
+    node.hasBadDisk = true
     content[position] ^= 1 << bit
     let range = (position - Self.contextBytes..<position + Self.contextBytes).clamped(to: 0..<last + 1)
     flips.append(Flip(node: node, path: path, range: range, bytes: Array(content[range])))

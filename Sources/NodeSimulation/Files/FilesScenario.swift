@@ -110,6 +110,7 @@ final class FilesScenario: Scenario, @unchecked Sendable {  // Its tasks run on 
       guard let node = scheduler.dice.pick(cluster.nodes), node.server != nil else { return }
       cluster.recorder.note("another process fills the disk of \(node.name)")
       cluster.recorder.cover("fault: full disk")
+      holds.mayForgetEnd = true
       node.disk.capacityBytes = node.disk.usedBytes + scheduler.dice.below(4) * 4096
       scheduler.schedule(in: scheduler.duration(milliseconds: 100...1500)) { [self] in
         if !isHealed { node.disk.capacityBytes = nil }

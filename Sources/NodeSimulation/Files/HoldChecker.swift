@@ -11,6 +11,9 @@ final class HoldChecker {
   private var acknowledged = RetentionNote()
   private var acknowledgedIn = Term(0)
 
+  /// A node whose disk cannot store the end of a hold removes its note instead.
+  var mayForgetEnd = false
+
   init(_ cluster: Cluster) { self.cluster = cluster }
 
   func changeHold(with control: any RetentionControl, at leader: Server) {
@@ -30,7 +33,7 @@ final class HoldChecker {
     guard status.knowsHold, status.raft.role.term >= acknowledgedIn else { return }
     var merged = status.retention.note
     merged.merge(acknowledged)
-    if merged.hold != status.retention.note.hold {
+    if merged.hold != status.retention.note.hold, !(mayForgetEnd && acknowledged.hold?.wasEnded == true) {
       cluster.recorder.fail("a stored hold is not lost", "\(status.peer) does not know \(acknowledged)")
     }
     guard let hold = status.retention.shared?.hold, hold == merged.hold, hold != acknowledged.hold else { return }

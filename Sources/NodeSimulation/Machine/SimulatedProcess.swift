@@ -29,6 +29,8 @@ final class SimulatedProcess: NodeEnvironment, TaskExecutor, @unchecked Sendable
   private(set) var isDead = false
   /// Runs when the disk has stopped at a planned step.
   var onDiskStopped: (() -> Void)?
+  /// Runs when the log has failed, on which the server ends its process.
+  var onLogFailure: ((LogError) -> Void)?
   var onDeath: [() -> Void] = []
 
   init(
@@ -45,7 +47,7 @@ final class SimulatedProcess: NodeEnvironment, TaskExecutor, @unchecked Sendable
 
   func die() {
     isDead = true
-    onDiskStopped = nil
+    (onDiskStopped, onLogFailure) = (nil, nil)
     for action in onDeath { action() }
     onDeath = []
     loop.resume()
@@ -125,7 +127,7 @@ final class SimulatedProcess: NodeEnvironment, TaskExecutor, @unchecked Sendable
     case .truncated where !isDead: recorder.cover("log truncated")
     case .reset where !isDead: recorder.cover("snapshot installed")
     // The replica would end the process, and with it the simulation.
-    case .failed(let error): return isDead ? () : recorder.fail("the log does not fail", "\(error)")
+    case .failed(let error): return scheduler.schedule(in: .zero) { self.onLogFailure?(error) }
     default: break
     }
     lastWriterEvent = max(lastWriterEvent, scheduler.now + scheduler.duration(microseconds: 0...200))

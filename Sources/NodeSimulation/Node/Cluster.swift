@@ -14,6 +14,10 @@ final class Node {
   var disk: SimulatedDisk
   /// nil while the node is down.
   fileprivate(set) var server: Server?
+  /// A bit has flipped on this machine's disk.
+  var hasBadDisk = false
+  /// Since the log was last opened, so that its end mark may be out of date.
+  fileprivate(set) var hasLostPower = false
 
   fileprivate init(host: Int, disk: SimulatedDisk) {
     self.host = host
@@ -40,6 +44,8 @@ final class Cluster {
   /// Runs on the loop of each new server, before its first event.
   var onStart: ((Node, Server) -> Void)?
   var onExit: ((Node) -> Void)?
+  /// The node refuses to start with damage for which the manual says to replace it.
+  var onUnusableVolume: ((Node) -> Void)?
 
   init(_ settings: NodeSettings, _ scheduler: Scheduler, _ recorder: Recorder) {
     self.scheduler = scheduler
@@ -68,6 +74,7 @@ final class Cluster {
     recorder.note("\(node.name) starts")
     do {
       let log = try openLog(of: node)
+      node.hasLostPower = false
       try process.loop.enter {
         let server = try Server(
           host: node.host, process: process, log: log, settings: settings, peers: peers,
@@ -79,14 +86,42 @@ final class Cluster {
           recorder.cover("crash in the middle of a write")
           end(node, scheduler.chance(percent: 75) ? .powerLoss : .kill)
         }
+        process.onLogFailure = { [unowned self] in logFailed(at: node, $0) }
         onStart?(node, server)
       }
     } catch {
-      guard node.disk.isStopped else { return recorder.fail("a node starts", "\(node.name): \(error)") }
+      guard node.disk.isStopped else { return refusedToStart(node, error) }
       recorder.cover("crash during recovery")
+      node.hasLostPower = true
       node.disk = node.disk.afterCrash(seed: scheduler.dice.next())
       onExit?(node)
     }
+  }
+
+  /// Only for the reasons that docs/operations.md gives.
+  private func logFailed(at node: Node, _ error: LogError) {
+    guard case .damaged = error, node.hasBadDisk else {
+      return recorder.fail("the log does not fail", "\(node.name): \(error)")
+    }
+    recorder.cover("process ended by damage before a truncation")
+    recorder.note("the log of \(node.name) has failed: \(error)")
+    end(node, .kill)
+  }
+
+  /// Only for the reasons that docs/operations.md gives.
+  private func refusedToStart(_ node: Node, _ error: any Error) {
+    recorder.note("\(node.name) refuses to start: \(error)")
+    switch error as? LogError {
+    case .noSpace(let file) where file.contains("damaged-tail"):
+      recorder.cover("start refused until the disk has space")
+    // In the first segment, the damage may lie before the entry that names other voters.
+    case .damaged(let file, _, _)
+    where node.hasBadDisk && (node.hasLostPower || file.hasSuffix("/00000000000000000001.store")):
+      recorder.cover("start refused for damage")
+      onUnusableVolume?(node)
+    default: return recorder.fail("a node starts", "\(node.name): \(error)")
+    }
+    onExit?(node)
   }
 
   private func openLog(of node: Node) throws(LogError) -> Log {
@@ -127,6 +162,7 @@ final class Cluster {
       let capacity = node.disk.capacityBytes
       node.disk = isSilent ? node.disk.afterCrash(seed: seed) : node.disk.afterKill(seed: seed)
       node.disk.capacityBytes = capacity
+      node.hasLostPower = isSilent
     }
     peers.detach(node.host, noticedAfter: scheduler.duration(milliseconds: isSilent ? 100...600 : 0...10))
     clients.hosts[node.host].listener = nil

@@ -29,9 +29,15 @@ final class MemberAdministrator {
   /// The node comes back with an empty disk. Only one at a time, so that a quorum keeps what was acknowledged.
   func replaceVolume(of node: Node) {
     guard unfinished == nil, cluster.nodes.count >= 3 else { return }
-    unfinished = "\(node.name) has not joined again"
     cluster.end(node, .powerLoss)
+    wipe(node)
+  }
+
+  /// Gives a node that is down an empty disk, and makes it a voter again.
+  func wipe(_ node: Node) {
     node.disk = SimulatedDisk(seed: cluster.scheduler.dice.next())
+    guard unfinished == nil else { return }
+    unfinished = "\(node.name) has not joined again"
     reconcile { [cluster] in cluster.recorder.cover("member replaced") }
   }
 

@@ -80,6 +80,7 @@ package final class World {
     recorder.note("\(cluster.settings)")
     cluster.onStart = { [scenarios] node, server in for scenario in scenarios { scenario.nodeStarted(node, server) } }
     cluster.onExit = nemesis.restartLater
+    cluster.onUnusableVolume = members.wipe
     for node in cluster.nodes { cluster.start(node) }
     members.formCluster(then: beginFaults)
     let faultsEnd = TimeAmount.milliseconds(Int64(Self.faultMilliseconds.upperBound))
@@ -126,7 +127,7 @@ package final class World {
   /// Lets every process shut down, so that its promises are completed and its memory is freed.
   private func takeApart() {
     scheduler.hasEnded = true
-    (cluster.onStart, cluster.onExit) = (nil, nil)
+    (cluster.onStart, cluster.onExit, cluster.onUnusableVolume) = (nil, nil, nil)
     for node in cluster.nodes { cluster.end(node, .kill) }
     while scheduler.runNext() {}
     (workload, unfinished) = (nil, { nil })

@@ -141,7 +141,8 @@ struct DiskState: Sendable {
     guard let capacityBytes, let (file, end) = operation.growth else { return }
     let used = image.usedBytes(open: Set(handles.values))
     let present = DiskImage.blocks(image.files[file].bytes.count)
-    guard used - present + max(present, DiskImage.blocks(end)) <= capacityBytes else {
+    // A crash can bring back more blocks than the capacity, and overwriting needs no new ones.
+    guard DiskImage.blocks(end) <= present || used - present + DiskImage.blocks(end) <= capacityBytes else {
       faultsMet.append((.noSpace, operation.kind))
       let room = present + max(0, capacityBytes - used)
       if case .write(let path, _, let content, let position) = operation, position < room {
