@@ -11,36 +11,14 @@ struct AllocationBenchmark: Benchmark {
   /// None; but a batch that arrives in more reads has more buffers.
   private static let recordTarget = 0.02
 
-  /// Of one record.
-  private struct Counts {
-    var leader: Double
-    var follower: Double
-  }
-
   func run(_ environment: BenchmarkEnvironment) async throws -> [Measurement] {
-    let library = try await AllocationCounter.build()
-    let counters = try (0..<ServerCluster.size).map {
-      try AllocationCounter(library: library, file: "\(environment.directory)/allocations-\($0)")
-    }
-    let cluster = try await ServerCluster.logd(environment) { counters[$0].variables }
-    let leader = try await cluster.leader(environment.grpcGo)
-    let follower = (leader + 1) % ServerCluster.size
-    func count(records: Int, bytes: Int) async throws -> Counts {
-      let load = Load(
-        recordBytes: bytes, recordsPerMessage: records, recordsInFlight: records == 1 ? 1024 : 20 * records,
-        warmUpRounds: 0)
-      let before = try (counters[leader].count(), counters[follower].count())
-      let turns = try await environment.grpcGo.load([cluster.target(kind: "produce-stream")], load)
-      let records = turns[0].reduce(0) { $0 + $1.records }
-      return try Counts(
-        leader: (counters[leader].count() - before.0) / records,
-        follower: (counters[follower].count() - before.1) / records)
-    }
-    let single = try await count(records: 1, bytes: 128)
+    let cluster = try await CountedCluster(environment, library: AllocationCounter.build())
+    let single = try await cluster.count(records: 1, bytes: 128)
     let (few, many) = (Self.batches.few, Self.batches.many)
-    let ofFew = try await count(records: few.records, bytes: few.bytes)
-    let ofMany = try await count(records: many.records, bytes: many.bytes)
-    return [("leader", \Counts.leader), ("follower", \Counts.follower)].flatMap { name, node in
+    let ofFew = try await cluster.count(records: few.records, bytes: few.bytes)
+    let ofMany = try await cluster.count(records: many.records, bytes: many.bytes)
+    return [("leader", \CountedCluster.Counts.leader), ("follower", \CountedCluster.Counts.follower)].flatMap {
+      name, node in
       let perBatch = (
         few: Double(few.records) * ofFew[keyPath: node], many: Double(many.records) * ofMany[keyPath: node]
       )

@@ -7,6 +7,7 @@ struct EarlierReleaseBenchmark: Benchmark {
   private static let releases = ".build/releases"
   /// Many, for a difference of a few percent is to be told from noise.
   private static let rounds = 15
+  private static let allocationRounds = 5
 
   func run(_ environment: BenchmarkEnvironment) async throws -> [Measurement] {
     let ours = try await ServerCluster.logd(environment)
@@ -36,6 +37,35 @@ struct EarlierReleaseBenchmark: Benchmark {
           Measurement(
             "  written to a disk", ours: written[0], peer: peer, values: written[1], unit: "bytes a byte", goal: .none),
         ]
+      }
+      measurements += try await allocations(environment, of: commit, peer: peer)
+    }
+    return measurements
+  }
+
+  /// In clusters of their own, because counting takes time.
+  private func allocations(
+    _ environment: BenchmarkEnvironment, of commit: String, peer: String
+  ) async throws -> [Measurement] {
+    let library = try await AllocationCounter.build()
+    let ours = try await CountedCluster(environment, library: library, name: "counted-beside-\(commit)")
+    let earlier = try await CountedCluster(
+      environment, library: library, program: "\(Self.releases)/\(commit)/logd", name: "counted-\(commit)")
+    var measurements: [Measurement] = []
+    for (name, records, bytes) in [("a stream", 1, 128), ("batches of 100", 100, 1280)] {
+      var rounds: [(ours: CountedCluster.Counts, earlier: CountedCluster.Counts)] = []
+      for _ in 0..<Self.allocationRounds {
+        try await rounds.append(
+          (
+            ours.count(records: records, bytes: bytes, rounds: 1),
+            earlier.count(records: records, bytes: bytes, rounds: 1)
+          ))
+      }
+      for (role, node) in [("leader", \CountedCluster.Counts.leader), ("follower", \.follower)] {
+        measurements.append(
+          Measurement(
+            "allocations, \(name): \(role)", ours: rounds.map { $0.ours[keyPath: node] * Double(records) }, peer: peer,
+            values: rounds.map { $0.earlier[keyPath: node] * Double(records) }, unit: "a message", goal: .none))
       }
     }
     return measurements
