@@ -16,7 +16,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 BROKER, OPS = sys.argv[1:]
 TOPICS, PARTITIONS, GROUPS, TOPICS_OF_GROUP, SCRAPES = 1000, 10, 1000, 2, 100
 # Seconds.
-PATIENCE = 300
+TIMEOUT = 300
 admin, producer = AdminClient({"bootstrap.servers": BROKER}), Producer({"bootstrap.servers": BROKER})
 names = [f"topic-{number}" for number in range(TOPICS)]
 
@@ -25,11 +25,11 @@ def write_everywhere() -> None:
     for name in names:
         for partition in range(PARTITIONS):
             producer.produce(name, bytes(100), partition=partition)
-    assert producer.flush(PATIENCE) == 0
+    assert producer.flush(TIMEOUT) == 0
 
 
 def scrape() -> bytes:
-    return bytes(urllib.request.urlopen(f"http://{OPS}/metrics", timeout=PATIENCE).read())
+    return bytes(urllib.request.urlopen(f"http://{OPS}/metrics", timeout=TIMEOUT).read())
 
 
 def milliseconds(work: Callable[[], object]) -> float:
@@ -44,7 +44,7 @@ def producer_p99(is_over: Callable[[], bool]) -> float:
 
     def write() -> None:
         single.produce(names[0], bytes(100), partition=0)
-        assert single.flush(PATIENCE) == 0
+        assert single.flush(TIMEOUT) == 0
 
     write()
     while not is_over():
@@ -71,7 +71,7 @@ for group in range(GROUPS):
     for change in admin.alter_consumer_group_offsets([ConsumerGroupTopicPartitions(f"group-{group}", offsets)]).values():
         change.result()
 write_everywhere()
-deadline = time.monotonic() + PATIENCE
+deadline = time.monotonic() + TIMEOUT
 while (text := scrape()).count(b"\nproglog_group_lag_seconds{") < GROUPS * TOPICS_OF_GROUP:
     assert time.monotonic() < deadline, "the lag of some groups stays unknown"
     time.sleep(1)

@@ -38,8 +38,8 @@ struct EventStream: Sendable {
     }.get()
     var position = try request.position(in: StreamPosition.tag(of: topic.listedID), extents)
     if case .position(.time(let time)) = request.start {
-      for (place, partition) in partitions.enumerated() {
-        position.partitions[place].next = try await broker.perform { partition.findOffset(.time(time), completion: $0) }
+      for (slot, partition) in partitions.enumerated() {
+        position.partitions[slot].next = try await broker.perform { partition.findOffset(.time(time), completion: $0) }
           .offset
       }
     }
@@ -83,15 +83,15 @@ struct EventStream: Sendable {
       case .caughtUp: return
       case .idle: events.keepAlive()
       case .added(let partitions): events.add(partitions)
-      case .batches(let batches, let place, let meter):
-        for batch in batches { wait = max(wait, try await send(batch, place: place, meter, &events, to: &writer)) }
+      case .batches(let batches, let slot, let meter):
+        for batch in batches { wait = max(wait, try await send(batch, slot: slot, meter, &events, to: &writer)) }
       }
     }
   }
 
   /// - Returns: how long the caller's limits hold the next read back.
   @concurrent private func send(
-    _ batch: StoredRecords, place: Int, _ meter: ReadMeter, _ events: inout ServerSentEvents,
+    _ batch: StoredRecords, slot: Int, _ meter: ReadMeter, _ events: inout ServerSentEvents,
     to writer: inout any ResponseBodyWriter
   ) async throws -> TimeAmount {
     var opened = batch.isHidden ? nil : try batch.open()
@@ -100,12 +100,12 @@ struct EventStream: Sendable {
       // Also when the client leaves in the middle, or it could read without limit by reconnecting.
       defer { wait = meter.charge(records: records, bytes: bytes) }
       while let (offset, record) = opened?.next() {
-        guard events.record(record, at: offset, place: place) else { continue }
+        guard events.record(record, at: offset, slot: slot) else { continue }
         (records, bytes) = (records + 1, bytes + record.byteCount)
         if events.pending.readableBytes >= Self.writeBytes { try await writer.write(events.take()) }
       }
     }
-    events.pass(to: batch.nextOffset, place: place)
+    events.pass(to: batch.nextOffset, slot: slot)
     return wait
   }
 

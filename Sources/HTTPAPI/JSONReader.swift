@@ -94,7 +94,7 @@ struct JSONReader {
     case UInt8(ascii: "{"), UInt8(ascii: "["):
       guard depth < Self.maximumDepth else {
         throw BadBody(
-          description: "the value at \(place) has more than \(Self.maximumDepth) levels; send it as value_text")
+          description: "the value at \(position) has more than \(Self.maximumDepth) levels; send it as value_text")
       }
       let isObject = bytes[index] == UInt8(ascii: "{")
       index += 1
@@ -205,10 +205,10 @@ struct JSONReader {
     return true
   }
 
-  private var place: String { "byte \(index - bytes.startIndex + 1)" }
+  private var position: String { "byte \(index - bytes.startIndex + 1)" }
 
   private func expected(_ what: String) -> BadBody {
-    BadBody(description: "the body is not JSON: expected \(what) at \(current == nil ? "its end" : place)")
+    BadBody(description: "the body is not JSON: expected \(what) at \(current == nil ? "its end" : position)")
   }
 
   /// What is there may not even be JSON, and then that is the better thing to say.

@@ -21,22 +21,22 @@ struct ServerSentEvents {
     return pending
   }
 
-  /// - Parameter place: of the partition, in the position.
+  /// - Parameter slot: of the partition, in the position.
   /// - Returns: false for a record that the client has already: a batch may begin before the position.
-  mutating func record(_ record: TopicRecord, at offset: Offset, place: Int) -> Bool {
-    guard offset >= position.partitions[place].next else { return false }
-    position.partitions[place].next = offset.advanced(by: 1)
+  mutating func record(_ record: TopicRecord, at offset: Offset, slot: Int) -> Bool {
+    guard offset >= position.partitions[slot].next else { return false }
+    position.partitions[slot].next = offset.advanced(by: 1)
     isTold = true
     pending.writeString("id: \(position)\ndata: ")
-    JSONRecords.write(record, at: offset, in: position.partitions[place].index, to: &pending)
+    JSONRecords.write(record, at: offset, in: position.partitions[slot].index, to: &pending)
     pending.writeString("\n\n")
     return true
   }
 
   /// Passes offsets without a record for the client, such as those of an aborted transaction.
-  mutating func pass(to next: Offset, place: Int) {
-    guard next > position.partitions[place].next else { return }
-    position.partitions[place].next = next
+  mutating func pass(to next: Offset, slot: Int) {
+    guard next > position.partitions[slot].next else { return }
+    position.partitions[slot].next = next
     isTold = false
   }
 

@@ -8,8 +8,8 @@ import ReplicaInterface
 /// partitions there are. Use it on the broker's event loop.
 final class TopicTail {
   enum Step: Sendable {
-    /// - Parameter place: of the partition, in the stream's position.
-    case batches([StoredRecords], place: Int, ReadMeter)
+    /// - Parameter slot: of the partition, in the stream's position.
+    case batches([StoredRecords], slot: Int, ReadMeter)
     /// The topic has these new partitions, which are read from now on.
     case added([(index: Int, next: Offset)])
     /// Nothing came for ``idleInterval``.
@@ -107,15 +107,15 @@ final class TopicTail {
     try broker.gate.permitAgain(.consume, on: .topic(name), to: caller)
     guard pause == nil else { return nil }
     if let added = try addNewPartitions() { return added }
-    for place in readers.indices.lazy.map({ [turn, count = readers.count] in (turn + $0) % count }) {
-      if let step = try poll(place) { return step }
+    for slot in readers.indices.lazy.map({ [turn, count = readers.count] in (turn + $0) % count }) {
+      if let step = try poll(slot) { return step }
       if isReading { return nil }
     }
     return request.follows ? nil : .caughtUp
   }
 
-  private func poll(_ place: Int) throws -> Step? {
-    let reader = readers[place]
+  private func poll(_ slot: Int) throws -> Step? {
+    let reader = readers[slot]
     guard !reader.session.isPending else { return nil }
     let isAtEnd = reader.session.partition.extent?.end == reader.next
     // Not at once: a session may wake us before it returns.
@@ -123,15 +123,15 @@ final class TopicTail {
       loop.assumeIsolated().execute { self.advance() }
     }
     isReading = outcome == nil && !isAtEnd
-    if isReading { turn = place }
+    if isReading { turn = slot }
     switch outcome {
     case nil, .timedOut: return nil
     case .failed(.outOfRange(let offset, let extent)): throw Refusal(offset, outside: extent, of: reader.index)
     case .failed(let error): throw error
     case .batches(let batches):
-      readers[place].next = batches.reduce(reader.next) { max($0, $1.nextOffset) }
-      turn = (place + 1) % readers.count
-      return .batches(batches, place: place, reader.session.meter)
+      readers[slot].next = batches.reduce(reader.next) { max($0, $1.nextOffset) }
+      turn = (slot + 1) % readers.count
+      return .batches(batches, slot: slot, reader.session.meter)
     }
   }
 

@@ -55,11 +55,11 @@ struct ConnectionOptions: ParsableArguments {
     try await self.withServers { servers in try await ProgLogClient.withClient(self.configuration(servers), body) }
   }
 
-  /// - Parameter patience: waits no longer for an answer, whatever `--timeout` says.
-  func configuration(_ servers: ServerAccess, patience: Duration? = nil) -> ClientConfiguration {
+  /// - Parameter maximumTimeout: waits no longer for an answer, whatever `--timeout` says.
+  func configuration(_ servers: ServerAccess, maximumTimeout: Duration? = nil) -> ClientConfiguration {
     var configuration = ClientConfiguration(seeds: servers.seeds)
     configuration.security = servers.security
-    configuration.timeout = min(.seconds(self.timeout), patience ?? .seconds(self.timeout))
+    configuration.timeout = min(.seconds(self.timeout), maximumTimeout ?? .seconds(self.timeout))
     configuration.attemptTimeout = min(configuration.attemptTimeout, configuration.timeout)
     configuration.discoveryTimeout = min(Self.discoveryTimeout, configuration.timeout)
     return configuration

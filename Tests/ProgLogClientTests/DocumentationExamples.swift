@@ -51,8 +51,8 @@ enum DocumentationExamples {
   }
 
   static func oneRecord(_ client: ProgLogClient) async throws {
-    let place = try await client.produce(TopicRecord(key: "customer-7", value: "2 chairs"), to: "orders")
-    print(place.partition, place.offset)
+    let appended = try await client.produce(TopicRecord(key: "customer-7", value: "2 chairs"), to: "orders")
+    print(appended.partition, appended.offset)
   }
 
   static func manyRecords(_ client: ProgLogClient) async throws {

@@ -39,7 +39,7 @@ import Testing
     }
   }
 
-  private static let place = TopicPartition(topic: "orders", partition: 0)
+  private static let source = TopicPartition(topic: "orders", partition: 0)
   private static let heartbeat = Event.step(.heartbeat(assignment()))
   private static let join = Event.step(.join(member: "m"))
   private static let waits = Event.step(nil)
@@ -49,7 +49,7 @@ import Testing
       member: "m", generation: 1, topics: [.init(name: "orders", id: "1", partitionCount: partitions, partitions: [0])])
   }
 
-  private static func commit(_ offset: UInt64) -> Event { .step(.commit([place: offset], assignment())) }
+  private static func commit(_ offset: UInt64) -> Event { .step(.commit([source: offset], assignment())) }
 
   /// Each begins with a member that has joined, and has read offsets 0 to 2. Heartbeats and commits are due each second.
   private static let cases: [Case] = [
@@ -141,10 +141,10 @@ import Testing
       case .stops: #expect(member.nextStep(at: now) == .stop && member.reading == nil, comment)
       case .joined(let count): member.joined(member: "m", assignment: Self.assignment(partitions: count), at: now)
       case .heard(let state): member.heard(state, sentAt: now, at: now)
-      case .committed(let offset): member.committed([Self.place: offset], at: now)
+      case .committed(let offset): member.committed([Self.source: offset], at: now)
       case .commitRefused: member.fenced()
       case .received(let offsets, let next, let turn):
-        member.received([RecordRun(place: Self.place, records: Self.records(offsets), next: next)], turn: turn)
+        member.received([RecordRun(source: Self.source, records: Self.records(offsets), next: next)], turn: turn)
       case .readAll: member.received(nil, turn: 1)
       case .gets(let offsets, let count):
         try #require(try member.take(atMost: count, at: now) == .records(Self.records(offsets)), comment)
@@ -152,7 +152,7 @@ import Testing
       case .takeFails: #expect(throws: ProgLogError.self, comment) { try member.take(atMost: 1, at: now) }
       case .requestCommit: member.requestCommit(at: now)
       case .isCommitted(let expected): #expect((try? member.isCommitted()) == expected, comment)
-      case .uncommitted(let offset): #expect(member.uncommitted?.offsets[Self.place] == offset, comment)
+      case .uncommitted(let offset): #expect(member.uncommitted?.offsets[Self.source] == offset, comment)
       case .originalCount(let count): #expect(member.reading?.originalCounts == ["orders": count], comment)
       }
     }
@@ -163,7 +163,7 @@ import Testing
   }
 
   @Test func `A record beyond the end of a read is not counted as processed`() throws {
-    var position = RunPosition(PartitionPosition(Self.place, 0..<3, limit: nil))
+    var position = RunPosition(PartitionPosition(Self.source, 0..<3, limit: nil))
     var message = Log_V2_ConsumeResponse()
     message.records = [0, 3].map { (offset: UInt64) in
       var record = Log_V2_Record()
@@ -171,6 +171,6 @@ import Testing
       return record
     }
     message.nextOffset = 4
-    #expect(try position.take(message).records == [RecordRun(place: Self.place, records: Self.records([0]), next: 3)])
+    #expect(try position.take(message).records == [RecordRun(source: Self.source, records: Self.records([0]), next: 3)])
   }
 }

@@ -217,13 +217,13 @@ struct ScheduleTests {
     for seconds in [6, 10, 10] {
       discovery.asked(failure: .init(cause: refused, hasTimedOut: true))
       #expect(discovery.reasonToGiveUp(after: .seconds(5)) == nil)
-      #expect(discovery.patience == .seconds(seconds))
+      #expect(discovery.answerTimeout == .seconds(seconds))
     }
     let denied = ProgLogError.server(.init(code: "PERMISSION_DENIED", message: "", reason: nil, metadata: [:]))
     discovery.asked(failure: .init(cause: denied, hasTimedOut: true))
     #expect(discovery.reasonToGiveUp(after: .seconds(1)) == denied)
     discovery.asked(failure: nil)
-    #expect(discovery.reasonToGiveUp(after: .seconds(5)) == nil && discovery.patience == .seconds(3))
+    #expect(discovery.reasonToGiveUp(after: .seconds(5)) == nil && discovery.answerTimeout == .seconds(3))
   }
 
   @Test("a doubt stays; a stream that got on has all of its time again")

@@ -125,7 +125,7 @@ extension GroupHandle {
     case .inconsistentGroupProtocol: .failure(.coordinator(.inconsistentProtocol))
     case .groupMaxSizeReached:
       .failure(
-        .coordinator(.overQuota("the group has no room for this member: the leader's log says which limit it met")))
+        .coordinator(.overQuota("the group cannot take this member: the leader's log says which limit it met")))
     case .notCoordinator: .failure(groups.error(of: .notCoordinator, for: caller) ?? .coordinator(.unavailable))
     default: .failure(.coordinator(.unavailable))
     }

@@ -34,7 +34,7 @@ struct AppendTimeline {
     let now = max(now, seenAt)
     if end > self.end {
       movedAt = now
-      makeRoom(now: now)
+      joinSpansIfFull(now: now)
       spans.append(Span(start: self.end, times: seenAt...now))
     }
     (self.end, seenAt) = (end, now)
@@ -46,7 +46,7 @@ struct AppendTimeline {
   mutating func prepend(_ offsets: Range<Offset>, first: Timestamp, last: Timestamp) {
     guard offsets.upperBound == start, !offsets.isEmpty else { return }
     let last = min(last, spans.first?.times.lowerBound ?? seenAt)
-    makeRoom(now: seenAt)
+    joinSpansIfFull(now: seenAt)
     spans.insert(Span(start: offsets.lowerBound, times: min(first, last)...last), at: 0)
   }
 
@@ -67,7 +67,7 @@ struct AppendTimeline {
   private func upperBound(ofSpan index: Int) -> Offset { index + 1 < spans.count ? spans[index + 1].start : end }
 
   /// Joins the two neighbors that are shortest for their age, which keeps the relative error even.
-  private mutating func makeRoom(now: Timestamp) {
+  private mutating func joinSpansIfFull(now: Timestamp) {
     guard spans.count >= Self.maximumSpans else { return }
     var (best, leastCost) = (0, Double.infinity)
     for index in spans.indices.dropLast() {

@@ -29,14 +29,14 @@ package struct TransactionService: Sendable {
 }
 
 extension Proglog_Admin_V1_OpenTransaction {
-  fileprivate init(_ session: TransactionTable.Session, _ places: [(partition: PartitionName, offset: Offset?)]) {
+  fileprivate init(_ session: TransactionTable.Session, _ starts: [(partition: PartitionName, offset: Offset?)]) {
     self.init()
     (transactionalID, producerID, producerEpoch) = (session.name, session.producer.id, Int32(session.producer.epoch))
     (startMilliseconds, timeoutMilliseconds) = (session.since.milliseconds, session.timeoutMilliseconds)
-    partitions = places.map { place in
+    partitions = starts.map { start in
       .with {
-        ($0.topic, $0.partition) = (place.partition.topic, UInt32(place.partition.index))
-        if let offset = place.offset { $0.firstOffset = offset.rawValue }
+        ($0.topic, $0.partition) = (start.partition.topic, UInt32(start.partition.index))
+        if let offset = start.offset { $0.firstOffset = offset.rawValue }
       }
     }
   }

@@ -18,7 +18,7 @@ struct NameClaims {
   private var claims: [MemberName: Claim] = [:]
 
   /// Above the longest suspicion and the time for which a name is kept.
-  static let patience = TimeAmount.minutes(2)
+  static let gracePeriod = TimeAmount.minutes(2)
   /// Of a claim that is not repeated. Members of large clusters exchange states every few minutes.
   static let memory = TimeAmount.minutes(10)
   /// Only a stranger claims more names.
@@ -34,6 +34,6 @@ struct NameClaims {
     }
     claim.last = now
     claims[name] = claim
-    return now - claim.first < Self.patience ? nil : .lasting
+    return now - claim.first < Self.gracePeriod ? nil : .lasting
   }
 }

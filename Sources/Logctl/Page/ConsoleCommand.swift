@@ -21,7 +21,7 @@ struct ConsoleCommand: AsyncParsableCommand {
       """)
 
   /// For an answer about the cluster: a page that waits longer shows what was.
-  private static let patience = Duration.seconds(3)
+  private static let statusTimeout = Duration.seconds(3)
   /// What a server may send of a stream that a search has had enough of.
   private static let windowBytes = 1 << 20
 
@@ -55,10 +55,11 @@ struct ConsoleCommand: AsyncParsableCommand {
       var configuration = self.connection.configuration(servers)
       configuration.windowBytes = Self.windowBytes
       try await Interruption.stopping { [configuration] in
-        try await ProgLogClient.withClient(self.connection.configuration(servers, patience: Self.patience)) { hasty in
+        try await ProgLogClient.withClient(self.connection.configuration(servers, maximumTimeout: Self.statusTimeout)) {
+          statusClient in
           try await ProgLogClient.withClient(configuration) { client in
             // Who closed the output has the address, or wants none.
-            try await self.server(servers, client: client, hasty: hasty).run { address in
+            try await self.server(servers, client: client, statusClient: statusClient).run { address in
               try? Console.say(address + (self.view.map { "#/\($0)" } ?? ""))
             }
           }
@@ -67,8 +68,8 @@ struct ConsoleCommand: AsyncParsableCommand {
     }
   }
 
-  /// - Parameter hasty: gives up after ``patience``.
-  private func server(_ servers: ServerAccess, client: ProgLogClient, hasty: ProgLogClient) -> PageServer {
+  /// - Parameter statusClient: gives up after ``statusTimeout``.
+  private func server(_ servers: ServerAccess, client: ProgLogClient, statusClient: ProgLogClient) -> PageServer {
     let kubernetes = self.connection.kubernetes
     let leader = LeaderCall(
       seeds: servers.seeds, timeout: .seconds(self.connection.timeout), security: servers.security)
@@ -76,7 +77,7 @@ struct ConsoleCommand: AsyncParsableCommand {
       port: Int(self.port), pageGuard: PageGuard(allowsChanges: self.allowChanges),
       cluster: ClusterMonitor(
         name: kubernetes.kube?.description ?? self.connection.context ?? servers.seeds[0].description,
-        allowsChanges: self.allowChanges, servers: servers, client: hasty,
+        allowsChanges: self.allowChanges, servers: servers, client: statusClient,
         readPlan: kubernetes.kube == nil ? nil : kubernetes.readPlan),
       topics: TopicsSource(client: client, security: servers.security), groups: GroupsSource(client: client),
       backups: BackupsSource(url: self.archiveUrl),

@@ -84,10 +84,10 @@ struct GroupsSource: Sendable {
       throw PageError(.notFound, "there is no group \"\(question.name)\"")
     }
     let view = GroupView(group)
-    let partitions = zip(view.partitions, group.offsets).map { shown, place in
+    let partitions = zip(view.partitions, group.offsets).map { shown, entry in
       Detail.Partition(
         topic: shown.topic, partition: shown.partition, offset: shown.offset, latest: shown.latest, lag: shown.lag,
-        lost: place.startOffset - min(place.offset, place.startOffset))
+        lost: entry.startOffset - min(entry.offset, entry.startOffset))
     }
     var detail = Detail(state: view.state, members: view.members, partitions: partitions)
     do {
@@ -104,14 +104,14 @@ struct GroupsSource: Sendable {
   private func findAges(_ partitions: inout [Detail.Partition]) async throws {
     let behind = partitions.enumerated().filter { $1.lag > 0 }.sorted { $0.element.lag > $1.element.lag }
       .prefix(Self.maximumAges)
-    let times = try await behind.concurrentMap { _, place in
+    let times = try await behind.concurrentMap { _, entry in
       // The fewest bytes that still ask for a record. Markers and aborted records may come before it.
       try await self.client.fetch(
-        topic: place.topic, partition: UInt32(place.partition), offsets: place.latest - place.lag..<place.latest,
+        topic: entry.topic, partition: UInt32(entry.partition), offsets: entry.latest - entry.lag..<entry.latest,
         bytes: 2
       ).records.first?.timestampMilliseconds
     }
-    for (place, time) in zip(behind, times) { partitions[place.offset].unreadSince = time }
+    for (entry, time) in zip(behind, times) { partitions[entry.offset].unreadSince = time }
   }
 
   func transactions() async throws -> [Transaction] {

@@ -19,7 +19,7 @@ struct PageChanges: Sendable {
     let headers: [Header]
   }
 
-  struct Place: Encodable, Sendable {
+  struct Appended: Encodable, Sendable {
     let partition: Int
     let offset: UInt64
   }
@@ -55,12 +55,12 @@ struct PageChanges: Sendable {
   let client: ProgLogClient
   let leader: LeaderCall
 
-  @Sendable func produce(_ new: NewRecord) async throws -> Place {
+  @Sendable func produce(_ new: NewRecord) async throws -> Appended {
     let record = TopicRecord(
       key: new.key.map(Array.init), value: new.value.map(Array.init),
       headers: new.headers.map { TopicRecord.Header(name: $0.name, value: Array($0.value)) })
-    let place = try await self.client.produce(record, to: new.topic, partition: new.partition.map(Int.init))
-    return Place(partition: place.partition, offset: place.offset)
+    let appended = try await self.client.produce(record, to: new.topic, partition: new.partition.map(Int.init))
+    return Appended(partition: appended.partition, offset: appended.offset)
   }
 
   @Sendable func createTopic(_ new: NewTopic) async throws -> Done {

@@ -18,7 +18,7 @@ import Transport
 struct RPCService: Service {
   /// How long a node that is its cluster's only voter may take until it leads, before it says that it serves: two syncs, on a disk
   /// that may be slow.
-  private static let soleVoterPatience = TimeAmount.seconds(30)
+  private static let soleVoterTimeout = TimeAmount.seconds(30)
   private static let serviceNames = [
     LogService.name, AdminService.name, TopicService.name, TopicAdminService.name, GroupService.name,
     TransactionService.name, GroupMemberService.name,
@@ -50,7 +50,7 @@ struct RPCService: Service {
   private func joinCluster() async throws {
     let led = replica.eventLoop.makePromise(of: Void.self)
     try await replica.eventLoop.submit {
-      let timer = replica.eventLoop.assumeIsolated().scheduleTask(in: Self.soleVoterPatience) { led.succeed() }
+      let timer = replica.eventLoop.assumeIsolated().scheduleTask(in: Self.soleVoterTimeout) { led.succeed() }
       func serve() {
         timer.cancel()
         led.succeed()

@@ -22,13 +22,13 @@ struct UsageSeries {
 
   init(_ report: UsageReport, limit: Int) {
     let topics = report.topics.prefix(limit / 2 / Self.seriesOfTopic)
-    var room = limit - topics.count * Self.seriesOfTopic
+    var remaining = limit - topics.count * Self.seriesOfTopic
     var (groups, labels): ([(label: String, group: UsageReport.Group)], Set<String>) = ([], [])
     for group in report.groups {
       let (count, label) = (Self.seriesOfGroup + group.lags.count * Self.seriesOfLag, Self.label(of: group.name))
       // Two long names may have the same checksum, and Prometheus must not get a series twice.
-      guard count <= room, labels.insert(label).inserted else { continue }
-      room -= count
+      guard count <= remaining, labels.insert(label).inserted else { continue }
+      remaining -= count
       groups.append((label, group))
     }
     (omittedTopics, omittedGroups) = (report.topics.count - topics.count, report.groups.count - groups.count)

@@ -30,7 +30,7 @@ struct LeaseSighting: Sendable, Hashable {
   typealias Instant = ContinuousClock.Instant
 
   /// An installation that has not renewed for so long is gone: longer than its pods take to be replaced.
-  static let patience = Duration.seconds(60)
+  static let minimumTimeout = Duration.seconds(60)
 
   private enum Finding: Hashable {
     case absent
@@ -69,7 +69,7 @@ struct LeaseSighting: Sendable, Hashable {
     case .unreadable(let why): return "its Lease cannot be read to see whether it is still running: \(why)"
     case .lease(let lease) where isOurs && lease.holder.isEmpty: return nil
     case .lease(let lease):
-      let limit = max(Self.patience, (lease.duration ?? .zero) * 2)
+      let limit = max(Self.minimumTimeout, (lease.duration ?? .zero) * 2)
       return since.duration(to: now) < limit ? "its Lease was renewed in the last \(limit.components.seconds) s" : nil
     }
   }

@@ -32,11 +32,11 @@ struct CallAttempts: Sendable {
   var end: Instant { self.start + self.timeout }
 
   /// How long the next attempt may be silent: twice as long after each that was.
-  var patience: Duration { self.attemptTimeout * (1 << min(self.silences, Self.maximumDoublings)) }
+  var answerTimeout: Duration { self.attemptTimeout * (1 << min(self.silences, Self.maximumDoublings)) }
 
   /// What an attempt may take that begins now.
   func timeLeft(at now: Instant) -> Duration {
-    min(self.patience, max(self.end - now, .zero))
+    min(self.answerTimeout, max(self.end - now, .zero))
   }
 
   /// A stream that has got on may have lasted for hours: it has the whole time again.

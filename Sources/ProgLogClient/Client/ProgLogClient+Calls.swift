@@ -50,7 +50,7 @@ extension ProgLogClient {
   /// - Throws: ``ProgLogError``, or `CancellationError`.
   func resuming(
     _ source: RecordSource, from next: () -> UInt64, group: Int = 0,
-    _ call: (Node, CallOptions, _ patience: Duration) async throws -> Void
+    _ call: (Node, CallOptions, _ answerTimeout: Duration) async throws -> Void
   ) async throws {
     var attempts = CallAttempts(
       backOff: self.configuration.backOff, timeout: self.configuration.timeout,
@@ -62,13 +62,13 @@ extension ProgLogClient {
       let began = ContinuousClock.now
       do {
         var options = self.streamOptions
-        options.timeout = attempts.patience
-        let log = try await self.attempt(at: node, requested: before, timeout: attempts.patience) {
+        options.timeout = attempts.answerTimeout
+        let log = try await self.attempt(at: node, requested: before, timeout: attempts.answerTimeout) {
           try await self.extent(of: source, endingBefore: before, at: node, options)
         }
         if let log { throw ProgLogError.outOfRange(requested: before, range: log) }
-        return try await self.attempt(at: node, requested: before, timeout: attempts.patience) {
-          try await call(node, self.streamOptions, attempts.patience)
+        return try await self.attempt(at: node, requested: before, timeout: attempts.answerTimeout) {
+          try await call(node, self.streamOptions, attempts.answerTimeout)
         }
       } catch let thrown as CallFailure {
         let failure = thrown.isBehind(next()) ? thrown.passing : thrown

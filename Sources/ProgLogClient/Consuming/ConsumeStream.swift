@@ -57,10 +57,10 @@ final class ConsumeStream<Position: ReadPosition>: Sendable {
   var next: UInt64 { self.place.withLock { $0.next } }
 
   /// - Parameters:
-  ///   - patience: how long to wait for a record that is there.
+  ///   - answerTimeout: how long to wait for a record that is there.
   ///   - questions: of all streams that share them.
-  func run(on node: Node, options: CallOptions, patience: Duration, questions: TailQuestions) async throws {
-    let watch = ProgressWatch(timeout: patience)
+  func run(on node: Node, options: CallOptions, answerTimeout: Duration, questions: TailQuestions) async throws {
+    let watch = ProgressWatch(timeout: answerTimeout)
     let end = TailWatch(node: node, timeout: self.configuration.attemptTimeout, questions: questions)
     try await watch.guarding {
       try await self.read(from: node, options: options, watch: watch, end: end)

@@ -105,8 +105,8 @@ extension ProgLogClient {
   ) async throws {
     let stream = ConsumeStream(self.configuration, from: position, follows: follow, records: records, share: share)
     let next = { stream.next }
-    try await self.resuming(source, from: next, group: group) { node, options, patience in
-      try await stream.run(on: node, options: options, patience: patience, questions: questions)
+    try await self.resuming(source, from: next, group: group) { node, options, answerTimeout in
+      try await stream.run(on: node, options: options, answerTimeout: answerTimeout, questions: questions)
     }
   }
 

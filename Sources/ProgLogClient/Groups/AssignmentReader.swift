@@ -22,56 +22,59 @@ struct AssignmentReader: Sendable {
       for topic in topics {
         let offsets = try await self.calls.offsets(in: topic)
         for partition in topic.partitions {
-          let place = TopicPartition(topic: topic.name, partition: partition)
-          group.addTask { try await self.read(place, committed: offsets[partition], share: share) }
+          let source = TopicPartition(topic: topic.name, partition: partition)
+          group.addTask { try await self.read(source, committed: offsets[partition], share: share) }
         }
       }
     }
   }
 
-  private func read(_ place: TopicPartition, committed: UInt64?, share: Int) async throws {
+  private func read(_ source: TopicPartition, committed: UInt64?, share: Int) async throws {
     let stream = self.client.partitionStreams.take()
     defer { self.client.partitionStreams.giveBack(stream) }
-    let extent = try await self.client.find(.latest, in: .partition(place)).extent
-    var first = if let committed { committed } else { try await self.start(of: place, in: extent) }
+    let extent = try await self.client.find(.latest, in: .partition(source)).extent
+    var first = if let committed { committed } else { try await self.start(of: source, in: extent) }
     while true {
       do {
         guard first <= extent.upperBound || first != committed, first >= extent.lowerBound else {
           throw ProgLogError.outOfRange(requested: first, range: extent)
         }
         // The start is committed too. Otherwise the partition's next reader would start at a later "latest".
-        if first != committed { try await self.runs.send(RecordRun(place: place, records: [], next: first), bytes: 0) }
+        if first != committed {
+          try await self.runs.send(RecordRun(source: source, records: [], next: first), bytes: 0)
+        }
         let end = self.follow ? .max : extent.upperBound
         guard first < end else { return }
         return try await self.client.read(
-          .partition(place), from: RunPosition(PartitionPosition(place, first..<end, limit: nil)), follow: self.follow,
+          .partition(source), from: RunPosition(PartitionPosition(source, first..<end, limit: nil)),
+          follow: self.follow,
           into: self.runs, share: share, questions: self.questions, group: PartitionStreams.group(of: stream))
       } catch ProgLogError.outOfRange(let requested, let range) {
         guard self.skipsDeletedRecords, let range, requested < range.lowerBound else {
-          throw self.outOfRange(place, requested: requested, range: range)
+          throw self.outOfRange(source, requested: requested, range: range)
         }
         first = range.lowerBound
       }
     }
   }
 
-  private func start(of place: TopicPartition, in extent: Range<UInt64>) async throws -> UInt64 {
-    guard place.partition < self.reading.originalCounts[place.topic, default: .max] else { return extent.lowerBound }
+  private func start(of source: TopicPartition, in extent: Range<UInt64>) async throws -> UInt64 {
+    guard source.partition < self.reading.originalCounts[source.topic, default: .max] else { return extent.lowerBound }
     switch self.position {
     case .earliest: return extent.lowerBound
     case .latest: return extent.upperBound
     case .offset(let offset):
-      guard offset <= extent.upperBound else { throw self.outOfRange(place, requested: offset, range: extent) }
+      guard offset <= extent.upperBound else { throw self.outOfRange(source, requested: offset, range: extent) }
       return offset
     case .time(let time):
-      let found = try await self.client.find(.time(time), in: .partition(place)).offset
+      let found = try await self.client.find(.time(time), in: .partition(source)).offset
       return min(max(found, extent.lowerBound), extent.upperBound)
     }
   }
 
-  private func outOfRange(_ place: TopicPartition, requested: UInt64, range: Range<UInt64>?) -> ProgLogError {
+  private func outOfRange(_ source: TopicPartition, requested: UInt64, range: Range<UInt64>?) -> ProgLogError {
     .ofPartition(
-      place.partition, in: place.topic, requested: requested, range: range,
+      source.partition, in: source.topic, requested: requested, range: range,
       advice: "choose where group \"\(self.calls.group)\" continues with 'logctl groups reset'")
   }
 }
@@ -90,7 +93,7 @@ struct RunPosition: ReadPosition {
     let (records, bytes) = try self.position.take(message)
     guard self.next > before else { return ([], 0) }
     // The position passes a record beyond the end, which nobody has processed.
-    let run = RecordRun(place: self.position.place, records: records[...], next: min(self.next, self.position.end))
+    let run = RecordRun(source: self.position.source, records: records[...], next: min(self.next, self.position.end))
     return ([run], bytes + MemoryLayout<RecordRun>.size)
   }
 

@@ -30,7 +30,7 @@ extension GroupAssignment {
 
 /// Consecutive records of one partition.
 struct RecordRun: Sendable, Hashable {
-  let place: TopicPartition
+  let source: TopicPartition
   /// Empty if only the position has moved: to where a new group starts, or past the markers of transactions.
   var records: ArraySlice<ConsumedRecord>
   /// The offset to commit once all of them are processed.

@@ -88,7 +88,7 @@ struct GroupMembership: Sendable {
   /// How many records the program still wants.
   private var left: UInt64
   /// What becomes processed when the program has finished with the records that it has.
-  private var inHand: (place: TopicPartition, next: UInt64)?
+  private var inHand: (source: TopicPartition, next: UInt64)?
   /// When the program last had its turn; nil: it waits for records.
   private var busySince: Instant?
   /// Processed, and not yet committed.
@@ -208,7 +208,7 @@ struct GroupMembership: Sendable {
 
   /// The program has processed the records that it got last.
   mutating func finishRecords() {
-    if let (place, next) = self.inHand, self.assignment != nil { self.processed[place] = next }
+    if let (source, next) = self.inHand, self.assignment != nil { self.processed[source] = next }
     self.inHand = nil
   }
 
@@ -232,12 +232,12 @@ struct GroupMembership: Sendable {
     while var run = self.buffer.popFirst() {
       let records = run.records.prefix(min(max(1, count), Int(clamping: self.left)))
       guard let last = records.last else {
-        self.processed[run.place] = run.next
+        self.processed[run.source] = run.next
         continue
       }
       run.records = run.records.dropFirst(records.count)
       if !run.records.isEmpty { self.buffer.prepend(run) }
-      self.inHand = (run.place, run.records.isEmpty ? run.next : last.offset + 1)
+      self.inHand = (run.source, run.records.isEmpty ? run.next : last.offset + 1)
       self.left -= UInt64(records.count)
       self.hasLostProgress = false
       return .records(records)

@@ -215,7 +215,8 @@ final class BatchSender<Queue: SendingQueue>: Sendable {
         continue
       }
       let answered = self.answered.load(ordering: .relaxed)
-      let (after, wasSilent) = await self.oneStream(patience: configuration.attemptTimeout * (1 << min(silences, 4)))
+      let (after, wasSilent) = await self.oneStream(
+        answerTimeout: configuration.attemptTimeout * (1 << min(silences, 4)))
       silences = wasSilent ? silences + 1 : 0
       if self.answered.load(ordering: .relaxed) != answered { (pauses, silences) = (0, 0) }
       guard case .goOn(afterPause: true) = after else { continue }
@@ -231,14 +232,14 @@ final class BatchSender<Queue: SendingQueue>: Sendable {
     self.ended.bump()
   }
 
-  /// - Parameter patience: how long to wait for an answer; longer after a stream on which none came, for what takes longer
+  /// - Parameter answerTimeout: how long to wait for an answer; longer after a stream on which none came, for what takes longer
   ///   would else be begun again for ever.
-  private func oneStream(patience: Duration) async -> (AfterStream, wasSilent: Bool) {
+  private func oneStream(answerTimeout: Duration) async -> (AfterStream, wasSilent: Bool) {
     do {
       let deadline = self.state.withLock { $0.queue.deadline } ?? .now
       let node = try await self.client.cluster.node(
         for: .leader, since: .now, until: max(deadline, .now + self.client.configuration.backOff.initial))
-      return await self.stream(to: node, patience: patience)
+      return await self.stream(to: node, answerTimeout: answerTimeout)
     } catch is CancellationError {
       return (.goOn(afterPause: false), false)
     } catch {
@@ -249,12 +250,12 @@ final class BatchSender<Queue: SendingQueue>: Sendable {
   }
 
   private func stream(
-    to node: Node, patience: Duration
+    to node: Node, answerTimeout: Duration
   ) async -> (AfterStream, wasSilent: Bool) {
     let answered = self.answered.load(ordering: .relaxed)
-    let watch = ProgressWatch(timeout: patience)
+    let watch = ProgressWatch(timeout: answerTimeout)
     do {
-      try await self.client.attempt(at: node, requested: nil, timeout: patience) {
+      try await self.client.attempt(at: node, requested: nil, timeout: answerTimeout) {
         try await watch.guarding {
           // Until the stream is there, too, the server is to do something.
           watch.expectAnswer()

@@ -155,14 +155,14 @@ final class Cluster: Sendable {
   }
 
   private func ask(until end: Instant? = nil) async -> Result<ServerQuestion.Answer, Discovery.Failure> {
-    let (candidates, known, patience) = self.state.withLock { state in
+    let (candidates, known, answerTimeout) = self.state.withLock { state in
       state.questions += 1
       let known = Set(state.directory.servers)
       // Once servers are known, a long question would only delay the news that they are back.
-      let patience = known.isEmpty ? state.discovery.patience : self.configuration.attemptTimeout
-      return (state.directory.candidates(turn: state.questions, at: .now), known, patience)
+      let answerTimeout = known.isEmpty ? state.discovery.answerTimeout : self.configuration.attemptTimeout
+      return (state.directory.candidates(turn: state.questions, at: .now), known, answerTimeout)
     }
-    let timeout = end.map { max(min(patience, $0 - .now), Self.lookAgain) } ?? patience
+    let timeout = end.map { max(min(answerTimeout, $0 - .now), Self.lookAgain) } ?? answerTimeout
     let question = ServerQuestion(pool: self.pool, known: known, timeout: timeout)
     let answer = await question.ask(candidates)
     let (hasChanged, addresses) = self.state.withLock { state in

@@ -15,19 +15,19 @@ struct Discovery: Sendable {
   private(set) var failure: Failure?
   /// How long the next question may take. It doubles after each time-out, or a server that needs more than one attempt's time
   /// would never be found.
-  private(set) var patience: Duration
+  private(set) var answerTimeout: Duration
 
   init(_ configuration: ClientConfiguration) {
     self.limit = configuration.discoveryTimeout
     self.timeout = configuration.timeout
     self.attemptTimeout = configuration.attemptTimeout
-    self.patience = configuration.attemptTimeout
+    self.answerTimeout = configuration.attemptTimeout
   }
 
   /// - Parameter failure: `nil` if the answer named servers.
   mutating func asked(failure: Failure?) {
     self.failure = failure
-    self.patience = failure?.hasTimedOut == true ? min(self.patience * 2, self.timeout) : self.attemptTimeout
+    self.answerTimeout = failure?.hasTimedOut == true ? min(self.answerTimeout * 2, self.timeout) : self.attemptTimeout
   }
 
   /// The error for a call that has waited this long for a first server; `nil` if it should go on waiting.

@@ -5,7 +5,7 @@ import ProgLogAPI
 ///
 /// Not every offset of a partition need have a record, so records are counted by themselves.
 struct PartitionPosition: Sendable, Hashable {
-  let place: TopicPartition
+  let source: TopicPartition
   /// The offset to go on from.
   private(set) var next: UInt64
   /// Behind the last record.
@@ -14,8 +14,8 @@ struct PartitionPosition: Sendable, Hashable {
   private(set) var left: UInt64
 
   /// - Parameter limit: of records; `nil`: as many as there are.
-  init(_ place: TopicPartition, _ bounds: Range<UInt64>, limit: UInt64?) {
-    self.place = place
+  init(_ source: TopicPartition, _ bounds: Range<UInt64>, limit: UInt64?) {
+    self.source = source
     self.next = bounds.lowerBound
     self.end = bounds.upperBound
     self.left = limit ?? .max
@@ -26,8 +26,8 @@ struct PartitionPosition: Sendable, Hashable {
   /// - Parameter maximumBytes: of one message.
   func request(maximumBytes: Int) -> Log_V2_ConsumeRequest {
     var request = Log_V2_ConsumeRequest()
-    request.topic = self.place.topic
-    request.partition = UInt32(clamping: self.place.partition)
+    request.topic = self.source.topic
+    request.partition = UInt32(clamping: self.source.partition)
     request.offset = self.next
     request.maxBytes = UInt32(clamping: max(1, maximumBytes))
     request.maxRecords = UInt32(clamping: min(self.left, self.end - self.next))
@@ -46,14 +46,14 @@ extension PartitionPosition: ReadPosition {
     for record in message.records where !self.isAtEnd {
       guard record.offset >= self.next, record.offset < .max else {
         throw .protocolViolation(
-          "it sent offset \(record.offset) of partition \(self.place.partition) instead of \(self.next)")
+          "it sent offset \(record.offset) of partition \(self.source.partition) instead of \(self.next)")
       }
       self.next = record.offset + 1
       guard record.offset < self.end else { break }
       let content = TopicRecord(record)
       taken.append(
         ConsumedRecord(
-          topic: self.place.topic, partition: self.place.partition, offset: record.offset, record: content))
+          topic: self.source.topic, partition: self.source.partition, offset: record.offset, record: content))
       bytes += content.byteCount + MemoryLayout<ConsumedRecord>.size
       self.left -= 1
     }

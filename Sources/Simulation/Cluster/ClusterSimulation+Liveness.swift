@@ -4,7 +4,7 @@ import Raft
 extension ClusterSimulation {
   /// Election time-outs until everything has to be as it should: elections, catching up by snapshots that time out, and a
   /// handful of membership changes.
-  private static let patience: UInt64 = .seconds(90)
+  private static let progressTimeout: UInt64 = .seconds(90)
   private static let checkInterval: UInt64 = .milliseconds(50)
 
   func heal() throws(Violation) {
@@ -17,7 +17,7 @@ extension ClusterSimulation {
     let down = plan.recoversWithMinorityDown && canMissSome ? expendable() : []
     for node in down { try crash(node) }
     for node in nodes where !node.isRunning && !down.contains(where: { $0 === node }) { try start(node) }
-    let end = now + Self.patience + (plan.smallDisks == nil ? 0 : SmallDisks.delay)
+    let end = now + Self.progressTimeout + (plan.smallDisks == nil ? 0 : SmallDisks.delay)
     phase = down.isEmpty ? .recovery(until: end) : .minorityDown(until: end)
     demandEntry()
     heap.push(.progressCheck, at: now + Self.checkInterval)
@@ -55,7 +55,7 @@ extension ClusterSimulation {
   func checkProgress() throws(Violation) {
     if missing() == nil {
       if case .recovery = phase, plan.leavesMinorityDown, try stopMinority() {
-        phase = .minorityDown(until: now + Self.patience)
+        phase = .minorityDown(until: now + Self.progressTimeout)
         demandEntry()
       } else {
         for node in nodes where node.isRunning { try checkState(of: node) }

@@ -63,8 +63,8 @@ extension GossipSimulation {
   ) {
     measures.streams += 1
     let life = nodes[index].life
-    let patience = UInt64(max(Int64((time ?? plan.settings.streamTimeout) / .nanoseconds(1)), 0))
-    queue.push(.event(Self.failed(purpose), node: index, life: life), at: now + patience)
+    let delay = UInt64(max(Int64((time ?? plan.settings.streamTimeout) / .nanoseconds(1)), 0))
+    queue.push(.event(Self.failed(purpose), node: index, life: life), at: now + delay)
     guard let target = SimulatedGossipNode.index(of: other.address), target < nodes.count, target != index else {
       return
     }

@@ -11,9 +11,9 @@ import Testing
     #expect(claims.hear("a", at: start) == .new)
     #expect(claims.hear("a", at: start + .seconds(30)) == nil)
     #expect(claims.hear("b", at: start + .seconds(30)) == .new)
-    #expect(claims.hear("a", at: start + NameClaims.patience) == .lasting)
-    #expect(claims.hear("b", at: start + NameClaims.patience) == nil)
-    #expect(claims.hear("a", at: start + NameClaims.patience + NameClaims.memory) == .new)
+    #expect(claims.hear("a", at: start + NameClaims.gracePeriod) == .lasting)
+    #expect(claims.hear("b", at: start + NameClaims.gracePeriod) == nil)
+    #expect(claims.hear("a", at: start + NameClaims.gracePeriod + NameClaims.memory) == .new)
   }
 
   @Test("a stranger with many names costs no memory")

@@ -37,7 +37,7 @@ struct JSONRecordsTests {
   }
 
   @Test(
-    "a mistake is named with its place",
+    "a mistake is named with its position",
     arguments: [
       (#"{"item": "lamp"}"#, "item is not one of record, records, partition"),
       (#"{"records": [{"value": 1}, {"vaule": 1}]}"#, "records.1.vaule is not one of"),

@@ -6,7 +6,7 @@ import { sentence } from "./format.js";
 const period = 2000; // ms between two questions
 const hiddenPeriod = 10000; // the same while nobody sees the page
 const restFactor = 4; // after a slow answer the servers get this many times as long to rest
-const patience = 8000; // ms without an answer after which figures count as old, however long --timeout is
+const staleAfter = 8000; // ms without an answer after which figures count as old, however long --timeout is
 const longestRest = 15000; // ms
 
 export async function call(path, question, signal) {
@@ -32,9 +32,9 @@ export function watch(path, { question, signal, onValue } = {}) {
     while (!signal?.aborted) {
       const start = performance.now();
       const warning = setTimeout(() => {
-        watched.error ??= new Error(`the servers have not answered within ${patience / 1000} s`);
+        watched.error ??= new Error(`the servers have not answered within ${staleAfter / 1000} s`);
         redraw();
-      }, patience);
+      }, staleAfter);
       try {
         Object.assign(watched, { value: await call(path, question, signal), error: null });
         onValue?.(watched.value);

@@ -53,11 +53,11 @@ export function produceRecord(topic, partitions) {
     ],
     async submit({ key, partition, value, tombstone, headers = "" }) {
       if (tombstone && value) throw new Error("a record that deletes its key has no value: clear the value, or the box below it");
-      const place = await call("produce", {
+      const appended = await call("produce", {
         topic, partition: partition ? Number(partition) : null, key: key ? base64(key) : null,
         value: tombstone ? null : base64(value), headers: parseHeaders(headers),
       });
-      const where = link(["topics", topic], `partition ${place.partition}, offset ${place.offset}`, { open: `${place.partition}-${place.offset}` });
+      const where = link(["topics", topic], `partition ${appended.partition}, offset ${appended.offset}`, { open: `${appended.partition}-${appended.offset}` });
       return notice("good", "Produced to ", where, ".");
     },
   });
@@ -83,10 +83,10 @@ export function createTopic() {
   });
 }
 
-async function planReset(group, place) {
-  const [detail, places] = await Promise.all([call("group", { name: group }), locate(place.topic, place)]);
-  const committed = new Map(detail.partitions.filter((row) => row.topic === place.topic).map((row) => [row.partition, row.offset]));
-  return places.map(({ partition, earliest, latest, position }) => {
+async function planReset(group, wanted) {
+  const [detail, located] = await Promise.all([call("group", { name: group }), locate(wanted.topic, wanted)]);
+  const committed = new Map(detail.partitions.filter((row) => row.topic === wanted.topic).map((row) => [row.partition, row.offset]));
+  return located.map(({ partition, earliest, latest, position }) => {
     if (position < earliest || position > latest) throw new Error(`partition ${partition} has no offset ${position}: choose from ${earliest} to ${latest}`);
     return { partition, old: committed.get(partition), new: position, latest };
   });
@@ -107,7 +107,7 @@ function previewTable(moves) {
 export function resetGroup(group, detail, topics) {
   const names = [...new Set([...detail.partitions.map((row) => row.topic), ...topics.map((topic) => topic.name)])];
   const choices = [["oldest", "The oldest record"], ["newest", "The end"], ["offset", "An offset"], ["time", "A time"]];
-  const place = {};
+  const wanted = {};
   /** What the button would apply. Any edit ends it, also one made while it was being computed. */
   let preview = null;
   let edits = 0;
@@ -122,8 +122,8 @@ export function resetGroup(group, detail, topics) {
     fields: () => [
       detail.members.length > 0 && notice("warn", "Stop the group's members first: the servers refuse to reset a group that has any."),
       h("div", { class: "pair" }, field("Topic", select("topic", names.map((name) => [name, name]), null, { autofocus: true })), partitionField(undefined, "", "All")),
-      h("div", { class: "pair" }, positionFields("Move to", choices, place, (from) => {
-        place.from = from;
+      h("div", { class: "pair" }, positionFields("Move to", choices, wanted, (from) => {
+        wanted.from = from;
         dialog.draw();
       })),
       preview && previewTable(preview.moves),

@@ -8,12 +8,12 @@ import { Scan, mostRecords } from "./scan.js";
 const mostPartitionChoices = 256; // with more, the number is typed
 
 /** The fields `from`, and `offset` or `time`, as `locate` takes them. */
-export function positionFields(label, choices, place, onChange) {
-  const from = place.from ?? choices[0][0];
-  const time = Date.parse(place.time);
+export function positionFields(label, choices, wanted, onChange) {
+  const from = wanted.from ?? choices[0][0];
+  const time = Date.parse(wanted.time);
   return [
     field(label, select("from", choices, from, { onchange: ({ target }) => onChange(target.value) })),
-    from === "offset" && field("Offset", input("offset", { type: "number", min: 0, required: true, value: place.offset })),
+    from === "offset" && field("Offset", input("offset", { type: "number", min: 0, required: true, value: wanted.offset })),
     from === "time" && field(`Time (${format.zone})`,
       input("time", { type: "datetime-local", step: 1, required: true, value: Number.isNaN(time) ? null : format.time(time) })),
   ];
@@ -86,7 +86,7 @@ function nothingFound(scan) {
 /** @returns a function that draws the form and the records, given the number of partitions if it is known. */
 export function recordBrowser(topic, query, signal) {
   const scan = new Scan(topic, query, signal);
-  const place = { ...query, from: query.live ? "live" : query.from };
+  const wanted = { ...query, from: query.live ? "live" : query.from };
   const choices = [["newest", "Newest first"], ["oldest", "Oldest first"], ["offset", "From an offset"], ["time", "From a time"], ["live", "Live tail"]];
   const open = /^(\d+)-(\d+)$/.exec(query.open ?? "");
   if (open) openRecord(topic, Number(open[1]), Number(open[2]));
@@ -100,7 +100,7 @@ export function recordBrowser(topic, query, signal) {
     live: from === "live" ? 1 : null,
   }));
   const choose = (from) => {
-    place.from = from;
+    wanted.from = from;
     redraw();
   };
   return (partitions) => [
@@ -110,7 +110,7 @@ export function recordBrowser(topic, query, signal) {
         h("label", { class: "check" }, input("hex", { type: "checkbox", value: 1, checked: Boolean(query.hex) }), "hex")),
       h("div", { class: "wide" }, field("Contains", input("text", { id: "text", value: query.text, placeholder: "Text in a key, header or value" }))),
       partitionField(partitions, query.partition, "All"),
-      positionFields("Show", choices, place, choose),
+      positionFields("Show", choices, wanted, choose),
       h("button", { class: "primary", id: "submit" }, "Search")),
     scanStatus(scan),
     scan.records.length > 0 ? recordTable(scan) : nothingFound(scan),

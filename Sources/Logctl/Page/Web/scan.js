@@ -18,19 +18,19 @@ function wholeNumber(text, name) {
 }
 
 /**
- * Where a position is in each partition, or in the one that `place.partition` names.
- * @param place `from` is newest, oldest, offset or time; the last two need a field of that name.
+ * Where a position is in each partition, or in the one that `wanted.partition` names.
+ * @param wanted `from` is newest, oldest, offset or time; the last two need a field of that name.
  * @returns for each: `partition`, `earliest`, `latest` and `position`. An offset may be one that the partition does not have.
  */
-export async function locate(topic, place, signal) {
-  const time = place.from === "time" ? Date.parse(place.time) : undefined;
-  if (Number.isNaN(time)) throw new Error(`"${place.time ?? ""}" is not a time: write one such as 2026-11-21T15:04:05Z`);
-  const offset = place.from === "offset" ? wholeNumber(place.offset, "offset") : undefined;
+export async function locate(topic, wanted, signal) {
+  const time = wanted.from === "time" ? Date.parse(wanted.time) : undefined;
+  if (Number.isNaN(time)) throw new Error(`"${wanted.time ?? ""}" is not a time: write one such as 2026-11-21T15:04:05Z`);
+  const offset = wanted.from === "offset" ? wholeNumber(wanted.offset, "offset") : undefined;
   const all = (await call("offsets", { topic, time }, signal)).map(({ earliest, latest, atTime }, partition) =>
-    ({ partition, earliest, latest, position: offset ?? atTime ?? (place.from === "oldest" ? earliest : latest) }));
-  if (!place.partition) return all;
-  const one = all[wholeNumber(place.partition, "partition")];
-  if (!one) throw new Error(`there is no partition ${place.partition}: the topic has 0 to ${all.length - 1}`);
+    ({ partition, earliest, latest, position: offset ?? atTime ?? (wanted.from === "oldest" ? earliest : latest) }));
+  if (!wanted.partition) return all;
+  const one = all[wholeNumber(wanted.partition, "partition")];
+  if (!one) throw new Error(`there is no partition ${wanted.partition}: the topic has 0 to ${all.length - 1}`);
   return [one];
 }
 
@@ -119,9 +119,9 @@ export class Scan {
 
   /** Its spans are empty, and say where each partition goes on. */
   async #catchUp(signal) {
-    const places = await locate(this.topic, { partition: this.query.partition }, signal);
+    const located = await locate(this.topic, { partition: this.query.partition }, signal);
     const isFirst = !this.#spans;
-    const spans = places.map(({ partition, earliest, latest }, index) => {
+    const spans = located.map(({ partition, earliest, latest }, index) => {
       const start = Math.max(earliest, this.#spans?.[index]?.end ?? (isFirst && this.isFiltered ? latest : 0));
       return { partition, start, end: Math.max(start, latest) };
     });

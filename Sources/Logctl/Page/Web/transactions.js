@@ -7,7 +7,7 @@ import { table } from "./table.js";
 
 const mostPartitions = 12; // that a row lists
 
-function places(_, { partitions }) {
+function firstOffsets(_, { partitions }) {
   return [
     partitions.slice(0, mostPartitions).map(({ topic, partition, firstOffset }) =>
       h("div", null, link(["topics", topic], `${topic} ${partition}`, { partition }),
@@ -22,7 +22,7 @@ export function transactionsView({ signal }) {
     { title: "Transactional ID", value: (open) => format.visible(open.id) },
     { title: "Open for", isNumber: true, value: (open) => Date.now() - open.startMilliseconds, cell: (_, open) => format.age(open.startMilliseconds) },
     { title: "Timeout", isNumber: true, isMinor: true, value: (open) => open.timeoutMilliseconds, cell: format.duration },
-    { title: "Partitions", value: (open) => open.partitions.length, cell: places },
+    { title: "Partitions", value: (open) => open.partitions.length, cell: firstOffsets },
     { title: "Producer", isMinor: true, value: (open) => `${open.producer}, epoch ${open.epoch}` },
   ], (open) => open.id);
   const effect = "Readers of committed records, this console among them, wait at a transaction's first record until it ends or times out.";

@@ -10,7 +10,7 @@ struct Administrator {
   var transfers: Set<UInt64> = []
 
   /// After which an answer is not waited for any more.
-  private static let patience = UInt64.seconds(3)
+  private static let requestTimeout = UInt64.seconds(3)
   private static let maximumVoters = 5
 
   init(_ plan: ClusterPlan) {
@@ -31,7 +31,7 @@ struct Administrator {
   }
 
   mutating func giveUpLate(at now: VirtualTime) {
-    if let pending, pending.since + Self.patience < now { self.pending = nil }
+    if let pending, pending.since + Self.requestTimeout < now { self.pending = nil }
   }
 
   mutating func began(_ change: MembershipChange, _ request: UInt64, at now: VirtualTime) {

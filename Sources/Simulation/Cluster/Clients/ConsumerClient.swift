@@ -22,7 +22,7 @@ final class ConsumerClient: SimulatedClient {
     if let deadline, deadline > now { return [] }
     deadline = nil
     guard !isEnding else { return [] }
-    deadline = now + Self.patience
+    deadline = now + Self.requestTimeout
     serial += 1
     return [(dice.below(slots), ClientRequest(client: position, serial: serial, kind: .consume(from: offset)))]
   }

@@ -51,7 +51,7 @@ final class ProducerClient: SimulatedClient {
         if outstanding[item].nextTry != .zero { target = dice.below(slots) }
       }
       outstanding[item].isRetry = true
-      outstanding[item].nextTry = now + Self.patience
+      outstanding[item].nextTry = now + Self.requestTimeout
       requests.append(
         (
           target,

@@ -21,7 +21,7 @@ final class ReaderClient: SimulatedClient {
     if let deadline, deadline > now { return [] }
     deadline = nil
     guard !isEnding else { return [] }
-    deadline = now + Self.patience
+    deadline = now + Self.requestTimeout
     // Several at once, some of which share a round.
     return (0...dice.below(3)).map { _ in
       serial += 1

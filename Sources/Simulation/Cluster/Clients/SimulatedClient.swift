@@ -15,5 +15,5 @@ extension SimulatedClient {
   var wish: String? { nil }
 
   /// After which a request is made anew.
-  static var patience: UInt64 { .milliseconds(900) }
+  static var requestTimeout: UInt64 { .milliseconds(900) }
 }
