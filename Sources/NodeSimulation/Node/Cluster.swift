@@ -18,6 +18,8 @@ final class Node {
   var hasBadDisk = false
   /// Since the log was last opened, so that its end mark may be out of date.
   fileprivate(set) var hasLostPower = false
+  /// False if the last opening found damage, and no entry before it that names another voter.
+  fileprivate(set) var knowsOtherVoters = true
 
   fileprivate init(host: Int, disk: SimulatedDisk) {
     self.host = host
@@ -114,9 +116,7 @@ final class Cluster {
     switch error as? LogError {
     case .noSpace(let file) where file.contains("damaged-tail"):
       recorder.cover("start refused until the disk has space")
-    // In the first segment, the damage may lie before the entry that names other voters.
-    case .damaged(let file, _, _)
-    where node.hasBadDisk && (node.hasLostPower || file.hasSuffix("/00000000000000000001.store")):
+    case .damaged where node.hasBadDisk && (node.hasLostPower || !node.knowsOtherVoters):
       recorder.cover("start refused for damage")
       onUnusableVolume?(node)
     default: return recorder.fail("a node starts", "\(node.name): \(error)")
@@ -127,8 +127,10 @@ final class Cluster {
   private func openLog(of node: Node) throws(LogError) -> Log {
     var configuration = settings.log
     configuration.initialIncarnation = LogIncarnation(high: scheduler.dice.next(), low: scheduler.dice.next())
+    node.knowsOtherVoters = true
     let log = try Log(directory: Node.directory, configuration: configuration, fileSystem: node.disk) {
-      $0.flatMap { Raft.Configuration(decoding: $0.payload) }?.voters.count ?? 1 > 1
+      node.knowsOtherVoters = $0.flatMap { Raft.Configuration(decoding: $0.payload) }?.voters.count ?? 1 > 1
+      return node.knowsOtherVoters
     }
     if recorder.transcript != nil {
       for line in log.recovery.lines { recorder.note("\(node.name): recovery: \(line)") }
