@@ -4,6 +4,12 @@ import TestSupport
 import Testing
 
 @Suite struct MergeSimulationTests {
+  @Test("a read of a store that was shortened in the middle of a batch ends", arguments: [38, 74] as [UInt64])
+  func shortenedStore(seed: UInt64) async throws {
+    let counts = try await MergeSimulation.run(seed: seed, transcript: nil)
+    #expect(counts["damaged segments", default: 0] > 0)
+  }
+
   @Test func `Merges, fetches and restores keep every promise`() async throws {
     var counts = MergeSimulation.Counts()
     // The last two meet the rarer kinds of repair.

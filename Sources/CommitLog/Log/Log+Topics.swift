@@ -189,6 +189,8 @@ private struct LocatedBatchReader {
           return nil
         }
       }
+      // The store was shortened in the middle of the batch.
+      guard needed < whole else { return nil }
       needed = whole
     }
   }
