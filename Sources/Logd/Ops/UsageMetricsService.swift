@@ -22,8 +22,10 @@ struct UsageMetricsService: Service {
   }
 
   private func repeatedly(_ work: () async throws -> Void) async {
-    // It throws only when the node stops.
-    while (try? await Task.sleep(for: UsageMonitor.interval)) != nil { try? await work() }
+    while (try? await Task.sleep(for: UsageMonitor.interval)) != nil {  // A period of sampling.
+      // It throws only when the node stops.
+      try? await work()
+    }
   }
 
   private func answerScrapes() async {

@@ -58,7 +58,7 @@ struct GroupCalls: Sendable {
     var options = self.client.streamOptions
     options.timeout = timeout
     while true {
-      try await Task.sleep(for: Self.probeInterval)
+      try await Task.sleep(for: Self.probeInterval)  // A hung leader sends nothing, so it is asked.
       _ = try await self.client.attempt(at: node, requested: nil, timeout: timeout) {
         try await node.members.heartbeat(request, options: options)
       }
@@ -104,7 +104,7 @@ struct GroupCalls: Sendable {
     while true {
       let response = try await self.call { try await $0.members.fetchOffsets(request, options: $1) }
       if !response.isPending { return Dictionary(uniqueKeysWithValues: response.offsets.map { (Int($0), $1) }) }
-      try await Task.sleep(for: Self.pendingPause)
+      try await Task.sleep(for: Self.pendingPause)  // The server does not announce a transaction's end.
     }
   }
 

@@ -15,7 +15,7 @@ def eventually(what, attempt):
     deadline = time.monotonic() + PATIENCE
     while not (result := attempt()):
         assert time.monotonic() < deadline, f"never happened: {what}"
-        time.sleep(0.02)
+        time.sleep(0.02)  # Between two checks of the condition.
     return result
 
 

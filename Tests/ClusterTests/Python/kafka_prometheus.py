@@ -112,7 +112,7 @@ def await_alerts(condition):
     deadline = time.monotonic() + LONGEST
     while not condition(now := firing()):
         assert now <= EXPECTED and time.monotonic() < deadline, f"these alerts fire: {now}"
-        time.sleep(2)
+        time.sleep(2)  # Between two checks of the condition.
 
 
 def check_alerts():
