@@ -72,11 +72,12 @@ let unixSignals = Target.Dependency.product(name: "UnixSignals", package: "swift
 let hummingbird = Target.Dependency.product(name: "Hummingbird", package: "hummingbird")
 let asyncHTTPClient = Target.Dependency.product(name: "AsyncHTTPClient", package: "async-http-client")
 let yams = Target.Dependency.product(name: "Yams", package: "Yams")
+let jwtKit = Target.Dependency.product(name: "JWTKit", package: "jwt-kit")
 
 /// The layers of `logd`, which are tested and fuzzed together.
 let serverTargets: [Target.Dependency] = [
   "ConfigFiles", "ReplicaInterface", "Replication", "Broker", "Transport", "Peers", "KafkaServer", "GRPCServices",
-  "HTTPAPI", "Logd",
+  "HTTPAPI", "BearerTokens", "Logd",
 ]
 
 /// What the harnesses of each folder of Fuzzing/ decode with.
@@ -182,6 +183,8 @@ let libraries: [Library] = [
   Library("swift-server/async-http-client", "1.37.0", product: "AsyncHTTPClient"),
   // Configuration files and kubeconfig.
   Library("jpsim/Yams", "6.2.2", product: "Yams"),
+  // The signatures of bearer tokens, and the sets of keys that their issuers publish.
+  Library("vapor/jwt-kit", "5.7.1", product: "JWTKit"),
 ]
 
 /// What those depend on. Listed only to be pinned.
@@ -260,6 +263,11 @@ let allTargets: [Target] =
       swiftSettings: swiftSettings),
     // Files of settings that may change while a node runs.
     .target(name: "ConfigFiles", dependencies: ["Basics", yams], swiftSettings: swiftSettings),
+    // JSON Web Tokens of an identity provider, and its keys.
+    .target(
+      name: "BearerTokens",
+      dependencies: ["Basics", jwtKit, asyncHTTPClient, crypto, nioCore, nioHTTP1, nioPosix, nioSSL, logging, metrics],
+      swiftSettings: swiftSettings),
     // What a replica offers to the layers above it, and needs of its machine.
     .target(
       name: "ReplicaInterface", dependencies: ["CommitLog", "ConfigFiles", "Raft", "Telemetry", nioCore],
@@ -293,28 +301,32 @@ let allTargets: [Target] =
     .target(
       name: "KafkaServer",
       dependencies: [
-        "Authorization", "Basics", "Broker", "Certificates", "CommitLog", "ConfigFiles", "KafkaProtocol", "Raft",
+        "Authorization", "Basics", "BearerTokens", "Broker", "Certificates", "CommitLog", "ConfigFiles",
+        "KafkaProtocol", "Raft",
         "RecordCompression", "ReplicaInterface", "Telemetry", "Transport", nioCore, nioPosix, crypto, cryptoExtras,
         collections, logging, metrics, tracing, serviceLifecycle, yams,
       ], swiftSettings: swiftSettings),
     .target(
       name: "GRPCServices",
       dependencies: [
-        "Archive", "Authorization", "Basics", "Broker", "CommitLog", "ConfigFiles", "ProgLogAPI", "ProgLogClient",
+        "Archive", "Authorization", "Basics", "BearerTokens", "Broker", "CommitLog", "ConfigFiles", "ProgLogAPI",
+        "ProgLogClient",
         "RPCServer", "Raft", "ReplicaInterface", "Telemetry", "Transport", nioCore, swiftProtobuf, logging, metrics,
         tracing,
       ], swiftSettings: swiftSettings),
     .target(
       name: "HTTPAPI",
       dependencies: [
-        "Authorization", "Broker", "Certificates", "CommitLog", "Compression", "ReplicaInterface", "Telemetry",
+        "Authorization", "BearerTokens", "Broker", "Certificates", "CommitLog", "Compression", "ReplicaInterface",
+        "Telemetry",
         "Transport", nioCore, logging, tracing, serviceLifecycle, hummingbird,
       ], resources: [.embedInCode("openapi.yaml")], swiftSettings: swiftSettings),
     // Settings, membership and wiring.
     .target(
       name: "Logd",
       dependencies: [
-        "Archive", "Authorization", "Basics", "Broker", "Certificates", "CommitLog", "ConfigFiles", "GRPCServices",
+        "Archive", "Authorization", "Basics", "BearerTokens", "Broker", "Certificates", "CommitLog", "ConfigFiles",
+        "GRPCServices",
         "Gossip", "HTTPAPI", "KafkaServer", "Peers", "ProgLogAPI", "ProgLogClient", "RPCServer", "Raft",
         "ReplicaInterface", "Replication", "Telemetry", "TraceExport", "Transport", nioCore, nioPosix, swiftProtobuf,
         argumentParser, logging, metrics, tracing, serviceLifecycle, unixSignals, hummingbird, yams,
@@ -438,7 +450,7 @@ let allTargets: [Target] =
         "Authorization", "Basics", "Certificates", "Logctl", "CommitLog", "Gossip", "KafkaProtocol", "Raft",
         "ProgLogAPI", "ProgLogClient", "RPCServer", "Telemetry", "TestSupport", nioCore, nioPosix, nioEmbedded,
         swiftProtobuf,
-        grpcCore, grpcTransport, logging, tracing, serviceLifecycle,
+        grpcCore, grpcTransport, logging, tracing, serviceLifecycle, crypto, cryptoExtras,
       ] + serverTargets, exclude: ["Peers/Golden"],
       swiftSettings: swiftSettings),
     .testTarget(
