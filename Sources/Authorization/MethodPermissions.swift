@@ -31,12 +31,14 @@ package struct MethodPermissions: Sendable {
         [
           "GetStatus": .admin, "Bootstrap": .admin, "Join": .join, "AddMember": .admin, "PromoteMember": .admin,
           "DemoteMember": .admin, "RemoveMember": .admin, "TransferLeadership": .admin, "Recover": .admin,
-          "RaiseVersion": .admin, "SetHold": .admin, "EndHold": .admin, "Merge": .admin,
+          "RaiseVersion": .admin, "SetHold": .admin, "EndHold": .admin, "Merge": .admin, "GetLimits": .admin,
+          "SetLimits": .admin,
         ])
       + methods(
         of: "log.v2.Log",
         [
           "Produce": .topic, "ProduceStream": .topic, "Consume": .topic, "ConsumeStream": .topic, "FindOffset": .topic,
+          "Append": .topic,
         ])
       + methods(
         of: "log.v2.Groups",
@@ -45,7 +47,7 @@ package struct MethodPermissions: Sendable {
         of: "proglog.admin.v1.Topics",
         [
           "ListTopics": .topic, "CreateTopic": .topic, "AlterTopic": .topic, "DeleteTopic": .topic,
-          "ForwardKafkaRequest": .topic,
+          "ListDeletedTopics": .topic, "UndeleteTopic": .topic, "PurgeTopic": .topic, "ForwardKafkaRequest": .topic,
         ])
       + methods(
         of: "proglog.admin.v1.Groups",

@@ -52,6 +52,19 @@ package enum Log_V2_Log: Sendable {
                 type: .bidirectionalStreaming
             )
         }
+        /// Namespace for "Append" metadata.
+        package enum Append: Sendable {
+            /// Request type for "Append".
+            package typealias Input = Log_V2_AppendRequest
+            /// Response type for "Append".
+            package typealias Output = Log_V2_AppendResponse
+            /// Descriptor for "Append".
+            package static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "log.v2.Log"),
+                method: "Append",
+                type: .unary
+            )
+        }
         /// Namespace for "Consume" metadata.
         package enum Consume: Sendable {
             /// Request type for "Consume".
@@ -95,6 +108,7 @@ package enum Log_V2_Log: Sendable {
         package static let descriptors: [GRPCCore.MethodDescriptor] = [
             Produce.descriptor,
             ProduceStream.descriptor,
+            Append.descriptor,
             Consume.descriptor,
             ConsumeStream.descriptor,
             FindOffset.descriptor
@@ -161,6 +175,31 @@ extension Log_V2_Log {
             deserializer: some GRPCCore.MessageDeserializer<Log_V2_ProduceResponse>,
             options: GRPCCore.CallOptions,
             onResponse handleResponse: @Sendable @escaping (GRPCCore.StreamingClientResponse<Log_V2_ProduceResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "Append" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Appends records to partitions of any topics, all of them or none, and only if partitions end where the caller expects. Otherwise
+        /// > it fails with ABORTED and an ErrorInfo of reason UNEXPECTED_END, whose metadata `end_offsets` has the actual end for each
+        /// > `expected_end_offset`, in the order of the request and separated by commas.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Log_V2_AppendRequest` message.
+        ///   - serializer: A serializer for `Log_V2_AppendRequest` messages.
+        ///   - deserializer: A deserializer for `Log_V2_AppendResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func append<Result>(
+            request: GRPCCore.ClientRequest<Log_V2_AppendRequest>,
+            serializer: some GRPCCore.MessageSerializer<Log_V2_AppendRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Log_V2_AppendResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Log_V2_AppendResponse>) async throws -> Result
         ) async throws -> Result where Result: Sendable
 
         /// Call the "Consume" method.
@@ -308,6 +347,42 @@ extension Log_V2_Log {
             try await self.client.bidirectionalStreaming(
                 request: request,
                 descriptor: Log_V2_Log.Method.ProduceStream.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
+        /// Call the "Append" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Appends records to partitions of any topics, all of them or none, and only if partitions end where the caller expects. Otherwise
+        /// > it fails with ABORTED and an ErrorInfo of reason UNEXPECTED_END, whose metadata `end_offsets` has the actual end for each
+        /// > `expected_end_offset`, in the order of the request and separated by commas.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Log_V2_AppendRequest` message.
+        ///   - serializer: A serializer for `Log_V2_AppendRequest` messages.
+        ///   - deserializer: A deserializer for `Log_V2_AppendResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        package func append<Result>(
+            request: GRPCCore.ClientRequest<Log_V2_AppendRequest>,
+            serializer: some GRPCCore.MessageSerializer<Log_V2_AppendRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Log_V2_AppendResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Log_V2_AppendResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Log_V2_Log.Method.Append.descriptor,
                 serializer: serializer,
                 deserializer: deserializer,
                 options: options,
@@ -476,6 +551,37 @@ extension Log_V2_Log.ClientProtocol {
         )
     }
 
+    /// Call the "Append" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Appends records to partitions of any topics, all of them or none, and only if partitions end where the caller expects. Otherwise
+    /// > it fails with ABORTED and an ErrorInfo of reason UNEXPECTED_END, whose metadata `end_offsets` has the actual end for each
+    /// > `expected_end_offset`, in the order of the request and separated by commas.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Log_V2_AppendRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func append<Result>(
+        request: GRPCCore.ClientRequest<Log_V2_AppendRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Log_V2_AppendResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.append(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Log_V2_AppendRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Log_V2_AppendResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
     /// Call the "Consume" method.
     ///
     /// > Source IDL Documentation:
@@ -624,6 +730,41 @@ extension Log_V2_Log.ClientProtocol {
             producer: producer
         )
         return try await self.produceStream(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "Append" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Appends records to partitions of any topics, all of them or none, and only if partitions end where the caller expects. Otherwise
+    /// > it fails with ABORTED and an ErrorInfo of reason UNEXPECTED_END, whose metadata `end_offsets` has the actual end for each
+    /// > `expected_end_offset`, in the order of the request and separated by commas.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func append<Result>(
+        _ message: Log_V2_AppendRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Log_V2_AppendResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Log_V2_AppendRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.append(
             request: request,
             options: options,
             onResponse: handleResponse

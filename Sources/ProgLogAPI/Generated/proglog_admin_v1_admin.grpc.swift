@@ -193,6 +193,32 @@ package enum Proglog_Admin_V1_Admin: Sendable {
                 type: .unary
             )
         }
+        /// Namespace for "GetLimits" metadata.
+        package enum GetLimits: Sendable {
+            /// Request type for "GetLimits".
+            package typealias Input = Proglog_Admin_V1_GetLimitsRequest
+            /// Response type for "GetLimits".
+            package typealias Output = Proglog_Admin_V1_LimitsResponse
+            /// Descriptor for "GetLimits".
+            package static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "proglog.admin.v1.Admin"),
+                method: "GetLimits",
+                type: .unary
+            )
+        }
+        /// Namespace for "SetLimits" metadata.
+        package enum SetLimits: Sendable {
+            /// Request type for "SetLimits".
+            package typealias Input = Proglog_Admin_V1_SetLimitsRequest
+            /// Response type for "SetLimits".
+            package typealias Output = Proglog_Admin_V1_LimitsResponse
+            /// Descriptor for "SetLimits".
+            package static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "proglog.admin.v1.Admin"),
+                method: "SetLimits",
+                type: .unary
+            )
+        }
         /// Descriptors for all methods in the "proglog.admin.v1.Admin" service.
         package static let descriptors: [GRPCCore.MethodDescriptor] = [
             GetStatus.descriptor,
@@ -207,7 +233,9 @@ package enum Proglog_Admin_V1_Admin: Sendable {
             RaiseVersion.descriptor,
             SetHold.descriptor,
             EndHold.descriptor,
-            Merge.descriptor
+            Merge.descriptor,
+            GetLimits.descriptor,
+            SetLimits.descriptor
         ]
     }
 }
@@ -525,6 +553,52 @@ extension Proglog_Admin_V1_Admin {
             deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_MergeResponse>,
             options: GRPCCore.CallOptions,
             onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_MergeResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "GetLimits" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > How full the tables of producers, groups and transactions are. Every node answers.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_GetLimitsRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_GetLimitsRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_LimitsResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func getLimits<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_GetLimitsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_GetLimitsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_LimitsResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_LimitsResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "SetLimits" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Changes their limits. A table that is above its new limit keeps what it has, and does not grow. Needs cluster version 3.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_SetLimitsRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_SetLimitsRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_LimitsResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func setLimits<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_SetLimitsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_SetLimitsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_LimitsResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_LimitsResponse>) async throws -> Result
         ) async throws -> Result where Result: Sendable
     }
 
@@ -986,6 +1060,74 @@ extension Proglog_Admin_V1_Admin {
                 onResponse: handleResponse
             )
         }
+
+        /// Call the "GetLimits" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > How full the tables of producers, groups and transactions are. Every node answers.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_GetLimitsRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_GetLimitsRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_LimitsResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        package func getLimits<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_GetLimitsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_GetLimitsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_LimitsResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_LimitsResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Proglog_Admin_V1_Admin.Method.GetLimits.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
+        /// Call the "SetLimits" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Changes their limits. A table that is above its new limit keeps what it has, and does not grow. Needs cluster version 3.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_SetLimitsRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_SetLimitsRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_LimitsResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        package func setLimits<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_SetLimitsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_SetLimitsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_LimitsResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_LimitsResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Proglog_Admin_V1_Admin.Method.SetLimits.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
     }
 }
 
@@ -1365,6 +1507,64 @@ extension Proglog_Admin_V1_Admin.ClientProtocol {
             request: request,
             serializer: GRPCProtobuf.ProtobufSerializer<Proglog_Admin_V1_MergeRequest>(),
             deserializer: GRPCProtobuf.ProtobufDeserializer<Proglog_Admin_V1_MergeResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "GetLimits" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > How full the tables of producers, groups and transactions are. Every node answers.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Proglog_Admin_V1_GetLimitsRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func getLimits<Result>(
+        request: GRPCCore.ClientRequest<Proglog_Admin_V1_GetLimitsRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_LimitsResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.getLimits(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Proglog_Admin_V1_GetLimitsRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Proglog_Admin_V1_LimitsResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "SetLimits" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Changes their limits. A table that is above its new limit keeps what it has, and does not grow. Needs cluster version 3.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Proglog_Admin_V1_SetLimitsRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func setLimits<Result>(
+        request: GRPCCore.ClientRequest<Proglog_Admin_V1_SetLimitsRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_LimitsResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.setLimits(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Proglog_Admin_V1_SetLimitsRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Proglog_Admin_V1_LimitsResponse>(),
             options: options,
             onResponse: handleResponse
         )
@@ -1798,6 +1998,72 @@ extension Proglog_Admin_V1_Admin.ClientProtocol {
             metadata: metadata
         )
         return try await self.merge(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "GetLimits" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > How full the tables of producers, groups and transactions are. Every node answers.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func getLimits<Result>(
+        _ message: Proglog_Admin_V1_GetLimitsRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_LimitsResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Proglog_Admin_V1_GetLimitsRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.getLimits(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "SetLimits" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Changes their limits. A table that is above its new limit keeps what it has, and does not grow. Needs cluster version 3.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func setLimits<Result>(
+        _ message: Proglog_Admin_V1_SetLimitsRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_LimitsResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Proglog_Admin_V1_SetLimitsRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.setLimits(
             request: request,
             options: options,
             onResponse: handleResponse

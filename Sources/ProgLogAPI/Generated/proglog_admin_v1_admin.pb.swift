@@ -989,6 +989,116 @@ package nonisolated struct Proglog_Admin_V1_RecoverResponse: Sendable {
   package init() {}
 }
 
+package nonisolated struct Proglog_Admin_V1_GetLimitsRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+/// A limit that is absent stays as it is.
+package nonisolated struct Proglog_Admin_V1_SetLimitsRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var producerPairs: UInt64 {
+    get {_producerPairs ?? 0}
+    set {_producerPairs = newValue}
+  }
+  /// Returns true if `producerPairs` has been explicitly set.
+  package var hasProducerPairs: Bool {self._producerPairs != nil}
+  /// Clears the value of `producerPairs`. Subsequent reads from it will return its default value.
+  package mutating func clearProducerPairs() {self._producerPairs = nil}
+
+  package var groupBytes: UInt64 {
+    get {_groupBytes ?? 0}
+    set {_groupBytes = newValue}
+  }
+  /// Returns true if `groupBytes` has been explicitly set.
+  package var hasGroupBytes: Bool {self._groupBytes != nil}
+  /// Clears the value of `groupBytes`. Subsequent reads from it will return its default value.
+  package mutating func clearGroupBytes() {self._groupBytes = nil}
+
+  package var transactionBytes: UInt64 {
+    get {_transactionBytes ?? 0}
+    set {_transactionBytes = newValue}
+  }
+  /// Returns true if `transactionBytes` has been explicitly set.
+  package var hasTransactionBytes: Bool {self._transactionBytes != nil}
+  /// Clears the value of `transactionBytes`. Subsequent reads from it will return its default value.
+  package mutating func clearTransactionBytes() {self._transactionBytes = nil}
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+
+  fileprivate var _producerPairs: UInt64? = nil
+  fileprivate var _groupBytes: UInt64? = nil
+  fileprivate var _transactionBytes: UInt64? = nil
+}
+
+package nonisolated struct Proglog_Admin_V1_LimitsResponse: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// Pairs of an idempotent producer and a partition.
+  package var producerPairs: Proglog_Admin_V1_LimitsResponse.Table {
+    get {_producerPairs ?? Proglog_Admin_V1_LimitsResponse.Table()}
+    set {_producerPairs = newValue}
+  }
+  /// Returns true if `producerPairs` has been explicitly set.
+  package var hasProducerPairs: Bool {self._producerPairs != nil}
+  /// Clears the value of `producerPairs`. Subsequent reads from it will return its default value.
+  package mutating func clearProducerPairs() {self._producerPairs = nil}
+
+  /// Consumer groups with their members and offsets.
+  package var groupBytes: Proglog_Admin_V1_LimitsResponse.Table {
+    get {_groupBytes ?? Proglog_Admin_V1_LimitsResponse.Table()}
+    set {_groupBytes = newValue}
+  }
+  /// Returns true if `groupBytes` has been explicitly set.
+  package var hasGroupBytes: Bool {self._groupBytes != nil}
+  /// Clears the value of `groupBytes`. Subsequent reads from it will return its default value.
+  package mutating func clearGroupBytes() {self._groupBytes = nil}
+
+  /// Transactional IDs and their open transactions.
+  package var transactionBytes: Proglog_Admin_V1_LimitsResponse.Table {
+    get {_transactionBytes ?? Proglog_Admin_V1_LimitsResponse.Table()}
+    set {_transactionBytes = newValue}
+  }
+  /// Returns true if `transactionBytes` has been explicitly set.
+  package var hasTransactionBytes: Bool {self._transactionBytes != nil}
+  /// Clears the value of `transactionBytes`. Subsequent reads from it will return its default value.
+  package mutating func clearTransactionBytes() {self._transactionBytes = nil}
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package nonisolated struct Table: Sendable {
+    // SwiftProtobuf.Message conformance is added in an extension below. See the
+    // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+    // methods supported on all messages.
+
+    package var used: UInt64 = 0
+
+    package var limit: UInt64 = 0
+
+    package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+    package init() {}
+  }
+
+  package init() {}
+
+  fileprivate var _producerPairs: Proglog_Admin_V1_LimitsResponse.Table? = nil
+  fileprivate var _groupBytes: Proglog_Admin_V1_LimitsResponse.Table? = nil
+  fileprivate var _transactionBytes: Proglog_Admin_V1_LimitsResponse.Table? = nil
+}
+
 // MARK: - Code below here is support for the SwiftProtobuf runtime.
 
 fileprivate nonisolated let _protobuf_package = "proglog.admin.v1"
@@ -2399,6 +2509,148 @@ nonisolated extension Proglog_Admin_V1_RecoverResponse: SwiftProtobuf.Message, S
     if lhs.clusterID != rhs.clusterID {return false}
     if lhs.commitIndex != rhs.commitIndex {return false}
     if lhs.lastIndex != rhs.lastIndex {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Proglog_Admin_V1_GetLimitsRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".GetLimitsRequest"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap()
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    // Load everything into unknown fields
+    while try decoder.nextFieldNumber() != nil {}
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: Proglog_Admin_V1_GetLimitsRequest, rhs: Proglog_Admin_V1_GetLimitsRequest) -> Bool {
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Proglog_Admin_V1_SetLimitsRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".SetLimitsRequest"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}producer_pairs\0\u{3}group_bytes\0\u{3}transaction_bytes\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt64Field(value: &self._producerPairs) }()
+      case 2: try { try decoder.decodeSingularUInt64Field(value: &self._groupBytes) }()
+      case 3: try { try decoder.decodeSingularUInt64Field(value: &self._transactionBytes) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    try { if let v = self._producerPairs {
+      try visitor.visitSingularUInt64Field(value: v, fieldNumber: 1)
+    } }()
+    try { if let v = self._groupBytes {
+      try visitor.visitSingularUInt64Field(value: v, fieldNumber: 2)
+    } }()
+    try { if let v = self._transactionBytes {
+      try visitor.visitSingularUInt64Field(value: v, fieldNumber: 3)
+    } }()
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: Proglog_Admin_V1_SetLimitsRequest, rhs: Proglog_Admin_V1_SetLimitsRequest) -> Bool {
+    if lhs._producerPairs != rhs._producerPairs {return false}
+    if lhs._groupBytes != rhs._groupBytes {return false}
+    if lhs._transactionBytes != rhs._transactionBytes {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Proglog_Admin_V1_LimitsResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".LimitsResponse"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}producer_pairs\0\u{3}group_bytes\0\u{3}transaction_bytes\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularMessageField(value: &self._producerPairs) }()
+      case 2: try { try decoder.decodeSingularMessageField(value: &self._groupBytes) }()
+      case 3: try { try decoder.decodeSingularMessageField(value: &self._transactionBytes) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    try { if let v = self._producerPairs {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
+    } }()
+    try { if let v = self._groupBytes {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
+    } }()
+    try { if let v = self._transactionBytes {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
+    } }()
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: Proglog_Admin_V1_LimitsResponse, rhs: Proglog_Admin_V1_LimitsResponse) -> Bool {
+    if lhs._producerPairs != rhs._producerPairs {return false}
+    if lhs._groupBytes != rhs._groupBytes {return false}
+    if lhs._transactionBytes != rhs._transactionBytes {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Proglog_Admin_V1_LimitsResponse.Table: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = Proglog_Admin_V1_LimitsResponse.protoMessageName + ".Table"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}used\0\u{1}limit\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.used) }()
+      case 2: try { try decoder.decodeSingularUInt64Field(value: &self.limit) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.used != 0 {
+      try visitor.visitSingularUInt64Field(value: self.used, fieldNumber: 1)
+    }
+    if self.limit != 0 {
+      try visitor.visitSingularUInt64Field(value: self.limit, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: Proglog_Admin_V1_LimitsResponse.Table, rhs: Proglog_Admin_V1_LimitsResponse.Table) -> Bool {
+    if lhs.used != rhs.used {return false}
+    if lhs.limit != rhs.limit {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

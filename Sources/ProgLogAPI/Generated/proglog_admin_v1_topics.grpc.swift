@@ -75,6 +75,45 @@ package enum Proglog_Admin_V1_Topics: Sendable {
                 type: .unary
             )
         }
+        /// Namespace for "ListDeletedTopics" metadata.
+        package enum ListDeletedTopics: Sendable {
+            /// Request type for "ListDeletedTopics".
+            package typealias Input = Proglog_Admin_V1_ListDeletedTopicsRequest
+            /// Response type for "ListDeletedTopics".
+            package typealias Output = Proglog_Admin_V1_ListDeletedTopicsResponse
+            /// Descriptor for "ListDeletedTopics".
+            package static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "proglog.admin.v1.Topics"),
+                method: "ListDeletedTopics",
+                type: .unary
+            )
+        }
+        /// Namespace for "UndeleteTopic" metadata.
+        package enum UndeleteTopic: Sendable {
+            /// Request type for "UndeleteTopic".
+            package typealias Input = Proglog_Admin_V1_UndeleteTopicRequest
+            /// Response type for "UndeleteTopic".
+            package typealias Output = Proglog_Admin_V1_UndeleteTopicResponse
+            /// Descriptor for "UndeleteTopic".
+            package static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "proglog.admin.v1.Topics"),
+                method: "UndeleteTopic",
+                type: .unary
+            )
+        }
+        /// Namespace for "PurgeTopic" metadata.
+        package enum PurgeTopic: Sendable {
+            /// Request type for "PurgeTopic".
+            package typealias Input = Proglog_Admin_V1_PurgeTopicRequest
+            /// Response type for "PurgeTopic".
+            package typealias Output = Proglog_Admin_V1_PurgeTopicResponse
+            /// Descriptor for "PurgeTopic".
+            package static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "proglog.admin.v1.Topics"),
+                method: "PurgeTopic",
+                type: .unary
+            )
+        }
         /// Namespace for "ForwardKafkaRequest" metadata.
         package enum ForwardKafkaRequest: Sendable {
             /// Request type for "ForwardKafkaRequest".
@@ -94,6 +133,9 @@ package enum Proglog_Admin_V1_Topics: Sendable {
             CreateTopic.descriptor,
             AlterTopic.descriptor,
             DeleteTopic.descriptor,
+            ListDeletedTopics.descriptor,
+            UndeleteTopic.descriptor,
+            PurgeTopic.descriptor,
             ForwardKafkaRequest.descriptor
         ]
     }
@@ -204,6 +246,75 @@ extension Proglog_Admin_V1_Topics {
             deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_DeleteTopicResponse>,
             options: GRPCCore.CallOptions,
             onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_DeleteTopicResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "ListDeletedTopics" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > The deleted topics that can still be restored. Needs cluster version 3, from which on DeleteTopic keeps a topic for a day.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_ListDeletedTopicsRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_ListDeletedTopicsRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_ListDeletedTopicsResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func listDeletedTopics<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_ListDeletedTopicsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_ListDeletedTopicsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_ListDeletedTopicsResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_ListDeletedTopicsResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "UndeleteTopic" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Restores a deleted topic with its ID, settings and records, and with the offsets of its groups. Needs cluster version 3.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_UndeleteTopicRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_UndeleteTopicRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_UndeleteTopicResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func undeleteTopic<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_UndeleteTopicRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_UndeleteTopicRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_UndeleteTopicResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_UndeleteTopicResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "PurgeTopic" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Deletes a topic, or one that was deleted already, so that it cannot be restored.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_PurgeTopicRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_PurgeTopicRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_PurgeTopicResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func purgeTopic<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_PurgeTopicRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_PurgeTopicRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_PurgeTopicResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_PurgeTopicResponse>) async throws -> Result
         ) async throws -> Result where Result: Sendable
 
         /// Call the "ForwardKafkaRequest" method.
@@ -382,6 +493,108 @@ extension Proglog_Admin_V1_Topics {
             )
         }
 
+        /// Call the "ListDeletedTopics" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > The deleted topics that can still be restored. Needs cluster version 3, from which on DeleteTopic keeps a topic for a day.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_ListDeletedTopicsRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_ListDeletedTopicsRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_ListDeletedTopicsResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        package func listDeletedTopics<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_ListDeletedTopicsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_ListDeletedTopicsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_ListDeletedTopicsResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_ListDeletedTopicsResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Proglog_Admin_V1_Topics.Method.ListDeletedTopics.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
+        /// Call the "UndeleteTopic" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Restores a deleted topic with its ID, settings and records, and with the offsets of its groups. Needs cluster version 3.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_UndeleteTopicRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_UndeleteTopicRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_UndeleteTopicResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        package func undeleteTopic<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_UndeleteTopicRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_UndeleteTopicRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_UndeleteTopicResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_UndeleteTopicResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Proglog_Admin_V1_Topics.Method.UndeleteTopic.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
+        /// Call the "PurgeTopic" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Deletes a topic, or one that was deleted already, so that it cannot be restored.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_PurgeTopicRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_PurgeTopicRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_PurgeTopicResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        package func purgeTopic<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_PurgeTopicRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_PurgeTopicRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_PurgeTopicResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_PurgeTopicResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Proglog_Admin_V1_Topics.Method.PurgeTopic.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
         /// Call the "ForwardKafkaRequest" method.
         ///
         /// > Source IDL Documentation:
@@ -532,6 +745,93 @@ extension Proglog_Admin_V1_Topics.ClientProtocol {
             request: request,
             serializer: GRPCProtobuf.ProtobufSerializer<Proglog_Admin_V1_DeleteTopicRequest>(),
             deserializer: GRPCProtobuf.ProtobufDeserializer<Proglog_Admin_V1_DeleteTopicResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "ListDeletedTopics" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > The deleted topics that can still be restored. Needs cluster version 3, from which on DeleteTopic keeps a topic for a day.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Proglog_Admin_V1_ListDeletedTopicsRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func listDeletedTopics<Result>(
+        request: GRPCCore.ClientRequest<Proglog_Admin_V1_ListDeletedTopicsRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_ListDeletedTopicsResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.listDeletedTopics(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Proglog_Admin_V1_ListDeletedTopicsRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Proglog_Admin_V1_ListDeletedTopicsResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "UndeleteTopic" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Restores a deleted topic with its ID, settings and records, and with the offsets of its groups. Needs cluster version 3.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Proglog_Admin_V1_UndeleteTopicRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func undeleteTopic<Result>(
+        request: GRPCCore.ClientRequest<Proglog_Admin_V1_UndeleteTopicRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_UndeleteTopicResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.undeleteTopic(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Proglog_Admin_V1_UndeleteTopicRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Proglog_Admin_V1_UndeleteTopicResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "PurgeTopic" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Deletes a topic, or one that was deleted already, so that it cannot be restored.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Proglog_Admin_V1_PurgeTopicRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func purgeTopic<Result>(
+        request: GRPCCore.ClientRequest<Proglog_Admin_V1_PurgeTopicRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_PurgeTopicResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.purgeTopic(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Proglog_Admin_V1_PurgeTopicRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Proglog_Admin_V1_PurgeTopicResponse>(),
             options: options,
             onResponse: handleResponse
         )
@@ -696,6 +996,105 @@ extension Proglog_Admin_V1_Topics.ClientProtocol {
             metadata: metadata
         )
         return try await self.deleteTopic(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "ListDeletedTopics" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > The deleted topics that can still be restored. Needs cluster version 3, from which on DeleteTopic keeps a topic for a day.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func listDeletedTopics<Result>(
+        _ message: Proglog_Admin_V1_ListDeletedTopicsRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_ListDeletedTopicsResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Proglog_Admin_V1_ListDeletedTopicsRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.listDeletedTopics(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "UndeleteTopic" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Restores a deleted topic with its ID, settings and records, and with the offsets of its groups. Needs cluster version 3.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func undeleteTopic<Result>(
+        _ message: Proglog_Admin_V1_UndeleteTopicRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_UndeleteTopicResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Proglog_Admin_V1_UndeleteTopicRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.undeleteTopic(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "PurgeTopic" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Deletes a topic, or one that was deleted already, so that it cannot be restored.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func purgeTopic<Result>(
+        _ message: Proglog_Admin_V1_PurgeTopicRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_PurgeTopicResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Proglog_Admin_V1_PurgeTopicRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.purgeTopic(
             request: request,
             options: options,
             onResponse: handleResponse
