@@ -36,6 +36,17 @@ enum ConfigSyntax: Sendable {
     return numbers.count == 2 && numbers.allSatisfy { UInt64($0) != nil }
   }
 
+  var valueType: DescribeConfigsRequest.Config.ValueType {
+    switch self {
+    case .integer(let range): range.upperBound == .max ? .long : .int
+    case .ratio: .double
+    case .flag: .boolean
+    case .oneOf(let words): words.allSatisfy { Int($0) != nil } ? .int : .string
+    case .replicas: .list
+    case .text: .string
+    }
+  }
+
   /// What to write instead of a value that is not valid.
   var advice: String {
     switch self {

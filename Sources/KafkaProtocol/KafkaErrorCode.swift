@@ -27,6 +27,7 @@ package enum KafkaErrorCode: Int16, Error, Sendable {
   case invalidCommitOffsetSize = 28
   case topicAuthorizationFailed = 29
   case groupAuthorizationFailed = 30
+  case invalidTimestamp = 32
   case unsupportedSaslMechanism = 33
   case illegalSaslState = 34
   case unsupportedVersion = 35

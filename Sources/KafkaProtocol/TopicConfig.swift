@@ -22,6 +22,13 @@ package enum TopicConfig: Sendable, Hashable {
     package static let maximumLag = "max.compaction.lag.ms"
     package static let tombstone = "delete.retention.ms"
     package static let cleanup = "cleanup.policy"
+    package static let largestBatch = "max.message.bytes"
+    package static let timestampType = "message.timestamp.type"
+    package static let timestampBefore = "message.timestamp.before.max.ms"
+    package static let timestampAfter = "message.timestamp.after.max.ms"
+    /// Both bounds in one, which Kafka 4 has removed.
+    package static let timestampDifference = "message.timestamp.difference.max.ms"
+    package static let minimumInSync = "min.insync.replicas"
   }
 
   package struct Refusal: Error, CustomStringConvertible { package var description: String }
@@ -36,7 +43,7 @@ package enum TopicConfig: Sendable, Hashable {
     "message.timestamp.type": ("CreateTime", .oneOf(["CreateTime", "LogAppendTime"])),
     "remote.storage.enable": ("false", .flag),
   ]
-  /// The rest of Kafka 4.3's, with what its predecessors took, too. Nothing keeps their values.
+  /// The rest of Kafka 4.3's, with what its predecessors took, too. Before cluster version 3, nothing keeps their values.
   private static let ignored: [String: ConfigSyntax] = [
     // Consumers get the same records, whoever compresses them.
     "compression.type": .oneOf(["producer", "uncompressed", "gzip", "snappy", "lz4", "zstd"]),
@@ -98,13 +105,24 @@ package enum TopicConfig: Sendable, Hashable {
     }
   }
 
-  private static func check(_ name: String, _ value: String) throws(Refusal) {
-    guard let syntax = constants[name]?.syntax ?? ignored[name] else {
-      throw Refusal(description: "there is no setting \(name) of a topic")
-    }
+  /// A valid value as Kafka gives it back, of a setting that is ``fixed`` or ``withoutEffect``.
+  package static func spelling(of name: String, _ value: String) throws(Refusal) -> String {
+    guard let syntax = syntax(of: name) else { throw Refusal(description: "there is no setting \(name) of a topic") }
     guard let parsed = syntax.parse(value) else {
       throw Refusal(description: "\(name) is \"\(value)\": write \(syntax.advice)")
     }
+    return parsed
+  }
+
+  /// nil unless the setting is ``fixed`` or ``withoutEffect``.
+  package static func valueType(of name: String) -> DescribeConfigsRequest.Config.ValueType? {
+    syntax(of: name)?.valueType
+  }
+
+  private static func syntax(of name: String) -> ConfigSyntax? { constants[name]?.syntax ?? ignored[name] }
+
+  private static func check(_ name: String, _ value: String) throws(Refusal) {
+    let parsed = try spelling(of: name, value)
     if let only = constants[name]?.value, parsed != only {
       throw Refusal(description: "\(name) is \(only) for all topics here, and cannot be \"\(value)\"")
     }

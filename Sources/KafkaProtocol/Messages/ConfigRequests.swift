@@ -33,7 +33,7 @@ package struct DescribeConfigsRequest: KafkaRequest, Hashable {
 
   package var resources: [Resource] = []
   package var includesSynonyms = false
-  private var includesDocumentation = false
+  package var includesDocumentation = false
 
   package init() {}
 
@@ -96,6 +96,7 @@ package struct DescribeConfigsRequest: KafkaRequest, Hashable {
       case string = 2
       case int = 3
       case long = 5
+      case double = 6
       case list = 7
     }
 
@@ -105,7 +106,7 @@ package struct DescribeConfigsRequest: KafkaRequest, Hashable {
     private var isSensitive = false
     private var synonyms: [Synonym] = []
     package var type = ValueType.unknown
-    private var documentation: String?
+    package var documentation: String?
 
     package init() {}
 

@@ -3,6 +3,10 @@ package struct FetchRequest: KafkaRequest, Hashable {
   package static let api = KafkaAPI.fetch
   /// Earlier ones get messages of format 1.
   package static let firstVersionWithBatches: Int16 = 4
+  /// Earlier ones name topics by their names (KIP-516).
+  package static let firstVersionWithTopicIDs: Int16 = 13
+  /// From this one on, an error may say where the leader is (KIP-951).
+  package static let firstVersionWithEndpoints: Int16 = 16
 
   /// Of a broker that copies; -1 for a client.
   package var replica: Int32 = -1
@@ -24,7 +28,8 @@ package struct FetchRequest: KafkaRequest, Hashable {
   package var continuesSession: Bool { sessionID != 0 && sessionEpoch > 0 }
 
   package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
-    try coder.code(&replica)
+    // Later it is a tagged field, which no client sends.
+    if coder.version < 15 { try coder.code(&replica) }
     try coder.code(&maximumWaitMilliseconds)
     try coder.code(&minimumBytes)
     if coder.version >= 3 { try coder.code(&maximumBytes) }
@@ -38,7 +43,28 @@ package struct FetchRequest: KafkaRequest, Hashable {
     if coder.version >= 11 { try coder.code(&rack) }
   }
 
-  package typealias Topic = TopicPartitions<Partition>
+  /// Partitions of a topic. The message has its name or its ID, depending on the version.
+  package struct Partitions<Element: Fields & Hashable>: Fields, Hashable {
+    package var name = ""
+    package var id = KafkaID.none
+    package var partitions: [Element] = []
+
+    package init() {}
+
+    package init(_ topic: TopicPartitions<Element>) { (name, partitions) = (topic.name, topic.partitions) }
+
+    package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
+      if coder.version < FetchRequest.firstVersionWithTopicIDs { try coder.code(&name) } else { try coder.code(&id) }
+      try coder.code(&partitions)
+    }
+
+    /// What came of each, in the same order.
+    package func map(_ result: (Element) -> PartitionResult) -> TopicResult {
+      .with { ($0.name, $0.id, $0.partitions) = (name, id, partitions.map(result)) }
+    }
+  }
+
+  package typealias Topic = Partitions<Partition>
 
   package struct Partition: Fields, Hashable {
     package var index: Int32 = 0
@@ -61,7 +87,7 @@ package struct FetchRequest: KafkaRequest, Hashable {
     }
   }
 
-  private typealias ForgottenTopic = TopicPartitions<Number<Int32>>
+  private typealias ForgottenTopic = Partitions<Number<Int32>>
 
   package struct Response: Fields, Hashable {
     package var throttleMilliseconds: Int32 = 0
@@ -69,6 +95,8 @@ package struct FetchRequest: KafkaRequest, Hashable {
     /// 0: there are no sessions, so that each request names all its partitions (KIP-227).
     private var sessionID: Int32 = 0
     package var topics: [TopicResult] = []
+    /// Of the leaders that errors name.
+    package var endpoints: [MetadataRequest.Broker] = []
 
     package init() {}
 
@@ -80,9 +108,35 @@ package struct FetchRequest: KafkaRequest, Hashable {
       }
       try coder.code(&topics)
     }
+
+    package mutating func codeTags(with coder: inout some FieldCoder) throws(MalformedFields) {
+      guard coder.version >= FetchRequest.firstVersionWithEndpoints else { return try coder.codeTags() }
+      var list = endpoints.isEmpty ? nil : Endpoints(brokers: endpoints)
+      try coder.codeTags(&list, tag: 0)
+      endpoints = list?.brokers ?? []
+    }
   }
 
-  package typealias TopicResult = TopicPartitions<PartitionResult>
+  private struct Endpoints: Fields {
+    static var isScalar: Bool { true }
+    var brokers: [MetadataRequest.Broker] = []
+
+    mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) { try coder.code(&brokers) }
+  }
+
+  package struct Leader: Fields, Hashable {
+    package var id: Int32 = -1
+    package var epoch: Int32 = -1
+
+    package init() {}
+
+    package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
+      try coder.code(&id)
+      try coder.code(&epoch)
+    }
+  }
+
+  package typealias TopicResult = Partitions<PartitionResult>
 
   package struct PartitionResult: Fields, Hashable {
     package var index: Int32 = 0
@@ -96,6 +150,8 @@ package struct FetchRequest: KafkaRequest, Hashable {
     /// Where the client is to read instead; -1: here.
     package var preferredReplica: Int32 = -1
     package var records = RecordBytes([])
+    /// With an error that sends the client to look for it.
+    package var currentLeader: Leader?
 
     package init() {}
 
@@ -108,6 +164,10 @@ package struct FetchRequest: KafkaRequest, Hashable {
       if coder.version >= 4 { try coder.code(&abortedTransactions) }
       if coder.version >= 11 { try coder.code(&preferredReplica) }
       try coder.code(&records)
+    }
+
+    package mutating func codeTags(with coder: inout some FieldCoder) throws(MalformedFields) {
+      try coder.codeTags(&currentLeader, tag: 1)
     }
   }
 

@@ -46,8 +46,8 @@ package enum KafkaAPI: Int16, CaseIterable, Sendable {
     switch self {
     // Before 2, records are in the format of before Kafka 0.10.
     case .produce: ("Produce", 2...11, 9, ProduceRequest.self)
-    // The same. From 13 on, topics are named by their IDs alone.
-    case .fetch: ("Fetch", 2...12, 12, FetchRequest.self)
+    // The same. Later ones are for brokers that copy.
+    case .fetch: ("Fetch", 2...16, 12, FetchRequest.self)
     // Later ones are for tiered storage.
     case .listOffsets: ("ListOffsets", 1...7, 6, ListOffsetsRequest.self)
     case .metadata: ("Metadata", 0...12, 9, MetadataRequest.self)

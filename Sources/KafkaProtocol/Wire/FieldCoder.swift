@@ -46,6 +46,23 @@ extension FieldCoder {
     try structure.code(with: &self)
     if isFlexible { try structure.codeTags(with: &self) }
   }
+
+  /// Ends a structure that has one tagged field of interest.
+  ///
+  /// - Parameter value: nil: the field is absent.
+  mutating func codeTags<Value: Fields>(_ value: inout Value?, tag: UInt32) throws(MalformedFields) {
+    var fields: [TaggedField] = []
+    if var present = value {
+      var writer = FieldWriter(version: version, isFlexible: true)
+      if Value.isScalar { try present.code(with: &writer) } else { try writer.code(&present) }
+      fields = [TaggedField(tag: tag, bytes: writer.finish().joined())]
+    }
+    try codeTags(&fields)
+    guard value == nil, let field = fields.first(where: { $0.tag == tag }) else { return }
+    var (reader, read) = (FieldReader(field.bytes, version: version, isFlexible: true), Value())
+    if Value.isScalar { try read.code(with: &reader) } else { try reader.code(&read) }
+    value = read
+  }
 }
 
 /// What a list can hold, and a message itself.

@@ -87,6 +87,8 @@ import Testing
     fetched.topics = [.init()]
     fetched.topics[0].partitions = [.init()]
     fetched.topics[0].partitions[0].records = RecordBytes([ByteBuffer(repeating: 7, count: 10_000)])
+    fetched.topics[0].partitions[0].currentLeader = .with { ($0.id, $0.epoch) = (1, 7) }
+    fetched.endpoints = [.init(id: 1, host: "log-1", port: 9092, rack: nil)]
     try check(fetch, fetched)
 
     var list = ListOffsetsRequest()

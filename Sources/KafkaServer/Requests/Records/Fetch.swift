@@ -11,7 +11,22 @@ extension KafkaHandlers {
     guard !request.continuesSession else {
       return call.answer(FetchRequest.self, .with { $0.error = .fetchSessionNotFound })
     }
-    broker.catalog.awaitTopics(request.topics.map(\.name)) { self.start(request, call, unconfirmed: $0) }
+    guard call.header.version >= FetchRequest.firstVersionWithTopicIDs else {
+      return broker.catalog.awaitTopics(request.topics.map(\.name)) { self.start(request, call, unconfirmed: $0) }
+    }
+    let named = naming(request)
+    guard named.topics.contains(where: \.name.isEmpty) else { return start(named, call, unconfirmed: nil) }
+    // The topic may have been created a moment ago.
+    broker.catalog.confirmEnd { self.start(self.naming(request), call, unconfirmed: $0) }
+  }
+
+  /// With the name that each ID has now; an empty one where no topic has the ID.
+  private func naming(_ request: FetchRequest) -> FetchRequest {
+    var named = request
+    for (index, topic) in request.topics.enumerated() {
+      named.topics[index].name = broker.catalog.name(of: TopicID(topic.id))?.rawValue ?? ""
+    }
+    return named
   }
 
   private func start(_ request: FetchRequest, _ call: KafkaCall, unconfirmed: BrokerError?) {
@@ -22,6 +37,9 @@ extension KafkaHandlers {
         var source = FetchCall.Source(
           offset: Offset(UInt64(max(0, wanted.offset))), maximumBytes: Int(max(1, wanted.maximumBytes)))
         do throws(KafkaFailure) {
+          if topic.name.isEmpty, call.header.version >= FetchRequest.firstVersionWithTopicIDs {
+            throw unconfirmed.map { KafkaFailure($0) } ?? KafkaFailure(.unknownTopicID, "no topic has this ID")
+          }
           let partition = try partition(
             wanted.index, of: topic.name, isolation, for: .consume, call, unconfirmed: unconfirmed)
           guard wanted.offset >= 0 else { throw KafkaFailure(.offsetOutOfRange, "the offset is negative") }

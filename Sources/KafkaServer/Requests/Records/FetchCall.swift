@@ -224,7 +224,26 @@ final class FetchCall {
         return result
       }
     }
+    if sources.contains(where: { $0.failure != nil }) { nameLeader(in: &response) }
     return response
+  }
+
+  /// Saves a client that has missed an election a request for metadata (KIP-951).
+  private func nameLeader(in response: inout FetchRequest.Response) {
+    guard call.header.version >= FetchRequest.firstVersionWithEndpoints else { return }
+    let cluster = handlers.cluster(for: call)
+    guard let leader = cluster.brokers.first(where: { $0.id == cluster.leader }) else { return }
+    for (topic, wanted) in request.topics.enumerated() {
+      // A node that is cut off knows no more than the client does.
+      for (index, partition) in wanted.partitions.enumerated() where partition.leaderEpoch < cluster.leaderEpoch {
+        let error = response.topics[topic].partitions[index].error
+        guard error == .notLeaderOrFollower || error == .fencedLeaderEpoch else { continue }
+        response.topics[topic].partitions[index].currentLeader = .with {
+          ($0.id, $0.epoch) = (leader.id, cluster.leaderEpoch)
+        }
+        response.endpoints = [leader]
+      }
+    }
   }
 
   private func describe(_ index: Int, as partitionIndex: Int32) -> FetchRequest.PartitionResult {

@@ -42,7 +42,7 @@ final class PartitionFetcher {
         ($0.index, $0.offset) = (key.index, positions[key] ?? 0)
         ($0.leaderEpoch, $0.maximumBytes) = (client.leaderEpoch, maximumBytes)
       }
-    }
+    }.map(FetchRequest.Topic.init)
     client.send(request, to: .node(address), wait: .milliseconds(Int64(Self.maximumWait))) { [self] response in
       var outOfRange: [PartitionKey] = []
       if response.map(FetchRequest.error)?.isTransient ?? true { follower = nil }

@@ -41,7 +41,7 @@ final class BrokerConnection {
   ) {
     correlation += 1
     let (api, correlation) = (Request.api, correlation)
-    let header = RequestHeader(api: api, version: api.versions.upperBound, correlation: correlation, client: client)
+    let header = RequestHeader(api: api, version: api.simulatedVersion, correlation: correlation, client: client)
     var frame = ByteBuffer()
     do throws(MalformedFields) {
       let body = try header.encode(request, for: api)
@@ -100,9 +100,16 @@ final class BrokerConnection {
   }
 }
 
+extension KafkaAPI {
+  /// The newest, except that these clients name topics by their names.
+  fileprivate var simulatedVersion: Int16 {
+    self == .fetch ? FetchRequest.firstVersionWithTopicIDs - 1 : versions.upperBound
+  }
+}
+
 extension KafkaRequest {
   fileprivate static func decodeResponse(_ bytes: ByteBuffer) throws(MalformedFields) -> Response {
-    let version = api.versions.upperBound
+    let version = api.simulatedVersion
     var reader = FieldReader(bytes, version: version, isFlexible: api.isFlexible(version))
     if reader.isFlexible, api != .apiVersions { try reader.codeTags() }
     var response = Response()

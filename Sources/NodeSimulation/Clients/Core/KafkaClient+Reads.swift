@@ -54,7 +54,7 @@ extension KafkaClient {
     var request = FetchRequest.with { $0.readsCommitted = true }
     request.topics = unfinished.map(\.partition).listing { key in
       .with { ($0.index, $0.offset) = (key.index, unfinished.first { $0.partition == key }?.position ?? 0) }
-    }
+    }.map(FetchRequest.Topic.init)
     send(request, to: route) { [self] response in
       guard let response, FetchRequest.error(in: response) == .none else { return completion(nil) }
       var scans = scans
