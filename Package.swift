@@ -266,7 +266,10 @@ let allTargets: [Target] =
     // JSON Web Tokens of an identity provider, and its keys.
     .target(
       name: "BearerTokens",
-      dependencies: ["Basics", jwtKit, asyncHTTPClient, crypto, nioCore, nioHTTP1, nioPosix, nioSSL, logging, metrics],
+      dependencies: [
+        "Authorization", "Basics", jwtKit, asyncHTTPClient, crypto, nioCore, nioHTTP1, nioPosix, nioSSL, logging,
+        metrics,
+      ],
       swiftSettings: swiftSettings),
     // What a replica offers to the layers above it, and needs of its machine.
     .target(

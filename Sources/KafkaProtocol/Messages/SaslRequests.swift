@@ -41,8 +41,8 @@ package struct SaslAuthenticateRequest: KafkaRequest, Hashable {
     package var error = KafkaErrorCode.none
     package var message: String?
     package var token = ByteBuffer()
-    /// 0: the client never has to log in again.
-    private var lifetimeMilliseconds: Int64 = 0
+    /// How soon the client has to log in again (KIP-368); 0: never.
+    package var lifetimeMilliseconds: Int64 = 0
 
     package init() {}
 
