@@ -24,6 +24,14 @@ package enum PlantedNodeFault: String, CaseIterable, Sendable {
   case leaderKnowsCommittedOnly
   /// A log that is replaced by a snapshot begins without topics.
   case startWithoutState
+  /// A member of a group gets a partition that another member has not released yet.
+  case assignedBeforeRelease
+  /// A new coordinator assigns a group's partitions from scratch.
+  case newLeaderReassigns
+  /// A connection keeps the rights that it began with.
+  case rightsOfLogin
+  /// The condition of an append is compared with the committed records, and not with all that were proposed.
+  case conditionOnCommitted
 
   #if DEBUG
   @TaskLocal package static var planted: PlantedNodeFault?

@@ -114,7 +114,8 @@ package struct HTTPAnswers: Sendable {
     case .overLimit: .tooManyRequests
     case .invalidName, .valuesOnly, .batch: .badRequest
     case .topic, .unknownPartition, .outOfRange, .partitionDeleted: .notFound
-    case .unsupported: .notImplemented
+    case .unsupported, .needsVersion3: .notImplemented
+    case .invalid: .badRequest
     case .version, .coordinator: .conflict
     case .unconfirmed, .unreadable(_, nil): .serviceUnavailable
     case .notWritten(let error): status(of: error)

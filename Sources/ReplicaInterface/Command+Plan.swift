@@ -50,7 +50,7 @@ extension Command {
   package var proposesOpenTurnFirst: Bool {
     switch self {
     // They depend on the records that were accepted before them: markers, for one, come behind those.
-    case .topic, .transaction, .version: true
+    case .topic, .transaction, .version, .limits: true
     // Commits of offsets are as frequent as records.
     case .group: false
     }
@@ -66,13 +66,18 @@ extension Command {
     case .group(let name, let change): return try Self.plan(GroupChanges([(name, change)]), state, context)
     case .transaction(let name, let request): return try Self.plan(request, of: name, state, context)
     case .version(let raise): return try Self.plan(raise, state, context, status())
+    case .limits(let limits):
+      guard state.clusterVersion >= .version3 else { throw .needsVersion3("changing limits") }
+      if let problem = limits.problem { throw .invalid(problem) }
+      return Plan(entries: [.change(.limits(limits), timestamp: context.time)], answerWhen: .readable)
     }
   }
 
   private func isAllowed(despite refusal: ProduceError) -> Bool {
     switch (refusal, self) {
     // These are the way out of a full disk, and the log keeps a reserve for them.
-    case (.refused(.noSpace), .topic(.delete)), (.refused(.noSpace), .topic(.alter)),
+    case (.refused(.noSpace), .topic(.delete)), (.refused(.noSpace), .topic(.softDelete)),
+      (.refused(.noSpace), .topic(.alter)),
       (.refused(.noSpace), .topic(.moveStarts)):
       true
     default: false
@@ -81,15 +86,39 @@ extension Command {
 
   private static func plan(_ change: TopicChange, _ state: DerivedState, _ context: Context) throws(Failure) -> Plan {
     guard state.clusterVersion >= .topics else { throw .unsupported(state.clusterVersion) }
+    if case .softDelete(let id) = change, state.clusterVersion < .version3 || context.refusal != nil {
+      return try plan(.delete(id: id), state, context)
+    }
+    guard state.clusterVersion >= .version3 || !change.needsVersion3 else {
+      if case .undelete = change { throw .needsVersion3("undeleting topics") }
+      throw .needsVersion3("these settings of topics")
+    }
     switch state.topics.verdict(on: change) {
+    case .refused(.partitionsOfCluster(let wanted)):
+      let purges = try Self.purges(freeing: wanted, in: state.topics)
+      return Plan(entries: (purges + [change]).map { .topicChange($0, timestamp: context.time) }, answerWhen: .readable)
     case .refused(let refusal): throw .topic(refusal)
     // The change that it repeats may not be committed yet. Once this one is, which changes nothing, that is too.
     case .next, .done: return Plan(entries: [.topicChange(change, timestamp: context.time)], answerWhen: .readable)
     }
   }
 
+  /// Deleted topics count against the limit on partitions, and give way to new ones, the oldest first.
+  private static func purges(freeing wanted: Int, in topics: TopicTable) throws(Failure) -> [TopicChange] {
+    var (wanted, purges) = (wanted, [TopicChange]())
+    for topic in topics.deletedTopics where wanted > TopicTable.maximumPartitions {
+      purges.append(.delete(id: topic.id))
+      wanted -= topic.partitions.count
+    }
+    guard wanted <= TopicTable.maximumPartitions else { throw .topic(.partitionsOfCluster(wanted)) }
+    return purges
+  }
+
   private static func plan(_ changes: GroupChanges, _ state: DerivedState, _ context: Context) throws(Failure) -> Plan {
     guard state.clusterVersion >= .topics else { throw .notWritten(.noTopics) }
+    for case (_, .records) in changes.changes where state.clusterVersion < .version3 {
+      throw .needsVersion3("groups of the consumer protocol")
+    }
     // A change adds less to the groups than its entry has.
     let reserved = context.unproposedEntries.reduce(0) { $0 + ($1.kind == .groupChanges ? $1.byteCount : 0) }
     guard state.groups.hasRoom(for: changes, reserved: reserved) else { throw .notWritten(.groupsFull) }
@@ -104,6 +133,9 @@ extension Command {
     // Callers that were answered during the last proposal may have appended more already.
     guard !context.hasUnproposedRecords, context.unproposedEntries.isEmpty else { throw .notWritten(.notReady) }
     guard state.clusterVersion >= .topics else { throw .notWritten(.noTopics) }
+    if case .endAndAdvance = request, state.clusterVersion < .version3 {
+      throw .needsVersion3("transactions of version 2")
+    }
     let (entries, answer) = TransactionPlanner(state, now: context.time, maximumEntryBytes: context.maximumEntryBytes)
       .plan(request, of: name)
     return Plan(

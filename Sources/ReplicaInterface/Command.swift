@@ -7,6 +7,7 @@ package enum Command: Sendable {
   /// Of the producer with this transactional ID.
   case transaction(String, TransactionRequest)
   case version(VersionRaise)
+  case limits(StateLimits)
 
   package enum Answer: Hashable, Sendable {
     case done
@@ -18,6 +19,10 @@ package enum Command: Sendable {
     case topic(TopicRefusal)
     /// The cluster has this version, which has no topics.
     case unsupported(ClusterVersion)
+    /// The cluster's version is older than this feature, which is named in the plural or as a gerund.
+    case needsVersion3(String)
+    /// A value is out of range; the text says which.
+    case invalid(String)
     case version(VersionRaise.Refusal)
     /// As for records: another node leads, the disk is full, and so on.
     case notWritten(ProduceError)

@@ -64,7 +64,7 @@ extension ProduceError: CustomStringConvertible {
     case .noTopics: "the cluster's version has no topics yet; raise it with 'logctl cluster upgrade'"
     case .partitionDeleted: "the topic was deleted"
     case .groupsFull:
-      "consumer groups may have \(GroupTable.maximumBytes) bytes in all, and one change of them a batch's: delete some that are "
+      "consumer groups have reached the cluster's limit in bytes, or one change of them a batch's: delete some that are "
         + "not used, or give them fewer members, partitions or metadata"
     case .transaction(let refusal): refusal.description
     case .tooManyProducers(let why): why

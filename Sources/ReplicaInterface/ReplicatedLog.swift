@@ -29,6 +29,9 @@ package protocol ReplicatedLog: AnyObject, Sendable {
   var transactions: TransactionTable? { get }
   var producers: TopicProducers? { get }
   var clusterVersion: ClusterVersion { get }
+  /// Also before this node knows what is committed, when it is that of its whole log. For what clients are told to expect.
+  var lastKnownVersion: ClusterVersion { get }
+  var limits: StateLimits { get }
 
   /// On a leader, the topics with all changes that are in flight; elsewhere ``topics``. A change that is computed from a topic's
   /// settings must start from these, or it undoes the change before it.

@@ -42,11 +42,11 @@ import Testing
 
   @Test func `There is a bound, and deleting makes room`() throws {
     var table = GroupTable()
-    let large = GroupChange.generation(ByteBuffer(repeating: 1, count: GroupTable.maximumBytes / 2))
+    let large = GroupChange.generation(ByteBuffer(repeating: 1, count: StateLimits.version2.groupBytes / 2))
     try apply([("a", large)], to: &table)
     #expect(!table.hasRoom(for: GroupChanges([("b", large)])) && table.hasRoom(for: GroupChanges([("a", large)])))
     let small = GroupChanges([("b", .offsets([:]))])
-    #expect(table.hasRoom(for: small) && !table.hasRoom(for: small, reserved: GroupTable.maximumBytes))
+    #expect(table.hasRoom(for: small) && !table.hasRoom(for: small, reserved: StateLimits.version2.groupBytes))
     try apply([("b", large)], to: &table)
     #expect(table.groups["b"] == nil)
     try apply([("a", .delete), ("b", large)], to: &table)

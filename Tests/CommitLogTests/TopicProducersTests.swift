@@ -122,7 +122,7 @@ struct TopicProducersTests {
   /// As many as can be. Producer 0 writes a second time, so that producer 1 is silent for longest.
   private static let full = {
     var producers = TopicProducers()
-    for id in 0..<Int64(TopicProducers.maximumPairs) { append(id, at: 1000, to: &producers) }
+    for id in 0..<Int64(StateLimits.version2.producerPairs) { append(id, at: 1000, to: &producers) }
     append(0, at: 1010, to: &producers, sequence: 1)
     return producers
   }()
@@ -140,11 +140,11 @@ struct TopicProducersTests {
   @Test("a new producer takes the place of the one longest silent, after five minutes")
   func eviction() {
     var producers = Self.full
-    let new = Int64(TopicProducers.maximumPairs)
+    let new = Int64(StateLimits.version2.producerPairs)
     #expect(verdict(producers, new, at: 1299) == .full(retryAfter: .seconds(1)))
     #expect(verdict(producers, new, at: 1300) == .next)
     Self.append(new, at: 1300, to: &producers)
-    #expect(producers.states.count == TopicProducers.maximumPairs)
+    #expect(producers.states.count == StateLimits.version2.producerPairs)
     #expect([0, 1, 2, new].map { verdict(producers, $0, at: 1300) == .next } == [false, true, false, false])
     // The others go in their turn; the one that wrote again is protected for longer.
     for id in 1..<new { Self.append(new + id, at: 1300, to: &producers) }
@@ -174,7 +174,9 @@ struct TopicProducersTests {
   func wrongClock() {
     var producers = Self.full
     let year: Int64 = 31_536_000
-    for id in 0..<Int64(TopicProducers.maximumPairs) { Self.append(id, at: 1020 + year, to: &producers, sequence: 2) }
+    for id in 0..<Int64(StateLimits.version2.producerPairs) {
+      Self.append(id, at: 1020 + year, to: &producers, sequence: 2)
+    }
     // The next leader's is right.
     Self.append(0, at: 1030, to: &producers, sequence: 3)
     #expect(verdict(producers, .max, at: 1329) == .full(retryAfter: .seconds(1)))
@@ -254,7 +256,9 @@ struct TopicProducersTests {
   func maximum() throws {
     var producers = Self.full
     for sequence in 1...4 as ClosedRange<Int32> {
-      for id in 0..<Int64(TopicProducers.maximumPairs) { Self.append(id, at: 1000, to: &producers, sequence: sequence) }
+      for id in 0..<Int64(StateLimits.version2.producerPairs) {
+        Self.append(id, at: 1000, to: &producers, sequence: sequence)
+      }
     }
     var buffer = encoded(producers)
     #expect(buffer.readableBytes == TopicProducers.maximumEncodedBytes)

@@ -189,7 +189,7 @@ import Testing
     let producer = try world.start()
     try world.write("x", to: Self.first, by: producer)
     try world.ask(.move(producer, group: "g", [Self.first: .init(offset: 1)]))
-    let filling = GroupChange.generation(ByteBuffer(repeating: 0, count: GroupTable.maximumBytes - 20))
+    let filling = GroupChange.generation(ByteBuffer(repeating: 0, count: StateLimits.version2.groupBytes - 20))
     world.append(.groupChanges(GroupChanges([("h", filling)]), timestamp: world.now))
     #expect(throws: TransactionRefusal.full) { try world.ask(.end(producer, commits: true)) }
     try world.ask(.end(producer, commits: false))

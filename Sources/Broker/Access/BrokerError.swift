@@ -15,6 +15,10 @@ package enum BrokerError: Error, Sendable {
   case unknownPartition(Int, topic: TopicName, count: Int)
   /// The cluster has this version, which has no topics but `log`.
   case unsupported(ClusterVersion)
+  /// The cluster's version is older than this feature.
+  case needsVersion3(String)
+  /// A value in the request is out of range; the text says which, and what to write.
+  case invalid(String)
   case version(VersionRaise.Refusal)
   /// This node cannot tell whether something is missing.
   case unconfirmed(EndUnconfirmed)
@@ -35,6 +39,8 @@ package enum BrokerError: Error, Sendable {
       switch failure {
       case .topic(let refusal): .topic(refusal)
       case .unsupported(let version): .unsupported(version)
+      case .needsVersion3(let feature): .needsVersion3(feature)
+      case .invalid(let problem): .invalid(problem)
       case .version(let refusal): .version(refusal)
       case .notWritten(let error): .notWritten(error)
       }
@@ -56,6 +62,8 @@ extension BrokerError: CustomStringConvertible {
     case .unsupported(let version):
       "this cluster has version \(version), which has no topics but \"log\": once all its nodes run this release, raise it "
         + "with 'logctl cluster upgrade'"
+    case .needsVersion3(let feature): "cluster version 3 is needed for \(feature), and is not released yet"
+    case .invalid(let problem): problem
     case .version(let refusal): refusal.description
     case .unconfirmed(let error): error.description
     case .valuesOnly:

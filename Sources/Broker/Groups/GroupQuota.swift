@@ -43,8 +43,9 @@ final class GroupQuota {
     defer { reports.show(usage, now: now) }
     let limits = limiter?.file.contents ?? usage.limits
     guard let table = log.proposedGroups, let transactions = log.proposedTransactions,
-      table.byteCount != countedBytes || limits != usage.limits
+      table.byteCount != countedBytes || limits != usage.limits || table.limit != usage.tableBytes
     else { return }
+    usage.tableBytes = table.limit
     let stored = table.bytesByGroup(after: transactions)
     var held: [String: Int] = [:]
     for (name, group) in groups where !group.isEmpty { held[name] = name.utf8.count + group.byteCount }

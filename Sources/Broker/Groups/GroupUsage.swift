@@ -24,11 +24,11 @@ struct GroupUsage {
     case log
     /// The members in the coordinator, with all protocols that they offer.
     case memory
-
-    var capacity: Int { self == .log ? GroupTable.maximumBytes : 8 * GroupTable.maximumBytes }
   }
 
   private(set) var limits = UsageLimits()
+  /// The table's limit.
+  var tableBytes = StateLimits.version2.groupBytes
   /// Users, by the names of their groups.
   var owners: [String: String] = [:]
   private(set) var used: [Store: [Team: Int]] = [:]
@@ -40,11 +40,14 @@ struct GroupUsage {
   }
 
   /// In bytes.
+  func capacity(of store: Store) -> Int { store == .log ? tableBytes : 8 * tableBytes }
+
+  /// In bytes.
   func share(of team: Team, in store: Store) -> Int {
     let others = totals[store, default: 0] - (used[store]?[team] ?? 0)
     // Without logins and limits there is no other team to keep space for.
-    if team == .anonymous, others == 0, !limits.namesTeams { return store.capacity }
-    return max(0, store.capacity - others) / 5 * 4
+    if team == .anonymous, others == 0, !limits.namesTeams { return capacity(of: store) }
+    return max(0, capacity(of: store) - others) / 5 * 4
   }
 
   /// nil: the team may have `bytes` more.

@@ -55,7 +55,10 @@ extension UsageLimits {
       after = Usage(
         name: topic.name, partitions: partitions ?? topic.partitions.count,
         keeps: (settings ?? topic.settings).keptBytes)
-    case .delete, .moveStarts: return
+    case .undelete(let id, let name):
+      guard let topic = table.deletedTopics.first(where: { $0.id == id }) else { return }
+      (before, after) = (nil, Usage(name: name, partitions: topic.partitions.count, keeps: topic.settings.keptBytes))
+    case .delete, .softDelete, .moveStarts: return
     }
     for (scope, limit) in limits(on: after.name.rawValue) {
       guard case .topics(let pattern) = scope, limit.partitions != nil || limit.keptBytes != nil else { continue }

@@ -32,6 +32,10 @@ enum BatchLayout {
   static let topicsMagic: UInt32 = 0x02_42_4C_50
   /// Of batches in the payload; in an entry of kind `clusterVersion` that version.
   static let number = 56
+  /// "PLB" and version 3: as version 2, with changes behind the batches.
+  static let changesMagic: UInt32 = 0x03_42_4C_50
+  /// The length of those changes in bytes; 0 in version 2.
+  static let changesLength = 60
   static let topicsPrefixBytes = 16
   static let topicsPayload = headerBytes + topicsPrefixBytes
   /// Before each batch of a partition: a checksum of what the leader writes, and the partition's number.
@@ -66,6 +70,8 @@ package struct BatchKind: RawRepresentable, Hashable, Sendable {
   package static let transactionChange = BatchKind(rawValue: 7)
   /// What is to be merged, and which merged files there are.
   package static let mergeChange = BatchKind(rawValue: 8)
+  /// How large the replicated tables may grow.
+  package static let limits = BatchKind(rawValue: 12)
 }
 
 /// How the payload of a batch is compressed.

@@ -12,8 +12,12 @@ package struct ClusterVersion: RawRepresentable, Comparable, Hashable, Sendable,
   package static let log = ClusterVersion(rawValue: 1)
   /// Topics.
   package static let topics = ClusterVersion(rawValue: 2)
-  /// The newest that this program can do.
-  package static let newest = topics
+  /// Settings, users and limits in the log, and Kafka 4's groups and transactions.
+  package static let version3 = ClusterVersion(rawValue: 3)
+  /// The newest that this program can read.
+  package static let newest = version3
+  /// The newest that a node supports unless it is told otherwise. The formats of later ones may still change.
+  package static let released = topics
 
   package var description: String { String(rawValue) }
 

@@ -4,10 +4,13 @@ import NIOCore
 extension RecordBatch {
   /// An entry of these batches; not yet stamped.
   ///
-  /// - Parameter baseOffsets: of each batch; nil: those that they have. They are written into the entry, for a batch may share its bytes with
-  ///   what came from a socket, and would be copied for it.
+  /// - Parameters:
+  ///   - baseOffsets: of each batch; nil: those that they have. They are written into the entry, for a batch may share its bytes with
+  ///     what came from a socket, and would be copied for it.
+  ///   - changes: take effect with the batches, and after them. They need cluster version 3.
   package init(
-    topics batches: [(partition: PartitionNumber, batch: TopicBatch)], baseOffsets: [Offset]? = nil
+    topics batches: [(partition: PartitionNumber, batch: TopicBatch)], baseOffsets: [Offset]? = nil,
+    changes: [StateChange] = []
   ) {
     let bytes = batches.reduce(0) { $0 + BatchLayout.stampBytes + $1.batch.byteCount }
     var buffer = Self.version2(capacity: bytes)
@@ -20,6 +23,10 @@ extension RecordBatch {
         offset.rawValue <= UInt64(Int64.max) - UInt64(batch.count),
         "no offsets are left for \(batch.count) records from \(offset)")
       buffer.setInteger(offset.rawValue, at: start + TopicBatchLayout.baseOffset)
+    }
+    if !changes.isEmpty {
+      let length = buffer.writeImmutableBuffer(changes.encoded())
+      buffer.setInteger(UInt32(length), at: BatchLayout.changesLength, endianness: .little)
     }
     self.init(completing: &buffer, kind: .records, number: UInt32(batches.count))
   }
@@ -37,20 +44,48 @@ extension RecordBatch {
   }
 
   private init(completing buffer: inout ByteBuffer, kind: BatchKind, number: UInt32) {
-    buffer.setInteger(BatchLayout.topicsMagic, at: 0, endianness: .little)
+    let changesLength = Int(buffer.getInteger(at: BatchLayout.changesLength, endianness: .little, as: UInt32.self) ?? 0)
+    buffer.setInteger(
+      changesLength > 0 ? BatchLayout.changesMagic : BatchLayout.topicsMagic, at: 0, endianness: .little)
     buffer.setInteger(
       UInt32(buffer.readableBytes - BatchLayout.headerBytes), at: BatchLayout.bodyLength, endianness: .little)
     buffer.setInteger(BatchAttributes(kind: kind).rawValue, at: BatchLayout.attributes, endianness: .little)
     buffer.setInteger(number, at: BatchLayout.number, endianness: .little)
-    buffer.setInteger(Self.prefixChecksum(of: buffer), at: BatchLayout.bodyChecksum, endianness: .little)
+    buffer.setInteger(
+      Self.topicsChecksum(of: buffer, changesLength: changesLength), at: BatchLayout.bodyChecksum, endianness: .little)
     buffer.setInteger(Self.headerChecksum(of: buffer), at: BatchLayout.headerChecksum, endianness: .little)
     self.init(wellFormed: buffer)
   }
 
-  var isVersion2: Bool { field(at: 0, as: UInt32.self) == BatchLayout.topicsMagic }
+  /// Of version 2 or 3.
+  var hasTopicLayout: Bool { field(at: 0, as: UInt32.self) != BatchLayout.magic }
+
+  /// Whether changes follow its batches, which makes it an entry of version 3.
+  package var holdsChanges: Bool { field(at: 0, as: UInt32.self) == BatchLayout.changesMagic }
+
+  private var changesLength: Int { holdsChanges ? Int(field(at: BatchLayout.changesLength, as: UInt32.self)) : 0 }
+
+  /// Those that follow its batches.
+  package var changes: [StateChange] {
+    do throws(TopicFormatError) { return try decodeChanges() } catch {
+      preconditionFailure("the changes of checked entry \(index) are not valid: \(error)")
+    }
+  }
+
+  private func decodeChanges() throws(TopicFormatError) -> [StateChange] {
+    var bytes = buffer
+    bytes.moveReaderIndex(forwardBy: byteCount - changesLength)
+    return try [StateChange](decoding: bytes)
+  }
+
+  /// The oldest format of a store that may hold it.
+  var storeFormat: StoreFormat {
+    guard hasTopicLayout else { return .log }
+    return holdsChanges ? .sections : clusterVersion.map { max(StoreFormat($0), .topics) } ?? .topics
+  }
 
   /// Whether it has batches of partitions.
-  package var holdsTopics: Bool { isVersion2 && kind == .records }
+  package var holdsTopics: Bool { hasTopicLayout && kind == .records }
 
   /// The version that begins with this entry; nil for an entry of another kind.
   package var clusterVersion: ClusterVersion? {
@@ -79,10 +114,10 @@ extension RecordBatch {
 
   /// What the leader writes into each batch: its term, and a checksum of what Kafka's own does not cover.
   mutating func stampTopics(_ term: Term) {
-    let epoch = TopicBatch.epoch(of: term).bigEndian
+    let (epoch, end) = (TopicBatch.epoch(of: term).bigEndian, byteCount - changesLength)
     buffer.withUnsafeMutableReadableBytes { bytes in
       var position = BatchLayout.topicsPayload
-      while position < bytes.count {
+      while position < end {
         let part = UnsafeMutableRawBufferPointer(rebasing: bytes[position...])
         part.storeBytes(
           of: epoch, toByteOffset: BatchLayout.stampBytes + TopicBatchLayout.leaderEpoch, as: Int32.self)
@@ -93,15 +128,19 @@ extension RecordBatch {
     }
   }
 
-  private static func prefixChecksum(of buffer: ByteBuffer) -> UInt32 {
+  /// Of the body without its batches, which have checksums of their own.
+  private static func topicsChecksum(of buffer: ByteBuffer, changesLength: Int) -> UInt32 {
     buffer.withUnsafeReadableBytes { bytes in
-      CRC32C.checksum(
+      let prefix = CRC32C.checksum(
         UnsafeRawBufferPointer(rebasing: bytes[BatchLayout.headerBytes..<BatchLayout.topicsPayload]))
+      guard changesLength > 0 else { return prefix }
+      return CRC32C.checksum(UnsafeRawBufferPointer(rebasing: bytes.suffix(changesLength)), continuing: prefix)
     }
   }
 
   func validateTopics() throws(BatchError) {
-    let found = Self.prefixChecksum(of: buffer)
+    guard changesLength <= payload.readableBytes, !holdsChanges || changesLength > 0 else { throw .malformedTopicEntry }
+    let found = Self.topicsChecksum(of: buffer, changesLength: changesLength)
     guard bodyChecksum == found else { throw .bodyChecksum(expected: bodyChecksum, found: found) }
     let rawAttributes: UInt16 = field(at: BatchLayout.attributes)
     guard let attributes = BatchAttributes(rawValue: rawAttributes), attributes.codec == .none else {
@@ -115,7 +154,11 @@ extension RecordBatch {
     let number: UInt32 = field(at: BatchLayout.number)
     var rest = payload
     for _ in 0..<number { _ = try TopicParts.Part(decoding: &rest, at: byteCount - rest.readableBytes) }
-    guard rest.readableBytes == 0 else { throw .trailingBytes(rest.readableBytes) }
+    guard rest.readableBytes == changesLength else {
+      throw rest.readableBytes > changesLength
+        ? .trailingBytes(rest.readableBytes - changesLength) : .malformedTopicEntry
+    }
+    guard !holdsChanges || (try? decodeChanges()) != nil else { throw .malformedTopicEntry }
   }
 }
 

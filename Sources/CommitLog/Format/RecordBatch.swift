@@ -97,7 +97,7 @@ extension RecordBatch {
   package var count: UInt32 { field(at: BatchLayout.count) }
 
   package var producer: Producer {
-    guard !isVersion2 else { return .none }
+    guard !hasTopicLayout else { return .none }
     return Producer(
       id: field(at: BatchLayout.producerID), epoch: field(at: BatchLayout.producerEpoch),
       sequence: field(at: BatchLayout.sequence))
@@ -105,16 +105,16 @@ extension RecordBatch {
 
   /// Of the records of `log`; the append time in an entry that has none.
   package var firstTimestamp: Timestamp {
-    isVersion2 ? appendTime : Timestamp(microseconds: field(at: BatchLayout.firstTimestamp))
+    hasTopicLayout ? appendTime : Timestamp(microseconds: field(at: BatchLayout.firstTimestamp))
   }
   package var maximumTimestamp: Timestamp {
-    isVersion2 ? appendTime : Timestamp(microseconds: field(at: BatchLayout.maximumTimestamp))
+    hasTopicLayout ? appendTime : Timestamp(microseconds: field(at: BatchLayout.maximumTimestamp))
   }
 
   /// The bytes after the body's prefix: records, or what another kind carries.
   package var payload: ByteBuffer {
     var payload = buffer
-    payload.moveReaderIndex(forwardBy: isVersion2 ? BatchLayout.topicsPayload : BatchLayout.payload)
+    payload.moveReaderIndex(forwardBy: hasTopicLayout ? BatchLayout.topicsPayload : BatchLayout.payload)
     return payload
   }
 }
@@ -140,7 +140,9 @@ extension RecordBatch {
   /// The length in bytes of the batch at the front of `source`, from a header that passes its checksum.
   package static func encodedLength(in source: ByteBuffer) throws(BatchError) -> Int {
     let magic = source.getInteger(at: source.readerIndex, endianness: .little, as: UInt32.self)
-    if let magic, magic != BatchLayout.magic, magic != BatchLayout.topicsMagic { throw .notABatch(magic: magic) }
+    if let magic, magic != BatchLayout.magic, magic != BatchLayout.topicsMagic, magic != BatchLayout.changesMagic {
+      throw .notABatch(magic: magic)
+    }
     guard source.readableBytes >= BatchLayout.headerBytes else {
       throw .incomplete(needed: BatchLayout.payload, available: source.readableBytes)
     }
@@ -149,7 +151,7 @@ extension RecordBatch {
     let found = headerChecksum(of: source)
     guard expected == found else { throw .headerChecksum(expected: expected, found: found) }
     let bodyLength: UInt32 = header.field(at: BatchLayout.bodyLength)
-    let least = header.isVersion2 ? BatchLayout.topicsPrefixBytes : BatchLayout.prefixBytes
+    let least = header.hasTopicLayout ? BatchLayout.topicsPrefixBytes : BatchLayout.prefixBytes
     guard bodyLength >= least, bodyLength <= BatchLayout.maximumBodyBytes else {
       throw .bodyLength(bodyLength)
     }
@@ -157,7 +159,7 @@ extension RecordBatch {
   }
 
   private func validateBody() throws(BatchError) {
-    if isVersion2 { return try validateTopics() }
+    if hasTopicLayout { return try validateTopics() }
     let found = Self.bodyChecksum(of: buffer, length: byteCount - BatchLayout.headerBytes)
     guard bodyChecksum == found else { throw .bodyChecksum(expected: bodyChecksum, found: found) }
     let rawAttributes: UInt16 = field(at: BatchLayout.attributes)
@@ -186,7 +188,7 @@ extension RecordBatch {
 
   /// The same records, compressed; not stamped. A batch that is compressed already, or of another kind, stays as it is.
   package func compressed(with codec: BatchCodec) throws(BatchError) -> RecordBatch {
-    guard codec != .none, kind == .records, !isVersion2, self.codec == .none else { return self }
+    guard codec != .none, kind == .records, !hasTopicLayout, self.codec == .none else { return self }
     guard codec == .gzip else { throw .unsupportedCodec(codec) }
     guard payload.readableBytes <= Self.maximumDecompressedBytes else {
       throw .compression(codec: codec, .tooLarge(limit: Self.maximumDecompressedBytes))

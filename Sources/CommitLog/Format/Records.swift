@@ -135,7 +135,7 @@ extension RecordBatch {
   /// The records of `log`; none for a batch of another kind. Those of a compressed batch are decompressed and checked each time.
   package var records: Records {
     get throws(BatchError) {
-      guard kind == .records, !isVersion2 else {
+      guard kind == .records, !hasTopicLayout else {
         return Records(baseOffset: baseOffset, count: 0, payload: ByteBuffer())
       }
       return Records(baseOffset: baseOffset, count: count, payload: try recordPayload())

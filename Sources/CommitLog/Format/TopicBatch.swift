@@ -220,6 +220,15 @@ extension TopicBatch {
     return TopicBatch(wellFormed: bytes)
   }
 
+  /// The same records, all with this time in place of their own: Kafka's `LogAppendTime`. It copies the batch.
+  package func withAppendTime(_ time: Timestamp) -> TopicBatch {
+    var bytes = ByteBuffer(bytes: buffer.readableBytesView)
+    bytes.setInteger(time.milliseconds, at: TopicBatchLayout.maximumTimestamp)
+    bytes.setInteger(attributes.union(.appendTime).rawValue, at: TopicBatchLayout.attributes)
+    Self.seal(&bytes)
+    return TopicBatch(wellFormed: bytes)
+  }
+
   /// Fills in what depends on all other bytes. In place: a second owner of the buffer would make a copy of it.
   static func seal(_ buffer: inout ByteBuffer) {
     buffer.setInteger(Int32(buffer.readableBytes - TopicBatchLayout.bytesBeforeLength), at: TopicBatchLayout.length)

@@ -189,7 +189,8 @@ package struct LogInspector: Sendable {
       }
       return checkpoint
     } catch {
-      guard let computed, CRC32C.checksum(of: computed.encoded()) == store.header.checkpointChecksum else {
+      guard let computed, CRC32C.checksum(of: store.header.checkpoint(of: computed)) == store.header.checkpointChecksum
+      else {
         throw error
       }
       report.add(.repairable, store.file.path, location, "the checkpoint is damaged, but can be rebuilt")

@@ -102,9 +102,11 @@ package struct LogRepair {
     } else if let number = reports.firstIndex(where: { $0.file == finding.file }), number > 0,
       let state = reports[number - 1].derived
     {
-      let file = try directory.open(name, .existing)
-      try file.write([state.encoded()], at: UInt64(StoreHeader.bytes))
-      try file.sync()
+      guard let base = Store.baseIndex(ofName: name) else { return }
+      let store = try Store.open(in: directory, base: base, incarnation: inspector.metadata.incarnation)
+      try store.file.write([store.header.checkpoint(of: state)], at: UInt64(StoreHeader.bytes))
+      try store.file.sync()
+      if store.header.omitsLargeTables { try StateFile(of: store.header, in: directory).write(state) }
     }
   }
 

@@ -76,7 +76,7 @@ struct DamagedTail {
     let state = try Replay.state(
       of: Store.open(in: directory, base: previous.base, incarnation: store.header.incarnation),
       at: FilePosition(UInt64(previous.bytes)))
-    let checkpoint = state.encoded()
+    let checkpoint = store.header.checkpoint(of: state)
     guard isReplicated(state.configuration), CRC32C.checksum(of: checkpoint) == store.header.checkpointChecksum else {
       return false
     }

@@ -19,6 +19,9 @@ extension Log {
     /// The newest batches are kept in memory up to this, for those who read at the end: followers and most consumers. 16 MiB
     /// is a tenth of a second at the speed of a fast disk; who is further behind reads from the page cache.
     package var tailCacheBytes: Int
+    /// Larger tables of producers, groups and transactions are left out of checkpoints, from cluster version 3 on. Whoever writes
+    /// such a log must call ``Log/saveState(forStartBefore:)``, or it keeps its oldest segments. 1 MiB is synced in milliseconds.
+    package var maximumInlineTableBytes = 1 << 20
     /// The offset of the first record of a new log. A log that exists keeps its own.
     package var initialOffset: Offset
     /// Of a new log, for simulations that replay; nil: a random one.

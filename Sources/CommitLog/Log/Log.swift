@@ -22,6 +22,9 @@ package final class Log: Sendable {
   /// By the first index of the segment.
   let notedDamage = Mutex<[LogIndex: LogError]>([:])
 
+  /// Handed over by the writer, for ``saveState(forStartBefore:)``.
+  let unsavedState = Mutex<(header: StoreHeader, state: DerivedState)?>(nil)
+
   /// What readers see. Taken as a whole, used outside the lock.
   struct View {
     var segments: [Segment]
@@ -123,6 +126,7 @@ package final class Log: Sendable {
     try change { (state) throws(LogError) in
       let accepted = try state.append(batches)
       tail.withLock { $0.append(batches) }
+      if let unsaved = state.unsavedState.take() { unsavedState.withLock { $0 = unsaved } }
       return accepted
     }
   }
@@ -254,7 +258,9 @@ package final class Log: Sendable {
   }
 
   private func removeSealed(before limit: RemovalLimit, _ state: inout LogState) throws(LogError) {
-    while state.segments.count > 1, limit.isReached(by: state.segments[1].base) {
+    let reached = state.segments.dropFirst().prefix { limit.isReached(by: $0.base) }
+    let first = reached.lastIndex { $0.hasOwnState(in: directory) } ?? 0
+    for _ in 0..<first {
       let oldest = state.segments.removeFirst()
       published.withLock { $0.segments = state.segments }
       tail.withLock { $0.remove(before: state.segments[0].base.nextIndex) }

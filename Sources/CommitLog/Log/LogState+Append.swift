@@ -18,12 +18,15 @@ extension LogState {
 
   /// Begins a segment for entries that the format of the last one does not have.
   private mutating func beginFormat(of batches: [RecordBatch]) throws(LogError) {
-    guard active.store.header.format == .log, batches.contains(where: \.isVersion2) else { return }
+    let present = active.store.header.format
+    guard present < .sections else { return }
+    let format = batches.reduce(present) { max($0, $1.storeFormat) }
+    guard format > present else { return }
     if accepted.nextIndex > lastSegment.base.nextIndex {
-      try rollOrRevert(to: .topics)
+      try rollOrRevert(to: format)
     } else {
       // An empty one is replaced: no two have the same name.
-      try replaceLastSegment(by: .topics)
+      try replaceLastSegment(by: format)
     }
   }
 
@@ -234,7 +237,7 @@ extension LogState {
     allocated = end
     try active.store.file.sync()
     try active.index.seal()
-    if active.store.header.format == .topics {
+    if active.store.header.format >= .topics {
       try active.partitions.seal(in: directory, header: active.store.header)
     }
     guard let bytes = UInt32(exactly: end.rawValue) else {
@@ -242,12 +245,14 @@ extension LogState {
     }
     let files = try Self.createSegment(
       in: directory, configuration, incarnation, base: accepted,
-      previous: StoreHeader.SealedSegment(base: sealed.base.nextIndex, bytes: bytes), state: derived, format: format)
+      previous: StoreHeader.SealedSegment(base: sealed.base.nextIndex, bytes: bytes), state: derived, format: format,
+      omitsLargeTables: omitsLargeTables)
     sealedSinceFlush.append((sealed, end))
     cache.used(sealed)
     segments.append(
       Segment(active: files, in: directory, readableEnd: files.store.firstPosition, rebuilds: cache.rebuilds))
     start(files)
+    if needsStateFile { unsavedState = (files.store.header, derived) }
   }
 
   mutating func start(_ files: OpenSegment) {
@@ -260,11 +265,12 @@ extension LogState {
 
   static func createSegment(
     in directory: Directory, _ configuration: Log.Configuration, _ incarnation: LogIncarnation, base: LogEnd,
-    previous: StoreHeader.SealedSegment?, state: DerivedState, format: StoreFormat? = nil
+    previous: StoreHeader.SealedSegment?, state: DerivedState, format: StoreFormat? = nil,
+    omitsLargeTables: Bool = false
   ) throws(LogError) -> OpenSegment {
     let store = try Store.create(
       in: directory, base: base, incarnation: incarnation, previous: previous, state: state,
-      format: format ?? (state.clusterVersion >= .topics ? .topics : .log))
+      format: format ?? StoreFormat(state.clusterVersion), omitsLargeTables: omitsLargeTables)
     return try indexed(store, in: directory, configuration)
   }
 

@@ -124,7 +124,7 @@ extension LogState {
       let store = try Store.open(in: directory, base: base, incarnation: incarnation)
       let bytes = try sealedLength(of: store, before: next)
       do throws(LogError) { try store.verifyLength(bytes) } catch {
-        guard isReplicated(try active.checkpoint().configuration) else { throw error }
+        guard isReplicated(try active.partialCheckpoint().configuration) else { throw error }
         report.damagedSegments.append(error)
       }
       sealed.append(Segment(sealed: store.header, in: directory, bytes: bytes, rebuilds: cache.rebuilds))
@@ -154,8 +154,10 @@ extension LogState {
   ) throws(LogError) {
     let bases = Set(stores)
     for name in try directory.names() {
-      let base = [Index.suffix, PartitionIndex.suffix].lazy.compactMap { Store.baseIndex(ofName: name, suffix: $0) }
-        .first
+      let base = [Index.suffix, PartitionIndex.suffix, StateFile.suffix].lazy.compactMap {
+        Store.baseIndex(ofName: name, suffix: $0)
+      }
+      .first
       guard let base, !bases.contains(base) else { continue }
       try directory.remove(name)
       report.removedFiles.append(directory.path(of: name))

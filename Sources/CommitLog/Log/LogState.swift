@@ -33,6 +33,8 @@ struct LogState {
   var failure: LogError?
   var lock: DirectoryLock?
   var endMark: EndMark?
+  /// Of a segment that was just begun, for its ``StateFile``.
+  var unsavedState: (header: StoreHeader, state: DerivedState)?
 
   /// A write has reached this far.
   mutating func wrote(to position: FilePosition) {

@@ -12,6 +12,13 @@ package struct Erasure: Sendable {
     /// Entries before this are merged in any case: another member has them in one segment with removed records.
     var forcedBefore = LogIndex(0)
     var waitsForReaders = true
+    /// Topics that were deleted before `index` are not to wait for the end of their ``ErasureSchedule/undeleteWindow``.
+    var purgesTopics = false
+
+    /// The time before which removed records are erased, by a sweep that began at `start`.
+    fileprivate func erases(before start: Timestamp) -> Timestamp {
+      purgesTopics ? start : min(start, topics.deletedTopics.first?.deletedAt ?? start)
+    }
   }
 
   /// What one member has on its disk.
@@ -69,6 +76,7 @@ package struct Erasure: Sendable {
     let isRequested = requested > max(erasedIndex, sweep?.target.index ?? erasedIndex)
     if isRequested || (target == nil && nextStart.map { $0 <= now } == true) {
       sweep = Sweep(target: Target(index: committed.end.nextIndex, topics: committed.state.topics), start: now)
+      sweep?.target.purgesTopics = isRequested
       lastStart = now
     }
     if let start = sweep?.start, let schedule, start.advanced(by: schedule.segmentTimeout) < now {
@@ -101,7 +109,7 @@ package struct Erasure: Sendable {
       }
     }
     guard sweep.unfinishedMembers.isEmpty else { return self.sweep = sweep }
-    (erasedBefore, erasedIndex, self.sweep) = (sweep.start, sweep.target.index, nil)
+    (erasedBefore, erasedIndex, self.sweep) = (sweep.target.erases(before: sweep.start), sweep.target.index, nil)
   }
 
   /// What the sweep has yet to do, for people.

@@ -21,6 +21,11 @@ package struct ErasureSchedule: Hashable, Sendable {
 
   private var margin: Duration { deadline - (archiveRetention ?? .zero) }
 
+  package static let longestUndeleteWindow = Duration.seconds(86_400)
+
+  /// How long a deleted topic can come back. That time is part of the deadline, so a short deadline shortens it.
+  package var undeleteWindow: Duration { min(Self.longestUndeleteWindow, margin / 7) }
+
   /// Between the starts of two sweeps.
   var sweepInterval: Duration { margin / 2 }
 

@@ -41,6 +41,9 @@ package struct LogSurvey: Sendable {
   /// Up to where this node has removed records of `log` without a plan: before the first one, or with a full disk.
   var firstLogOffset = Offset(0)
 
+  /// For partitions that are far over their limit in bytes, the offset from which just that many remain.
+  var startsBySize: [PartitionNumber: Offset] = [:]
+
   package init() {}
 
   /// Whether the entry comes before the segment that is being written.
@@ -59,7 +62,7 @@ package struct LogSurvey: Sendable {
     let needed = committed.topics.neededFrom
     let beginsLate = all[0].base.nextIndex > needed
     var isWhole = !beginsLate || needed.rawValue == 0
-    if !isWhole { isWhole = try log.checkpoint(of: all[0]).topics.isUnused }
+    if !isWhole { isWhole = try log.partialCheckpoint(of: all[0]).topics.isUnused }
     guard summaries.map(\.start).starts(with: all.map(\.base)), isWhole
     else { throw .elsewhere(why: "its segments do not begin with entry \(needed)") }
     let known = Dictionary(segments.dropLast().map { ($0.entries, $0) }) { $1 }
@@ -78,7 +81,7 @@ package struct LogSurvey: Sendable {
         hasDeletedTopic: known[entries]?.hasDeletedTopic ?? false)
       if known[entries] == nil {
         summary.addShares(
-          from: try log.checkpoint(of: segment), to: try next.map(log.checkpoint) ?? committed,
+          from: try log.partialCheckpoint(of: segment), to: try next.map(log.partialCheckpoint) ?? committed,
           log: segment.base.nextOffset..<(next?.base ?? end).nextOffset)
       }
       found.append(summary)
@@ -88,6 +91,7 @@ package struct LogSurvey: Sendable {
       (try? log.merged.runs(of: file)).map { File(file: file, runs: $0.map(\.run), isDamaged: lacking.contains(file)) }
     }
     (state, segments, firstLogOffset) = (committed, found, beginsLate ? all[0].base.nextOffset : Offset(0))
+    startsBySize = committed.clusterVersion >= .version3 ? findStartsBySize(in: log) : [:]
   }
 }
 
@@ -117,11 +121,17 @@ extension LogSurvey.Segment {
 }
 
 extension Log {
-  fileprivate func checkpoint(of segment: Segment) throws(LogError) -> DerivedState {
+  fileprivate func partialCheckpoint(of segment: Segment) throws(LogError) -> DerivedState {
+    try withStore(of: segment) { store throws(LogError) in try store.partialCheckpoint() }
+  }
+
+  private func withStore(
+    of segment: Segment, _ read: (Store) throws(LogError) -> DerivedState
+  ) throws(LogError) -> DerivedState {
     try notingDamage { () throws(LogError) in
       guard let files = try segment.open() else { throw .elsewhere(why: "a segment was removed meanwhile") }
       if segment !== (try view().segments.last) { cache.used(segment) }
-      return try files.store.checkpoint()
+      return try read(files.store)
     }
   }
 
@@ -129,7 +139,7 @@ extension Log {
   package func checkpoint(before index: LogIndex) throws(LogError) -> (start: LogEnd, state: DerivedState) {
     let segments = try view().segments
     let segment = segments.last { $0.base.nextIndex <= index } ?? segments[0]
-    return (segment.base, try checkpoint(of: segment))
+    return (segment.base, try withStore(of: segment) { store throws(LogError) in try store.checkpoint() })
   }
 }
 

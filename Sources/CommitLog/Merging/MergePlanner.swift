@@ -14,6 +14,8 @@ package struct MergePlanner {
     /// Nothing is proposed during a ``RetentionHold``.
     package var isHeld = false
     package var erasure: Erasure.Target?
+    /// How long a deleted topic can come back.
+    package var undeleteWindow = ErasureSchedule.longestUndeleteWindow
 
     package init(retention: RetentionPolicy, segmentBytes: UInt64) {
       (self.retention, self.segmentBytes) = (retention, segmentBytes)
@@ -58,6 +60,8 @@ package struct MergePlanner {
   private static let waitingSegments = 16
   /// Among this many partitions, reading one takes a seek for each batch; sorting them is then worth a second write.
   private static let scatteredPartitions = 64
+  /// Each takes the event loop time that grows with all tables.
+  private static let purgesAtOnce = 16
   /// This many files of about one size are joined, if they are small.
   private static let smallFiles = 8
 
@@ -104,6 +108,9 @@ package struct MergePlanner {
 
   package var plan: Plan {
     guard !limits.isHeld else { return Plan(pause: pause, unerasedBytes: unerasedBytes) }
+    // By themselves: all else depends on what they free.
+    let purges = expiredTopics.map { RecordBatch.topicChange(.delete(id: $0.id), timestamp: now) }
+    guard purges.isEmpty else { return Plan(entries: purges, unerasedBytes: max(1, unerasedBytes)) }
     let starts = starts
     // A merge is planned by the starts that come before it.
     var (next, entries) = (self, [RecordBatch]())
@@ -125,7 +132,9 @@ package struct MergePlanner {
   }
 
   private var pause: Pause {
-    let end = PartitionHistories(survey).reduce(now.advanced(by: Self.longestPause)) { end, next in
+    let purge = topics.deletedTopics.first?.deletedAt?.advanced(by: limits.undeleteWindow)
+    let latest = now.advanced(by: Self.longestPause)
+    let end = PartitionHistories(survey).reduce(max(now, min(latest, purge ?? latest))) { end, next in
       min(end, next.history.nextDeadline(by: limits.retention, mark: manifest.marks[next.number], now: now) ?? end)
     }
     return Pause(limits: limits, period: now..<end)
@@ -205,13 +214,26 @@ package struct MergePlanner {
 
   private mutating func retain(_ history: PartitionHistory, of number: PartitionNumber, crowdedOut: Timestamp?) {
     let expiries = [history.expiry(by: limits.retention, now: now), history.settings.followsCluster ? crowdedOut : nil]
-    let start = history.start(expiry: expiries.compactMap(\.self).max())
+    let start = max(history.start(expiry: expiries.compactMap(\.self).max()), survey.startsBySize[number] ?? Offset(0))
     if start > history.start || number == .log { newStarts[number] = start }
     for case (let run, .segment(let index)) in history.runs where run.offsets.upperBound > start {
       firstNeeded = min(firstNeeded, index)
       break
     }
     isTailOverdue = isTailOverdue || history.isTailOverdue(by: limits.retention, now: now)
+  }
+
+  /// The deleted topics that are to go for good.
+  private var expiredTopics: some Collection<Topic> {
+    topics.deletedTopics.filter { topic in
+      guard let deletedAt = topic.deletedAt else { return false }
+      let isErased = limits.erasure.map { $0.purgesTopics && $0.topics.topic(topic.id) == nil } ?? false
+      // A time from a clock that was far ahead would keep the topic for as long.
+      let isExpired =
+        deletedAt.advanced(by: limits.undeleteWindow) <= now
+        || deletedAt > now.advanced(by: limits.undeleteWindow).believable
+      return limits.pressure == .short || isErased || isExpired
+    }.prefix(Self.purgesAtOnce)
   }
 
   private var starts: TopicChange {

@@ -49,6 +49,12 @@ struct PartitionHistory {
     return start
   }
 
+  /// The first run that a limit in bytes keeps, and the bytes of those after it.
+  func oldestRun(within limit: UInt64) -> (run: Run, laterBytes: UInt64)? {
+    let index = runs.indices.first { bytes - bytesBefore[$0 + 1] < max(1, limit) }
+    return index.map { (runs[$0].run, bytes - bytesBefore[$0 + 1]) }
+  }
+
   /// Whether its records in the last segment have waited too long. Nothing else ends a segment that few write to.
   func isTailOverdue(by cluster: RetentionPolicy, now: Timestamp) -> Bool {
     guard let (run, source) = runs.last, source == .tail else { return false }

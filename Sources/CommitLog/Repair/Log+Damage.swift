@@ -96,6 +96,7 @@ extension Log {
       throw store.damaged(at: FilePosition(0), "its header is not the one it had when the log was opened")
     }
     try store.verifyCheckpoint()
+    try store.verifyStateFile()
     guard let next, let sealed = next.previous else {
       try store.verifyEntries(to: segment.readableEnd)
       return

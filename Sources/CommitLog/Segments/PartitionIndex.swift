@@ -110,7 +110,7 @@ final class PartitionIndex: Sendable {
   /// Opens the index of a sealed segment, or makes it from the store.
   static func open(of store: Store, in directory: Directory, rebuilds: IndexRebuilds) throws(LogError) -> PartitionIndex
   {
-    guard store.header.format == .topics else { return PartitionIndex() }
+    guard store.header.format >= .topics else { return PartitionIndex() }
     if let present = try openFile(of: store, in: directory) { return present }
     rebuilds.add()
     return try make(of: store, in: directory)

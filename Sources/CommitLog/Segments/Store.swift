@@ -5,6 +5,7 @@ import Synchronization
 /// the last.
 final class Store: Sendable {
   let file: any File
+  let directory: Directory
   let header: StoreHeader
   /// Whether the checkpoint has passed its checksum: parts of it may be read by themselves then.
   private let isCheckpointSound = Atomic(false)
@@ -12,7 +13,8 @@ final class Store: Sendable {
   static let suffix = ".store"
   var firstPosition: FilePosition { header.firstPosition }
 
-  private init(file: any File, header: StoreHeader) {
+  private init(file: any File, header: StoreHeader, directory: Directory) {
+    self.directory = directory
     self.file = file
     self.header = header
   }
@@ -36,13 +38,14 @@ final class Store: Sendable {
   /// Makes a store that begins with this state, and nothing else yet.
   static func create(
     in directory: Directory, base: LogEnd, incarnation: LogIncarnation, previous: StoreHeader.SealedSegment?,
-    state: DerivedState, format: StoreFormat
+    state: DerivedState, format: StoreFormat, omitsLargeTables: Bool = false
   ) throws(LogError) -> Store {
     let (header, checkpoint) = StoreHeader.make(
-      base: base, incarnation: incarnation, previous: previous, state: state, format: format)
+      base: base, incarnation: incarnation, previous: previous, state: state, format: format,
+      omitsLargeTables: omitsLargeTables)
     let file = try directory.create(
       name(base.nextIndex), content: [header.encoded(), checkpoint], allocating: header.firstPosition.rawValue)
-    return Store(file: file, header: header)
+    return Store(file: file, header: header, directory: directory)
   }
 
   static func open(
@@ -65,7 +68,7 @@ final class Store: Sendable {
         file: file.path, position: FilePosition(32),
         what: "it belongs to another log (\(header.incarnation), this one is \(incarnation))")
     }
-    return Store(file: file, header: header)
+    return Store(file: file, header: header, directory: directory)
   }
 
   /// Removes a segment's files, the store durably before anything else happens: were two removals reordered by a crash, there
@@ -74,6 +77,7 @@ final class Store: Sendable {
     try directory.remove(name(base))
     try directory.sync()
     try removeIndexes(base: base, in: directory)
+    try directory.remove(name(base, suffix: StateFile.suffix))
   }
 
   static func removeIndexes(base: LogIndex, in directory: Directory) throws(LogError) {
@@ -89,13 +93,23 @@ final class Store: Sendable {
 
   /// The state of the log before this segment.
   func checkpoint() throws(LogError) -> DerivedState {
-    guard let state = DerivedState(decoding: try checkpointBytes(), maximumAppendTime: header.maximumAppendTime) else {
+    let state = try partialCheckpoint()
+    return header.omitsLargeTables ? try recoverState() : state
+  }
+
+  /// The same, but producers, groups and transactions may be left out.
+  func partialCheckpoint() throws(LogError) -> DerivedState {
+    guard
+      let state = DerivedState(
+        decoding: try checkpointBytes(), maximumAppendTime: header.maximumAppendTime,
+        omitsLargeTables: header.omitsLargeTables)
+    else {
       throw damaged(at: Self.checkpointPosition, "the checkpoint passes its checksum but is not valid")
     }
     return state
   }
 
-  private static let checkpointPosition = FilePosition(UInt64(StoreHeader.bytes))
+  static let checkpointPosition = FilePosition(UInt64(StoreHeader.bytes))
 
   /// Reads the checkpoint again, even if it was sound before.
   func verifyCheckpoint() throws(LogError) { _ = try checkpointBytes() }
@@ -121,7 +135,9 @@ final class Store: Sendable {
   }
 
   /// The same store, read no faster than `pace` allows.
-  func paced(by pace: @escaping ReadPace) -> Store { Store(file: PacedFile(file, pace), header: header) }
+  func paced(by pace: @escaping ReadPace) -> Store {
+    Store(file: PacedFile(file, pace), header: header, directory: directory)
+  }
 
   private func checkpointBytes() throws(LogError) -> ByteBuffer {
     let bytes = try file.read(at: Self.checkpointPosition.rawValue, count: Int(header.checkpointBytes))

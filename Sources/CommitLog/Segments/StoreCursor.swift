@@ -115,7 +115,12 @@ struct Replay {
 
   /// The state behind all batches before `limit`, which must be sound.
   static func state(of store: Store, at limit: FilePosition) throws(LogError) -> DerivedState {
-    var replay = try Replay(of: store, to: limit)
+    try state(of: store, from: try store.checkpoint(), at: limit)
+  }
+
+  static func state(of store: Store, from start: DerivedState, at limit: FilePosition) throws(LogError) -> DerivedState
+  {
+    var replay = Replay(of: store, from: start, to: limit)
     while true {
       switch try replay.next() {
       case .batch: continue

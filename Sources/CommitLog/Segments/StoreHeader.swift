@@ -16,6 +16,8 @@ struct StoreHeader: Hashable, Sendable {
   let format: StoreFormat
   /// Where in the checkpoint the rows of partitions begin; 0 for none.
   let partitionRows: UInt32
+  /// The checkpoint lacks the large tables: see ``StateFile``. On disk it is the highest bit of ``partitionRows``.
+  var omitsLargeTables = false
 
   struct SealedSegment: Hashable, Sendable {
     let base: LogIndex
@@ -23,19 +25,26 @@ struct StoreHeader: Hashable, Sendable {
   }
 
   static let bytes = 80
+  private static let omissionBit: UInt32 = 1 << 31
   /// "PLS"; the fourth byte is the format.
   private static let magic: UInt32 = 0x00_53_4C_50
 
   /// The header of a store that begins with `state`, and the checkpoint that follows it.
   static func make(
-    base: LogEnd, incarnation: LogIncarnation, previous: SealedSegment?, state: DerivedState, format: StoreFormat
+    base: LogEnd, incarnation: LogIncarnation, previous: SealedSegment?, state: DerivedState, format: StoreFormat,
+    omitsLargeTables: Bool = false
   ) -> (header: StoreHeader, checkpoint: ByteBuffer) {
-    let (checkpoint, partitionRows) = state.encodedWithRows()
+    let (checkpoint, partitionRows) = state.encodedWithRows(omitsLargeTables: omitsLargeTables)
     let header = StoreHeader(
       base: base, incarnation: incarnation, maximumAppendTime: state.maximumAppendTime, previous: previous,
       checkpointBytes: UInt32(checkpoint.readableBytes), checkpointChecksum: CRC32C.checksum(of: checkpoint),
-      format: format, partitionRows: UInt32(partitionRows))
+      format: format, partitionRows: UInt32(partitionRows), omitsLargeTables: omitsLargeTables)
     return (header, checkpoint)
+  }
+
+  /// The bytes that its checkpoint has if that is of `state`.
+  func checkpoint(of state: DerivedState) -> ByteBuffer {
+    state.encodedWithRows(omitsLargeTables: omitsLargeTables).bytes
   }
 
   /// Where the batches begin.
@@ -49,7 +58,8 @@ struct StoreHeader: Hashable, Sendable {
       incarnation.high, incarnation.low, maximumAppendTime.microseconds, previous?.base.rawValue ?? 0,
       endianness: .little)
     buffer.writeMultipleIntegers(
-      previous?.bytes ?? 0, checkpointBytes, checkpointChecksum, partitionRows, endianness: .little)
+      previous?.bytes ?? 0, checkpointBytes, checkpointChecksum,
+      partitionRows | (omitsLargeTables ? Self.omissionBit : 0), endianness: .little)
     buffer.setInteger(Checksummed.checksum(of: buffer), at: Checksummed.position, endianness: .little)
     return buffer
   }
@@ -79,17 +89,23 @@ struct StoreHeader: Hashable, Sendable {
         incarnation: LogIncarnation(high: high, low: low), maximumAppendTime: Timestamp(microseconds: time),
         previous: previousBase == 0 ? nil : SealedSegment(base: LogIndex(previousBase), bytes: previousBytes),
         checkpointBytes: checkpointBytes, checkpointChecksum: checkpointChecksum, format: format,
-        partitionRows: partitionRows))
+        partitionRows: partitionRows & ~omissionBit, omitsLargeTables: partitionRows & omissionBit != 0))
   }
 }
 
 /// What a store may hold. A program that does not know a format refuses the store by its first bytes, before it takes entries that it
 /// cannot read for an unfinished write and cuts them off.
-enum StoreFormat: UInt8, Sendable {
+enum StoreFormat: UInt8, Comparable, Sendable {
   /// Records of one log.
   case log = 1
   /// Those, and batches of topics.
   case topics = 2
+  /// Those, entries of version 3, and a checkpoint in sections.
+  case sections = 3
+
+  init(_ version: ClusterVersion) { self = version >= .version3 ? .sections : version >= .topics ? .topics : .log }
+
+  static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
 }
 
 /// 24 bytes between batches that say: everything before here had been synced when this was written.

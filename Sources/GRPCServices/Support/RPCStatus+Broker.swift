@@ -25,7 +25,8 @@ extension RPCStatus {
         status(
           .notFound, "UNKNOWN_PARTITION", ["topic": "\(topic)", "partition": "\(index)", "partitions": "\(count)"])
       case .unsupported: status(.failedPrecondition, "TOPICS_UNSUPPORTED")
-      case .version: RPCStatus(.failedPrecondition, error.description)
+      case .version, .needsVersion3: RPCStatus(.failedPrecondition, error.description)
+      case .invalid: RPCStatus(.invalidArgument, error.description)
       case .unconfirmed(let error): RPCStatus(error)
       case .valuesOnly: status(.invalidArgument, "VALUES_ONLY")
       case .batch: status(.invalidArgument, "INVALID_BATCH")

@@ -97,6 +97,17 @@ package enum KafkaAPI: Int16, CaseIterable, Sendable {
   package var name: String { row.name }
   /// Those that are answered.
   package var versions: ClosedRange<Int16> { row.versions }
+
+  /// Those that a cluster answers; nil: none.
+  package func versions(hasVersion3: Bool) -> ClosedRange<Int16>? { hasVersion3 ? versions : releasedVersions }
+
+  /// Those that need no cluster version 3.
+  private var releasedVersions: ClosedRange<Int16>? {
+    switch self {
+    default: versions
+    }
+  }
+
   package var request: any KafkaRequest.Type { row.request }
 
   /// What clients are told.

@@ -29,6 +29,8 @@ extension KafkaFailure {
       case .unauthenticated, .denied, .noAccessRule: .topicAuthorizationFailed
       case .overLimit(.rate): .requestTimedOut
       case .overLimit, .version: .policyViolation
+      case .needsVersion3: .unsupportedVersion
+      case .invalid: .invalidRequest
       case .invalidName: .invalidTopic
       case .topic(.unknownName), .topic(.unknownID), .topic(.unknownPartition), .unknownPartition, .unsupported,
         .partitionDeleted:
@@ -126,6 +128,7 @@ extension KafkaErrorCode {
     case .unknownProducer: self = .invalidProducerIDMapping
     case .fenced: self = .invalidProducerEpoch
     case .notOpen: self = .invalidTransactionState
+    case .timedOut: self = .transactionAbortable
     case .timeout: self = .invalidTransactionTimeout
     case .tooLarge, .full: self = .policyViolation
     }

@@ -246,8 +246,14 @@ struct NodeService: Service {
         isReplicated: { $0.flatMap { Raft.Configuration(decoding: $0.payload) }?.voters.count ?? 1 > 1 })
       for line in log.recovery.lines { logger.notice("recovery: \(line)") }
       let version = log.derivedState.clusterVersion
-      guard version <= .newest else {
-        throw UnsupportedClusterVersion(version: version, directory: configuration.dataDirectory)
+      let newest = configuration.newestClusterVersion
+      guard version <= newest else {
+        throw UnsupportedClusterVersion(version: version, supported: newest, directory: configuration.dataDirectory)
+      }
+      if newest > .released {
+        logger.warning(
+          "this node supports a cluster version that is not released: keep no data here that you need",
+          metadata: ["version": "\(newest)"])
       }
       if case .foreignFiles(let names) = contents {
         logger.notice(
@@ -346,7 +352,8 @@ extension NodeConfiguration {
   fileprivate var replica: Replica.Configuration {
     Replica.Configuration(
       maximumRecordBytes: maximumRecordBytes, maximumProducerBatchBytes: maximumBatchBytes, raft: raft,
-      initialClusterVersion: ClusterVersion(rawValue: UInt32(initialClusterVersion)))
+      initialClusterVersion: ClusterVersion(rawValue: UInt32(initialClusterVersion)),
+      newestClusterVersion: newestClusterVersion)
   }
 
   fileprivate var peers: PeerHub.Configuration {

@@ -160,7 +160,7 @@ extension NodeConfiguration {
 
   /// The settings in force as a file of settings, each with where it comes from. None of them is a secret: secrets are in files.
   func report(_ settings: RawSettings) -> String {
-    let lines = SettingKey.allCases.map { key in
+    let lines = SettingKey.listed.map { key in
       let setting = key.setting
       let value = setting.text(self).map { $0.isEmpty ? "" : " \($0.asYAML)" } ?? ""
       let origin = settings[key]?.origin ?? setting.defaultNote.map { "default: \($0)" } ?? "default"

@@ -174,11 +174,15 @@ extension SettingKey {
         "Extra threads for TLS and HTTP/2 of gRPC clients. They help with many small calls, where cores are idle.")
     case .initialClusterVersion:
       Setting(
-        .count(Int(ClusterVersion.log.rawValue)...Int(ClusterVersion.newest.rawValue)), \.initialClusterVersion,
+        .count(Int(ClusterVersion.log.rawValue)...Int(ClusterVersion.released.rawValue)), \.initialClusterVersion,
         """
         The version of a cluster that this node starts. Choose 1, which has no topics, if nodes of a release without \
         topics are to join.
         """)
+    case .unreleasedVersion3:
+      Setting(
+        .toggle, \.supportsUnreleasedVersion,
+        "Supports cluster version 3, which is not released: its formats may change, and no release will read its data.")
     case .development:
       Setting(
         .toggle, \.isDevelopment,

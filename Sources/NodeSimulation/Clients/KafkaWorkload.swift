@@ -2,7 +2,7 @@ import NIOCore
 
 /// A mix of Kafka's clients, drawn from the world's random numbers, and the checks of what they are told.
 ///
-/// If the world has lowered `TopicProducers.maximumPairs` when it makes the workload, short-lived producers fill that table.
+/// If the world has set `TopicProducers.simulatedLimit` when it makes the workload, short-lived producers fill that table.
 final class KafkaWorkload: ClientWorkload {
   private let context: ClientContext
 

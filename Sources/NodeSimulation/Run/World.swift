@@ -69,7 +69,7 @@ package final class World {
     seed: UInt64, planting fault: PlantedNodeFault?, producerPairs: Int? = nil, transcript: Transcript? = nil
   ) throws -> Outcome {
     try PlantedNodeFault.$planted.withValue(fault) {
-      try TopicProducers.$maximumPairs.withValue(producerPairs ?? TopicProducers.maximumPairs) {
+      try TopicProducers.$simulatedLimit.withValue(producerPairs) {
         try run(seed: seed, transcript: transcript)
       }
     }

@@ -186,6 +186,7 @@ package struct MergeLeader: Sendable {
 
   private func limits(_ observation: Observation, _ space: DiskSpace, at now: NIODeadline) -> MergePlanner.Limits {
     var limits = MergePlanner.Limits(retention: settings.retention, segmentBytes: settings.segmentBytes)
+    if let schedule = settings.erasure { limits.undeleteWindow = schedule.undeleteWindow }
     limits.roomBytes = cautiousUntil > now ? 0 : space.mergeBytes
     limits.pressure = PlantedNodeFault.fullDiskFreesNothing.isPlanted ? .ample : space.pressure
     if space.canHoldSegments, let first = observation.wantedFrom.min() { limits.wantedFrom = first }
@@ -202,6 +203,8 @@ package struct MergeLeader: Sendable {
     // Segments wait for a follower or the archive.
     let isHeldBack = survey.isSealed(request.limits.wantedFrom)
     var pause = settings.interval
+    // Deleted topics are purged a few at a time, and what that frees is planned next.
+    if plan.entries.contains(where: { if case .delete? = $0.topicChange { true } else { false } }) { pause = .zero }
     if isHeldBack || request.isUnsettled || (isSweeping && !request.limits.isHeld) {
       pause = min(pause, Duration(Self.busyInterval))
     } else if !isSweeping, let next = erasure?.nextStart {

@@ -39,7 +39,7 @@ struct MergeWorker {
       case .removeEntries(let end):
         failingSince = nil
         report(lacking: 0)
-        files.replica.removeEntries(before: end)
+        try await removeEntries(before: end)
         return try await keepReserve(view.committed.state)
       case .fetch(let lacking):
         report(lacking: lacking.count)
@@ -75,6 +75,16 @@ struct MergeWorker {
     return chore
   }
 
+  /// If the state at the new start cannot be saved, the log removes as much as it can without that.
+  private func removeEntries(before end: LogIndex) async throws {
+    defer { files.replica.removeEntries(before: end) }
+    guard files.log.needsState(forStartBefore: end) else { return }
+    try await files.runBlocking { [files] in
+      try files.makeSpace(for: 0)
+      try files.log.saveState(forStartBefore: end)
+    }
+  }
+
   /// Takes the reserve once there is something to merge, and again when a shortage is over.
   private func keepReserve(_ state: DerivedState) async throws {
     let disk = files.disk
@@ -102,7 +112,7 @@ struct MergeWorker {
       view.status.leader != nil && failingSince.map { files.now - $0 > Self.unavailableFileTimeout } ?? false
     if isHopeless || files.disk.free < file.bytes + files.segmentBytes {
       try await files.runBlocking { [files] in try files.keeper.removeObsolete(by: view.committed.state) }
-      files.replica.removeEntries(before: view.committed.state.topics.neededFrom)
+      try? await removeEntries(before: view.committed.state.topics.neededFrom)
     }
     try await files.runBlocking { [files] in try files.makeSpace(for: file.bytes) }
     var reasons: [String] = []

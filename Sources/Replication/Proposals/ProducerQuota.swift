@@ -7,7 +7,7 @@ import ReplicaInterface
 
 /// Keeps a leader's ``ProducerShares`` in step with its log, and reports them. Confined to the replica's event loop.
 final class ProducerQuota {
-  /// In seconds. A review looks at every active pair, which takes some milliseconds when the table is full.
+  /// In seconds. A review takes some milliseconds when the table is large.
   private static let reviewInterval = 5
   /// Teams can be as many as topics, which is too many for a label.
   private static let teamsInMetrics = 10
@@ -16,7 +16,7 @@ final class ProducerQuota {
   private let views: StateViews
   private let environment: any NodeEnvironment
   private let logger: Logger
-  private var shares = ProducerShares()
+  private var shares = ProducerShares(capacity: 0)
   /// Of the leadership that the shares belong to.
   private var term: Term?
   private var ticks = 0
@@ -51,7 +51,7 @@ final class ProducerQuota {
     }
     return .tooManyProducers(
       "the share of \(team) in the producer table is used up, with \(pairs) active pairs of idempotent producer and "
-        + "partition (all teams: \(total) of \(TopicProducers.maximumPairs)): \(remedy)")
+        + "partition (all teams: \(total) of \(shares.capacity)): \(remedy)")
   }
 
   /// Call it once a second.
@@ -76,8 +76,9 @@ final class ProducerQuota {
 
   /// The log does not say which user wrote a batch, so a new leader counts the pairs that it finds by their topics.
   private func adoptPairs(in term: Term?) {
+    defer { self.shares.capacity = views.proposed.state?.topicProducers.limit ?? self.shares.capacity }
     guard self.term != term else { return }
-    var shares = ProducerShares()
+    var shares = ProducerShares(capacity: 0)
     if term != nil {
       guard let pairs = views.proposed.state?.topicProducers.protectedPairs(at: environment.time) else { return }
       for (partition, pairs) in Dictionary(grouping: pairs, by: \.partition) {

@@ -1,4 +1,5 @@
 import CommitLog
+import DequeModule
 package import ReplicaInterface
 
 /// Finds the team of a topic and the user that writes to it; nil if the limits name none.
@@ -12,12 +13,18 @@ struct ProducerShares {
   typealias Team = UsageScope
   typealias Pair = TopicProducers.Pair
 
-  private let capacity: Int
-  private var owners: [Pair: Team] = [:]
+  /// Pairs that one review looks at, which takes some milliseconds.
+  private static let pairsPerReview = 65_536
+
+  /// The table's limit.
+  var capacity: Int
+  private var owners = PagedDictionary<Pair, Team>()
+  /// The same pairs, in the order in which they are reviewed.
+  private var queue: Deque<Pair> = []
   /// Of the teams that have pairs.
   private(set) var counts: [Team: Int] = [:]
 
-  init(capacity: Int = TopicProducers.maximumPairs) { self.capacity = capacity }
+  init(capacity: Int) { self.capacity = capacity }
 
   var count: Int { owners.count }
 
@@ -46,11 +53,17 @@ struct ProducerShares {
   mutating func adopt(_ pair: Pair, for team: Team) {
     guard !contains(pair) else { return }
     owners[pair] = team
+    queue.append(pair)
     counts[team, default: 0] += 1
   }
 
   mutating func release(where isReleased: (Pair) -> Bool) {
-    for pair in owners.keys.filter(isReleased) {
+    for _ in 0..<min(queue.count, Self.pairsPerReview) {
+      let pair = queue.removeFirst()
+      guard isReleased(pair) else {
+        queue.append(pair)
+        continue
+      }
       guard let team = owners.removeValue(forKey: pair), let count = counts[team] else { continue }
       counts[team] = count > 1 ? count - 1 : nil
     }

@@ -22,7 +22,7 @@ extension Replica: ClusterControl {
     }
     status.settings = state.peers.settings
     status.clusterVersion = clusterVersion
-    status.supportedVersion = .newest
+    status.supportedVersion = configuration.newestClusterVersion
     status.reached = state.peers.transport?.reached ?? [:]
     return status
   }

@@ -1,5 +1,6 @@
 import CommitLog
 import Logging
+import NIOCore
 package import ReplicaInterface
 
 /// Carries out what ``Command/plan(in:status:)`` decides.
@@ -54,10 +55,15 @@ extension Replica {
     }
   }
 
+  private static let idleCheckSeconds: UInt64 = 60
+
   /// Aborts transactions that have timed out, for consumers wait behind them.
   func expireTransactions() {
     guard state.isLeader else { return }
-    for name in state.views.proposed.state?.transactions.overdue(at: environment.time).sorted() ?? [] {
+    // Idle IDs are kept for a week, and may be a million.
+    let includesIdle = (environment.now.uptimeNanoseconds / 1_000_000_000).isMultiple(of: Self.idleCheckSeconds)
+    let overdue = state.views.proposed.state?.transactions.overdue(at: environment.time, includesIdle: includesIdle)
+    for name in overdue?.sorted() ?? [] {
       if state.views.proposed.state?.transactions.sessions[name]?.phase == .open {
         logger.notice("aborting a transaction that timed out", metadata: ["transactional_id": "\(name)"])
       }

@@ -37,8 +37,8 @@ extension Replica {
     var bytes = 0
     for write in writes {
       guard write.partition != .log,
-        proposed.topics.contains(write.partition)
-          || PlantedNodeFault.writesToDeletedTopics.isPlanted && topics?.contains(write.partition) == true
+        proposed.topics.isLive(write.partition)
+          || PlantedNodeFault.writesToDeletedTopics.isPlanted && topics?.isLive(write.partition) == true
       else { throw .partitionDeleted }
       bytes += RecordBatch.topicOverheadBytes
       switch write.contents {

@@ -15,6 +15,9 @@ extension Replica: ReplicatedLog {
   package var producers: TopicProducers? { state.views.committed.producers }
   package var clusterVersion: ClusterVersion { state.views.committed.clusterVersion ?? .log }
 
+  package var lastKnownVersion: ClusterVersion { state.views.committed.lastKnownVersion }
+  package var limits: StateLimits { state.views.committed.limits }
+
   package var latestTopics: TopicTable? {
     (state.isLeader && !PlantedNodeFault.staleSettings.isPlanted ? state.views.proposed.state?.topics : nil) ?? topics
   }

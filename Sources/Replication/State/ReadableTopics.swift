@@ -34,6 +34,8 @@ struct ReadableTopics {
 
   /// By what was last known, which a node without a leader has, too.
   var hasTopics: Bool { known.clusterVersion >= .topics }
+  var lastKnownVersion: ClusterVersion { known.clusterVersion }
+  var limits: StateLimits { known.limits }
   var manifest: Manifest { known.manifest }
 
   private var isKnown: Bool { index <= readable && !isLost }
@@ -92,6 +94,7 @@ struct ReadableTopics {
       index = first.index
       if first.holdsTopics {
         partitions += first.partitions
+        if first.holdsChanges { isChanged = isChanged || first.changes.contains { $0.kind == .topicChange } }
       } else if first.kind == .topicChange || first.kind == .clusterVersion {
         isChanged = true
       }
@@ -105,8 +108,8 @@ extension RecordBatch {
   fileprivate var changesTopics: Bool {
     switch kind {
     case .records: holdsTopics
-    case .topicChange, .groupChanges, .transactionChange, .mergeChange, .clusterVersion, .retention: true
-    default: false
+    case .noOperation, .configuration: false
+    default: true
     }
   }
 }

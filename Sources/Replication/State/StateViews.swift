@@ -31,7 +31,9 @@ final class StateViews {
   /// nil: the partition was deleted, or this node does not know it yet.
   func extent(of number: PartitionNumber, _ isolation: Isolation) -> LogExtent? {
     if number == .log { return logExtent }
-    guard let partition = committed.topics?.partition(number) else { return nil }
+    guard let partition = committed.topics?.partition(number), committed.topics?.isLive(number) == true else {
+      return nil
+    }
     let stableEnd = isolation == .readCommitted ? committed.transactions?.stableEnd(of: partition) : nil
     return LogExtent(start: partition.startOffset, end: stableEnd ?? partition.nextOffset)
   }

@@ -43,9 +43,9 @@ import Testing
 
   @Test func `Without logins and limits the groups have the whole table`() {
     var usage = GroupUsage()
-    #expect(usage.share(of: .anonymous, in: .log) == GroupTable.maximumBytes)
+    #expect(usage.share(of: .anonymous, in: .log) == StateLimits.version2.groupBytes)
     usage.count([:], limits: limits)
-    #expect(usage.share(of: .anonymous, in: .log) == GroupTable.maximumBytes / 5 * 4)
+    #expect(usage.share(of: .anonymous, in: .log) == StateLimits.version2.groupBytes / 5 * 4)
   }
 
   @Test func `A count forgets the owners of groups that are gone`() {

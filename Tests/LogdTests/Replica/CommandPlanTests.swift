@@ -50,7 +50,7 @@ import Testing
 
   static func examples() throws -> [Example] {
     let (new, repeated) = (Command.topic(try creation("bills", id: 2)), Command.topic(try creation("orders", id: 1)))
-    let allGroups = GroupChanges([("h", .generation(ByteBuffer(repeating: 0, count: GroupTable.maximumBytes)))])
+    let allGroups = GroupChanges([("h", .generation(ByteBuffer(repeating: 0, count: StateLimits.version2.groupBytes)))])
     let unknown = ProducerEpoch(id: 1, epoch: 0)
     return [
       Example("a new topic", new, .entries(1, .readable)),

@@ -1,47 +1,51 @@
 package import NIOCore
 
-/// The consumer groups of Kafka's clients: how far each has read, and who is in it.
+/// The consumer groups of Kafka's clients: how far each has read, and which members it has.
 ///
 /// It follows from the entries of the log alone, so every replica has the same, and another leader goes on with the groups as they are.
 package struct GroupTable: Hashable, Sendable {
   package struct Group: Hashable, Sendable {
     /// Its members and what they agreed on, in bytes that only its coordinator reads; empty when it has none.
-    package var generation = ByteBuffer()
-    package var offsets: [PartitionNumber: CommittedOffset] = [:]
+    package fileprivate(set) var generation = ByteBuffer()
+    /// More of the coordinator's bytes, for a group whose members change one at a time. Cluster version 3.
+    package fileprivate(set) var records: [String: ByteBuffer] = [:]
+    package fileprivate(set) var offsets: [PartitionNumber: CommittedOffset] = [:]
     /// When any of it last changed, by the leaders' clocks.
-    package var changedAt = Timestamp(microseconds: .min)
+    package internal(set) var changedAt = Timestamp(microseconds: .min)
+    /// Encoded, without its name. A running sum, so that a commit costs the same in a group of any size.
+    fileprivate(set) var byteCount = GroupTable.emptyGroupBytes
   }
 
-  /// Each segment begins with all groups. So many bytes are 100,000 offsets without metadata, or 10,000 members of usual size.
-  package static let maximumBytes = 4 << 20
-
-  package private(set) var groups: [String: Group] = [:]
+  package private(set) var groups = PagedDictionary<String, Group>()
   /// Of the groups, encoded.
   package private(set) var byteCount = 0
+  /// For ``byteCount``: see ``StateLimits``.
+  package internal(set) var limit = StateLimits.version2.groupBytes
 
   package init() {}
 
-  /// Whether there is room for what changes of different groups add.
+  /// Whether the limit allows what changes of different groups add.
   ///
   /// - Parameter reserved: bytes that changes which are not applied yet may add.
   package func hasRoom(for changes: GroupChanges, reserved: Int = 0) -> Bool {
     let added = changes.changes.reduce(0) { $0 + max(0, growth(by: $1.change, of: $1.name)) }
-    return added == 0 || byteCount + reserved + added <= Self.maximumBytes
+    return added == 0 || byteCount + reserved + added <= limit
   }
 
   /// By how many bytes a change makes the table larger; 0 for a deletion.
   package func growth(by change: GroupChange, of name: String) -> Int {
     guard change != .delete else { return 0 }
-    var group = groups[name] ?? Group()
-    group.apply(change)
-    return Self.encodedBytes(of: group, named: name) - storedBytes(of: name)
+    guard let (stored, group) = groups.element(forKey: name) else {
+      return name.utf8.count + Self.emptyGroupBytes + Group().growth(by: change)
+    }
+    return name.utf8.count - stored.utf8.count + group.growth(by: change)
   }
 
   /// The bytes of each group, with what open transactions add to it if they commit.
   package func bytesByGroup(after transactions: TransactionTable) -> [String: Int] {
-    var bytes: [String: Int] = [:]
-    for (name, group) in groups { bytes[name] = Self.encodedBytes(of: group, named: name) }
-    for session in transactions.sessions.values where session.phase == .open {
+    var bytes = [String: Int](minimumCapacity: groups.count)
+    for (name, group) in groups { bytes[name] = name.utf8.count + group.byteCount }
+    for session in transactions.sessionsWithOffsets {
       for (name, change) in session.groupChanges.changes {
         bytes[name, default: 0] += max(0, growth(by: change, of: name))
       }
@@ -49,17 +53,12 @@ package struct GroupTable: Hashable, Sendable {
     return bytes
   }
 
-  /// By the name that is stored: an equal one may be spelled with other Unicode scalars.
-  private func storedBytes(of name: String) -> Int {
-    groups.index(forKey: name).map { Self.encodedBytes(of: groups[$0].value, named: groups[$0].key) } ?? 0
-  }
-
   mutating func apply(_ changes: GroupChanges, at time: Timestamp) {
     for (name, change) in changes.changes {
       // The leader has looked; here it keeps what is encoded within its bound, whatever a defect does.
-      guard byteCount + growth(by: change, of: name) <= Self.maximumBytes else { continue }
-      byteCount -= storedBytes(of: name)
-      var group = groups.removeValue(forKey: name) ?? Group()
+      let growth = growth(by: change, of: name)
+      guard growth <= 0 || byteCount + growth <= limit else { continue }
+      var group = remove(name) ?? Group()
       guard change != .delete else { continue }
       group.apply(change)
       group.changedAt = time
@@ -67,8 +66,13 @@ package struct GroupTable: Hashable, Sendable {
     }
   }
 
+  private mutating func remove(_ name: String) -> Group? {
+    byteCount -= groups.element(forKey: name).map { $0.key.utf8.count + $0.value.byteCount } ?? 0
+    return groups.removeValue(forKey: name)
+  }
+
   mutating func insert(_ group: Group, named name: String) {
-    byteCount += Self.encodedBytes(of: group, named: name)
+    byteCount += name.utf8.count + group.byteCount
     groups[name] = group
   }
 
@@ -76,21 +80,42 @@ package struct GroupTable: Hashable, Sendable {
   mutating func removeDeleted(from table: TopicTable) {
     for (name, group) in groups {
       let deleted = group.offsets.keys.filter { !table.contains($0) }
-      guard !deleted.isEmpty else { continue }
-      byteCount -= Self.encodedBytes(of: group, named: name)
-      var group = group
-      for partition in deleted { group.offsets[partition] = nil }
+      guard !deleted.isEmpty, var group = remove(name) else { continue }
+      group.apply(.forget(deleted))
       insert(group, named: name)
     }
   }
 }
 
 extension GroupTable.Group {
-  fileprivate mutating func apply(_ change: GroupChange) {
+  fileprivate func growth(by change: GroupChange) -> Int {
+    func size(_ offset: CommittedOffset?) -> Int { offset.map(GroupTable.encodedBytes(of:)) ?? 0 }
+    switch change {
+    case .generation(let bytes): return bytes.readableBytes - generation.readableBytes
+    case .offsets(let new): return new.reduce(0) { $0 + size($1.value) - size(offsets[$1.key]) }
+    case .forget(let partitions): return -Set(partitions).reduce(0) { $0 + size(offsets[$1]) }
+    case .records(let bytes, let new):
+      return new.reduce(bytes.readableBytes - generation.readableBytes) { sum, record in
+        let old = records.index(forKey: record.key).map { GroupTable.encodedBytes(ofRecord: records[$0]) } ?? 0
+        return sum - old + (record.value.map { GroupTable.encodedBytes(ofRecord: (record.key, $0)) } ?? 0)
+      }
+    case .delete: return GroupTable.emptyGroupBytes - byteCount
+    }
+  }
+
+  mutating func apply(_ change: GroupChange) {
+    byteCount += growth(by: change)
     switch change {
     case .generation(let bytes): generation = bytes
     case .offsets(let offsets): self.offsets.merge(offsets) { $1 }
     case .forget(let partitions): for partition in partitions { offsets[partition] = nil }
+    case .records(let bytes, let new):
+      generation = bytes
+      for (key, value) in new {
+        // First removed, so that the key has the spelling that was counted.
+        records[key] = nil
+        records[key] = value
+      }
     case .delete: self = Self()
     }
   }
@@ -104,6 +129,8 @@ package enum GroupChange: Hashable, Sendable {
   case offsets([PartitionNumber: CommittedOffset])
   case forget([PartitionNumber])
   case delete
+  /// Replaces the generation, and sets or removes some of its records. Cluster version 3.
+  case records(generation: ByteBuffer, [String: ByteBuffer?])
 }
 
 /// Changes of groups, as an entry of the log has them.

@@ -1,5 +1,5 @@
 /// An array in chunks: a change to an array that is held twice copies one chunk and not everything.
-struct ChunkedArray<Element: Hashable & Sendable>: RandomAccessCollection, Hashable, Sendable {
+struct ChunkedArray<Element: Sendable>: RandomAccessCollection, Sendable {
   /// 8 KiB of partitions: copied in less than a microsecond, as are the references to the chunks of the largest table.
   private static var chunkLength: Int { 256 }
 
@@ -22,6 +22,9 @@ struct ChunkedArray<Element: Hashable & Sendable>: RandomAccessCollection, Hasha
     count += 1
   }
 }
+
+extension ChunkedArray: Equatable where Element: Equatable {}
+extension ChunkedArray: Hashable where Element: Hashable {}
 
 extension RandomAccessCollection where Self.Index == Int {
   /// The first index whose element is not before what is looked for, in a collection that is sorted by that.

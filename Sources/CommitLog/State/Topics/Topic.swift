@@ -1,8 +1,10 @@
 package struct Topic: Hashable, Sendable {
   package let id: TopicID
-  package let name: TopicName
+  package internal(set) var name: TopicName
   package internal(set) var partitions: Partitions
   package internal(set) var settings: TopicSettings
+  /// nil unless it was deleted and can still come back.
+  package internal(set) var deletedAt: Timestamp?
 
   /// The numbers of a topic's partitions, by their indexes: "partition 3 of orders" is `partitions[3]`.
   package struct Partitions: RandomAccessCollection, Hashable, Sendable {

@@ -8,6 +8,8 @@ extension TopicChange {
     case alter = 2
     case delete = 3
     case moveStarts = 4
+    case softDelete = 5
+    case undelete = 6
   }
 
   // What a change of kind `alter` has.
@@ -39,6 +41,13 @@ extension TopicChange {
     case .delete(let id):
       begin(.delete)
       id.encode(into: &buffer)
+    case .softDelete(let id):
+      begin(.softDelete)
+      id.encode(into: &buffer)
+    case .undelete(let id, let name):
+      begin(.undelete)
+      id.encode(into: &buffer)
+      name.encode(into: &buffer)
     case .moveStarts(let log, let index, let starts):
       begin(.moveStarts)
       buffer.writeMultipleIntegers(log.rawValue, index.rawValue, UInt32(starts.count), endianness: .little)
@@ -79,6 +88,8 @@ extension TopicChange {
       return .alter(
         id: id, partitions: partitions, settings: parts & hasSettings == 0 ? nil : try TopicSettings(from: &buffer))
     case .delete: return .delete(id: try TopicID(from: &buffer))
+    case .softDelete: return .softDelete(id: try TopicID(from: &buffer))
+    case .undelete: return .undelete(id: try TopicID(from: &buffer), name: try TopicName(from: &buffer))
     case .moveStarts: return try decodeStarts(from: &buffer)
     }
   }

@@ -5,33 +5,38 @@ extension TopicProducers {
   private static let headerBytes = 4 + 8 + 8
   private static let stateBytes = 8 + 4 + 2 + 1 + 8
   private static let entryBytes = 4 + 4 + 8
-  package static let maximumEncodedBytes = headerBytes + formatMaximumPairs * (stateBytes + batchesKept * entryBytes)
+  package static let maximumEncodedBytes = headerBytes + StateLimits.largest.producerPairs * largestPairBytes
+  private static let largestPairBytes = stateBytes + batchesKept * entryBytes
+
+  /// No less than what is encoded.
+  var estimatedBytes: Int { Self.headerBytes + count * Self.largestPairBytes }
 
   package func encode(into buffer: inout ByteBuffer) {
     buffer.writeMultipleIntegers(
       UInt32(states.count), clock.elapsed, clock.last.microseconds, endianness: .little)
-    var next = longestSilent
-    while let pair = next, let state = states[pair] {
+    for state in states {
+      let pair = state.pair
       buffer.writeMultipleIntegers(
         pair.producer, pair.partition.rawValue, state.epoch, UInt8(state.batches.count), state.time, endianness: .little
       )
       for entry in state.batches {
         buffer.writeMultipleIntegers(entry.sequence, entry.count, entry.baseOffset.rawValue, endianness: .little)
       }
-      next = state.newer
     }
   }
 
-  package init(from buffer: inout ByteBuffer) throws(TopicFormatError) {
+  package init(from buffer: inout ByteBuffer, limit: Int = StateLimits.version2.producerPairs) throws(TopicFormatError)
+  {
     guard
       let (count, elapsed, last) = buffer.readMultipleIntegers(
         endianness: .little, as: (UInt32, UInt64, Int64).self)
     else { throw .incomplete }
     // Time for 290,000 years, and no sum of two times overflows.
-    guard count <= Self.formatMaximumPairs, elapsed <= .max / 2 else {
+    guard count <= StateLimits.largest.producerPairs, elapsed <= .max / 2 else {
       throw .invalid("\(count) pairs of producer and partition after \(elapsed) µs")
     }
     self.init()
+    storedLimit = limit
     clock = Clock(elapsed: elapsed, last: Timestamp(microseconds: last))
     for _ in 0..<count {
       guard
@@ -39,17 +44,20 @@ extension TopicProducers {
           endianness: .little, as: (Int64, UInt32, Int16, UInt8, UInt64).self)
       else { throw .incomplete }
       let pair = Pair(producer: producer, partition: PartitionNumber(partition))
-      let previous = newest.flatMap { states[$0]?.time } ?? 0
+      let previous = states.newest?.time ?? 0
       guard producer >= 0, epoch >= 0, 1...Self.batchesKept ~= Int(batches), previous...elapsed ~= time,
         states[pair] == nil
       else { throw .invalid("producer \(producer) in partition number \(partition) cannot have this state") }
-      insert(
-        State(epoch: epoch, batches: try Self.entries(Int(batches), from: &buffer), time: time), pair)
+      states.append(
+        ProducerStates.State(
+          pair: pair, epoch: epoch, time: time, batches: try Self.entries(Int(batches), from: &buffer)))
     }
   }
 
-  private static func entries(_ count: Int, from buffer: inout ByteBuffer) throws(TopicFormatError) -> [Entry] {
-    var entries: [Entry] = []
+  private static func entries(
+    _ count: Int, from buffer: inout ByteBuffer
+  ) throws(TopicFormatError) -> ProducerStates.Batches {
+    var entries = ProducerStates.Batches()
     for _ in 0..<count {
       guard
         let (sequence, records, offset) = buffer.readMultipleIntegers(

@@ -9,46 +9,39 @@ package struct TopicProducers: Hashable, Sendable {
     package var baseOffset: Offset
   }
 
-  package struct Pair: Hashable, Sendable {
+  package struct Pair: PageKey {
     var producer: Int64
     package var partition: PartitionNumber
 
     package init(producer: Int64, partition: PartitionNumber) {
       (self.producer, self.partition) = (producer, partition)
     }
-  }
 
-  struct State: Hashable, Sendable {
-    var epoch: Int16
-    /// The newest last, ``TopicProducers/batchesKept`` at most.
-    var batches: [Entry] = []
-    /// When the newest was appended, by `clock`.
-    var time: UInt64 = 0
-    // The neighbours in the order of their newest batches. So the pair longest silent is known without a search.
-    var older: Pair?
-    var newer: Pair?
+    package var pageHash: Int { (producer ^ Int64(partition.rawValue) << 20).pageHash }
   }
 
   /// As many batches as a client of Kafka has in flight at most.
   package static let batchesKept = 5
-  /// Pairs of producer and partition that are remembered, 7 MB encoded.
-  static let formatMaximumPairs = 65_536
   #if DEBUG
-  /// Simulations lower it, to reach it with a few producers.
-  @TaskLocal package static var maximumPairs = formatMaximumPairs
+  /// Simulations set it, to reach the limit with a few producers.
+  @TaskLocal package static var simulatedLimit: Int?
   #else
-  package static var maximumPairs: Int { formatMaximumPairs }
+  package static var simulatedLimit: Int? { nil }
   #endif
   /// A pair is remembered for so long after its last batch: a client gives up retrying before (Kafka's `delivery.timeout.ms` is
   /// two minutes).
   package static let protection = Duration.seconds(300)
 
-  private(set) var states: [Pair: State] = [:]
-  private(set) var longestSilent: Pair?
-  private(set) var newest: Pair?
+  var states = ProducerStates()
+  var storedLimit = StateLimits.version2.producerPairs
   var clock = Clock()
 
   package init() {}
+
+  /// Of the pairs that are remembered.
+  package var count: Int { states.count }
+  /// For ``count``: see ``StateLimits``.
+  package var limit: Int { Self.simulatedLimit ?? storedLimit }
 
   /// Time as the append times of the log tell it, in microseconds.
   ///
@@ -81,25 +74,26 @@ package struct TopicProducers: Hashable, Sendable {
   ) {
     clock = clock.advanced(to: appendTime)
     let pair = Pair(producer: producer.id, partition: partition)
-    // Taken out of the dictionary: changed in there, its batches would be copied.
-    var state = remove(pair) ?? State(epoch: producer.epoch)
-    if states.count == Self.maximumPairs {
-      guard let longestSilent, wait(at: clock) == nil else { return }
-      remove(longestSilent)
+    let batch = Entry(sequence: producer.sequence, count: count, baseOffset: baseOffset)
+    if states.touch(pair, epoch: producer.epoch, batch, time: clock.elapsed) { return }
+    if states.count >= limit {
+      guard wait(at: clock) == nil else { return }
+      states.removeOldest()
+      // Two for one, so that the table comes down to a limit that was lowered.
+      if states.count >= limit, wait(at: clock) == nil { states.removeOldest() }
     }
-    if state.epoch != producer.epoch { state = State(epoch: producer.epoch) }
-    if state.batches.count == Self.batchesKept { state.batches.removeFirst() }
-    state.batches.append(Entry(sequence: producer.sequence, count: count, baseOffset: baseOffset))
-    state.time = clock.elapsed
-    insert(state, pair)
+    var state = ProducerStates.State(pair: pair, epoch: producer.epoch, time: clock.elapsed)
+    state.batches.append(batch)
+    states.append(state)
   }
 
   /// Those that are remembered, each with the sequence of its last record.
   package var byPartition: [PartitionNumber: [TopicProducer]] {
     var found: [PartitionNumber: [TopicProducer]] = [:]
-    for (pair, state) in states {
+    for state in states {
       let last = ((state.batches.last?.next ?? 0) &- 1) & .max
-      found[pair.partition, default: []].append(TopicProducer(id: pair.producer, epoch: state.epoch, sequence: last))
+      found[state.pair.partition, default: []].append(
+        TopicProducer(id: state.pair.producer, epoch: state.epoch, sequence: last))
     }
     return found
   }
@@ -109,39 +103,22 @@ package struct TopicProducers: Hashable, Sendable {
     states[pair].map { clock.advanced(to: time).elapsed - $0.time < Clock.longestStep } ?? false
   }
 
-  package func protectedPairs(at time: Timestamp) -> [Pair] { states.keys.filter { isProtected($0, at: time) } }
+  package func protectedPairs(at time: Timestamp) -> [Pair] {
+    let now = clock.advanced(to: time).elapsed
+    return states.lazy.filter { now - $0.time < Clock.longestStep }.map(\.pair)
+  }
 
   /// Forgets the partitions that `table` no longer has. Call it after the deletion of a topic.
   package mutating func removeDeleted(from table: TopicTable) {
-    let deleted = states.keys.filter { !table.contains($0.partition) }
-    for pair in deleted { remove(pair) }
+    let deleted = Array(states.lazy.map(\.pair).filter { !table.contains($0.partition) })
+    for pair in deleted { states.remove(pair) }
   }
 
   /// For how long no pair can go for a new one, when there are as many as can be; nil if one can go.
   private func wait(at clock: Clock) -> Duration? {
-    guard states.count == Self.maximumPairs, let longestSilent, let state = states[longestSilent] else { return nil }
+    guard states.count >= limit, let state = states.oldest else { return nil }
     let silence = clock.elapsed - state.time
     return silence < Clock.longestStep ? .microseconds(Int64(Clock.longestStep - silence)) : nil
-  }
-
-  // MARK: The order of the pairs
-
-  @discardableResult
-  private mutating func remove(_ pair: Pair) -> State? {
-    guard var state = states.removeValue(forKey: pair) else { return nil }
-    if let older = state.older { states[older]?.newer = state.newer } else { longestSilent = state.newer }
-    if let newer = state.newer { states[newer]?.older = state.older } else { newest = state.older }
-    (state.older, state.newer) = (nil, nil)
-    return state
-  }
-
-  /// As the newest.
-  mutating func insert(_ state: State, _ pair: Pair) {
-    var state = state
-    state.older = newest
-    if let newest { states[newest]?.newer = pair } else { longestSilent = pair }
-    newest = pair
-    states[pair] = state
   }
 }
 
@@ -159,7 +136,7 @@ extension TopicProducers {
     /// Batches before it are missing: on their way, or refused.
     case gap(expected: Int32)
     /// There is no room for another pair of producer and partition, until one is silent for long enough.
-    case full(retryAfter: Duration)
+    case full(limit: Int, retryAfter: Duration)
   }
 
   /// - Parameters:
@@ -170,7 +147,7 @@ extension TopicProducers {
     within transactions: TransactionTable? = nil
   ) -> Verdict {
     guard let state = states[Pair(producer: producer.id, partition: partition)] else {
-      return wait(at: clock.advanced(to: time)).map { .full(retryAfter: $0) } ?? .next
+      return wait(at: clock.advanced(to: time)).map { .full(limit: limit, retryAfter: $0) } ?? .next
     }
     guard producer.epoch >= state.epoch else { return .fenced(epoch: state.epoch) }
     guard producer.epoch == state.epoch else { return producer.sequence == 0 ? .next : .gap(expected: 0) }
@@ -209,8 +186,8 @@ extension TopicProducers.Verdict: CustomStringConvertible {
     case .tooOld(let next):
       "the batch is older than those remembered of its producer, whose next sequence is \(next)"
     case .gap(let expected): "batches of the producer are missing before this one: sequence \(expected) is next"
-    case .full(let wait):
-      "\(TopicProducers.maximumPairs) pairs of idempotent producer and partition were active in the last "
+    case .full(let limit, let wait):
+      "\(limit) pairs of idempotent producer and partition were active in the last "
         + "\(TopicProducers.protection.components.seconds) s, which is the limit: try again in "
         + "\(wait.components.seconds + (wait.components.attoseconds > 0 ? 1 : 0)) s, or use fewer producers"
     }

@@ -16,6 +16,28 @@ package struct TopicSettings: Hashable, Sendable {
   /// How long a tombstone stays after the values before it are gone: the time that a reader has to get from one to the other.
   package var tombstoneMilliseconds: UInt64?
 
+  // These need cluster version 3.
+
+  /// Kafka's settings as a client wrote them, to give them back. The fields say what is in force. At most ``maximumWrittenBytes``.
+  package var written: [String: String] = [:]
+  /// How many replicas Kafka's clients are shown. Every member has a copy all the same.
+  package var replicationFactor: UInt64?
+  /// Kafka's `max.message.bytes`.
+  package var maximumBatchBytes: UInt64?
+  /// Whether the leader's time replaces that of the records: Kafka's `LogAppendTime`.
+  package var usesAppendTime = false
+  /// How far a record's time may be before or after the leader's.
+  package var timestampBeforeMilliseconds: UInt64?
+  package var timestampAfterMilliseconds: UInt64?
+
+  package var needsVersion3: Bool { !written.isEmpty || numbers.contains { $0.key.rawValue > Key.written.rawValue } }
+
+  /// All of Kafka's settings with usual values take 1.3 KiB.
+  package static let maximumWrittenBytes = 2048
+
+  /// Of ``written``, encoded.
+  package var writtenBytes: Int { written.reduce(0) { $0 + 4 + $1.key.utf8.count + $1.value.utf8.count } }
+
   /// A time or size that is never reached. Unlike nil it overrides the cluster's setting, and as a plain number it means the same to
   /// every release.
   package static let unlimited = UInt64(Int64.max)
@@ -67,12 +89,21 @@ package struct TopicSettings: Hashable, Sendable {
     case minimumLag = 5
     case maximumLag = 6
     case tombstones = 7
+    case written = 8
+    case replicationFactor = 9
+    case maximumBatchBytes = 10
+    case usesAppendTime = 11
+    case timestampBefore = 12
+    case timestampAfter = 13
   }
 
   /// For people: "retention_bytes 1000, not the cluster's" for each setting that is another one in `wanted`.
   func differences(from wanted: TopicSettings) -> [String] {
     func text(_ value: UInt64?) -> String { value.map(String.init) ?? "the cluster's" }
     func owner(_ settings: TopicSettings) -> String { settings.owner.map { "\"\($0)\"" } ?? "nobody" }
+    func list(_ settings: TopicSettings) -> String {
+      "[\(settings.written.map { "\($0)=\($1)" }.sorted().joined(separator: " "))]"
+    }
     return Key.allCases.compactMap { key in
       let (name, mine, other) =
         switch key {
@@ -84,6 +115,10 @@ package struct TopicSettings: Hashable, Sendable {
         case .minimumLag: ("min.compaction.lag.ms", text(minimumLagMilliseconds), text(wanted.minimumLagMilliseconds))
         case .maximumLag: ("max.compaction.lag.ms", text(maximumLagMilliseconds), text(wanted.maximumLagMilliseconds))
         case .tombstones: ("delete.retention.ms", text(tombstoneMilliseconds), text(wanted.tombstoneMilliseconds))
+        case .written: ("Kafka's settings", list(self), list(wanted))
+        case .replicationFactor: ("replication factor", text(replicationFactor), text(wanted.replicationFactor))
+        // They are among the written ones.
+        case .maximumBatchBytes, .usesAppendTime, .timestampBefore, .timestampAfter: ("", "", "")
         }
       return mine == other ? nil : "\(name) \(mine), not \(other)"
     }
@@ -91,29 +126,42 @@ package struct TopicSettings: Hashable, Sendable {
 
   // MARK: Encoding
 
-  static let maximumEncodedBytes = 1 + 6 * (1 + 8) + 1 + 1 + maximumOwnerBytes
+  static let maximumEncodedBytes = 1 + 11 * (1 + 8) + 1 + 1 + maximumOwnerBytes + 1 + 4 + maximumWrittenBytes
 
-  /// The number of settings that are not nil, then each: its number and its value. That is a u64, and for the owner a text behind a byte with
-  /// its length.
-  func encode(into buffer: inout ByteBuffer) {
-    let numbers: [(Key, UInt64?)] = [
+  /// The settings that are numbers, and not nil.
+  private var numbers: [(key: Key, value: UInt64)] {
+    let all: [(Key, UInt64?)] = [
       (.retentionMilliseconds, retentionMilliseconds), (.retentionBytes, retentionBytes),
       (.cleanup, cleanup == .delete ? nil : cleanup.rawValue), (.minimumLag, minimumLagMilliseconds),
       (.maximumLag, maximumLagMilliseconds), (.tombstones, tombstoneMilliseconds),
+      (.replicationFactor, replicationFactor), (.maximumBatchBytes, maximumBatchBytes),
+      (.usesAppendTime, usesAppendTime ? 1 : nil), (.timestampBefore, timestampBeforeMilliseconds),
+      (.timestampAfter, timestampAfterMilliseconds),
     ]
-    let present = numbers.compactMap { key, value in value.map { (key.rawValue, $0) } }
-    buffer.writeInteger(UInt8(present.count + (owner == nil ? 0 : 1)))
-    for (key, value) in present where key < Key.owner.rawValue {
-      buffer.writeMultipleIntegers(key, value, endianness: .little)
-    }
-    if let owner {
-      let length = owner.utf8.count
-      precondition(1...Self.maximumOwnerBytes ~= length, "a topic's owner has \(length) bytes")
-      buffer.writeMultipleIntegers(Key.owner.rawValue, UInt8(length))
-      buffer.writeString(owner)
-    }
-    for (key, value) in present where key > Key.owner.rawValue {
-      buffer.writeMultipleIntegers(key, value, endianness: .little)
+    return all.compactMap { key, value in value.map { (key, $0) } }
+  }
+
+  /// The number of settings that are not nil, then each: its number and its value. That is a u64, for the owner a text behind a byte with
+  /// its length, and for the written ones a list of two texts each.
+  func encode(into buffer: inout ByteBuffer) {
+    let numbers = numbers
+    buffer.writeInteger(UInt8(numbers.count + (owner == nil ? 0 : 1) + (written.isEmpty ? 0 : 1)))
+    for key in Key.allCases {
+      if let value = numbers.first(where: { $0.key == key })?.value {
+        buffer.writeMultipleIntegers(key.rawValue, value, endianness: .little)
+      } else if key == .owner, let owner {
+        let length = owner.utf8.count
+        precondition(1...Self.maximumOwnerBytes ~= length, "a topic's owner has \(length) bytes")
+        buffer.writeMultipleIntegers(key.rawValue, UInt8(length))
+        buffer.writeString(owner)
+      } else if key == .written, !written.isEmpty {
+        precondition(writtenBytes <= Self.maximumWrittenBytes, "a topic's settings have \(writtenBytes) bytes")
+        buffer.writeInteger(key.rawValue)
+        buffer.writeList(written.sorted { $0.key < $1.key }) { buffer, setting in
+          buffer.writeText(setting.key)
+          buffer.writeText(setting.value)
+        }
+      }
     }
   }
 
@@ -130,6 +178,14 @@ package struct TopicSettings: Hashable, Sendable {
       case .minimumLag: minimumLagMilliseconds = try buffer.readNumber() as UInt64
       case .maximumLag: maximumLagMilliseconds = try buffer.readNumber() as UInt64
       case .tombstones: tombstoneMilliseconds = try buffer.readNumber() as UInt64
+      case .replicationFactor: replicationFactor = try buffer.readNumber() as UInt64
+      case .maximumBatchBytes: maximumBatchBytes = try buffer.readNumber() as UInt64
+      case .timestampBefore: timestampBeforeMilliseconds = try buffer.readNumber() as UInt64
+      case .timestampAfter: timestampAfterMilliseconds = try buffer.readNumber() as UInt64
+      case .usesAppendTime:
+        guard try buffer.readNumber() as UInt64 == 1 else { throw .invalid("the timestamp type of a topic is unknown") }
+        usesAppendTime = true
+      case .written: try readWritten(from: &buffer)
       case .owner: owner = try Self.readOwner(from: &buffer)
       case .cleanup:
         guard let read = Cleanup(rawValue: try buffer.readNumber()), read != .delete else {
@@ -138,6 +194,18 @@ package struct TopicSettings: Hashable, Sendable {
         cleanup = read
       }
       last = number
+    }
+  }
+
+  private mutating func readWritten(from buffer: inout ByteBuffer) throws(TopicFormatError) {
+    var last: String?
+    for _ in try buffer.readCount() {
+      let name = try buffer.readText()
+      guard last.map({ $0 < name }) ?? true else { throw .invalid("the settings of a topic are not in order") }
+      (written[name], last) = (try buffer.readText(), name)
+    }
+    guard 1...Self.maximumWrittenBytes ~= writtenBytes else {
+      throw .invalid("the settings of a topic have \(writtenBytes) bytes")
     }
   }
 

@@ -8,7 +8,7 @@ extension TopicTable {
         let isSame = topic.partitions.count == partitions && topic.settings == settings
         return isSame ? .done : .refused(.exists(topic, partitions: partitions, settings: settings))
       }
-      if let other = topic(id) { return .refused(.idTaken(id, by: other.name)) }
+      if let slot = topicIndex(of: id) { return .refused(.idTaken(id, by: topics[slot].name)) }
       return verdict(onPartitions: partitions, insteadOf: 0)
     case .alter(let id, let partitions, let settings):
       guard let topic = topic(id) else { return .refused(.unknownID(id)) }
@@ -19,6 +19,15 @@ extension TopicTable {
       guard !(1..<count ~= partitions) else { return .refused(.fewerPartitions(topic, wanted: partitions)) }
       return verdict(onPartitions: partitions, insteadOf: count)
     case .delete(let id): return topicIndex(of: id) == nil ? .done : .next
+    case .softDelete(let id): return topic(id) == nil ? .done : .next
+    case .undelete(let id, let name):
+      guard let slot = topicIndex(of: id) else { return .refused(.unknownID(id)) }
+      guard name != .log else { return .refused(.reserved) }
+      let topic = topics[slot]
+      guard topic.deletedAt != nil else { return topic.name == name ? .done : .refused(.idTaken(id, by: topic.name)) }
+      return self.topic(named: name).map {
+        .refused(.exists($0, partitions: topic.partitions.count, settings: topic.settings))
+      } ?? .next
     case .moveStarts(let log, let index, let starts): return verdict(onStarts: starts, log, index)
     }
   }
@@ -48,7 +57,9 @@ extension TopicTable {
   }
 
   /// Every replica does this when the entry is appended. What has another verdict than `next` changes nothing.
-  package mutating func apply(_ change: TopicChange) {
+  ///
+  /// - Parameter time: of the entry; only a soft deletion keeps it.
+  package mutating func apply(_ change: TopicChange, at time: Timestamp = Timestamp(microseconds: 0)) {
     guard case .next = verdict(on: change) else { return }
     switch change {
     case .create(let id, let name, let partitions, let settings):
@@ -67,6 +78,15 @@ extension TopicTable {
       topics[slot] = topic
     case .delete(let id):
       if let slot = topicIndex(of: id) { remove(topicAt: slot) }
+    case .softDelete(let id):
+      guard let slot = topicIndex(of: id) else { return }
+      byName.remove(at: indexByName(of: topics[slot].name))
+      topics[slot].deletedAt = time
+    case .undelete(let id, let name):
+      guard let slot = topicIndex(of: id) else { return }
+      byName.insert(UInt32(slot), at: indexByName(of: name))
+      topics[slot].name = name
+      topics[slot].deletedAt = nil
     case .moveStarts(let log, let index, let starts):
       logStart = max(logStart, log)
       neededFrom = max(neededFrom, index)

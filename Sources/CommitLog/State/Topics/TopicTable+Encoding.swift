@@ -7,14 +7,19 @@ extension TopicTable {
   package static let headerBytes = 4 * 4 + 2 * 8
 
   private static let maximumTopicBytes =
-    TopicID.encodedBytes + TopicName.maximumEncodedBytes + TopicSettings.maximumEncodedBytes + 4
-  /// 41 MB: each partition is the only one of a topic with the longest name and owner. With names of 20 characters and no owners it is 6 MB.
+    TopicID.encodedBytes + TopicName.maximumEncodedBytes + TopicSettings.maximumEncodedBytes + 4 + 16
+  /// 180 MB: each partition is the only one of a topic with the longest name and settings. With names of 20 characters and no owners it is 6 MB.
   package static let maximumEncodedBytes =
     headerBytes + maximumPartitions * (TopicPartition.encodedBytes + maximumTopicBytes + 4)
 
+  /// A flag in the header: a list of the topics that are deleted, with the times, follows the topics. Version 2 has none.
+  private static let hasDeletions: UInt32 = 1 << 31
+
   package func encode(into buffer: inout ByteBuffer) {
+    let deleted = topics.enumerated().compactMap { slot, topic in topic.deletedAt.map { (UInt32(slot), $0) } }
     buffer.writeMultipleIntegers(
-      UInt32(rows.count), UInt32(topics.count), nextNumber.rawValue, UInt32(0), logStart.rawValue, neededFrom.rawValue,
+      UInt32(rows.count), UInt32(topics.count), nextNumber.rawValue, deleted.isEmpty ? 0 : Self.hasDeletions,
+      logStart.rawValue, neededFrom.rawValue,
       endianness: .little)
     for row in rows { row.partition.encode(into: &buffer) }
     for topic in topics {
@@ -24,6 +29,8 @@ extension TopicTable {
       buffer.writeInteger(UInt32(topic.partitions.count), endianness: .little)
       for number in topic.partitions { buffer.writeInteger(number.rawValue, endianness: .little) }
     }
+    guard !deleted.isEmpty else { return }
+    buffer.writeList(deleted) { $0.writeMultipleIntegers($1.0, $1.1.microseconds, endianness: .little) }
   }
 
   package init(from buffer: inout ByteBuffer) throws(TopicFormatError) {
@@ -31,7 +38,7 @@ extension TopicTable {
       let (partitionCount, topicCount, nextNumber, flags, logStart, neededFrom) = buffer.readMultipleIntegers(
         endianness: .little, as: (UInt32, UInt32, UInt32, UInt32, UInt64, UInt64).self)
     else { throw .incomplete }
-    guard flags == 0 else { throw .unknownFlags(flags, of: .log) }
+    guard flags & ~Self.hasDeletions == 0 else { throw .unknownFlags(flags, of: .log) }
     guard partitionCount <= Self.maximumPartitions, topicCount <= partitionCount, nextNumber > partitionCount else {
       throw .invalid("\(partitionCount) partitions of \(topicCount) topics before partition number \(nextNumber)")
     }
@@ -40,6 +47,8 @@ extension TopicTable {
     self.neededFrom = LogIndex(neededFrom)
     try readRows(Int(partitionCount), from: &buffer)
     try readTopics(Int(topicCount), from: &buffer)
+    if flags != 0 { try readDeletions(from: &buffer) }
+    try makeIndices()
   }
 
   /// Until the topics are read, a partition has none.
@@ -73,7 +82,26 @@ extension TopicTable {
     guard partitionsFound == rows.count else {
       throw .invalid("\(rows.count - partitionsFound) partitions have no topic")
     }
-    byName = (0..<UInt32(count)).sorted { topics[Int($0)].name < topics[Int($1)].name }
+  }
+
+  private mutating func readDeletions(from buffer: inout ByteBuffer) throws(TopicFormatError) {
+    var next = 0
+    for _ in try buffer.readCount() {
+      let slot = Int(try buffer.readNumber() as UInt32)
+      guard slot >= next, slot < topics.count else {
+        throw .invalid("deleted topic \(slot) is unknown or out of order")
+      }
+      topics[slot].deletedAt = Timestamp(microseconds: try buffer.readNumber())
+      next = slot + 1
+    }
+    guard next > 0 else { throw .invalid("the list of deleted topics is empty") }
+  }
+
+  private mutating func makeIndices() throws(TopicFormatError) {
+    let count = topics.count
+    byName = (0..<UInt32(count)).filter { topics[Int($0)].deletedAt == nil }.sorted {
+      topics[Int($0)].name < topics[Int($1)].name
+    }
     byID = (0..<UInt32(count)).sorted { topics[Int($0)].id < topics[Int($1)].id }
     for (one, next) in zip(byName, byName.dropFirst()) where topics[Int(one)].name == topics[Int(next)].name {
       throw .invalid("two topics have the name \"\(topics[Int(one)].name)\"")

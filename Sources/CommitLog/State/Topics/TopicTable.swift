@@ -1,5 +1,8 @@
 /// All topics but `log`, and where each of their partitions begins and ends.
 ///
+/// A topic that was deleted and can still come back keeps its partitions here, so that merges keep its records. It cannot be found by
+/// its name or ID.
+///
 /// It follows from the entries of the log alone, so every replica has the same. Copies are cheap, and so is a change after one.
 package struct TopicTable: Hashable, Sendable {
   // Both limits decide what a change does: another number needs another cluster version, or replicas would differ.
@@ -19,7 +22,7 @@ package struct TopicTable: Hashable, Sendable {
   var rows = ChunkedArray<Row>()
   /// As they were created, which is the order of their first partitions.
   var topics = ChunkedArray<Topic>()
-  /// Indices in `topics`, sorted by name and by id. A dictionary of names would cost more than the topics do.
+  /// Indices in `topics`, sorted by name (without deleted topics) and by id. A dictionary of names would cost more than the topics do.
   var byName: [UInt32] = []
   var byID: [UInt32] = []
   /// The number of the next partition that is created.
@@ -51,7 +54,21 @@ package struct TopicTable: Hashable, Sendable {
   }
 
   package func topic(_ id: TopicID) -> Topic? {
-    topicIndex(of: id).map { topics[$0] }
+    topicIndex(of: id).flatMap { topics[$0].deletedAt == nil ? topics[$0] : nil }
+  }
+
+  private var hasDeletedTopics: Bool { byName.count < topics.count }
+
+  /// Those that can still come back, in the order of their deletion.
+  package var deletedTopics: [Topic] {
+    guard hasDeletedTopics else { return [] }
+    return topics.compactMap { topic in topic.deletedAt.map { (topic, $0) } }.sorted { $0.1 < $1.1 }.map(\.0)
+  }
+
+  /// Whether the partition exists, and its topic is not deleted.
+  package func isLive(_ number: PartitionNumber) -> Bool {
+    guard hasDeletedTopics, number != .log else { return contains(number) }
+    return rowIndex(of: number).map { topics[Int(rows[$0].topic)].deletedAt == nil } ?? false
   }
 
   package func topic(of partition: PartitionNumber) -> Topic? {
@@ -88,7 +105,7 @@ package struct TopicTable: Hashable, Sendable {
     of numbers: some Sequence<PartitionNumber>
   ) -> [(topic: TopicName, partitions: [(index: Int, number: PartitionNumber)])] {
     var found: [TopicName: [(index: Int, number: PartitionNumber)]] = [:]
-    for number in numbers.sorted() where contains(number) {
+    for number in numbers.sorted() where isLive(number) {
       let topic = topic(of: number)
       found[topic?.name ?? .log, default: []].append((topic?.partitions.sortedIndex { $0 < number } ?? 0, number))
     }

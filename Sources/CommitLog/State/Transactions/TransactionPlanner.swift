@@ -11,6 +11,12 @@ package enum TransactionRequest: Hashable, Sendable {
   /// Moves a group's offsets when the open transaction commits.
   case move(ProducerEpoch, group: String, TransactionTable.Offsets)
   case end(ProducerEpoch, commits: Bool)
+  /// As `move`, and opens a transaction if none is open. This and `endAndAdvance` are version 2 of Kafka's transactions (KIP-890).
+  case openAndMove(ProducerEpoch, group: String, TransactionTable.Offsets)
+  /// As `end`, and begins the next epoch. So a delayed request of one transaction cannot act on the next.
+  ///
+  /// - Parameter unusedID: for a producer that has run out of epochs.
+  case endAndAdvance(ProducerEpoch, commits: Bool, unusedID: Int64)
   /// The leader's own request, for a name in ``TransactionTable/overdue(at:)``.
   case expire
 }
@@ -19,6 +25,8 @@ package enum TransactionRefusal: Error, Hashable, Sendable, CustomStringConverti
   case unknownProducer
   case fenced
   case notOpen
+  /// The producer can go on once it has aborted, too.
+  case timedOut
   case timeout(Int32)
   case tooLarge
   case full
@@ -29,6 +37,7 @@ package enum TransactionRefusal: Error, Hashable, Sendable, CustomStringConverti
       "the transactional ID has expired or belongs to another producer; initialize transactions again"
     case .fenced: "another producer has taken over this transactional ID, or the transaction timed out"
     case .notOpen: "the producer has no open transaction that includes this"
+    case .timedOut: "the transaction was aborted, most likely for its timeout: abort it, and begin the next one"
     case .timeout(let milliseconds):
       "transaction.timeout.ms is \(milliseconds); use 1 to \(TransactionPlanner.timeouts.upperBound)"
     case .tooLarge: "the transaction has more partitions or offsets than one entry of the log can hold; split it"
@@ -74,7 +83,7 @@ package struct TransactionPlanner {
     switch request {
     case .start(let current, let timeout, let unusedID): return try start(name, current, timeout, unusedID)
     case .add(let producer, let partitions):
-      return (try add(partitions.filter(state.topics.contains), [:], to: table.session(name, of: producer)), producer)
+      return (try add(partitions.filter(state.topics.isLive), [:], to: table.session(name, of: producer)), producer)
     case .move(let producer, let group, let offsets):
       let session = try table.session(name, of: producer)
       guard session.phase == .open else { throw .notOpen }
@@ -85,10 +94,38 @@ package struct TransactionPlanner {
       guard session.phase == .open else { throw .notOpen }
       guard !commits || state.groups.hasRoom(for: session.groupChanges) else { throw .full }
       return ([end(session, TransactionMarker(producer: producer, commits: commits))], producer)
+    case .openAndMove(let producer, let group, let offsets):
+      if table.sessions[name]?.outcome(for: producer) == .aborted { throw .timedOut }
+      let session = try table.session(name, of: producer)
+      return (try add([], [group: offsets.filter { state.topics.contains($0.key) }], to: session), producer)
+    case .endAndAdvance(let producer, let commits, let unusedID):
+      let (entries, next) = try endAndAdvance(name, producer, commits)
+      guard next.epoch == .max else { return (entries, next) }
+      let renumbered = ProducerEpoch(id: unusedID, epoch: 0)
+      return (entries + [entry(.advance(name: name, renumbered, previous: producer, committed: commits))], renumbered)
     case .expire:
       guard let session = table.sessions[name], session.isOverdue(at: now) else { throw .notOpen }
       return ([session.phase == .open ? fence(session) : entry(.forget(name: name))], session.producer)
     }
+  }
+
+  private func endAndAdvance(
+    _ name: String, _ producer: ProducerEpoch, _ commits: Bool
+  ) throws(TransactionRefusal) -> Steps {
+    // A retry, or the abort by which a producer recovers from a timeout.
+    if let session = state.transactions.sessions[name], let outcome = session.outcome(for: producer) {
+      guard commits == (outcome == .committed) else { throw commits ? .timedOut : .notOpen }
+      return ([], session.producer)
+    }
+    let session = try state.transactions.session(name, of: producer)
+    let next = ProducerEpoch(id: producer.id, epoch: producer.epoch + 1)
+    guard session.phase == .open else {
+      // A producer does not know whether its requests have opened a transaction, and they may still be on their way.
+      guard !commits else { throw .notOpen }
+      return ([entry(.advance(name: name, next, previous: producer, committed: false))], next)
+    }
+    guard !commits || state.groups.hasRoom(for: session.groupChanges) else { throw .full }
+    return ([end(session, TransactionMarker(producer: next, commits: commits))], next)
   }
 
   private func start(
@@ -124,8 +161,8 @@ package struct TransactionPlanner {
 
   /// Some programs use a new name for each transaction. The longest idle ones go early, but none whose producer may still be retrying.
   private func freeCapacity(for bytes: Int, sparing name: String) throws(TransactionRefusal) -> [RecordBatch] {
-    var missing = state.transactions.byteCount + bytes - TransactionTable.maximumBytes
-    guard missing > 0 else { return [] }
+    var missing = state.transactions.byteCount + bytes - state.transactions.limit
+    guard missing > 0, bytes > 0 else { return [] }
     let idle = state.transactions.sessions.values.filter {
       $0.phase != .open && $0.name != name && $0.age(at: now) > TopicProducers.protection
     }
@@ -166,7 +203,12 @@ extension TransactionTable {
   }
 
   /// Names whose transaction has timed out, or that nobody uses any more.
-  package func overdue(at now: Timestamp) -> [String] { sessions.values.filter { $0.isOverdue(at: now) }.map(\.name) }
+  ///
+  /// - Parameter includesIdle: false: only open transactions are looked at, which is much faster.
+  package func overdue(at now: Timestamp, includesIdle: Bool = true) -> [String] {
+    (includesIdle ? sessions.values.filter { $0.isOverdue(at: now) } : openSessions.filter { $0.isOverdue(at: now) })
+      .map(\.name)
+  }
 
   fileprivate func session(_ name: String, of producer: ProducerEpoch) throws(TransactionRefusal) -> Session {
     guard let session = sessions[name], session.producer.id == producer.id else { throw .unknownProducer }
@@ -176,6 +218,11 @@ extension TransactionTable {
 }
 
 extension TransactionTable.Session {
+  /// How the transaction ended whose end replaced that epoch; nil: it is not the one that was replaced last.
+  fileprivate func outcome(for producer: ProducerEpoch) -> TransactionTable.Phase? {
+    producer == previous && (phase == .committed || phase == .aborted) ? phase : nil
+  }
+
   /// In either direction: a leader whose clock was a year ahead must not block consumers for a year.
   fileprivate func age(at now: Timestamp) -> Duration {
     Duration.microseconds(max(now, since).microseconds) - .microseconds(min(now, since).microseconds)

@@ -3,7 +3,8 @@ package import NIOCore
 /// Equal values have equal bytes: every list is sorted by its keys. docs/topics.md has the layout.
 extension TransactionTable {
   /// The sessions; a partition, a horizon and a count for each partition; a producer, a count and a range for each abort.
-  static let maximumEncodedBytes = 4 + maximumBytes + 4 + 16 * TopicTable.maximumPartitions + 28 * maximumAborts
+  static let maximumEncodedBytes =
+    4 + StateLimits.largest.transactionBytes + 4 + 16 * TopicTable.maximumPartitions + 28 * maximumAborts
   /// In place of the first offset in a partition to which the transaction has not written.
   private static let unwritten = UInt64.max
 
@@ -31,11 +32,14 @@ extension TransactionTable {
     }
   }
 
-  package init(from buffer: inout ByteBuffer) throws(TopicFormatError) {
+  package init(
+    from buffer: inout ByteBuffer, limit: Int = StateLimits.version2.transactionBytes
+  ) throws(TopicFormatError) {
     self.init()
+    self.limit = limit
     for _ in try buffer.readCount() { try readSession(from: &buffer) }
     for _ in try buffer.readCount() { try readAborts(from: &buffer) }
-    guard byteCount <= Self.maximumBytes, abortCount <= Self.maximumAborts else {
+    guard byteCount <= StateLimits.largest.transactionBytes, abortCount <= Self.maximumAborts else {
       throw .invalid("transactions have \(byteCount) bytes and \(abortCount) aborts")
     }
   }
@@ -104,6 +108,8 @@ extension TransactionChange {
     case commit = 3
     case abort = 4
     case forget = 5
+    case advanceAfterCommit = 6
+    case advanceAfterAbort = 7
   }
 
   package func encoded() -> ByteBuffer {
@@ -127,6 +133,11 @@ extension TransactionChange {
     case .forget(let name):
       buffer.writeInteger(Kind.forget.rawValue)
       buffer.writeText(name)
+    case .advance(let name, let producer, let previous, let committed):
+      buffer.writeInteger((committed ? Kind.advanceAfterCommit : .advanceAfterAbort).rawValue)
+      buffer.writeText(name)
+      buffer.write(producer)
+      buffer.write(previous)
     }
     return buffer
   }
@@ -149,6 +160,10 @@ extension TransactionChange {
       self = .add(name: name, partitions: partitions, offsets: try buffer.readGroupOffsets())
     case .commit, .abort: self = .end(TransactionMarker(producer: try buffer.readProducer(), commits: kind == .commit))
     case .forget: self = .forget(name: try buffer.readText())
+    case .advanceAfterCommit, .advanceAfterAbort:
+      self = .advance(
+        name: try buffer.readText(), try buffer.readProducer(), previous: try buffer.readProducer(),
+        committed: kind == .advanceAfterCommit)
     }
     guard buffer.readableBytes == 0 else { throw .trailingBytes(buffer.readableBytes) }
   }

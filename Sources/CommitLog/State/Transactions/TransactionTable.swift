@@ -29,15 +29,17 @@ package struct TransactionTable: Hashable, Sendable {
     var offsets: [String: Offsets] = [:]
   }
 
-  /// Each segment begins with all sessions. This is room for about 40,000 with names of usual length.
-  package static let maximumBytes = 4 << 20
   /// Aborts that are remembered, in all partitions: 384 KiB. Readers find older ones by their markers (``AbortSearch``).
   static let maximumAborts = 16_384
 
-  package private(set) var sessions: [String: Session] = [:]
-  private var names: [Int64: String] = [:]
+  package private(set) var sessions = PagedDictionary<String, Session>()
+  private var names = PagedDictionary<Int64, String>()
+  /// The names of those with an open transaction. They are few, so frequent questions need not look at all.
+  private var openNames: Set<String> = []
   /// Of the sessions, encoded.
-  private(set) var byteCount = 0
+  package private(set) var byteCount = 0
+  /// For ``byteCount``: see ``StateLimits``.
+  package internal(set) var limit = StateLimits.version2.transactionBytes
   /// The first offset of each open transaction that has written to a partition, by producer.
   var firstOffsets: [PartitionNumber: [Int64: Offset]] = [:]
   var aborts: [PartitionNumber: Aborts] = [:]
@@ -61,8 +63,11 @@ package struct TransactionTable: Hashable, Sendable {
 
   /// The partitions in which an open transaction is about to move the group's offset.
   package func pendingOffsets(of group: String) -> Set<PartitionNumber> {
-    Set(sessions.values.lazy.compactMap { $0.offsets[group]?.keys }.joined())
+    Set(sessionsWithOffsets.compactMap { $0.offsets[group]?.keys }.joined())
   }
+
+  var openSessions: [Session] { openNames.compactMap { sessions[$0] } }
+  var sessionsWithOffsets: [Session] { openSessions.filter { !$0.offsets.isEmpty } }
 
   func session(of producer: Int64) -> Session? { names[producer].flatMap { sessions[$0] } }
 
@@ -78,6 +83,11 @@ package struct TransactionTable: Hashable, Sendable {
       if let session = sessions[name] { store(session.adding(partitions, offsets, at: time)) }
     case .end(let marker): return end(marker, at: time)
     case .forget(let name): remove(name)
+    case .advance(let name, let producer, let previous, let committed):
+      guard var session = sessions[name], session.phase != .open else { break }
+      (session.producer, session.previous) = (producer, previous)
+      (session.phase, session.since) = (committed ? .committed : .aborted, time)
+      store(session)
     }
     return nil
   }
@@ -128,7 +138,7 @@ package struct TransactionTable: Hashable, Sendable {
     firstOffsets = firstOffsets.filter { table.contains($0.key) }
     aborts = aborts.filter { table.contains($0.key) }
     abortCount = aborts.values.reduce(0) { $0 + $1.count }
-    for var session in sessions.values where session.phase == .open {
+    for var session in openSessions {
       session.partitions = session.partitions.filter(table.contains)
       session.offsets = session.offsets.mapValues { $0.filter { table.contains($0.key) } }
       store(session)
@@ -139,12 +149,14 @@ package struct TransactionTable: Hashable, Sendable {
     remove(session.name)
     sessions[session.name] = session
     names[session.producer.id] = session.name
+    if session.phase == .open { openNames.insert(session.name) }
     byteCount += session.encodedBytes
   }
 
   private mutating func remove(_ name: String) {
     guard let session = sessions.removeValue(forKey: name) else { return }
     names[session.producer.id] = nil
+    openNames.remove(name)
     byteCount -= session.encodedBytes
   }
 }
@@ -174,4 +186,6 @@ package enum TransactionChange: Hashable, Sendable {
   /// Ends a transaction that has no partition to write a marker to.
   case end(TransactionMarker)
   case forget(name: String)
+  /// Gives a producer without an open transaction its next epoch or ID, and notes how its last one ended. Cluster version 3.
+  case advance(name: String, ProducerEpoch, previous: ProducerEpoch, committed: Bool)
 }

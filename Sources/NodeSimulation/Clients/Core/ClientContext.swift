@@ -9,7 +9,7 @@ final class ClientContext {
   let groups: GroupChecker
   let leaders: LeaderChecker
   /// Whether the world has lowered the bound of the producer table so far that the clients reach it.
-  let isProducerTableSmall = TopicProducers.maximumPairs < 1000
+  let isProducerTableSmall = TopicProducers.simulatedLimit != nil
   /// The longest pause of a client between two things that it does, in milliseconds.
   private let longestPause: Int
   /// One in so many requests times out almost at once, so that retries meet their first copies without any fault.
