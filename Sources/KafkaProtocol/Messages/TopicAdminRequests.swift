@@ -36,7 +36,7 @@ package struct CreateTopicsRequest: KafkaRequest, Hashable {
 
   package struct Assignment: Fields, Hashable {
     private var partition: Int32 = 0
-    private var brokers: [Number<Int32>] = []
+    package var brokers: [Number<Int32>] = []
 
     package init() {}
 
