@@ -112,6 +112,7 @@ package struct HTTPAnswers: Sendable {
     case .unauthenticated: .unauthorized
     case .denied, .noAccessRule: .forbidden
     case .overLimit: .tooManyRequests
+    case .batch(.overTopicLimit): .contentTooLarge
     case .invalidName, .valuesOnly, .batch: .badRequest
     case .topic, .unknownPartition, .outOfRange, .partitionDeleted: .notFound
     case .unsupported, .needsVersion3: .notImplemented

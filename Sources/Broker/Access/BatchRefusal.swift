@@ -1,11 +1,15 @@
 package import CommitLog
 import ReplicaInterface
 
-/// Why a batch that its producer encoded was not appended, or not acknowledged.
+/// Why a batch of records was not appended, or not acknowledged.
 package enum BatchRefusal: Sendable {
   case malformed(TopicBatchError)
   /// The topic is compacted, and the records at these indexes in the batch have no key.
   case keysMissing([Int32])
+  /// It is larger than the topic's `max.message.bytes`.
+  case overTopicLimit(bytes: Int, maximum: Int)
+  /// The records at these indexes in the batch are too far from the leader's clock. Times are in milliseconds.
+  case timestampsOutOfRange([Int32], first: Int64, allowed: ClosedRange<Int64>)
   case transactionalIDMissing
   case transactionalIDDenied
   /// The batch has no producer, or its partition has no transactions.
@@ -21,6 +25,14 @@ extension BatchRefusal: CustomStringConvertible {
     switch self {
     case .malformed(let error): error.description
     case .keysMissing: ProduceError.keysMissing.description
+    case .overTopicLimit(let bytes, let maximum):
+      "\(bytes) bytes, with the header of their batch, are more than the topic's max.message.bytes of \(maximum): "
+        + "send less, or raise that setting"
+    case .timestampsOutOfRange(_, let time, let allowed):
+      (time < allowed.lowerBound
+        ? "timestamp \(time) is before \(allowed.lowerBound), the earliest that the topic's message.timestamp.before.max.ms"
+        : "timestamp \(time) is after \(allowed.upperBound), the latest that the topic's message.timestamp.after.max.ms")
+        + " allows now: check the producer's clock, or raise that setting"
     case .transactionalIDMissing: "a transactional batch needs a transactional ID"
     case .transactionalIDDenied: "a transactional ID needs the right to produce to its name"
     case .transactionUnsupported: "a transaction needs a producer ID, and a topic other than \"\(TopicName.log)\""

@@ -77,9 +77,19 @@ package final class Appender: Sendable {
     }
   }
 
-  /// To the partition that the request names, or by the keys.
+  /// As the topic's settings want them.
   private func writes(
     of request: TopicAppend, to topic: CatalogTopic, by user: String?
+  ) throws(BrokerError) -> [TopicWrite] {
+    var writes = try partitioned(request, in: topic, by: user)
+    try RecordRules(topic.settings, now: catalog.log.environment.time).apply(
+      to: &writes, maximumRecordBytes: catalog.batchLimits.maximumRecordBytes, now: catalog.log.environment.time)
+    return writes
+  }
+
+  /// To the partition that the request names, or by the keys.
+  private func partitioned(
+    _ request: TopicAppend, in topic: CatalogTopic, by user: String?
   ) throws(BrokerError) -> [TopicWrite] {
     if let index = request.partition {
       let partition = try topic.number(at: Int(index))

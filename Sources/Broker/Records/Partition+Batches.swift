@@ -10,9 +10,12 @@ package struct BatchRules: Sendable {
   package let needsDecompression: Bool
   let needsKeys: Bool
   let maximumRecordBytes: Int
+  /// nil for `log`, and for a topic that was deleted.
+  let ofTopic: RecordRules?
 
   /// - Parameter byteCount: of all the records, decompressed.
-  package func check(_ records: TopicRecords, byteCount: Int) throws(BrokerError) {
+  package func check(_ batch: TopicBatch, _ records: TopicRecords, byteCount: Int) throws(BrokerError) {
+    try ofTopic?.check(batch, records)
     guard needsKeys || byteCount > maximumRecordBytes else { return }
     var keyless: [Int32] = []
     for (index, (_, record)) in records.enumerated() {
@@ -29,8 +32,10 @@ package struct BatchRules: Sendable {
 package protocol BatchReceiver {
   /// Runs once, on the event loop.
   ///
-  /// - Parameter result: the offset of the first record.
-  func receive(_ result: Result<Offset, BrokerError>)
+  /// - Parameters:
+  ///   - result: the offset of the first record.
+  ///   - appendTime: what the records have in place of their own timestamps, in a topic with `LogAppendTime`.
+  func receive(_ result: Result<Offset, BrokerError>, appendTime: Timestamp?)
 }
 
 extension Appender {
@@ -38,13 +43,15 @@ extension Appender {
   ///
   /// - Parameter transactionalID: of the request, which may have other batches too.
   package func append(
-    _ batch: TopicBatch, to partition: Partition, transactionalID: String?, by caller: Caller, trace: TraceContext?,
+    _ batch: TopicBatch, to partition: Partition, _ rules: BatchRules, transactionalID: String?, by caller: Caller,
+    trace: TraceContext?,
     receiver: some BatchReceiver
   ) {
     do throws(BrokerError) {
       if batch.isTransactional { try permitTransaction(transactionalID, of: batch, in: partition, to: caller) }
       try partition.append(
-        batch, transactionalID: batch.isTransactional ? transactionalID : nil,
+        batch, at: rules.ofTopic?.usesAppendTime == true ? catalog.log.environment.time : nil,
+        transactionalID: batch.isTransactional ? transactionalID : nil,
         user: batch.producer == nil ? nil : caller.user, trace, receiver)
     } catch { partition.refuse(error, receiver) }
   }
@@ -62,9 +69,11 @@ extension Appender {
 
 extension Partition {
   package var batchRules: BatchRules {
-    BatchRules(
-      needsDecompression: number == .log, needsKeys: log.topics?.topic(of: number)?.settings.needsKeys ?? false,
-      maximumRecordBytes: log.batchLimits.maximumRecordBytes)
+    let settings = log.topics?.topic(of: number)?.settings
+    return BatchRules(
+      needsDecompression: number == .log, needsKeys: settings?.needsKeys ?? false,
+      maximumRecordBytes: log.batchLimits.maximumRecordBytes,
+      ofTopic: settings.map { RecordRules($0, now: log.environment.time) })
   }
 
   /// For a batch that could not be decoded, or broke the ``batchRules``, and so never came to the ``Appender``.
@@ -72,23 +81,28 @@ extension Partition {
 
   fileprivate func refuse(_ error: BrokerError, _ receiver: some BatchReceiver) {
     counters?.countRefusal(RefusalCause(error))
-    receiver.receive(.failure(error))
+    receiver.receive(.failure(error), appendTime: nil)
   }
 
   fileprivate func append(
-    _ batch: TopicBatch, transactionalID: String?, user: String?, _ trace: TraceContext?,
+    _ batch: TopicBatch, at appendTime: Timestamp?, transactionalID: String?, user: String?, _ trace: TraceContext?,
     _ receiver: some BatchReceiver
   ) throws(BrokerError) {
     guard number != .log else { return try appendAnew(batch, trace, receiver) }
-    let write = TopicWrite(partition: number, batch: batch, transactionalID: transactionalID, user: user)
+    let write = TopicWrite(
+      partition: number, batch: appendTime.map { batch.withAppendTime($0) } ?? batch, transactionalID: transactionalID,
+      user: user)
     log.produce([write], trace: trace) { result in
       switch result {
       case .success(let appended)
       where appended[0].isDuplicate && batch.isTransactional && !PlantedNodeFault.retryOfAbortedBatch.isPlanted:
         confirmRetry(batch, at: appended[0].offset, receiver)
+      case .success(let appended) where appended[0].isDuplicate && appendTime != nil:
+        // The retry has succeeded even if its original has been removed since.
+        original(at: appended[0].offset) { receiver.receive(.success(appended[0].offset), appendTime: $0?.appendTime) }
       case .success(let appended):
         if !appended[0].isDuplicate { counters?.countAppended(records: Int(batch.count), bytes: batch.byteCount) }
-        receiver.receive(.success(appended[0].offset))
+        receiver.receive(.success(appended[0].offset), appendTime: appendTime)
       case .failure(let error): refuse(.notWritten(error), receiver)
       }
     }
@@ -101,7 +115,7 @@ extension Partition {
     let records: [TopicRecord]
     do throws(TopicBatchError) { records = try batch.records.map(\.record) } catch { throw .batch(.malformed(error)) }
     append(try ProduceContents(records, of: batch.producer), trace: trace) { result in
-      receiver.receive(result.map(\.first.offset).mapError { .notWritten($0) })
+      receiver.receive(result.map(\.first.offset).mapError { .notWritten($0) }, appendTime: nil)
     }
   }
 
@@ -110,13 +124,23 @@ extension Partition {
   /// librdkafka uses a sequence again after an abort. If the aborted batch was still on its way, it arrives in the next transaction and
   /// takes the sequence of that transaction's own batch. Clients abort after this refusal, so the stray batch is never committed.
   private func confirmRetry(_ batch: TopicBatch, at offset: Offset, _ receiver: some BatchReceiver) {
-    log.batches(of: number, from: offset, maximumBytes: 1).assumeIsolated().whenComplete { result in
-      guard let stored = try? result.get().first?.batchOfTopic else {
-        return receiver.receive(.failure(.batch(.originalUnreadable)))
-      }
-      var stamped = batch
+    original(at: offset) { stored in
+      guard let stored else { return receiver.receive(.failure(.batch(.originalUnreadable)), appendTime: nil) }
+      var stamped = stored.appendTime.map { batch.withAppendTime($0) } ?? batch
       stamped.stamp(baseOffset: stored.baseOffset, term: Term(UInt64(clamping: stored.leaderEpoch)))
-      if stamped == stored { receiver.receive(.success(offset)) } else { refuse(.batch(.originalDiffers), receiver) }
+      guard stamped == stored else { return refuse(.batch(.originalDiffers), receiver) }
+      receiver.receive(.success(offset), appendTime: stored.appendTime)
     }
   }
+
+  /// The stored batch that a retry repeats; nil: it cannot be read.
+  private func original(at offset: Offset, _ next: @escaping (TopicBatch?) -> Void) {
+    log.batches(of: number, from: offset, maximumBytes: 1).assumeIsolated().whenComplete { result in
+      next((try? result.get().first?.batchOfTopic).flatMap { $0.baseOffset <= offset ? $0 : nil })
+    }
+  }
+}
+
+extension TopicBatch {
+  fileprivate var appendTime: Timestamp? { hasAppendTime ? maximumTimestamp : nil }
 }

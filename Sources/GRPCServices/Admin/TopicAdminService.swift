@@ -87,9 +87,12 @@ package struct TopicAdminService: Sendable {
   @Sendable private func create(_ request: Proglog_Admin_V1_CreateTopicRequest, _ call: RPCCall) throws(RPCStatus) {
     let name = try TopicName(field: request.name)
     do throws(BrokerError) { try admin.permitCreating(request.name, to: call.caller) } catch { throw RPCStatus(error) }
+    var settings = try TopicSettings(request.settings, request.cleanup, owner: request.owner)
+    // A repeated request succeeds, whatever Kafka's tools have set since.
+    if let existing = broker.catalog.lookUp(request.name) { settings = existing.settings.replacing(settings) }
     let operation = TopicOperation.create(
       name, id: broker.environment.randomTopicID(), partitions: request.partitions == 0 ? 1 : Int(request.partitions),
-      settings: try TopicSettings(request.settings, request.cleanup, owner: request.owner))
+      settings: settings)
     admin.perform(operation, for: call.caller) { result in
       answer(call) { () throws(RPCStatus) in
         var response = Proglog_Admin_V1_CreateTopicResponse()
@@ -115,7 +118,7 @@ package struct TopicAdminService: Sendable {
     settings.keep(latest, whereUnchangedFrom: previous)
     let operation = TopicOperation.alter(
       topic, partitions: request.partitions == 0 ? nil : Int(request.partitions),
-      settings: request.hasSettings || request.hasCleanup || request.hasOwner ? settings : nil)
+      settings: request.hasSettings || request.hasCleanup || request.hasOwner ? latest.replacing(settings) : nil)
     admin.perform(operation, for: call.caller) { result in
       answer(call) { () throws(RPCStatus) in
         var response = Proglog_Admin_V1_AlterTopicResponse()
@@ -187,13 +190,25 @@ extension TopicSettings {
     if cleanup.hasTombstoneMilliseconds { tombstoneMilliseconds = cleanup.tombstoneMilliseconds }
   }
 
-  fileprivate mutating func keep(_ current: TopicSettings, whereUnchangedFrom previous: TopicSettings) {
-    if cleanup == previous.cleanup { cleanup = current.cleanup }
-    let numbers: [WritableKeyPath<TopicSettings, UInt64?>] = [
+  /// Those that the messages have.
+  private static var numbers: [WritableKeyPath<TopicSettings, UInt64?>] {
+    [
       \.retentionMilliseconds, \.retentionBytes, \.minimumLagMilliseconds, \.maximumLagMilliseconds,
       \.tombstoneMilliseconds,
     ]
-    for number in numbers where self[keyPath: number] == previous[keyPath: number] {
+  }
+
+  /// With all that the messages have from `wanted`. What only Kafka's requests can set stays.
+  fileprivate func replacing(_ wanted: TopicSettings) -> TopicSettings {
+    var settings = self
+    (settings.owner, settings.cleanup) = (wanted.owner, wanted.cleanup)
+    for number in Self.numbers { settings[keyPath: number] = wanted[keyPath: number] }
+    return settings
+  }
+
+  fileprivate mutating func keep(_ current: TopicSettings, whereUnchangedFrom previous: TopicSettings) {
+    if cleanup == previous.cleanup { cleanup = current.cleanup }
+    for number in Self.numbers where self[keyPath: number] == previous[keyPath: number] {
       self[keyPath: number] = current[keyPath: number]
     }
   }

@@ -29,6 +29,8 @@ extension RPCStatus {
       case .invalid: RPCStatus(.invalidArgument, error.description)
       case .unconfirmed(let error): RPCStatus(error)
       case .valuesOnly: status(.invalidArgument, "VALUES_ONLY")
+      case .batch(.overTopicLimit(let bytes, let maximum)):
+        status(.invalidArgument, "RECORD_TOO_LARGE", ["bytes": "\(bytes)", "maximum": "\(maximum)"])
       case .batch: status(.invalidArgument, "INVALID_BATCH")
       case .notWritten(let error): RPCStatus(error)
       case .coordinator(let error): RPCStatus(error)

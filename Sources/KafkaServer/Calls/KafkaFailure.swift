@@ -47,7 +47,11 @@ extension KafkaFailure {
       case .unreadable, .timeNotFound: .storageError
       case .batch(let refusal): KafkaErrorCode(refusal)
       }
-    let records: [Int32] = if case .batch(.keysMissing(let indexes)) = error { indexes } else { [] }
+    let records: [Int32] =
+      switch error {
+      case .batch(.keysMissing(let indexes)), .batch(.timestampsOutOfRange(let indexes, _, _)): indexes
+      default: []
+      }
     self.init(code, error.description, records: records)
   }
 
@@ -119,6 +123,8 @@ extension KafkaErrorCode {
     case .transactionalIDMissing, .transactionalIDDenied: self = .transactionalIDAuthorizationFailed
     // After INVALID_RECORD, clients abort the transaction.
     case .keysMissing, .transactionUnsupported, .originalDiffers: self = .invalidRecord
+    case .overTopicLimit: self = .messageTooLarge
+    case .timestampsOutOfRange: self = .invalidTimestamp
     case .originalUnreadable: self = .storageError
     }
   }

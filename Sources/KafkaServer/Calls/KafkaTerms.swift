@@ -10,6 +10,14 @@ extension TopicID {
   init(_ id: KafkaID) { self.init(high: id.high, low: id.low) }
 }
 
+extension TopicSettings {
+  /// How many replicas clients are told of at most; nil: all members.
+  var listedReplicas: Int? {
+    get { replicationFactor.map { Int(clamping: $0) } }
+    set { replicationFactor = newValue.map { UInt64(clamping: $0) } }
+  }
+}
+
 extension AuthorizedOperations {
   /// Every client may do these. The others are rights to topics here, or cannot be done over this protocol.
   static let onCluster: Self = [.describe, .describeConfigs, .idempotentWrite]

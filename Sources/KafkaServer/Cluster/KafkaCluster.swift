@@ -74,13 +74,24 @@ struct KafkaCluster: Hashable, Sendable {
     return all.filter { name, address in known[name] != nil || all.values.count { $0 == address } == 1 }
   }
 
+  /// The members that are listed for a topic, though all have its records. They follow from the leader alone, so that all nodes agree.
+  ///
+  /// - Parameter factor: the topic's replication factor; nil: it has none.
+  func replicas(factor: Int?) -> [Int32] {
+    guard let factor else { return replicas }
+    return Array((replicas.filter { $0 == leader } + replicas.filter { $0 != leader }).prefix(factor))
+  }
+
   /// The follower that a consumer is to read from (KIP-392), in its own rack if a member is there; nil: the member that it asked.
   ///
   /// A consumer without a rack stays: some clients ignore being sent on, and those that stop at the end expect the leader's.
   ///
-  /// - Parameter turn: spreads consumers over followers that are equally near.
-  func nearest(to rack: String, turn: Int = 0) -> Int32? {
-    let readers = brokers.filter { followers.contains($0.id) || $0.id == leader }
+  /// - Parameters:
+  ///   - turn: spreads consumers over followers that are equally near.
+  ///   - factor: the smallest of the consumer's topics. Java does not read from a broker that is not listed as a replica.
+  func nearest(to rack: String, turn: Int = 0, factor: Int? = nil) -> Int32? {
+    let listed = replicas(factor: factor)
+    let readers = brokers.filter { followers.contains($0.id) && listed.contains($0.id) || $0.id == leader }
     let near = readers.filter { $0.rack == rack }
     let chosen = (near.isEmpty ? readers : near).filter { $0.id != leader }
     return rack.isEmpty || chosen.isEmpty ? nil : chosen[turn % chosen.count].id

@@ -25,10 +25,10 @@ enum KafkaRoute: Hashable {
       .addOffsetsToTxn, .txnOffsetCommit, .endTxn, .describeProducers, .describeTransactions:
       self = .local
     case .metadata, .describeCluster, .findCoordinator, .listGroups, .listTransactions, .describeConfigs,
-      .describeLogDirs, .electLeaders, .alterPartitionReassignments, .listPartitionReassignments:
+      .describeLogDirs, .electLeaders, .listPartitionReassignments:
       self = .afterElection
     case .createTopics, .deleteTopics, .createPartitions, .deleteRecords, .alterConfigs, .incrementalAlterConfigs,
-      .describeQuorum:
+      .alterPartitionReassignments, .describeQuorum:
       self = .leader
     }
   }
@@ -39,7 +39,10 @@ extension KafkaHandlers {
     switch KafkaRoute(api) {
     case .local where leaderWatch.value.contact == .lost: sendAway(call)
     case .always, .local: try dispatch(api, call, body)
-    case .afterElection: whenLed(call) { self.dispatchOrClose(api, call, body) }
+    // A reassignment changes a setting only where settings are kept, and an earlier release would refuse it from a follower.
+    case .afterElection,
+      .leader where api == .alterPartitionReassignments && !keepsSettings:
+      whenLed(call) { self.dispatchOrClose(api, call, body) }
     case .leader:
       whenLed(call) {
         self.forward(call, body) { self.dispatchOrClose(api, call, body) }

@@ -95,6 +95,16 @@ import Testing
     #expect(Set(cluster.replicas).count == 2 && cluster.leader == cluster.replicas[1])
   }
 
+  @Test func `All nodes list the same replicas for a factor, and consumers are sent to no other`() {
+    let racks = ["log-0": "a", "log-1": "b", "log-2": "c"]
+    let leader = KafkaCluster(status(at: 2, leader: 2), addresses: [:], usualPort: 9092, racks: racks)
+    let follower = KafkaCluster(status(at: 1, leader: 2), addresses: [:], usualPort: 9092, failed: ["log-0"])
+    for cluster in [leader, follower] {
+      #expect([1, 2, 9, nil].map(cluster.replicas(factor:)) == [[2], [2, 0], [2, 0, 1], [0, 1, 2]])
+    }
+    #expect([1, 2, 3].map { leader.nearest(to: "b", factor: $0) } == [nil, 0, 1])
+  }
+
   @Test func `A consumer is sent to a follower in its rack, if one has the records`() {
     let addresses = Dictionary(uniqueKeysWithValues: Self.peers.map { ($0.id.name, HostPort(host: "h", port: 1)) })
     let racks = ["log-0": "a", "log-1": "b", "log-2": "b"]

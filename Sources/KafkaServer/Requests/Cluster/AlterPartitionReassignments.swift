@@ -1,38 +1,75 @@
 import Broker
+import CommitLog
 import KafkaProtocol
 
 extension KafkaHandlers {
-  /// A valid assignment is accepted without effect, as a replication factor is. Terraform's provider deletes a topic and creates it again
-  /// if it finds another replication factor and the broker lacks this request.
+  /// Nothing moves. From cluster version 3 on, the number of replicas in a valid assignment becomes the topic's replication factor, which
+  /// is how Terraform's provider changes it. That provider deletes a topic and creates it again if the broker lacks this request.
   func alterReassignments(_ request: AlterPartitionReassignmentsRequest, _ call: KafkaCall) {
     broker.catalog.awaitTopics(request.topics.map(\.name)) { [self] unconfirmed in
       let cluster = cluster(for: call)
       var response = AlterPartitionReassignmentsRequest.Response()
       response.allowsReplicationFactorChange = request.allowsReplicationFactorChange
-      response.topics = request.topics.map { topic in
-        topic.map { wanted in
+      var changes: [(index: Int, factor: Int)] = []
+      for (index, topic) in request.topics.enumerated() {
+        let present = cluster.replicas(factor: broker.catalog.lookUp(topic.name)?.settings.listedReplicas).count
+        let result = topic.map { wanted in
           administer(wanted.index, of: topic.name, call, unconfirmed: unconfirmed) {
             cluster.refusal(
-              ofReplicas: wanted.replicas?.map(\.value), keepingCount: !request.allowsReplicationFactorChange)
+              ofReplicas: wanted.replicas?.map(\.value),
+              keepingCount: request.allowsReplicationFactorChange ? nil : present)
           }
         }
+        response.topics.append(result)
+        let counts = zip(topic.partitions, result.partitions).compactMap {
+          $1.error == .none ? $0.replicas?.count : nil
+        }
+        if keepsSettings, topic.name != TopicName.log.rawValue, let factor = counts.max(), factor != present {
+          changes.append((index, factor))
+        }
       }
-      call.answer(AlterPartitionReassignmentsRequest.self, response)
+      guard !changes.isEmpty else { return call.answer(AlterPartitionReassignmentsRequest.self, response) }
+      setFactors(changes.map { (request.topics[$0.index].name, $0.factor) }, call) { outcomes in
+        for (change, outcome) in zip(changes, outcomes) {
+          guard case .failure(let failure) = outcome else { continue }
+          response.topics[change.index] = response.topics[change.index].map { partition in
+            var partition = partition
+            if partition.error == .none { partition.refuse(failure) }
+            return partition
+          }
+        }
+        call.answer(AlterPartitionReassignmentsRequest.self, response)
+      }
     }
+  }
+
+  private func setFactors(
+    _ wanted: [(topic: String, factor: Int)], _ call: KafkaCall, completion: @escaping ([Outcome]) -> Void
+  ) {
+    carryOut(
+      wanted, call, onlyChecks: false,
+      operation: { wanted throws(KafkaFailure) in
+        let topic = try self.administeredTopic(wanted.topic, call)
+        var settings = self.broker.topicAdmin.latestSettings(of: topic)
+        settings.listedReplicas = wanted.factor
+        return .configure(topic, settings)
+      }, completion: completion)
   }
 }
 
 extension KafkaCluster {
   /// Why Kafka would not assign a partition to these brokers; nil: it would.
   ///
-  /// - Parameter wanted: nil cancels a reassignment.
-  func refusal(ofReplicas wanted: [Int32]?, keepingCount: Bool) -> KafkaFailure? {
+  /// - Parameters:
+  ///   - wanted: nil cancels a reassignment.
+  ///   - count: of the topic's replicas, if the request forbids changing it.
+  func refusal(ofReplicas wanted: [Int32]?, keepingCount count: Int?) -> KafkaFailure? {
     guard let wanted else { return KafkaFailure(.noReassignmentInProgress, "no reassignment is in progress") }
     guard !wanted.isEmpty, Set(wanted).count == wanted.count, wanted.allSatisfy(replicas.contains) else {
       return KafkaFailure(.invalidReplicaAssignment, "name one or more of the brokers \(replicas), each only once")
     }
-    guard keepingCount, wanted.count != replicas.count else { return nil }
+    guard let count, wanted.count != count else { return nil }
     return KafkaFailure(
-      .invalidReplicationFactor, "the replication factor is \(replicas.count), and the request forbids changing it")
+      .invalidReplicationFactor, "the replication factor is \(count), and the request forbids changing it")
   }
 }

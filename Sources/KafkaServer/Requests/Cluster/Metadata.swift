@@ -106,19 +106,20 @@ extension KafkaHandlers {
   private func describe(_ topic: CatalogTopic, _ cluster: KafkaCluster) -> MetadataRequest.TopicResult {
     var result = MetadataRequest.TopicResult()
     (result.name, result.id) = (topic.name.rawValue, KafkaID(topic.listedID))
-    result.partitions = Self.partitions(topic.partitions.count, cluster)
+    result.partitions = Self.partitions(of: topic, cluster)
     return result
   }
 
   /// One leader has all partitions, and every member has a copy.
-  private static func partitions(_ count: Int, _ cluster: KafkaCluster) -> [MetadataRequest.PartitionResult] {
+  private static func partitions(of topic: CatalogTopic, _ cluster: KafkaCluster) -> [MetadataRequest.PartitionResult] {
     var partition = MetadataRequest.PartitionResult()
     partition.error = cluster.leader == nil ? .leaderNotAvailable : .none
     partition.leader = cluster.leader ?? -1
     partition.leaderEpoch = cluster.leaderEpoch
-    partition.replicas = cluster.replicas.map { Number($0) }
-    partition.inSyncReplicas = cluster.alive.map { Number($0) }
-    return (0..<count).map { index in
+    let replicas = cluster.replicas(factor: topic.settings.listedReplicas)
+    partition.replicas = replicas.map { Number($0) }
+    partition.inSyncReplicas = replicas.filter(cluster.alive.contains).map { Number($0) }
+    return (0..<topic.partitions.count).map { index in
       partition.index = Int32(index)
       return partition
     }

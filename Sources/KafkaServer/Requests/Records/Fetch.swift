@@ -55,7 +55,9 @@ extension KafkaHandlers {
       maximumBytes: max(1, min(Int(request.maximumBytes), FetchCall.maximumBytes)))
     let fetch = FetchCall(request, sources, limits, handlers: self, call)
     // Most clients name no rack, and for them the members are not looked up.
-    let nearest = request.rack.isEmpty ? nil : cluster(for: call).nearest(to: request.rack, turn: call.session.number)
+    guard !request.rack.isEmpty else { return fetch.start() }
+    let factor = request.topics.compactMap { broker.catalog.lookUp($0.name)?.settings.listedReplicas }.min()
+    let nearest = cluster(for: call).nearest(to: request.rack, turn: call.session.number, factor: factor)
     if let nearest { fetch.send(to: nearest) } else { fetch.start() }
   }
 }

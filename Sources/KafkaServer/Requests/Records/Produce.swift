@@ -71,7 +71,10 @@ extension KafkaHandlers {
     let origin: Origin
     let partition: Partition
 
-    func receive(_ result: Result<Offset, BrokerError>) {
+    func receive(_ result: Result<Offset, BrokerError>, appendTime: Timestamp?) {
+      if let appendTime {
+        progress.response.topics[origin.topic].partitions[origin.partition].appendTime = appendTime.milliseconds
+      }
       finish(result.mapError { KafkaFailure(ofBatch: $0, version: progress.call.header.version) })
     }
 
@@ -163,7 +166,7 @@ extension KafkaHandlers {
           .invalidRequiredAcks, "acks is \(request.acks): use all, 1 or 0; here 1 waits for a quorum too")
       }
       broker.appender.append(
-        batch, to: write.partition, transactionalID: request.transactionalID, by: progress.call.caller,
+        batch, to: write.partition, write.rules, transactionalID: request.transactionalID, by: progress.call.caller,
         trace: progress.call.trace, receiver: receiver)
     } catch {
       write.partition.countInvalidBatch()

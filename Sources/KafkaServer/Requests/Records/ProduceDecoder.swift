@@ -43,7 +43,7 @@ struct ProduceDecoder {
     guard !batch.isControl, batch.count > 0 else {
       throw KafkaFailure(.invalidRecord, "the batch is empty, or a marker, which only the server writes")
     }
-    do throws(BrokerError) { try rules.check(contents.records, byteCount: contents.byteCount) } catch {
+    do throws(BrokerError) { try rules.check(batch, contents.records, byteCount: contents.byteCount) } catch {
       throw KafkaFailure(error)
     }
     return batch

@@ -5,7 +5,9 @@ extension KafkaHandlers {
   func replaceConfigs(_ request: AlterConfigsRequest, _ call: KafkaCall) {
     changeSettings(request.resources.map { ($0.resource, $0.configs) }, call, onlyChecks: request.onlyChecks) {
       configs, settings throws(KafkaFailure) in
+      let factor = settings.replicationFactor
       settings = TopicSettings(owner: settings.owner)
+      settings.replicationFactor = factor
       for config in configs { try self.set(config.name, config.value, in: &settings) }
     } then: {
       call.answer(AlterConfigsRequest.self, $0)

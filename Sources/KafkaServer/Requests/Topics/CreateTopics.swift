@@ -29,15 +29,16 @@ extension KafkaHandlers {
       },
       completion: { outcomes in
         response.topics.take(outcomes)
-        let replicas = self.cluster(for: call).replicas.count
+        let cluster = self.cluster(for: call)
         for (index, wanted) in request.topics.enumerated() where response.topics[index].error == .none {
           if !request.onlyChecks, let topic = self.broker.catalog.lookUp(wanted.name) {
             response.topics[index].id = KafkaID(topic.listedID)
           }
           response.topics[index].partitions = Int32(clamping: self.partitions(of: wanted))
-          response.topics[index].replicationFactor = Int16(clamping: replicas)
-          response.topics[index].configs = self.configs(of: (try? self.settings(of: wanted)) ?? TopicSettings()).map {
-            config in
+          let settings = (try? self.settings(of: wanted)) ?? TopicSettings()
+          response.topics[index].replicationFactor = Int16(
+            clamping: cluster.replicas(factor: settings.listedReplicas).count)
+          response.topics[index].configs = self.configs(of: settings).map { config in
             CreateTopicsRequest.CreatedConfig.with {
               ($0.entry.name, $0.entry.value, $0.source) = (config.name, config.value, config.source.code)
             }
@@ -50,6 +51,8 @@ extension KafkaHandlers {
   private func settings(of topic: CreateTopicsRequest.Topic) throws(KafkaFailure) -> TopicSettings {
     var settings = TopicSettings()
     for config in topic.configs { try set(config.name, config.value, in: &settings) }
+    let factor = topic.assignments.first?.brokers.count ?? Int(topic.replicationFactor)
+    if keepsSettings, factor > 0 { settings.listedReplicas = factor }
     return settings
   }
 

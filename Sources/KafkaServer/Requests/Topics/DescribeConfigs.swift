@@ -19,6 +19,9 @@ extension KafkaHandlers {
               ($0.entry.name, $0.entry.value) = (config.name, config.value)
               $0.isReadOnly = wanted.resource.type != ConfigResource.topic
               ($0.type, $0.source) = (config.type, config.source.code)
+              if request.includesDocumentation, keepsSettings, wanted.resource.type == ConfigResource.topic {
+                $0.documentation = TopicConfigs.documentation(of: config.name, largestBatch: largestBatch)
+              }
               if request.includesSynonyms { $0.listAsOwnSynonym() }
             }
           }
@@ -46,7 +49,14 @@ extension KafkaHandlers {
   }
 
   func configs(of settings: TopicSettings) -> [TopicConfigs.Entry] {
-    TopicConfigs.all(of: settings, in: retention) + [.init(name: "max.message.bytes", value: largestBatch), quorum]
+    // Tools would take a topic with fewer replicas than this for one that cannot be written.
+    let inSync = min(quorum, settings.listedReplicas ?? .max)
+    let effective =
+      TopicConfigs.all(of: settings, in: retention) + [
+        .init(name: TopicConfig.Name.largestBatch, value: largestBatch),
+        .init(name: TopicConfig.Name.minimumInSync, value: "\(inSync)"),
+      ]
+    return keepsSettings ? TopicConfigs.withKept(of: settings, effective) : effective
   }
 
   /// - Parameter id: nil: what all brokers have in common.
@@ -55,11 +65,11 @@ extension KafkaHandlers {
     let common = [
       ("auto.create.topics.enable", "\(broker.topicAdmin.autoCreator != nil)"),
       ("default.replication.factor", "\(cluster.replicas.count)"), ("delete.topic.enable", "true"),
-      ("message.max.bytes", largestBatch),
+      ("message.max.bytes", largestBatch), (TopicConfig.Name.minimumInSync, "\(quorum)"),
       ("num.partitions", "\(broker.topicAdmin.autoCreator?.settings.partitions ?? 1)"),
       ("transaction.max.timeout.ms", "\(TransactionPlanner.timeouts.upperBound)"),
     ]
-    var entries = common.map { TopicConfigs.Entry(name: $0, value: $1) } + [quorum] + TopicConfigs.all(of: retention)
+    var entries = common.map { TopicConfigs.Entry(name: $0, value: $1) } + TopicConfigs.all(of: retention)
     if let broker = cluster.brokers.first(where: { $0.id == id }) {
       let listener = "\(listenerName)://\(HostPort(host: broker.host, port: Int(broker.port)))"
       entries.append(.init(name: "advertised.listeners", value: listener, source: .cluster))
@@ -72,14 +82,13 @@ extension KafkaHandlers {
   }
 
   /// A write needs a quorum of the voters, whatever a topic was given.
-  private var quorum: TopicConfigs.Entry {
-    TopicConfigs.Entry(name: "min.insync.replicas", value: "\(broker.cluster.nodeStatus.configuration?.quorum ?? 1)")
-  }
+  private var quorum: Int { broker.cluster.nodeStatus.configuration?.quorum ?? 1 }
 }
 
 extension TopicConfigs.Entry {
   /// Kafka's numbers are `long` if they count milliseconds or the bytes of a whole log, and `int` otherwise.
   fileprivate var type: DescribeConfigsRequest.Config.ValueType {
+    if let type = TopicConfig.valueType(of: name) { return type }
     if name == TopicConfig.Name.cleanup || name == "advertised.listeners" { return .list }
     if Bool(value) != nil { return .boolean }
     guard Int64(value) != nil else { return .string }

@@ -9,14 +9,11 @@ extension KafkaHandlers {
         switch IncrementalAlterConfigsRequest.Config.Operation(rawValue: config.operation) {
         case .set: try self.set(config.name, config.value, in: &settings)
         case .delete: try self.set(config.name, nil, in: &settings)
-        case let operation? where config.name == TopicConfig.Name.cleanup:
-          let (present, named) = (
-            TopicConfig.list(settings.cleanup.description), TopicConfig.list(config.value ?? "")
-          )
-          let wanted = operation == .append ? present.union(named) : present.subtracting(named)
-          try self.set(config.name, wanted.joined(separator: ","), in: &settings)
-        case .some where TopicConfig.isListWithoutEffect(config.name):
-          try self.set(config.name, config.value, in: &settings)
+        case let operation?
+        where config.name == TopicConfig.Name.cleanup || TopicConfig.isListWithoutEffect(config.name):
+          let list = TopicConfigs.list(
+            config.name, in: settings, operation == .append ? .with : .without, config.value ?? "")
+          try self.set(config.name, list, in: &settings)
         default:
           throw KafkaFailure(.invalidConfig, "\(config.name) is not a list, so values cannot be appended or subtracted")
         }

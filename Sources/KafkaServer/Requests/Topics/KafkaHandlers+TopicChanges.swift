@@ -6,6 +6,9 @@ import KafkaProtocol
 extension KafkaHandlers {
   typealias Outcome = Result<Void, KafkaFailure>
 
+  /// Whether topics keep all of Kafka's settings and their replication factor.
+  var keepsSettings: Bool { broker.catalog.clusterVersion >= .version3 }
+
   /// Performs one operation after the other, so that each is judged by what came of those before it.
   func carryOut<Wanted>(
     _ wanted: [Wanted], _ call: KafkaCall, onlyChecks: Bool,
@@ -57,7 +60,10 @@ extension KafkaHandlers {
   func set(
     _ name: String, _ value: String?, in settings: inout TopicSettings
   ) throws(KafkaFailure) {
-    do throws(TopicConfigs.Refusal) { try TopicConfigs.set(name, to: value, in: &settings) } catch {
+    do throws(TopicConfigs.Refusal) {
+      try keepsSettings
+        ? TopicConfigs.keep(name, as: value, in: &settings) : TopicConfigs.set(name, to: value, in: &settings)
+    } catch {
       throw KafkaFailure(.invalidConfig, error.description)
     }
   }
