@@ -97,10 +97,15 @@ enum FailureCode: Int32, CaseIterable {
   case outOfRange = 4
   case outcomeUnknown = 5
   case notWorking = 6
+  case unexpectedEnd = 7
 
   init(_ error: any Error) {
     if let wrapper = error as? any WrappingError {
       self.init(wrapper.cause)
+      return
+    }
+    if error is UnexpectedEndError {
+      self = .unexpectedEnd
       return
     }
     switch error as? AdminError {
@@ -130,6 +135,7 @@ enum FailureCode: Int32, CaseIterable {
     case .outOfRange: "offset out of range"
     case .outcomeUnknown: "answer lost, the change may have been made"
     case .notWorking: "the cluster has no leader or no quorum"
+    case .unexpectedEnd: "a partition does not end where expected"
     }
   }
 

@@ -34,7 +34,8 @@ struct LogctlCommand: AsyncParsableCommand {
       """,
     version: "logctl \(BuildVersion.current)",
     subcommands: [
-      TopicsCommand.self, ProduceCommand.self, ConsumeCommand.self, TailCommand.self, GroupsCommand.self,
+      TopicsCommand.self, ProduceCommand.self, AppendCommand.self, ConsumeCommand.self, TailCommand.self,
+      GroupsCommand.self,
       OffsetsCommand.self, ConsoleCommand.self, ServersCommand.self, MembersCommand.self, ClusterCommand.self,
       BackupCommand.self, RestoreCommand.self, LogCommand.self, ImportCommand.self, BenchCommand.self,
       CertsCommand.self, ACLCommand.self, ContextCommand.self, CompletionCommand.self, VersionCommand.self,

@@ -112,7 +112,7 @@ struct TopicProduceOptions: ParsableArguments {
       """)
   var input = Input.text
 
-  private static func header(argument: String) throws(ValidationError) -> TopicRecord.Header {
+  static func header(argument: String) throws(ValidationError) -> TopicRecord.Header {
     guard let equals = argument.firstIndex(of: "="), equals > argument.startIndex else {
       throw ValidationError("'\(argument)' is not a header: write NAME=VALUE")
     }

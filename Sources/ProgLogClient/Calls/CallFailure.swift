@@ -42,6 +42,7 @@ enum LogReason: String {
   case topicDeleted = "TOPIC_DELETED"
   case memberFenced = "MEMBER_FENCED"
   case topicsUnsupported = "TOPICS_UNSUPPORTED"
+  case unexpectedEnd = "UNEXPECTED_END"
 }
 
 extension CallFailure {
@@ -95,6 +96,7 @@ extension CallFailure {
     case .deadlineExceeded, .protocolViolation, .outcomeUnknown: return true
     case .server(let server):
       if reason == LogReason.sequenceTooOld.rawValue { return true }
+      if reason == LogReason.unexpectedEnd.rawValue { return false }
       return ["CANCELLED", "UNKNOWN", "ABORTED", "INTERNAL", "DATA_LOSS"].contains(server.code) && kind != .sequenceGap
     case .notLeader, .unreachable, .outOfRange, .invalidAddress, .invalidTLS, .producerFailed, .closed: return false
     }

@@ -6,15 +6,16 @@ extension ProgLogClient {
   ///
   /// - Parameters:
   ///   - requested: the offset asked for.
-  ///   - appends: how many records it appends; the call has to be one that can be repeated.
+  ///   - appends: how many records it appends.
+  ///   - isRepeatable: if not, an attempt that may have had an effect is the last, and so each has all the time that is left.
   /// - Throws: ``ProgLogError``, or `CancellationError`.
   func routed<Result>(
-    _ route: ServerDirectory.Route, requested: UInt64? = nil, appends records: Int = 0,
+    _ route: ServerDirectory.Route, requested: UInt64? = nil, appends records: Int = 0, isRepeatable: Bool = true,
     _ call: (Node, CallOptions) async throws -> Result
   ) async throws -> Result {
     var attempts = CallAttempts(
       backOff: self.configuration.backOff, timeout: self.configuration.timeout,
-      attemptTimeout: self.configuration.attemptTimeout, start: .now)
+      attemptTimeout: isRepeatable ? self.configuration.attemptTimeout : self.configuration.timeout, start: .now)
     var last: CallFailure?
     while true {
       let node: Node
@@ -30,6 +31,7 @@ extension ProgLogClient {
         return try await self.attempt(at: node, requested: requested, timeout: time) { try await call(node, options) }
       } catch let failure as CallFailure {
         let canGoOn = self.cluster.failed(node, failure.kind)
+        if failure.leavesDoubt, !isRepeatable { throw failure.error.ofAppend(records: records) }
         last = failure
         guard let pause = attempts.pause(after: failure, canGoOn: canGoOn, at: .now) else {
           let error = self.lastError(failure)

@@ -38,6 +38,16 @@ public final class GroupConsumer: AsyncSequence, Sendable {
   ///   meanwhile: it can go on, and the records are delivered again. The errors of every call; `CancellationError`.
   public func commit() async throws { try await self.session.commit() }
 
+  /// Appends what the program has made of the last record or batch, and commits that record or batch in the same step: so each
+  /// has its effect exactly once. Call it at most once for each. Needs cluster version 3.
+  ///
+  /// - Throws: as ``ProgLogClient/append(_:)`` and ``commit()``. Let the error end the loop: the next consumer then starts
+  ///   after the last append that was made. A loop that goes on counts the records as processed.
+  @discardableResult
+  package func append(_ partitions: [PartitionAppend]) async throws -> [Range<UInt64>] {
+    try await self.session.append(partitions)
+  }
+
   /// Starts the iteration.
   public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(session: self.beginIteration()) }
 

@@ -252,6 +252,22 @@ struct GroupMembership: Sendable {
     self.nextCommit = now
   }
 
+  /// The program wants to commit the records that it has in an append, and first waits for ``isCommitted()``: an earlier commit that
+  /// arrived after the append would move the offset back.
+  mutating func prepareAppend(at now: Instant) {
+    self.isAwaitingCommit = true
+    self.nextCommit = now
+  }
+
+  /// What such an append commits; nil: the program has no records, or the member has lost their partition.
+  var offsetInHand: (source: TopicPartition, next: UInt64, assignment: GroupAssignment)? {
+    guard let (source, next) = self.inHand, let assignment = self.assignment else { return nil }
+    return (source, next, assignment)
+  }
+
+  /// The append has committed the records that the program has.
+  mutating func appended() { (self.inHand, self.hasLostProgress) = (nil, false) }
+
   /// Whether all that the program has processed is committed. Throws if it never will be.
   func isCommitted() throws(ProgLogError) -> Bool {
     if self.hasLostProgress { throw .ofFencedMember(of: self.group) }

@@ -1,3 +1,4 @@
+import ProgLogAPI
 import Synchronization
 
 /// Carries out what a ``GroupMembership`` says: calls the coordinator, runs the readers, and lets the program wait.
@@ -184,6 +185,30 @@ final class GroupSession: Sendable {
   /// Takes the records of the last ``next(atMost:)`` as processed, and waits until they are committed.
   func commit() async throws {
     self.state.withLock { $0.membership.requestCommit(at: .now) }
+    try await self.waitUntilCommitted()
+  }
+
+  /// Appends records, and commits those of the last ``next(atMost:)`` in the same step.
+  func append(_ partitions: [PartitionAppend]) async throws -> [Range<UInt64>] {
+    self.state.withLock { $0.membership.prepareAppend(at: .now) }
+    try await self.waitUntilCommitted()
+    let held = self.state.withLock { (offset: $0.membership.offsetInHand, isMember: $0.membership.assignment != nil) }
+    guard let (source, next, assignment) = held.offset else {
+      precondition(!held.isMember, "a GroupConsumer can append once for each record or batch that it delivers")
+      throw ProgLogError.ofFencedMember(of: self.calls.group)
+    }
+    var offset = GroupPosition(topic: source.topic, partition: source.partition, offset: next).message
+    offset.topicID = assignment.topics.first { $0.name == source.topic }?.id ?? ""
+    var commit = Log_V2_GroupOffsets()
+    (commit.group, commit.member, commit.generation) = (self.calls.group, assignment.member, assignment.generation)
+    commit.offsets = [offset]
+    let ranges = try await self.calls.client.append(partitions, commit: commit)
+    self.state.withLock { $0.membership.appended() }
+    self.programActed.bump()
+    return ranges
+  }
+
+  private func waitUntilCommitted() async throws {
     self.programActed.bump()
     while true {
       let seen = self.answered.count
