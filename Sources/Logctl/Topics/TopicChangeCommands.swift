@@ -150,18 +150,49 @@ struct TopicsDeleteCommand: AsyncParsableCommand {
   @Flag(help: "Delete it without asking.")
   var yes = false
 
+  @Flag(
+    help: ArgumentHelp(
+      "Delete it so that it cannot be restored; also one that is deleted already.", visibility: .private))
+  var purge = false
+
+  @Option(help: ArgumentHelp("With --purge: only the topic with this ID.", valueName: "id", visibility: .private))
+  var id: String?
+
   @OptionGroup var connection: ConnectionOptions
+
+  func validate() throws {
+    if self.id != nil, !self.purge { throw ValidationError("--id is for --purge") }
+  }
 
   func run() async throws {
     try await self.connection.withLeader { leader in
+      if self.purge { return try await self.purge(by: leader) }
       guard let topic = try await leader({ try await $0.topics([self.name], at: $1) }).first else { return }
       if !self.yes {
         try await Confirmation().ask(before: "delete \(Self.loss(of: topic))", word: topic.name)
       }
       // Not one that was created under this name in the meantime.
-      try await leader { try await $0.deleteTopic(topic.name, id: topic.id, at: $1) }
+      let window = try await leader { try await $0.deleteTopic(topic.name, id: topic.id, at: $1) }
       try Console.say("topic \(topic.name) is deleted")
+      guard window > .zero else { return }
+      Console.complain("'logctl topics undelete \(topic.name)' restores it for up to \(DurationText.roughly(window))")
     }
+  }
+
+  /// Takes the one topic that has the name, deleted or not. It cannot be undone, so it does not choose among several.
+  private func purge(by leader: LeaderCall) async throws {
+    let deleted = try await leader { try await $0.deletedTopics(at: $1) }.filter { $0.name == self.name }
+    let live = try await leader { try await $0.topics(at: $1) }.filter { $0.name == self.name }
+    let found =
+      (live.map { (id: $0.id, loss: Self.loss(of: $0)) } + deleted.map { ($0.id, "the deleted topic \($0.name)") })
+      .filter { self.id ?? $0.id == $0.id }
+    guard let topic = found.first else { throw TopicChoiceError.missing(self.name) }
+    guard found.count == 1 else {
+      throw TopicChoiceError.several(self.name, live: live.first?.id, deleted: deleted.map(\.id))
+    }
+    if !self.yes { try await Confirmation().ask(before: "purge \(topic.loss)", word: self.name) }
+    try await leader { try await $0.purgeTopic(self.name, id: topic.id, at: $1) }
+    try Console.say("topic \(self.name) is purged")
   }
 
   /// What would be lost.

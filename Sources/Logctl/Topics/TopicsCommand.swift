@@ -25,7 +25,7 @@ struct TopicsCommand: ParsableCommand {
       """,
     subcommands: [
       TopicsListCommand.self, TopicsDescribeCommand.self, TopicsCreateCommand.self, TopicsAlterCommand.self,
-      TopicsDeleteCommand.self,
+      TopicsDeleteCommand.self, TopicsUndeleteCommand.self,
     ])
 }
 
@@ -50,6 +50,9 @@ struct TopicsListCommand: AsyncParsableCommand {
   @Flag(inversion: .prefixedNo, help: "Also the topic 'log', and the bytes kept. Default: in a table on a terminal.")
   var all: Bool?
 
+  @Flag(help: ArgumentHelp("Instead, the deleted topics that can still be restored.", visibility: .private))
+  var deleted = false
+
   @Option(help: "table: for people; json: one object per line.")
   var format = ListFormat.table
 
@@ -58,6 +61,12 @@ struct TopicsListCommand: AsyncParsableCommand {
   func showsAll(onTerminal: Bool) -> Bool { self.all ?? (onTerminal && self.format == .table) }
 
   func run() async throws {
+    if self.deleted {
+      return try await self.connection.withLeader { leader in
+        let topics = try await leader { try await $0.deletedTopics(at: $1) }
+        try self.format.print(topics.map(DeletedTopicView.init), DeletedTopicView.table(topics))
+      }
+    }
     let showsAll = self.showsAll(onTerminal: Console.isTerminal(STDOUT_FILENO))
     try await self.connection.withClient { client in
       let topics = try await showsAll ? client.topicsWithUsage() : client.topics()

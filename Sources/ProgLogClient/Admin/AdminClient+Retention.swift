@@ -93,7 +93,7 @@ extension AdminClient {
     }
   }
 
-  private func callLeader<Result: Sendable>(
+  func callLeader<Result: Sendable>(
     _ address: NodeAddress, changes: Bool, _ body: @escaping @Sendable (Stub, CallOptions) async throws -> Result
   ) async throws -> Result {
     try await self.call(address, changes: changes) { admin, options in

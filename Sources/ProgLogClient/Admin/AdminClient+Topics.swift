@@ -5,7 +5,7 @@ import ProgLogAPI
 /// Changes of topics. Only the leader makes them. Each can be repeated without harm, so a call that gets no answer
 /// fails as one that may be made again.
 extension AdminClient {
-  private typealias TopicStub = Proglog_Admin_V1_Topics.Client<HTTP2ClientTransport.Posix>
+  typealias TopicStub = Proglog_Admin_V1_Topics.Client<HTTP2ClientTransport.Posix>
 
   /// Topics in the order of their names.
   ///
@@ -72,16 +72,19 @@ extension AdminClient {
   ///
   /// - Parameter id: only the topic that has it: another one may have been created under the name. `nil`: whichever is
   ///   there.
-  package func deleteTopic(_ name: String, id: String? = nil, at address: NodeAddress) async throws {
+  /// - Returns: for how long it can be restored at most; zero: it cannot.
+  @discardableResult
+  package func deleteTopic(_ name: String, id: String? = nil, at address: NodeAddress) async throws -> Duration {
     var request = Proglog_Admin_V1_DeleteTopicRequest()
     request.name = name
     request.id = id ?? ""
     let message = request
-    try await self.callTopics(address) { topics, options in _ = try await topics.deleteTopic(message, options: options)
+    return try await self.callTopics(address) { topics, options in
+      .milliseconds(try await topics.deleteTopic(message, options: options).remainingMilliseconds)
     }
   }
 
-  private func callTopics<Result: Sendable>(
+  func callTopics<Result: Sendable>(
     _ address: NodeAddress, _ body: @escaping @Sendable (TopicStub, CallOptions) async throws -> Result
   ) async throws -> Result {
     try await self.repeatable {

@@ -1,0 +1,61 @@
+import GRPCCore
+import ProgLogAPI
+import SwiftProtobuf
+
+/// A topic that was deleted and can still be restored.
+package struct DeletedTopic: Sendable, Hashable {
+  package var name: String
+  package var id: String
+  package var partitions: Int
+  /// Milliseconds since 1970.
+  package var deletedMilliseconds: Int64
+  /// Until it is purged, at most. Zero while a hold keeps it longer.
+  package var remaining: Duration
+}
+
+/// Each call can be repeated without harm.
+extension AdminClient {
+  /// By name, and the newest of a name first. Needs cluster version 3.
+  package func deletedTopics(at address: NodeAddress) async throws -> [DeletedTopic] {
+    let response = try await self.callDeleted(address) { try await $0.listDeletedTopics(.init(), options: $1) }
+    return response.topics.map {
+      DeletedTopic(
+        name: $0.name, id: $0.id, partitions: Int($0.partitions), deletedMilliseconds: $0.deletedMilliseconds,
+        remaining: .milliseconds($0.remainingMilliseconds))
+    }
+  }
+
+  /// Restores a deleted topic with its records and the offsets of its groups. Needs cluster version 3.
+  ///
+  /// - Parameter newName: `nil`: the one that it had.
+  package func undeleteTopic(
+    _ name: String, id: String, as newName: String? = nil, at address: NodeAddress
+  ) async throws -> TopicDescription {
+    let request = Proglog_Admin_V1_UndeleteTopicRequest.with {
+      ($0.name, $0.id, $0.newName) = (name, id, newName ?? "")
+    }
+    return try await self.callDeleted(address) {
+      try TopicDescription(try await $0.undeleteTopic(request, options: $1).topic)
+    }
+  }
+
+  /// Deletes a topic, or one that was deleted already, so that it cannot be restored.
+  package func purgeTopic(_ name: String, id: String, at address: NodeAddress) async throws {
+    let request = Proglog_Admin_V1_PurgeTopicRequest.with { ($0.name, $0.id) = (name, id) }
+    _ = try await self.callDeleted(address) { try await $0.purgeTopic(request, options: $1) }
+  }
+
+  private func callDeleted<Result: Sendable>(
+    _ address: NodeAddress, _ body: @escaping @Sendable (TopicStub, CallOptions) async throws -> Result
+  ) async throws -> Result {
+    try await self.callTopics(address) { topics, options in
+      do { return try await body(topics, options) } catch let error as RPCError where error.code == .unimplemented {
+        throw ProgLogError.server(
+          ProgLogError.ServerError(
+            code: ProgLogError.name(of: error.code),
+            message: "its release does not keep deleted topics, so every deletion is final", reason: nil, metadata: [:])
+        )
+      }
+    }
+  }
+}

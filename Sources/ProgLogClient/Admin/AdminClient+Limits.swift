@@ -1,0 +1,24 @@
+package import ProgLogAPI
+
+/// The limits of the tables of producers, groups and transactions.
+extension AdminClient {
+  /// Any node answers.
+  package func limits(at address: NodeAddress) async throws -> Proglog_Admin_V1_LimitsResponse {
+    try await self.repeatable {
+      try await self.callLeader(address, changes: false) { try await $0.getLimits(.init(), options: $1) }
+    }
+  }
+
+  /// What is `nil` stays as it is. Needs cluster version 3.
+  package func setLimits(
+    producerPairs: UInt64? = nil, groupBytes: UInt64? = nil, transactionBytes: UInt64? = nil, at address: NodeAddress
+  ) async throws -> Proglog_Admin_V1_LimitsResponse {
+    var request = Proglog_Admin_V1_SetLimitsRequest()
+    if let producerPairs { request.producerPairs = producerPairs }
+    if let groupBytes { request.groupBytes = groupBytes }
+    if let transactionBytes { request.transactionBytes = transactionBytes }
+    return try await self.repeatable {
+      try await self.callLeader(address, changes: true) { [request] in try await $0.setLimits(request, options: $1) }
+    }
+  }
+}
