@@ -157,6 +157,19 @@ tests:
         exp_samples:
           - {labels: '{alertname="ProgLogGroupShareNearlyFull", team="topics shop.*"}', value: 1}
           - {labels: '{alertname="ProgLogGroupsRefused", team="user ann"}', value: 1}
+  - name: a table stays near its limit
+    interval: 1m
+    input_series:
+      - {series: 'proglog_table_used{table="producers"}', values: 81x10}
+      - {series: 'proglog_table_used{table="groups"}', values: 80x10}
+      - {series: 'proglog_table_used{table="transactions"}', values: 0x3 99x7}
+      - {series: 'proglog_table_limit{table="producers"}', values: 100x10}
+      - {series: 'proglog_table_limit{table="groups"}', values: 100x10}
+      - {series: 'proglog_table_limit{table="transactions"}', values: 100x10}
+    promql_expr_test:
+      - eval_time: 6m
+        expr: count by (alertname, table) (ALERTS{alertstate="firing", table!=""})
+        exp_samples: [{labels: '{alertname="ProgLogTableNearlyFull", table="producers"}', value: 1}]
   - name: removed records past their deadline
     interval: 1m
     input_series:

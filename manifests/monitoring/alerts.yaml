@@ -127,6 +127,16 @@ groups:
           summary: "The leader {{ $labels.namespace }}/{{ $labels.pod }} refuses producers: {{ $labels.reason }}."
           description: "logctl cluster status says why, and what to do."
           runbook_url: "docs/operations.md#proglogproducersrefused"
+      - alert: ProgLogTableNearlyFull
+        expr: |
+          proglog_table_used > 0.8 * proglog_table_limit
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The table of {{ $labels.table }} of {{ $labels.namespace }}/{{ $labels.pod }} is over 80% full."
+          description: "New ones are refused when it is full."
+          runbook_url: "docs/operations.md#proglogtablenearlyfull"
       - alert: ProgLogGroupShareNearlyFull
         expr: |
           proglog_groups_bytes > 0.8 * proglog_groups_share_bytes

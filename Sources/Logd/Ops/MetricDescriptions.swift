@@ -31,6 +31,8 @@ enum MetricDescriptions {
     .init("proglog_scrub_damaged_files_total", "Segments and merged files in which the scrub has found damage."),
     .init("proglog_scrub_completed_timestamp_seconds", "When the scrub last finished reading all files."),
     .init("proglog_producer_pairs", "Active pairs of idempotent producer and partition, on the leader; at most 65536."),
+    .init("proglog_table_used", "Active pairs of producers, or bytes of groups or of transactions; on the leader."),
+    .init("proglog_table_limit", "The limit of proglog_table_used; on the leader."),
     .init("proglog_team_producer_pairs", "Active pairs of each of the ten teams that have most."),
     .init("proglog_team_producer_pairs_limit", "Pairs that the team may have, given what the other teams have."),
     .init("proglog_merged_files", "Merged files in the manifest."),

@@ -30,6 +30,9 @@ final class ProducerQuota {
     self.logger = logger
   }
 
+  /// On a leader; idle ones are released at each review.
+  var activePairs: Int { shares.count }
+
   /// - Returns: why the producer's batch is refused; nil if the table will remember it.
   func reservePair(of producer: TopicProducer, for write: TopicWrite, termAsLeader term: Term?) -> ProduceError? {
     adoptPairs(in: term)

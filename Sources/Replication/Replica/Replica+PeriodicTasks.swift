@@ -28,6 +28,12 @@ extension Replica {
     noteClusterBegun()
     expireTransactions()
     reviewProducerShares()
+    recordTables()
+  }
+
+  private func recordTables() {
+    let (tables, pairs) = (state.isLeader ? state.views.proposed.state : nil, state.quota.activePairs)
+    state.reports.tables.record(tables, activePairs: pairs)
   }
 
   private func recordProgress() {

@@ -121,6 +121,7 @@ extension ReplicaState {
     /// Members that answer this leader and take no entries.
     var refusing: Set<NodeID> = []
     var refusals = RefusalState()
+    var tables = TableGauges()
   }
 
   struct Shutdown {

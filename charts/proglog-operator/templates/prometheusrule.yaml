@@ -139,6 +139,16 @@ spec:
             summary: {{ `The leader {{ $labels.namespace }}/{{ $labels.pod }} refuses producers: {{ $labels.reason }}.` | quote }}
             description: {{ `logctl cluster status says why, and what to do.` | quote }}
             runbook_url: {{ print $runbooks "#proglogproducersrefused" | quote }}
+        - alert: ProgLogTableNearlyFull
+          expr: |
+            proglog_table_used > 0.8 * proglog_table_limit
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: {{ `The table of {{ $labels.table }} of {{ $labels.namespace }}/{{ $labels.pod }} is over 80% full.` | quote }}
+            description: {{ `New ones are refused when it is full.` | quote }}
+            runbook_url: {{ print $runbooks "#proglogtablenearlyfull" | quote }}
         - alert: ProgLogGroupShareNearlyFull
           expr: |
             proglog_groups_bytes > 0.8 * proglog_groups_share_bytes
