@@ -14,6 +14,8 @@ package final class Broker: Sendable {
   package let topicAdmin: TopicAdmin
   package let diskUsage: DiskUsage
   package let appender: Appender
+  package let conditionalAppender: ConditionalAppender
+  package let tableLimits: TableLimits
 
   /// - Parameter autoCreation: nil: a topic that a client names first is an error.
   package init(
@@ -29,5 +31,7 @@ package final class Broker: Sendable {
     topicAdmin = TopicAdmin(catalog: catalog, autoCreation: autoCreation, logger: logger)
     diskUsage = DiskUsage(log: log)
     appender = Appender(catalog: catalog, topicAdmin: topicAdmin)
+    conditionalAppender = ConditionalAppender(catalog: catalog, topicAdmin: topicAdmin, groups: groups)
+    tableLimits = TableLimits(catalog: catalog)
   }
 }

@@ -117,7 +117,12 @@ package struct HTTPAnswers: Sendable {
     case .topic, .unknownPartition, .outOfRange, .partitionDeleted: .notFound
     case .unsupported, .needsVersion3: .notImplemented
     case .invalid: .badRequest
-    case .version, .coordinator: .conflict
+    case .coordinator(.notCoordinator(let cause)), .coordinator(.loading(let cause)),
+      .coordinator(.groupDenied(let cause)):
+      status(of: cause)
+    case .coordinator(.offsetTooLarge): .badRequest
+    case .coordinator(.overQuota): .tooManyRequests
+    case .version, .coordinator, .unexpectedEnds, .undelete: .conflict
     case .unconfirmed, .unreadable(_, nil): .serviceUnavailable
     case .notWritten(let error): status(of: error)
     case .unreadable(_, let cause?), .timeNotFound(let cause):

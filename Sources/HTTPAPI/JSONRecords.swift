@@ -36,8 +36,7 @@ enum JSONRecords {
     return request
   }
 
-  private static func record(_ reader: inout JSONReader, _ path: String, now: Timestamp) throws(BadBody) -> TopicRecord
-  {
+  static func record(_ reader: inout JSONReader, _ path: String, now: Timestamp) throws(BadBody) -> TopicRecord {
     var record = TopicRecord(value: nil, timestamp: now)
     var (key, value): (String?, String?) = (nil, nil)
     try reader.object(path) { reader, name throws(BadBody) in

@@ -9,7 +9,8 @@ import Telemetry
 import Tracing
 
 /// The HTTP API for topics: `GET /topics` lists them, `POST /topics/NAME` appends records, `GET /topics/NAME` reads them.
-/// `/topics/NAME/records` does both with values in JSON, and `GET /topics/NAME/events` streams them.
+/// `/topics/NAME/records` does both with values in JSON, and `GET /topics/NAME/events` streams them. `POST /append` appends
+/// to several topics, on conditions.
 ///
 /// JSON values have a path of their own, and not a parameter: a node of an earlier release would ignore that, and read text as base64.
 package struct TopicsAPI: Sendable {
@@ -34,6 +35,7 @@ package struct TopicsAPI: Sendable {
       "/topics/:topic/records", [.post: handler(.produce, produceJSON), .get: handler(.consume, consumeJSON)],
       refusal: refuse)
     router.serve("/topics/:topic/events", [.get: handler(.consume, stream)], refusal: refuse)
+    router.serve("/append", [.post: { await append($0, $1) }], refusal: refuse)
   }
 
   /// A request about the topic in its path, of a caller that is permitted to make it.
@@ -97,6 +99,19 @@ package struct TopicsAPI: Sendable {
         partition: range.partition, offset: range.offset.rawValue, count: decoded.isSingle ? nil : range.count)
     }
     return answers.response(.ok, TopicJSON.ProduceResponse(places: places))
+  }
+
+  /// The broker checks the rights to the topics in the body.
+  private func append(_ request: Request, _ context: APIRequestContext) async -> Response {
+    await answers.respond(.topic, on: .cluster, request, context) { caller in
+      let append = try JSONAppend.request(try await answers.body(request, context, values: .text), now: .now)
+      do {
+        let offsets = try await broker.perform { broker.conditionalAppender.append(append, by: caller, completion: $0) }
+        return answers.response(.ok, JSONAppend.Response(append, at: offsets))
+      } catch BrokerError.unexpectedEnds(let refusal) {
+        return answers.response(.conflict, JSONAppend.Response(refusal))
+      }
+    }
   }
 
   private static func partition(_ text: Substring) throws(RecordMessages.BadBody) -> UInt32 {

@@ -208,6 +208,74 @@ paths:
         "501": {$ref: "#/components/responses/NoTopics"}
         "503": {$ref: "#/components/responses/Unavailable"}
 
+  /append:
+    post:
+      operationId: appendConditionally
+      tags: [topics]
+      summary: Append to partitions of any topics, only if partitions end where expected
+      description: All records are appended, or none. Values are JSON, as for `/topics/{topic}/records`.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/ConditionalAppendRequest"}
+            example: {partitions: [{topic: orders, partition: 0, expected_end_offset: 0, records: [{value: {item: lamp}}]}]}
+      responses:
+        "200":
+          description: The records are durable.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [partitions]
+                additionalProperties: false
+                properties:
+                  partitions:
+                    description: One for each of the request, in its order.
+                    type: array
+                    items:
+                      type: object
+                      required: [topic, partition, end_offset]
+                      additionalProperties: false
+                      properties:
+                        topic: {$ref: "#/components/schemas/TopicName"}
+                        partition: {$ref: "#/components/schemas/UInt32"}
+                        offset: {$ref: "#/components/schemas/Offset", description: "Of the first record, if there was one."}
+                        end_offset: {$ref: "#/components/schemas/Offset", description: After the append.}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Denied"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409":
+          description: A partition does not end where expected. Nothing was appended.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [error, partitions]
+                additionalProperties: false
+                properties:
+                  error: {type: string}
+                  partitions:
+                    description: One for each `expected_end_offset` of the request, in its order.
+                    type: array
+                    items:
+                      type: object
+                      required: [topic, partition, expected_end_offset, end_offset]
+                      additionalProperties: false
+                      properties:
+                        topic: {$ref: "#/components/schemas/TopicName"}
+                        partition: {$ref: "#/components/schemas/UInt32"}
+                        expected_end_offset: {$ref: "#/components/schemas/Offset"}
+                        end_offset: {$ref: "#/components/schemas/Offset", description: The actual end.}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "421": {$ref: "#/components/responses/NotLeader"}
+        "429": {$ref: "#/components/responses/OverQuota"}
+        "500": {$ref: "#/components/responses/DiskFailed"}
+        "501": {$ref: "#/components/responses/NoTopics"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "507": {$ref: "#/components/responses/DiskFull"}
+
   /:
     post:
       operationId: appendToLog
@@ -482,6 +550,30 @@ components:
       oneOf:
         - required: [record]
         - required: [records]
+    ConditionalAppendRequest:
+      type: object
+      required: [partitions]
+      additionalProperties: false
+      properties:
+        partitions:
+          description: Each partition at most once, and at most 128 with an `expected_end_offset`.
+          type: array
+          maxItems: 10000
+          contains: {required: [records], properties: {records: {minItems: 1}}}
+          items:
+            type: object
+            required: [topic, partition]
+            additionalProperties: false
+            properties:
+              topic: {$ref: "#/components/schemas/TopicName", not: {const: log}}
+              partition: {$ref: "#/components/schemas/UInt32"}
+              expected_end_offset:
+                $ref: "#/components/schemas/Offset"
+                description: The offset that the partition's next record must get. By default, any.
+              records: {type: array, items: {$ref: "#/components/schemas/Record"}}
+            anyOf:
+              - required: [expected_end_offset]
+              - {required: [records], properties: {records: {minItems: 1}}}
     Record:
       description: Answers use `value` for JSON, `value_text` for other UTF-8, and `value_base64` for the rest.
       type: object

@@ -16,6 +16,8 @@ extension Command {
     package var hasUnproposedRecords: Bool
     package var time: Timestamp
     package var maximumEntryBytes: Int
+    /// Only for ``PlantedNodeFault/conditionOnCommitted``.
+    package var committedTopics: TopicTable?
 
     package init(
       state: DerivedState?, committedVersion: ClusterVersion, refusal: ProduceError?, unproposedEntries: [RecordBatch],
@@ -43,6 +45,8 @@ extension Command {
     /// A failure here is a refusal that is final only once the entries are committed.
     package var answer: Result<Answer, Failure> = .success(.done)
     package var answerWhen: Stage
+    /// Of topics, in the last entry: for metrics.
+    package var records = 0
   }
 
   /// Whether the open turn is proposed before the command is planned, and the command's entries right after. Otherwise they join
@@ -50,7 +54,7 @@ extension Command {
   package var proposesOpenTurnFirst: Bool {
     switch self {
     // They depend on the records that were accepted before them: markers, for one, come behind those.
-    case .topic, .transaction, .version, .limits: true
+    case .topic, .transaction, .version, .limits, .append: true
     // Commits of offsets are as frequent as records.
     case .group: false
     }
@@ -66,6 +70,7 @@ extension Command {
     case .group(let name, let change): return try Self.plan(GroupChanges([(name, change)]), state, context)
     case .transaction(let name, let request): return try Self.plan(request, of: name, state, context)
     case .version(let raise): return try Self.plan(raise, state, context, status())
+    case .append(let append): return try Self.plan(append, state, context)
     case .limits(let limits):
       guard state.clusterVersion >= .version3 else { throw .needsVersion3("changing limits") }
       if let problem = limits.problem { throw .invalid(problem) }

@@ -8,11 +8,16 @@ package enum Command: Sendable {
   case transaction(String, TransactionRequest)
   case version(VersionRaise)
   case limits(StateLimits)
+  case append(ConditionalWrite)
 
   package enum Answer: Hashable, Sendable {
     case done
     /// The producer that holds the transactional ID now.
     case producer(ProducerEpoch)
+    /// An append was made. With the ends that its partitions had before.
+    case appended([PartitionNumber: Offset])
+    /// It was not, because its partitions have these ends.
+    case unexpectedEnds([PartitionNumber: Offset])
   }
 
   package enum Failure: Error, Sendable {

@@ -25,6 +25,8 @@ package enum BrokerError: Error, Sendable {
   /// Topic `log` has neither keys nor headers.
   case valuesOnly
   case batch(BatchRefusal)
+  case unexpectedEnds(UnexpectedEnds)
+  case undelete(UndeleteRefusal)
   case notWritten(ProduceError)
   case coordinator(CoordinatorError)
   case outOfRange(Offset, LogExtent)
@@ -70,6 +72,8 @@ extension BrokerError: CustomStringConvertible {
       "records of topic \"\(TopicName.log)\" have a value, and neither key nor headers, and its only partition is 0; "
         + "create another topic for these"
     case .batch(let refusal): refusal.description
+    case .unexpectedEnds(let refusal): refusal.description
+    case .undelete(let refusal): refusal.description
     case .notWritten(let error): error.description
     case .coordinator(let error): error.description
     case .outOfRange(let offset, let extent):

@@ -61,7 +61,7 @@ package struct GroupHandle {
   typealias Write = ([PartitionNumber: CommittedOffset], _ done: @escaping (BrokerError?) -> Void) -> Void
 
   /// - Parameter check: the group's verdict on the member.
-  private func commit(
+  func commit(
     _ offsets: [(PartitionName, CommittedOffset)], check: KafkaErrorCode,
     _ completion: @escaping (PartitionErrors) -> Void, write: Write
   ) {

@@ -64,7 +64,6 @@ package final class Appender: Sendable {
     _ request: TopicAppend, to topic: CatalogTopic, by user: String?, _ trace: TraceContext?,
     _ completion: @escaping Completion
   ) throws(BrokerError) {
-    if topic.settings.needsKeys, request.records.contains(where: { $0.key == nil }) { throw .notWritten(.keysMissing) }
     let (records, bytes) = (request.records.count, request.records.reduce(0) { $0 + $1.byteCount })
     let (partitions, counters) = (topic.partitions, catalog.traffic.counters(of: topic.partitions[0]))
     catalog.log.produce(try writes(of: request, to: topic, by: user), trace: trace) { result in

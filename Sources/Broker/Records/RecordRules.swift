@@ -7,6 +7,7 @@ struct RecordRules: Sendable {
   /// Kafka's timestamp of a record that has none. No bound applies to it.
   private static let noTimestamp: Int64 = -1
 
+  private let needsKeys: Bool
   private let maximumBatchBytes: Int
   /// In milliseconds; nil: any.
   private let timestamps: ClosedRange<Int64>?
@@ -15,6 +16,7 @@ struct RecordRules: Sendable {
 
   /// - Parameter now: evaluated only if the topic has bounds on timestamps.
   init(_ settings: TopicSettings, now: @autoclosure () -> Timestamp) {
+    needsKeys = settings.needsKeys
     maximumBatchBytes = settings.maximumBatchBytes.map { Int(clamping: $0) } ?? .max
     usesAppendTime = settings.usesAppendTime
     let (before, after) = (settings.timestampBeforeMilliseconds, settings.timestampAfterMilliseconds)
@@ -42,6 +44,12 @@ struct RecordRules: Sendable {
   func apply(
     to writes: inout [TopicWrite], maximumRecordBytes: Int, now: @autoclosure () -> Timestamp
   ) throws(BrokerError) {
+    if needsKeys {
+      for write in writes {
+        guard case .records(let records) = write.contents else { continue }
+        if records.contains(where: { $0.key == nil }) { throw .notWritten(.keysMissing) }
+      }
+    }
     guard maximumBatchBytes < .max || timestamps != nil || usesAppendTime else { return }
     let empty = TopicBatch.Builder()
     for index in writes.indices {

@@ -11,7 +11,7 @@ package final class TopicAdmin: Sendable {
 
   /// nil: a topic that a client names first is an error.
   package let autoCreator: TopicAutoCreator?
-  private let catalog: Catalog
+  let catalog: Catalog
   private let log: any ReplicatedLog
   private let gate: Gate
 
@@ -98,13 +98,21 @@ package final class TopicAdmin: Sendable {
 
   /// Succeeds also if there is no such topic, so that a deletion can be repeated. The caller checks access first.
   ///
-  /// - Parameter id: the caller's right is to the name, so this may only narrow it.
-  package func deleteIfPresent(_ name: TopicName, id: TopicID?, for caller: Caller, completion: @escaping Completion) {
+  /// - Parameters:
+  ///   - id: the caller's right is to the name, so this may only narrow it.
+  ///   - completion: gets whether the topic can be restored.
+  package func deleteIfPresent(
+    _ name: TopicName, id: TopicID?, for caller: Caller, completion: @escaping (Result<Bool, BrokerError>) -> Void
+  ) {
     catalog.confirmEnd { [self] unconfirmed in
-      guard unconfirmed == nil, let topic = log.topics?.topic(named: name), id ?? topic.id == topic.id else {
-        return finish(TopicOperation.deletionText(name), caller, unconfirmed, completion)
+      if let unconfirmed {
+        return finish(TopicOperation.deletionText(name), caller, unconfirmed) { completion($0.map { false }) }
       }
-      perform(.delete(topic), for: caller, completion: completion)
+      // Nothing happens, so the administration log says nothing.
+      guard let topic = log.topics?.topic(named: name), id ?? topic.id == topic.id else {
+        return completion(.success(id.map(isRestorable) ?? false))
+      }
+      perform(.delete(topic), for: caller) { completion($0.map { self.isRestorable(topic.id) }) }
     }
   }
 
@@ -131,7 +139,7 @@ package final class TopicAdmin: Sendable {
     perform(operation, for: caller, completion: completion)
   }
 
-  private func finish(_ operation: String, _ caller: Caller, _ refusal: BrokerError?, _ completion: Completion) {
+  func finish(_ operation: String, _ caller: Caller, _ refusal: BrokerError?, _ completion: Completion) {
     gate.audit(operation, by: caller, refusal: refusal?.description)
     completion(refusal.map { .failure($0) } ?? .success(()))
   }

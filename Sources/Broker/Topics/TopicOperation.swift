@@ -28,8 +28,9 @@ package struct TopicOperation: Sendable {
       change: .alter(id: topic.id, partitions: nil, settings: settings), text: "change settings of topic \(topic.name)")
   }
 
+  /// Below cluster version 3, and on a full disk, the leader makes it final.
   package static func delete(_ topic: Topic) -> Self {
-    Self(change: .delete(id: topic.id), text: deletionText(topic.name))
+    Self(change: .softDelete(id: topic.id), text: deletionText(topic.name))
   }
 
   static func deletionText(_ name: TopicName) -> String { "delete topic \(name)" }

@@ -14,16 +14,20 @@ package struct TopicAdminService: Sendable {
   private typealias Listing = Proglog_Admin_V1_ListTopicsResponse
 
   let broker: Broker
+  /// How long a deleted topic can be restored.
+  let undeleteWindow: Duration
 
-  package init(broker: Broker) {
+  package init(broker: Broker, undeleteWindow: Duration) {
     self.broker = broker
+    self.undeleteWindow = undeleteWindow
   }
 
-  private var admin: TopicAdmin { broker.topicAdmin }
+  var admin: TopicAdmin { broker.topicAdmin }
 
   package var methods: [RPCMethod] {
     [
       unary("ListTopics", list), unary("CreateTopic", create), unary("AlterTopic", alter), unary("DeleteTopic", delete),
+      unary("ListDeletedTopics", listDeleted), unary("UndeleteTopic", undelete), unary("PurgeTopic", purge),
     ]
   }
 
@@ -131,34 +135,31 @@ package struct TopicAdminService: Sendable {
   @Sendable private func delete(_ request: Proglog_Admin_V1_DeleteTopicRequest, _ call: RPCCall) throws(RPCStatus) {
     let name = try permittedName(request.name, call)
     do throws(TopicRefusal) { try admin.checkDeletable(name) } catch { throw RPCStatus(error) }
-    let id = TopicID(request.id)
-    guard id != nil || request.id.isEmpty else {
-      throw RPCStatus(
-        .invalidArgument,
-        "id: \"\(request.id.prefix(64))\" is not a topic's id; use the 32 hexadecimal digits that ListTopics shows")
-    }
+    let id = request.id.isEmpty ? nil : try TopicID(field: request.id)
     admin.deleteIfPresent(name, id: id, for: call.caller) { result in
       answer(call) { () throws(RPCStatus) in
-        try result.mapError { RPCStatus($0) }.get()
-        return Proglog_Admin_V1_DeleteTopicResponse()
+        let remaining = try result.mapError { RPCStatus($0) }.get() ? undeleteWindow : .zero
+        return Proglog_Admin_V1_DeleteTopicResponse.with {
+          $0.remainingMilliseconds = UInt64(remaining / .milliseconds(1))
+        }
       }
     }
   }
 
-  private func permittedName(_ text: String, _ call: RPCCall) throws(RPCStatus) -> TopicName {
+  func permittedName(_ text: String, _ call: RPCCall) throws(RPCStatus) -> TopicName {
     let name = try TopicName(field: text)
     do throws(BrokerError) { try admin.permit(text, to: call.caller) } catch { throw RPCStatus(error) }
     return name
   }
 
-  private func message(
+  func message(
     for name: TopicName, after change: Result<Void, BrokerError>, _ call: RPCCall
   ) throws(RPCStatus) -> Proglog_Admin_V1_Topic {
     try change.mapError { RPCStatus($0) }.get()
     return Proglog_Admin_V1_Topic(CatalogTopic(try topic(named: name, for: call.caller)), in: broker.catalog)
   }
 
-  private func answer(_ call: RPCCall, with response: () throws(RPCStatus) -> some SwiftProtobuf.Message) {
+  func answer(_ call: RPCCall, with response: () throws(RPCStatus) -> some SwiftProtobuf.Message) {
     // A call that its client gave up was carried out all the same.
     guard !call.isEnded else { return }
     do throws(RPCStatus) { call.respond(with: try response()) } catch { call.finish(error) }

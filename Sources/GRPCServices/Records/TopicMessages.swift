@@ -34,7 +34,7 @@ enum TopicMessages {
     return request
   }
 
-  private static func text(_ bytes: ByteBuffer, _ field: String) throws(MalformedMessage) -> String {
+  static func text(_ bytes: ByteBuffer, _ field: String) throws(MalformedMessage) -> String {
     // Each request names its topic, and `String(validating:)` looks up types each time.
     if bytes.withUnsafeReadableBytes({ $0.allSatisfy { $0 < 0x80 } }) { return String(buffer: bytes) }
     guard let text = String(validating: bytes.readableBytesView, as: UTF8.self) else {
@@ -44,7 +44,7 @@ enum TopicMessages {
   }
 
   /// `Record{bytes key = 1; bytes value = 2; repeated Header headers = 3; int64 timestamp_milliseconds = 4}`.
-  private static func record(_ message: ByteBuffer, now: Timestamp) throws(MalformedMessage) -> TopicRecord {
+  static func record(_ message: ByteBuffer, now: Timestamp) throws(MalformedMessage) -> TopicRecord {
     var reader = ProtobufReader(message)
     var record = TopicRecord(value: nil, timestamp: now)
     while let field = try reader.next() {

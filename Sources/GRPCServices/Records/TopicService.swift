@@ -25,10 +25,31 @@ package struct TopicService: Sendable {
     return [
       .unary("/\(Self.name)/Produce", producing.produce),
       RPCMethod("/\(Self.name)/ProduceStream") { ProduceStreamHandler(producing, tracer: tracer, call: $0) },
+      .unary("/\(Self.name)/Append", append),
       .unary("/\(Self.name)/Consume") { startConsuming(.unary, $0, $1) },
       .serverStreaming("/\(Self.name)/ConsumeStream") { startConsuming(.stream, $0, $1) },
       .unary("/\(Self.name)/FindOffset", decoding: findOffset),
     ]
+  }
+
+  @Sendable private func append(_ message: ByteBuffer, _ call: RPCCall) {
+    let request: ConditionalAppend
+    do {
+      request = try TopicMessages.decodeAppendRequest(message, now: broker.environment.time)
+    } catch {
+      return call.finish(.malformed(error))
+    }
+    broker.conditionalAppender.append(request, by: call.caller) { result in
+      // A call that its client gave up may still have been written; nobody is there to be told.
+      guard !call.isEnded else { return }
+      let answer = result.mapError { ProduceRefusal($0, broker.gate, for: call) }
+      call.settle(by: answer)
+      switch answer {
+      case .success(let offsets):
+        call.respond(with: Log_V2_AppendResponse.with { $0.offsets = offsets.map(\.rawValue) })
+      case .failure(let refusal): call.finish(refusal.status)
+      }
+    }
   }
 
   private func startConsuming(_ kind: ConsumeCallKind, _ message: ByteBuffer, _ call: RPCCall) {

@@ -32,6 +32,10 @@ extension RPCStatus {
       case .batch(.overTopicLimit(let bytes, let maximum)):
         status(.invalidArgument, "RECORD_TOO_LARGE", ["bytes": "\(bytes)", "maximum": "\(maximum)"])
       case .batch: status(.invalidArgument, "INVALID_BATCH")
+      case .unexpectedEnds(let refusal):
+        status(.aborted, "UNEXPECTED_END", ["end_offsets": refusal.ends.map { "\($0.actual)" }.joined(separator: ",")])
+      case .undelete(.notDeleted): status(.notFound, "UNKNOWN_TOPIC")
+      case .undelete(.nameTaken): status(.alreadyExists, "TOPIC_EXISTS")
       case .notWritten(let error): RPCStatus(error)
       case .coordinator(let error): RPCStatus(error)
       case .outOfRange(let offset, let extent): .outOfRange(offset, extent)

@@ -53,7 +53,7 @@ extension RPCMethod {
 
   private static let records = Set(
     [LogService.name, TopicService.name].flatMap { service in
-      ["Produce", "ProduceStream", "Consume", "ConsumeStream", "FindOffset"].map { "/\(service)/\($0)" }
+      ["Produce", "ProduceStream", "Append", "Consume", "ConsumeStream", "FindOffset"].map { "/\(service)/\($0)" }
     })
 
   fileprivate var carriesRecords: Bool { Self.records.contains(path) }

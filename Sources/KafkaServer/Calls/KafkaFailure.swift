@@ -30,7 +30,7 @@ extension KafkaFailure {
       case .overLimit(.rate): .requestTimedOut
       case .overLimit, .version: .policyViolation
       case .needsVersion3: .unsupportedVersion
-      case .invalid: .invalidRequest
+      case .invalid, .unexpectedEnds, .undelete: .invalidRequest
       case .invalidName: .invalidTopic
       case .topic(.unknownName), .topic(.unknownID), .topic(.unknownPartition), .unknownPartition, .unsupported,
         .partitionDeleted:

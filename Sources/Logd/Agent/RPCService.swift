@@ -1,5 +1,6 @@
 import Basics
 import Broker
+import CommitLog
 import GRPCServices
 import KafkaServer
 import Logging
@@ -95,7 +96,9 @@ struct RPCService: Service {
 
   private var topicMethods: [RPCMethod] {
     let service = TopicService(broker: broker, tracer: tracer)
-    let admin = TopicAdminService(broker: broker)
+    let admin = TopicAdminService(
+      broker: broker,
+      undeleteWindow: configuration.files.erasure?.undeleteWindow ?? ErasureSchedule.longestUndeleteWindow)
     let groupService = GroupService(groups: broker.groups)
     let transactionService = TransactionService(transactions: broker.transactions)
     return service.methods + admin.methods + groupService.methods + transactionService.methods
@@ -116,7 +119,10 @@ struct RPCService: Service {
     let reflection = try ReflectionService(
       descriptorSets: [descriptors], services: Self.serviceNames + [HealthService.name])
     let methods =
-      service.methods + admin.methods + RetentionService(broker: broker, retention: files).methods + topicMethods
+      [
+        service.methods, admin.methods, RetentionService(broker: broker, retention: files).methods,
+        LimitService(limits: broker.tableLimits).methods, topicMethods,
+      ].flatMap(\.self)
     let router = RPCRouter(methods + health.methods + reflection.methods)
     var limits = RPCServer.Configuration.defaults
     let wanted = HostPort(host: configuration.bindAddress.host, port: configuration.rpcPort)

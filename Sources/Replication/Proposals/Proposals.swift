@@ -92,7 +92,11 @@ final class Proposals {
   func append(_ writes: [TopicWrite], _ completion: @escaping TopicCompletion) { openTopics.append(writes, completion) }
 
   /// Adds a finished entry, in front of the records that are still open.
-  func append(entry: RecordBatch, _ completion: Completion?) { turn.append(entry, completion.map { [$0] } ?? []) }
+  ///
+  /// - Parameter records: of topics.
+  func append(entry: RecordBatch, records: Int = 0, _ completion: Completion?) {
+    turn.append(entry, completion.map { [$0] } ?? [], records: Int(entry.count) + records)
+  }
 
   /// Traces the write that was just appended, if its request is being traced.
   func trace(_ context: TraceContext?) {

@@ -1,5 +1,6 @@
 import CommitLog
 import Logging
+import Metrics
 import NIOCore
 package import ReplicaInterface
 
@@ -7,6 +8,12 @@ package import ReplicaInterface
 extension Replica {
   package func submit(_ command: Command, completion: @escaping (Result<Command.Answer, Command.Failure>) -> Void) {
     if command.proposesOpenTurnFirst { proposeTurn() }
+    if case .append(let append) = command {
+      do { _ = try admit(append.writes) } catch {
+        metrics.rejected.increment(by: append.recordCount)
+        return completion(.failure(.notWritten(error)))
+      }
+    }
     let plan: Command.Plan
     do { plan = try self.plan(command) } catch { return completion(.failure(error)) }
     let (answer, stage) = (plan.answer, plan.answerWhen)
@@ -14,7 +21,7 @@ extension Replica {
     if !command.proposesOpenTurnFirst, let overload = overload(adding: plan.entries.reduce(0) { $0 + $1.byteCount }) {
       return completion(.failure(.notWritten(overload)))
     }
-    append(plan.entries) { error in
+    append(plan.entries, records: plan.records) { error in
       if let error { return completion(.failure(.notWritten(error))) }
       guard stage == .readable else { return completion(answer) }
       self.whenCommittedIsReadable { completion($0.map { .failure(.notWritten($0)) } ?? answer) }
@@ -24,10 +31,11 @@ extension Replica {
 
   /// A function of its own, so that no copy of a table outlives it: the next entry would have to copy all of it.
   private func plan(_ command: Command) throws(Command.Failure) -> Command.Plan {
-    let context = Command.Context(
+    var context = Command.Context(
       state: state.views.proposed.state, committedVersion: clusterVersion, refusal: refusalToProduce,
       unproposedEntries: state.proposals.unproposedEntries, hasUnproposedRecords: state.proposals.hasOpenTopics,
       time: environment.time, maximumEntryBytes: batchLimits.maximumBatchBytes)
+    if PlantedNodeFault.conditionOnCommitted.isPlanted { context.committedTopics = topics }
     return try command.plan(in: context, status: nodeStatus)
   }
 

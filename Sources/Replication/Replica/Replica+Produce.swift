@@ -166,12 +166,15 @@ extension Replica {
   }
 
   /// Adds entries to the open turn.
-  func append(_ entries: [RecordBatch], _ completion: @escaping (ProduceError?) -> Void) {
+  ///
+  /// - Parameter records: of topics, in the last entry.
+  func append(_ entries: [RecordBatch], records: Int = 0, _ completion: @escaping (ProduceError?) -> Void) {
     let finish = Proposals.Completion { result in
       if case .failure(let error) = result { completion(error) } else { completion(nil) }
     }
     for (index, entry) in entries.enumerated() {
-      state.proposals.append(entry: entry, index == entries.count - 1 ? finish : nil)
+      let isLast = index == entries.count - 1
+      state.proposals.append(entry: entry, records: isLast ? records : 0, isLast ? finish : nil)
     }
   }
 

@@ -30,7 +30,7 @@ extension Replica {
   }
 
   /// - Returns: about how many bytes the records take in an entry.
-  private func admit(_ writes: [TopicWrite]) throws(ProduceError) -> Int {
+  func admit(_ writes: [TopicWrite]) throws(ProduceError) -> Int {
     if let refusal = refusalToProduce { throw refusal }
     guard let proposed = state.views.proposed.state else { throw .notReady }
     guard proposed.clusterVersion >= .topics else { throw .noTopics }
