@@ -267,8 +267,7 @@ let allTargets: [Target] =
     .target(
       name: "BearerTokens",
       dependencies: [
-        "Authorization", "Basics", jwtKit, asyncHTTPClient, crypto, nioCore, nioHTTP1, nioPosix, nioSSL, logging,
-        metrics,
+        "Authorization", "Basics", jwtKit, crypto, nioCore, logging, metrics,
       ],
       swiftSettings: swiftSettings),
     // What a replica offers to the layers above it, and needs of its machine.
@@ -332,7 +331,8 @@ let allTargets: [Target] =
         "GRPCServices",
         "Gossip", "HTTPAPI", "KafkaServer", "Peers", "ProgLogAPI", "ProgLogClient", "RPCServer", "Raft",
         "ReplicaInterface", "Replication", "Telemetry", "TraceExport", "Transport", nioCore, nioPosix, swiftProtobuf,
-        argumentParser, logging, metrics, tracing, serviceLifecycle, unixSignals, hummingbird, yams,
+        argumentParser, logging, metrics, tracing, serviceLifecycle, unixSignals, hummingbird, yams, asyncHTTPClient,
+        nioHTTP1, nioSSL,
       ], swiftSettings: swiftSettings),
     .target(
       name: "Logctl",

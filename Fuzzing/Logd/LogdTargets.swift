@@ -4,5 +4,5 @@ let logdTargets: [FuzzTarget] = [
   .produceRequest, .consumeRequest, .logResponses, .httpBodies, .configurationFile, .settings,
   .topicProduceRequest, .topicConsumeRequest, .topicResponses, .jsonRecords, .eventID,
   .peerGreeting, .peerFrames,
-  .kafkaLogin, .consumerProtocol,
+  .kafkaLogin, .bearerToken, .keySet, .consumerProtocol,
 ]

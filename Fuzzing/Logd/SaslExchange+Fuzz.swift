@@ -7,7 +7,12 @@ extension FuzzTarget {
   /// The tokens of a login, a line each, behind a byte that chooses the mechanism.
   static let kafkaLogin = FuzzTarget(
     "kafka-login", maximumBytes: 256,
-    seeds: { ["0\0ann\0guess", "1n,,n=ann,r=a\nc=biws,r=ab,p=AAAA", "2y,a=x=2C,n=x=2C,r=a"].map { Array($0.utf8) } },
+    seeds: {
+      [
+        "0\0ann\0guess", "1n,,n=ann,r=a\nc=biws,r=ab,p=AAAA", "2y,a=x=2C,n=x=2C,r=a",
+        "3n,a=x,\u{1}auth=Bearer a.b.c\u{1}k=v\u{1}\u{1}",
+      ].map { Array($0.utf8) }
+    },
     run: { input in
       let mechanisms = SaslExchange.Mechanism.allCases
       guard let choice = input.first else { return false }

@@ -7,6 +7,8 @@ import Synchronization
 /// Keeps an issuer's keys up to date: reads them periodically, and when a token names one that is unknown. If that fails, the last good
 /// ones stay. From any thread.
 package final class IssuerKeys: Sendable {
+  /// Of a JWKS. A key takes 2 KiB with its certificates.
+  package static let maximumBytes = 256 << 10
   /// A waiting gRPC call may hold a megabyte of its request.
   static let maximumWaiting = 128
 
@@ -35,27 +37,19 @@ package final class IssuerKeys: Sendable {
   private let usable = Gauge(label: "proglog_token_keys")
 
   /// - Parameter pause: between two reads, so that strangers with invented key IDs cannot flood the issuer.
-  init(
-    name: String, refreshInterval: Duration, pause: Duration, logger: Logger,
+  package init(
+    name: String, refreshInterval: Duration, pause: Duration = .seconds(5), logger: Logger,
     read: @escaping @Sendable () async throws(KeysError) -> [UInt8]
   ) {
     (self.name, self.refreshInterval, self.pause, self.logger, self.read) = (name, refreshInterval, pause, logger, read)
     usable.record(0)
   }
 
-  package convenience init(_ source: KeySource, refreshInterval: Duration, logger: Logger) {
-    self.init(name: "\(source)", refreshInterval: refreshInterval, pause: .seconds(5), logger: logger) {
-      () async throws(KeysError) in try await source.read()
-    }
-  }
-
-  /// Throws unless the file has a usable key.
-  package static func check(file path: String) async throws(KeysError) {
-    do throws(KeysError) {
-      let keys = await SigningKeys(try KeySet(await KeySource.file(path).read()))
-      guard keys.count == 0 else { return }
-      throw KeysError(description: (["there is no usable key"] + keys.ignored).joined(separator: "; "))
-    } catch { throw KeysError(description: "\(path): \(error)") }
+  /// Throws unless a JWKS has a usable key.
+  package static func check(_ json: [UInt8]) async throws(KeysError) {
+    let keys = await SigningKeys(try KeySet(json))
+    guard keys.count == 0 else { return }
+    throw KeysError(description: (["there is no usable key"] + keys.ignored).joined(separator: "; "))
   }
 
   var generation: Int { state.withLock { $0.generation } }

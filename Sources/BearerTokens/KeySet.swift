@@ -4,14 +4,15 @@ import JWTKit
 /// Why the keys could not be had.
 package struct KeysError: Error, Hashable, CustomStringConvertible {
   package let description: String
+
+  package init(description: String) { self.description = description }
 }
 
 /// The entries of a JSON Web Key Set (RFC 7517) that are meant for signatures.
 ///
 /// jwt-kit's `JWKS` is not used: one key of a kind that it does not know fails the whole set, and RFC 7517 §5 says to ignore those.
 struct KeySet {
-  /// Issuers publish two to ten keys, of 2 KiB with their certificates.
-  static let maximumBytes = 256 << 10
+  /// Issuers publish two to ten.
   static let maximumKeys = 100
 
   struct Entry: Decodable {

@@ -2,6 +2,8 @@
 package struct TokenRefusal: Error, Hashable, CustomStringConvertible {
   /// In metrics.
   package enum Reason: String, CaseIterable, Sendable {
+    /// The caller has no certificate either.
+    case missing
     case malformed
     case algorithm
     case issuer

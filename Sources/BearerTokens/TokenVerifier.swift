@@ -73,6 +73,13 @@ package final class TokenVerifier: Sendable {
     }
   }
 
+  /// For a call that has neither a token nor a certificate.
+  package func refuseAnonymous(from address: SocketAddress?) -> TokenRefusal {
+    let refusal = TokenRefusal(.missing, "send a token as \"authorization: Bearer\", or use a client certificate")
+    report(refusal, address)
+    return refusal
+  }
+
   private func cached(_ digest: SHA256Digest) -> TokenLogin? {
     let generation = keys.generation
     return cache.withLock { $0.generation == generation ? $0.grants[digest] : nil }?.login(now: now())

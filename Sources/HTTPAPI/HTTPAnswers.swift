@@ -69,9 +69,9 @@ package struct HTTPAnswers: Sendable {
     _ kind: RequestKind, on resource: Resource, _ request: Request, _ context: APIRequestContext,
     _ handler: (Caller) async throws -> Response
   ) async -> Response {
-    let caller = Caller(
-      identity: await identity(at: context.channel), address: context.channel.remoteAddress,
-      authority: request.head.authority)
+    var caller = Caller(
+      identity: await identity(context), address: context.channel.remoteAddress, authority: request.head.authority)
+    caller.loginEnd = context.login?.end
     do {
       try gate.permit(kind, on: resource, to: caller)
       return try await handler(caller)
@@ -98,13 +98,10 @@ package struct HTTPAnswers: Sendable {
     }
   }
 
-  private func identity(at channel: any Channel) async -> Identity? {
+  private func identity(_ context: APIRequestContext) async -> Identity? {
     guard gate.hasAccessRules else { return nil }
-    // The connection is there as long as its request; without its handler there is nobody to be known.
-    let certificate = try? await channel.eventLoop.submit {
-      try channel.pipeline.syncOperations.handler(type: PeerAdmissionHandler.self).identity
-    }.get()
-    return certificate.flatMap { $0 }.flatMap(gate.principal)?.identity
+    if let login = context.login { return login.identity }
+    return await context.certificate.flatMap(gate.principal)?.identity
   }
 
   private func status(of error: BrokerError) -> HTTPResponse.Status {
@@ -170,9 +167,20 @@ package struct HTTPAnswers: Sendable {
 package struct APIRequestContext: RequestContext {
   package var coreContext: CoreRequestContextStorage
   let channel: any Channel
+  /// The user of the request's token.
+  var login: (identity: Identity, end: NIODeadline)?
 
   package init(source: ApplicationRequestContextSource) {
     coreContext = CoreRequestContextStorage(source: source)
     channel = source.channel
+  }
+
+  var certificate: CertificateIdentity? {
+    get async {
+      // The connection is there as long as its request; without its handler there is nobody to be known.
+      try? await channel.eventLoop.submit { [channel] in
+        try channel.pipeline.syncOperations.handler(type: PeerAdmissionHandler.self).identity
+      }.get()
+    }
   }
 }

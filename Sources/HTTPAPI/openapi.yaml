@@ -4,14 +4,15 @@ info:
   version: "1"
   summary: Append, read and stream the records of a replicated log.
   description: |
-    Any member of a cluster serves reads, and only the leader appends. A server with TLS requires a client certificate, and
-    checks its owner's rights.
+    Any member of a cluster serves reads, and only the leader appends. A server with TLS requires a client certificate or,
+    if it accepts them, a bearer token, and checks its owner's rights.
 
     Whatever the headers say, a body is read as JSON, or as JSON in gzip. `HEAD` works like `GET`, without the body.
 servers:
   - url: /
 security:
   - certificate: []
+  - token: []
   - {}
 tags:
   - {name: topics, description: "Any topic, with keys, headers and partitions."}
@@ -391,6 +392,7 @@ paths:
 components:
   securitySchemes:
     certificate: {type: mutualTLS, description: On a server with TLS.}
+    token: {type: http, scheme: bearer, bearerFormat: JWT, description: On a server with TLS and --token-issuer.}
 
   parameters:
     topic:
@@ -454,7 +456,7 @@ components:
       description: The request cannot be parsed, or the topic does not take such records.
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     Unauthenticated:
-      description: The certificate names nobody, or is revoked.
+      description: The certificate names nobody, or is revoked; or the token is missing or refused.
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     Denied:
       description: No access rule allows the request.

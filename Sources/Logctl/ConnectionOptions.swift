@@ -97,6 +97,12 @@ struct TLSOptions: ParsableArguments {
       "The name that the servers' certificates must have, if not the host in the address.", valueName: "name"))
   var tlsServerName: String?
 
+  @Option(
+    help: ArgumentHelp(
+      "A bearer token (JWT) to show in place of a certificate. The file is read again when it changes.",
+      valueName: "path"))
+  var tokenFile: String?
+
   func validate() throws {
     guard (self.tlsCertFile == nil) == (self.tlsKeyFile == nil) else {
       throw ValidationError("--tls-cert-file and --tls-key-file go together")
@@ -106,6 +112,6 @@ struct TLSOptions: ParsableArguments {
   var fields: TLSFields {
     TLSFields(
       ca: self.tlsCaFile.map(PEMPlace.file), cert: self.tlsCertFile.map(PEMPlace.file),
-      key: self.tlsKeyFile.map(PEMPlace.file), serverName: self.tlsServerName)
+      key: self.tlsKeyFile.map(PEMPlace.file), serverName: self.tlsServerName, tokenFile: self.tokenFile)
   }
 }

@@ -29,6 +29,9 @@ package struct RPCServerConfiguration: Sendable {
   package struct Connection: Sendable {
     /// HTTP/2's preface and settings must be here within this time.
     package var handshakeTimeout: TimeAmount = .seconds(10)
+    /// With an ``RPCAuthenticator``: a connection is drained unless it has a certificate or a login by this time, so that strangers cannot
+    /// keep all places.
+    package var loginTimeout: TimeAmount = .seconds(30)
     /// Connections are drained after this age, give or take a tenth, so that clients look for servers again; `nil`
     /// for never.
     package var maximumAge: TimeAmount?

@@ -8,6 +8,8 @@ package struct NodeTLS: Sendable {
   let reports: HandshakeReports
   /// nil: Kafka's external port has no certificate of its own.
   package var externalKafka: ExternalKafkaTLS?
+  /// Whether callers of gRPC and HTTP may show a token in place of a certificate. Nodes never may.
+  package var takesTokens = false
 
   /// - Throws: `TLSMaterialError` for files that are wrong.
   package init(server: NodeTLSFiles, peer: NodeTLSFiles, reports: HandshakeReports) async throws {
@@ -27,22 +29,22 @@ package struct NodeTLS: Sendable {
   ///
   /// - Returns: who that is, once the handshake is through.
   package func secureClient(_ channel: any Channel) throws -> () -> CertificateIdentity? {
-    try secure(channel, server.current, for: .client, port: .rpc)
+    try secure(channel, server.current, for: takesTokens ? .guest : .client, port: .rpc)
   }
 
   /// For a client of Kafka.
   ///
   /// - Returns: who that is, once the handshake is through.
   package func secureKafkaClient(
-    _ channel: any Channel, hasPasswords: Bool, isExternal: Bool
+    _ channel: any Channel, takesLogins: Bool, isExternal: Bool
   ) throws -> () -> CertificateIdentity? {
     let contexts = (isExternal ? externalKafka?.current : nil) ?? server.current
-    return try secure(channel, contexts, for: hasPasswords ? .kafkaGuest : .kafkaClient, port: .kafka)
+    return try secure(channel, contexts, for: takesLogins ? .kafkaGuest : .kafkaClient, port: .kafka)
   }
 
   /// For one who calls the HTTP API.
   package func secureHTTPClient(_ channel: any Channel) throws {
-    _ = try secure(channel, server.current, for: .httpClient, port: .http)
+    _ = try secure(channel, server.current, for: takesTokens ? .httpGuest : .httpClient, port: .http)
   }
 
   /// For a node that calls.

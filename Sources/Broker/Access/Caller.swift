@@ -8,6 +8,8 @@ package struct Caller: Sendable {
   package var address: SocketAddress?
   /// The host by which it reached this node, which decides the addresses that it is told.
   package var authority: String?
+  /// When the token of an HTTP request expires. Streams of the other protocols are ended by their connections.
+  package var loginEnd: NIODeadline?
 
   package init(identity: Identity?, address: SocketAddress?, authority: String? = nil) {
     self.identity = identity

@@ -92,6 +92,9 @@ package final class Gate: Sendable {
 
   /// For a stream that was permitted when it began, and whose caller may have lost the right since. Only a denial is counted.
   package func permitAgain(_ kind: RequestKind, on resource: Resource, to caller: Caller) throws(BrokerError) {
+    if let end = caller.loginEnd, environment.now >= end {
+      throw .unauthenticated("the token has expired; get a new one")
+    }
     if !allows(kind, on: resource, to: caller) { try permit(kind, on: resource, to: caller) }
   }
 

@@ -12,17 +12,19 @@ package struct TLSContexts: Sendable {
     case httpClient
     /// The same in a protocol without ALPN, as Kafka's is.
     case kafkaClient
-    /// The same, or somebody without a certificate who is going to log in with a password.
-    case kafkaGuest
+    /// As those three, or somebody without a certificate who is going to show a password or a token.
+    case guest, httpGuest, kafkaGuest
     /// A node, in a protocol without ALPN.
     case node
 
     fileprivate var profile: CertificateProfile { self == .node ? .node : .client }
 
+    fileprivate var admitsGuests: Bool { self == .guest || self == .httpGuest || self == .kafkaGuest }
+
     fileprivate var applicationProtocols: [String] {
       switch self {
-      case .client: ["h2"]
-      case .httpClient: ["http/1.1"]
+      case .client, .guest: ["h2"]
+      case .httpClient, .httpGuest: ["http/1.1"]
       case .kafkaClient, .kafkaGuest, .node: []
       }
     }
@@ -48,7 +50,7 @@ package struct TLSContexts: Sendable {
     var servers: [Caller: NIOSSLContext] = [:]
     for caller in Caller.allCases {
       var configuration = try material.serverConfiguration(applicationProtocols: caller.applicationProtocols)
-      if caller == .kafkaGuest { configuration.certificateVerification = .optionalVerification }
+      if caller.admitsGuests { configuration.certificateVerification = .optionalVerification }
       servers[caller] = try Self.context(configuration, material)
     }
     self.servers = servers
@@ -78,7 +80,7 @@ extension TLSContexts {
     let tls = NIOSSLServerHandler(
       context: context, customVerificationCallbackWithMetadata: verification.callback)
     try pipeline.addHandlers(
-      tls, PeerAdmissionHandler(verification, timeout: timeout, admitsGuests: caller == .kafkaGuest))
+      tls, PeerAdmissionHandler(verification, timeout: timeout, admitsGuests: caller.admitsGuests))
   }
 
   /// TLS for a connection that we open to a node.

@@ -7,18 +7,13 @@ import Tracing
 
 /// What the requests of one connection share.
 final class KafkaSession {
-  enum Login {
-    case none
-    /// - Parameter isBare: tokens come without Kafka's header.
-    case underWay(SaslExchange, isBare: Bool)
-    case done(PasswordUsers.User)
-  }
-
   /// Counts the node's connections.
   let number: Int
   /// Whether it came to the port for clients outside the members' network.
   let isExternal: Bool
-  var login = Login.none
+  var login: KafkaLogin?
+  /// The login that is under way, the first or a later one. If it `isBare`, its tokens come without Kafka's header.
+  var exchange: (state: SaslExchange, isBare: Bool)?
   /// The first term in which this node led while the connection was opened or used.
   var firstTermAsLeader: Term?
   var refusedBatches = RefusedBatches()
@@ -36,7 +31,7 @@ final class KafkaSession {
 
   /// nil: the client is anonymous.
   var principal: Principal? {
-    if case .done(let user) = login { return Principal(identity: user.identity) }
+    if let login { return Principal(identity: login.identity) }
     if certified == nil { certified = identify() }
     return certified
   }
@@ -56,6 +51,8 @@ final class KafkaCall {
   let header: RequestHeader
   let session: KafkaSession
   let caller: Caller
+  /// Whether it is a token of a login that came without Kafka's header.
+  let isBare: Bool
   let eventLoop: any EventLoop
   let began: NIODeadline
   /// nil when the request is not being traced.
@@ -77,6 +74,7 @@ final class KafkaCall {
   ) {
     self.header = header
     self.session = session
+    isBare = session.exchange?.isBare == true
     caller = Caller(identity: session.principal?.identity, address: address)
     self.eventLoop = eventLoop
     self.began = began

@@ -1,3 +1,4 @@
+import BearerTokens
 import Broker
 import DequeModule
 import KafkaProtocol
@@ -15,7 +16,7 @@ final class KafkaConnection: ChannelDuplexHandler {
 
   private typealias Answer = KafkaCall.Answer
 
-  /// What a client may send before it is known: enough for a login, and within ``ConnectionBudget/freeBytes``.
+  /// What a client may send before it is known: enough for a login without its bearer token, and within ``ConnectionBudget/freeBytes``.
   private static let maximumLoginBytes = 4 << 10
   /// For the TLS handshake and the login together.
   private static let loginTimeout = TimeAmount.seconds(30)
@@ -54,7 +55,8 @@ final class KafkaConnection: ChannelDuplexHandler {
     self.onHold = onHold
     opened = handlers.environment.now
     lastActive = opened
-    assembler = FrameAssembler(maximumFrameBytes: Self.maximumLoginBytes, endianness: .big)
+    let tokenBytes = handlers.tokens == nil ? 0 : TokenVerifier.maximumTokenBytes
+    assembler = FrameAssembler(maximumFrameBytes: Self.maximumLoginBytes + tokenBytes, endianness: .big)
     session.firstTermAsLeader = handlers.broker.termAsLeader
   }
 
@@ -173,7 +175,7 @@ final class KafkaConnection: ChannelDuplexHandler {
     body.moveReaderIndex(forwardBy: MemoryLayout<Int32>.size)
     queuedBytes -= frame.readableBytes
     var header = RequestHeader(api: .saslAuthenticate, version: 0, correlation: 0)
-    if case .underWay(_, isBare: true) = session.login {
+    if session.exchange?.isBare == true {
       // A token behind its length is just what that request has.
       body = frame
     } else {
@@ -237,6 +239,10 @@ final class KafkaConnection: ChannelDuplexHandler {
   // MARK: Ending
 
   func closeIfOverdue(at now: NIODeadline) {
+    // The connection stays, for an idle client logs in again only before its next request. But a Fetch may not wait for new records.
+    if session.login?.hasExpired(at: now) == true {
+      for call in openCalls where call.header.api == KafkaAPI.fetch.rawValue { call.drain() }
+    }
     if now - opened > Self.loginTimeout, !handlers.knows(session) {
       refuse("it did not log in within 30 seconds", "login")
     } else if now - lastActive > Self.requestTimeout, hasPartialRequest, mayRead {

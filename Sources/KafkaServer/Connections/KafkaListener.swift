@@ -125,7 +125,7 @@ package struct KafkaListener: Service {
         channel.eventLoop.makeCompletedFuture {
           try connections.value.accept(channel, isExternal: isExternal) {
             let certificate = try tls?.secureKafkaClient(
-              channel, hasPasswords: handlers.users != nil, isExternal: isExternal)
+              channel, takesLogins: !handlers.mechanisms.isEmpty, isExternal: isExternal)
             return { certificate?().flatMap(handlers.broker.gate.principal) }
           }
         }

@@ -1,17 +1,25 @@
+import Authorization
+import BearerTokens
 import FoundationEssentials
+import NIOCore
 
-/// The server's side of one login: PLAIN (RFC 4616) or SCRAM (RFC 5802). A value: tokens in, tokens out.
+/// The server's side of one login: PLAIN (RFC 4616), SCRAM (RFC 5802) or OAUTHBEARER (RFC 7628). A value: tokens in, tokens out.
 struct SaslExchange {
   enum Mechanism: String, CaseIterable {
     case plain = "PLAIN"
     case scramSHA256 = "SCRAM-SHA-256"
     case scramSHA512 = "SCRAM-SHA-512"
+    case bearer = "OAUTHBEARER"
   }
 
   enum Step: Equatable {
     case challenge(String)
-    case success(PasswordUsers.User, token: String)
+    case success(KafkaLogin, token: String)
     case failure(String)
+    /// This node cannot tell at the moment.
+    case tryAgain(String)
+    /// Verify this bearer token, and pass the result to ``verified(_:at:)``.
+    case verify(String)
   }
 
   /// What SCRAM's first round has settled.
@@ -31,6 +39,10 @@ struct SaslExchange {
   private let mechanism: Mechanism
   private let nonce: String
   private var challenge: Challenge?
+  /// As whom a client with a bearer token wants to act.
+  private var wantedUser: String?
+  /// Why its token was refused, which it is told after its next message.
+  private var refusal: String?
 
   /// - Parameter nonce: random, printable, and without commas.
   init(_ mechanism: Mechanism, nonce: String) {
@@ -41,6 +53,7 @@ struct SaslExchange {
   private var malformed: Step { .failure("this is not a valid message of \(mechanism.rawValue)") }
 
   mutating func take(_ token: [UInt8], _ users: PasswordUsers) -> Step {
+    if mechanism == .bearer { return takeBearer(token) }
     let fields = token.split(separator: mechanism == .plain ? 0 : UInt8(ascii: ","), omittingEmptySubsequences: false)
     let texts = fields.compactMap { String(validating: $0, as: UTF8.self) }
     guard texts.count == fields.count else { return malformed }
@@ -49,12 +62,35 @@ struct SaslExchange {
     return checkProof(texts, challenge, users)
   }
 
+  private mutating func takeBearer(_ bytes: [UInt8]) -> Step {
+    if let refusal { return .failure(refusal) }
+    guard let message = BearerMessage(bytes), let token = TokenVerifier.token(inHeader: message.authorization) else {
+      return malformed
+    }
+    wantedUser = message.user
+    return .verify(token)
+  }
+
+  mutating func verified(_ result: Result<TokenLogin, TokenRefusal>, at now: NIODeadline) -> Step {
+    switch result {
+    case .success(let login):
+      guard wantedUser.map(Subject.init) ?? login.identity.subject == login.identity.subject else {
+        return Self.impersonation
+      }
+      return .success(KafkaLogin(identity: login.identity, basis: .token(end: now + login.lifetime)), token: "")
+    case .failure(let error) where error.isTemporary: return .tryAgain(error.description)
+    case .failure(let error):
+      refusal = error.description
+      return .challenge(BearerMessage.errorChallenge)
+    }
+  }
+
   private func checkPassword(_ fields: [String], _ users: PasswordUsers) -> Step {
     guard fields.count == 3 else { return malformed }
     guard fields[0].isEmpty || fields[0] == fields[1] else { return Self.impersonation }
     let digest = users.digest(of: fields[2].utf8)
     guard let user = users.users[fields[1]], digest.isSameSecret(as: user.digest) else { return Self.wrongCredentials }
-    return .success(user, token: "")
+    return .success(KafkaLogin(identity: user.identity, basis: .file(user)), token: "")
   }
 
   private mutating func makeChallenge(_ fields: [String], _ users: PasswordUsers) -> Step {
@@ -62,7 +98,7 @@ struct SaslExchange {
       let clientNonce = fields[3].value(of: "r")
     else { return malformed }
     guard fields[1].isEmpty || fields[1].value(of: "a") == escaped else { return Self.impersonation }
-    let name = escaped.replacing("=2C", with: ",").replacing("=3D", with: "=")
+    let name = escaped.unescapedName
     let token =
       "r=\(clientNonce)\(nonce),s=\(Data(users.salt(of: name)).base64EncodedString()),i=\(ScramKeys.iterations)"
     challenge = Challenge(
@@ -82,13 +118,19 @@ struct SaslExchange {
     guard let user = users.users[challenge.name],
       let signature = user.keys[hash]?.verify(Array(proof), of: Array(transcript.utf8), hash)
     else { return Self.wrongCredentials }
-    return .success(user, token: "v=\(Data(signature).base64EncodedString())")
+    return .success(
+      KafkaLogin(identity: user.identity, basis: .file(user)), token: "v=\(Data(signature).base64EncodedString())")
   }
 }
 
 extension String {
-  /// Of a SCRAM attribute, `n=alice`.
-  fileprivate func value(of attribute: String) -> String? {
-    utf8.starts(with: "\(attribute)=".utf8) && utf8.count > 2 ? String(decoding: utf8.dropFirst(2), as: UTF8.self) : nil
+  /// Of an attribute, `n=alice`.
+  func value(of attribute: String) -> String? {
+    let length = attribute.utf8.count + 1
+    guard utf8.starts(with: "\(attribute)=".utf8), utf8.count > length else { return nil }
+    return String(decoding: utf8.dropFirst(length), as: UTF8.self)
   }
+
+  /// Of a user's name in a message (RFC 5802 §5.1).
+  var unescapedName: String { replacing("=2C", with: ",").replacing("=3D", with: "=") }
 }

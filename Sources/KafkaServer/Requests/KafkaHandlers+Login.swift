@@ -2,25 +2,36 @@ import Authorization
 import Broker
 import ConfigFiles
 import KafkaProtocol
+import ReplicaInterface
 
 /// A client is the user that it logged in as, or else the owner of its certificate.
 extension KafkaHandlers {
+  /// By which clients can log in. If there is any, they need no certificate.
+  var mechanisms: [SaslExchange.Mechanism] {
+    SaslExchange.Mechanism.allCases.filter { $0 == .bearer ? tokens != nil : users != nil }
+  }
+
   /// Whether the client has shown as much as this node asks for.
   func knows(_ session: KafkaSession) -> Bool {
     session.principal != nil || !broker.gate.hasAccessRules && users == nil
   }
 
-  /// Until a client is known, it may only ask for versions and log in.
+  /// Until a client is known, it may only ask for versions and log in. It may log in again at any time (KIP-368), and has to once its token
+  /// has expired.
   func admit(_ api: KafkaAPI, _ session: KafkaSession) throws(Refusal) {
-    if case .done(let user) = session.login, users?.contents.users[user.identity.subject.text] != user {
-      throw Refusal(reason: "user \(user.identity.subject) was removed or has a new password", label: "login")
+    if let login = session.login, isWithdrawn(login) {
+      throw Refusal(reason: "user \(login.identity.subject) was removed or has a new password", label: "login")
     }
-    switch (api, session.login) {
-    case (.apiVersions, _), (.saslHandshake, .none), (.saslAuthenticate, .underWay): return
-    case (.saslAuthenticate, .none) where users == nil: return
-    case (.saslHandshake, _), (.saslAuthenticate, _), (_, .underWay):
+    switch (api, session.exchange) {
+    case (.apiVersions, _), (.saslHandshake, nil), (.saslAuthenticate, _?): return
+    case (.saslAuthenticate, nil) where mechanisms.isEmpty: return
+    case (.saslAuthenticate, nil), (_, _?):
       throw Refusal(reason: "\(api.name) is not allowed at this stage of a login", label: "login")
     default:
+      if let login = session.login, login.hasExpired(at: environment.now) {
+        throw Refusal(
+          reason: "the token of \(login.identity.subject) has expired, and it did not log in again", label: "login")
+      }
       // Here and not by each request's rights: some need none, and the leader does not see the certificate of a forwarded one.
       if let identity = session.principal?.identity, let reason = broker.gate.revocation(of: identity) {
         throw Refusal(reason: reason, label: "login")
@@ -30,6 +41,13 @@ extension KafkaHandlers {
     }
   }
 
+  private func isWithdrawn(_ login: KafkaLogin) -> Bool {
+    switch login.basis {
+    case .file(let user): users?.contents.users[login.identity.subject.text] != user
+    case .token: false
+    }
+  }
+
   /// Kafka's name for the security of the port.
-  var listenerName: String { (users == nil ? "" : "SASL_") + (broker.gate.hasAccessRules ? "SSL" : "PLAINTEXT") }
+  var listenerName: String { (mechanisms.isEmpty ? "" : "SASL_") + (broker.gate.hasAccessRules ? "SSL" : "PLAINTEXT") }
 }

@@ -1,5 +1,6 @@
 import Authorization
 import Basics
+package import BearerTokens
 package import Broker
 package import CommitLog
 package import ConfigFiles
@@ -49,6 +50,8 @@ package final class KafkaHandlers: Sendable {
   let retention: RetentionPolicy
   /// nil: nobody can log in with a password.
   package let users: EditedFile<PasswordUsers>?
+  /// nil: nobody can log in with a token.
+  let tokens: TokenVerifier?
   /// What clients of the external port are told.
   package let externalAddresses: EditedFile<ClientAddressBook>?
   let broker: Broker
@@ -63,7 +66,7 @@ package final class KafkaHandlers: Sendable {
   /// Call it on the node's event loop.
   package init(
     broker: Broker, addresses: KafkaAddresses, settings: Settings, forwarder: (any KafkaForwarder)? = nil,
-    tracer: SpanTracer? = nil, logger: Logger
+    tokens: TokenVerifier? = nil, tracer: SpanTracer? = nil, logger: Logger
   ) {
     self.broker = broker
     environment = broker.environment
@@ -76,6 +79,7 @@ package final class KafkaHandlers: Sendable {
     retention = settings.retention
     users = settings.usersFile.map(PasswordUsers.file)
     externalAddresses = settings.addressesFile.map { ClientAddresses(path: $0, ownHost: "").file }
+    self.tokens = tokens
     self.tracer = tracer
     self.logger = logger
   }

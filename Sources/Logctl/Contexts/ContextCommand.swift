@@ -116,7 +116,7 @@ struct ContextShowCommand: AsyncParsableCommand {
       ("name", context.name), ("addrs", context.addrs.joined(separator: ",")),
       ("tls", context.tls == nil ? "no" : "yes"), ("ca-file", context.tls?.ca?.shown),
       ("cert-file", context.tls?.cert?.shown), ("key-file", context.tls?.key?.shown),
-      ("server-name", context.tls?.serverName),
+      ("server-name", context.tls?.serverName), ("token-file", context.tls?.tokenFile),
     ]
     return TextTable.text(fields.compactMap { name, value in value.map { [name, $0] } })
   }
@@ -132,6 +132,7 @@ private struct JSONContext: Encodable {
   let certFile: String?
   let keyFile: String?
   let serverName: String?
+  let tokenFile: String?
 
   private enum CodingKeys: String, CodingKey {
     case name, current, addrs, tls
@@ -139,6 +140,7 @@ private struct JSONContext: Encodable {
     case certFile = "cert_file"
     case keyFile = "key_file"
     case serverName = "server_name"
+    case tokenFile = "token_file"
   }
 
   init(_ context: ContextFile.Context, in file: ContextFile) {
@@ -147,7 +149,7 @@ private struct JSONContext: Encodable {
     (self.caFile, self.certFile, self.keyFile) = (
       context.tls?.ca?.file, context.tls?.cert?.file, context.tls?.key?.file
     )
-    self.serverName = context.tls?.serverName
+    (self.serverName, self.tokenFile) = (context.tls?.serverName, context.tls?.tokenFile)
   }
 }
 

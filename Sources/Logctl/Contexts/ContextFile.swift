@@ -102,7 +102,7 @@ struct ContextFile: Equatable {
     return context
   }
 
-  private static let tlsFields = ["ca-file", "cert-file", "key-file", "server-name", "ca", "cert", "key"]
+  private static let tlsFields = ["ca-file", "cert-file", "key-file", "server-name", "ca", "cert", "key", "token-file"]
 
   private static func tls(_ node: Node, _ path: String) throws(ContextError) -> TLSFields {
     var tls = TLSFields()
@@ -112,7 +112,7 @@ struct ContextFile: Equatable {
       let text = try Self.text(value, path)
       let name = key.hasSuffix("-file") ? String(key.dropLast("-file".count)) : key
       guard let place = places[name] else {
-        tls.serverName = text
+        if key == "token-file" { tls.tokenFile = text } else { tls.serverName = text }
         continue
       }
       guard tls[keyPath: place] == nil else {

@@ -56,12 +56,13 @@ struct TLSFields: Equatable {
   var cert: PEMPlace?
   var key: PEMPlace?
   var serverName: String?
+  var tokenFile: String?
 
   /// These, and the others' where there is none.
   func over(_ others: TLSFields) -> TLSFields {
     TLSFields(
       ca: self.ca ?? others.ca, cert: self.cert ?? others.cert, key: self.key ?? others.key,
-      serverName: self.serverName ?? others.serverName)
+      serverName: self.serverName ?? others.serverName, tokenFile: self.tokenFile ?? others.tokenFile)
   }
 
   /// Takes a `~` at the beginning of a path for the home directory, as a shell does on a command line.
@@ -71,6 +72,7 @@ struct TLSFields: Equatable {
       return .file("\(home)\(path.dropFirst())")
     }
     (self.ca, self.cert, self.key) = (expanded(self.ca), expanded(self.cert), expanded(self.key))
+    self.tokenFile = expanded(self.tokenFile.map(PEMPlace.file))?.file
   }
 
   /// Files are named, so that what changes in them is read again; beside a text they are read now.
@@ -82,17 +84,19 @@ struct TLSFields: Equatable {
         throw ContextError(description: "a certificate and its key go together: give both cert-file and key-file")
       }
       let places = [self.ca, self.cert, self.key]
+      let token = self.tokenFile.map(BearerToken.file)
       if places.contains(where: { $0?.text != nil }) {
-        return .contents(
-          TLSContents(
-            authorities: try self.ca?.contents, certificate: try self.cert?.contents,
-            privateKey: try self.key?.contents,
-            serverName: self.serverName))
+        var contents = TLSContents(
+          authorities: try self.ca?.contents, certificate: try self.cert?.contents, privateKey: try self.key?.contents,
+          serverName: self.serverName)
+        contents.token = token
+        return .contents(contents)
       }
-      return .tls(
-        TLSFiles(
-          authorities: self.ca?.file, certificate: self.cert?.file, privateKey: self.key?.file,
-          serverName: self.serverName))
+      var files = TLSFiles(
+        authorities: self.ca?.file, certificate: self.cert?.file, privateKey: self.key?.file,
+        serverName: self.serverName)
+      files.token = token
+      return .tls(files)
     }
   }
 }

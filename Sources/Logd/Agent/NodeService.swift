@@ -1,5 +1,6 @@
 import Archive
 import Basics
+import BearerTokens
 import Broker
 import Certificates
 import CommitLog
@@ -118,6 +119,7 @@ struct NodeService: Service {
     let answers = HTTPAnswers(
       gate: gate, values: configuration.httpValues,
       batchLimits: replica.batchLimits)
+    if let tokens = security?.tokens { router.middlewares.add(BearerAuthentication(tokens: tokens, answers: answers)) }
     RecordsAPI(broker: broker, answers: answers).addRoutes(to: router)
     TopicsAPI(broker: broker, answers: answers).addRoutes(to: router)
     DescriptionAPI(answers: answers).addRoutes(to: router)
@@ -171,6 +173,7 @@ struct NodeService: Service {
     if let location = try configuration.files.locateArchive() {
       services.insert(ArchiveService(files: nodeFiles, location: location), at: 1)
     }
+    if let tokens = security?.tokens { services.insert(TokenKeysService(keys: tokens.keys), at: 0) }
     // Stopped from the last to the first: merges end, leadership is handed over, then there are no new calls, then the others are told in gossip,
     // then the archive gets the last records, then there are no more, then the log is closed.
     try await ServiceGroup(configuration: .init(services: services, logger: logger.quietened())).run()
@@ -217,7 +220,7 @@ struct NodeService: Service {
           electionTimeout: configuration.electionTimeout, retention: configuration.retention,
           usersFile: settings.usersFile, addressesFile: settings.addressesFile),
         forwarder: AdminKafkaForwarder(security: configuration.clientSecurity, eventLoop: eventLoop, logger: logger),
-        tracer: tracer, logger: logger)
+        tokens: security?.tokens, tracer: tracer, logger: logger)
     }.get()
     return KafkaListener(
       handlers: handlers,

@@ -133,7 +133,8 @@ struct RPCService: Service {
       limits.maximumReceiveMessageBytes, configuration.maximumRecordBytes + 1024,
       2 * configuration.maximumBatchBytes + 1024)
     let server = RPCServer(
-      configuration: limits, router: router, interceptors: broker.gate.interceptors,
+      configuration: limits, router: router, authenticator: security?.tokens?.authenticator,
+      interceptors: broker.gate.interceptors,
       observer: RPCMetrics(methods: methods), tracer: callTracer, eventLoopGroup: replica.eventLoop,
       handlerLoop: replica.eventLoop, logger: logger)
     do {

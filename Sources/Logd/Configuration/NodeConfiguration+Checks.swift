@@ -16,6 +16,7 @@ extension NodeConfiguration {
     try checkName(settings)
     try checkTimes(settings)
     try checkSecurity(settings)
+    try checkTokens(settings)
     try checkPorts(settings)
     try checkKafka(settings)
     try checkErasure(settings)
@@ -102,6 +103,31 @@ extension NodeConfiguration {
           "bind to 127.0.0.1 or ::1, use certificates (--server-tls-cert-file, --peer-tls-cert-file and so on), "
           + "or accept the risk with --\(SettingKey.allowPlaintextOnNetwork.rawValue)"
       )
+    }
+  }
+
+  private func checkTokens(_ settings: RawSettings) throws(ConfigurationError) {
+    try requireTogether([.tokenIssuer, .tokenAudience, .tokenKeys], settings)
+    guard tokens != TokenSettings() else { return }
+    guard let source = tokens.keySource else {
+      throw ConfigurationError(
+        origin: settings.origin(of: .tokenKeysCAFile, .tokenKeysRefresh, .tokenSubjectClaim, .tokenClockSkew),
+        problem: "this node accepts no tokens", allowed: "set --token-issuer, --token-audience and --token-jwks too")
+    }
+    guard serverTLS != nil else {
+      throw ConfigurationError(
+        origin: settings.origin(of: .tokenIssuer), problem: "without TLS, anyone on the network could copy a token",
+        allowed: "set --server-tls-cert-file and the other TLS files too")
+    }
+    if case .file = source, tokens.keysCAFile != nil {
+      throw ConfigurationError(
+        origin: settings.origin(of: .tokenKeysCAFile), problem: "the keys are in a file, so no server is verified",
+        allowed: "omit it, or give --token-jwks an https URL")
+    }
+    guard tokens.clockSkew <= TokenSettings.maximumClockSkew else {
+      throw ConfigurationError(
+        origin: settings.origin(of: .tokenClockSkew), problem: "expired tokens would be accepted for too long",
+        allowed: "use at most \(Quantity.text(duration: TokenSettings.maximumClockSkew))")
     }
   }
 

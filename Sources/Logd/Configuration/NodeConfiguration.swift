@@ -87,6 +87,7 @@ package struct NodeConfiguration: Sendable, Equatable {
   package var maximumMetricSeries = 30_000
   var kafka = KafkaSettings()
   var files = FileSettings()
+  var tokens = TokenSettings()
 }
 
 extension NodeConfiguration {

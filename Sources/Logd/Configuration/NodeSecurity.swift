@@ -1,4 +1,5 @@
 import Authorization
+import BearerTokens
 package import Broker
 import Certificates
 import ConfigFiles
@@ -9,6 +10,8 @@ package import Transport
 package struct NodeSecurity: Sendable {
   package let tls: NodeTLS
   package let access: AccessControl
+  /// nil: no tokens are accepted.
+  var tokens: TokenVerifier?
 
   package init(tls: NodeTLS, access: AccessControl) {
     self.tls = tls
@@ -42,6 +45,10 @@ package struct NodeSecurity: Sendable {
       logger.info("valid certificates are restricted", metadata: ["subjects": "\(valid.count)"])
     case .unchanged, nil: break
     }
-    return NodeSecurity(tls: tls, access: access)
+    let tokens = try await configuration.tokens.verifier(logger: logger)
+    tls.takesTokens = tokens != nil
+    var security = NodeSecurity(tls: tls, access: access)
+    security.tokens = tokens
+    return security
   }
 }

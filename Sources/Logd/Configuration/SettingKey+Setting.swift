@@ -194,6 +194,26 @@ extension SettingKey {
       Setting(
         .duration, \.files.eraseWithin, default: "7d, plus archive-retention if there is an archive",
         "How soon deleted, expired and superseded records must leave all disks and the archive; 0s sets no deadline.")
+    case .tokenIssuer:
+      Setting(
+        .text, \.tokens.issuer,
+        "Accept bearer tokens (JWT) whose \"iss\" is exactly this, in place of certificates; see docs/security.md.")
+    case .tokenAudience: Setting(.text, \.tokens.audience, "What the \"aud\" of a token must be or contain.")
+    case .tokenKeys: Setting(.keySet, \.tokens.keys, "The issuer's public keys, as a JWKS: a file or an https URL.")
+    case .tokenKeysCAFile:
+      Setting(
+        .path, \.tokens.keysCAFile, default: "the system's",
+        "The authorities that may sign that URL's certificate; PEM.")
+    case .tokenKeysRefresh:
+      Setting(
+        .duration(atLeast: .seconds(5)), \.tokens.keysRefresh, default: "5m for a URL, 10s for a file",
+        "How often the keys are read. They are also read when a token names an unknown one.")
+    case .tokenSubjectClaim:
+      Setting(.text, \.tokens.subjectClaim, "The claim of a token that names its user in the access rules.")
+    case .tokenClockSkew:
+      Setting(
+        .duration, \.tokens.clockSkew,
+        "How long a token is accepted before its \"nbf\" and after its \"exp\"; at most 5m.")
     case .maximumMetricSeries:
       Setting(
         .count(0...2_000_000), \.maximumMetricSeries,

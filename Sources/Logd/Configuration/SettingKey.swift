@@ -62,6 +62,13 @@ package enum SettingKey: String, CaseIterable, Sendable {
   case development = "dev"
   case eraseWithin = "erase-within"
   case maximumMetricSeries = "max-metric-series"
+  case tokenIssuer = "token-issuer"
+  case tokenAudience = "token-audience"
+  case tokenKeys = "token-jwks"
+  case tokenKeysCAFile = "token-jwks-ca-file"
+  case tokenKeysRefresh = "token-jwks-refresh"
+  case tokenSubjectClaim = "token-subject-claim"
+  case tokenClockSkew = "token-clock-skew"
 
   package static let environmentPrefix = "LOGD_"
 

@@ -81,6 +81,12 @@ enum MetricDescriptions {
     .init(
       "proglog_kafka_refusals_total", "Connections, logins and transactions of Kafka's clients refused, by reason."),
     .init("proglog_kafka_users_failed_reloads_total", "Times the file of users and passwords could not be used."),
+    .init(
+      "proglog_token_verifications_total", "Bearer tokens verified and accepted, without those found in the cache."),
+    .init(
+      "proglog_token_refusals_total", "Bearer tokens refused, and calls with neither token nor certificate, by reason."),
+    .init("proglog_token_keys", "Usable keys of the issuer of tokens."),
+    .init("proglog_token_keys_failed_reloads_total", "Times the keys of the issuer of tokens could not be read."),
     .init("proglog_peer_connections", "Open connections to other nodes, by lane and direction."),
     .init("proglog_peer_sent_messages_total", "Messages sent to other nodes."),
     .init("proglog_peer_sent_bytes_total", "Bytes sent to other nodes."),

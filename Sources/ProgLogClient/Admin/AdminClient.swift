@@ -197,7 +197,7 @@ package struct AdminClient: Sendable {
   ) async throws -> Result {
     var options = CallOptions.defaults
     options.timeout = self.timeout
-    return try await withGRPCClient(transport: transport, interceptors: [CallTracker.Interceptor()]) { client in
+    return try await withGRPCClient(transport: transport, interceptors: self.security.interceptors) { client in
       try await CallTracker.$current.withValue(tracker) { try await body(client, options) }
     }
   }

@@ -43,6 +43,8 @@ enum LogReason: String {
   case memberFenced = "MEMBER_FENCED"
   case topicsUnsupported = "TOPICS_UNSUPPORTED"
   case unexpectedEnd = "UNEXPECTED_END"
+  case tokenExpired = "TOKEN_EXPIRED"
+  case tokenUnverified = "TOKEN_UNVERIFIED"
 }
 
 extension CallFailure {
@@ -77,7 +79,7 @@ extension CallFailure {
     case .deadlineExceeded: return .silent
     case .server:
       switch reason {
-      case .overloaded, .noSpace: return .busy
+      case .overloaded, .noSpace, .tokenExpired: return .busy
       case .sequenceGap: return .sequenceGap
       default: return .final
       }
@@ -91,12 +93,12 @@ extension CallFailure {
   private static func leavesDoubt(_ error: ProgLogError, _ kind: Kind, reason: String?) -> Bool {
     switch error {
     case .unavailable:
-      let known: [LogReason] = [.noLeader, .producersUnknown, .shuttingDown]
+      let known: [LogReason] = [.noLeader, .producersUnknown, .shuttingDown, .tokenUnverified]
       return !(reason.flatMap(LogReason.init).map(known.contains) ?? false)
     case .deadlineExceeded, .protocolViolation, .outcomeUnknown: return true
     case .server(let server):
-      if reason == LogReason.sequenceTooOld.rawValue { return true }
       if reason == LogReason.unexpectedEnd.rawValue { return false }
+      if reason == LogReason.sequenceTooOld.rawValue || reason == LogReason.tokenExpired.rawValue { return true }
       return ["CANCELLED", "UNKNOWN", "ABORTED", "INTERNAL", "DATA_LOSS"].contains(server.code) && kind != .sequenceGap
     case .notLeader, .unreachable, .outOfRange, .invalidAddress, .invalidTLS, .producerFailed, .closed: return false
     }

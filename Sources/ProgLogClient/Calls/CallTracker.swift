@@ -36,6 +36,13 @@ final class CallTracker: Sendable {
   }
 }
 
+extension ClientSecurity {
+  /// Of every connection. The tracker is last: a call that gets no token has sent nothing.
+  var interceptors: [any ClientInterceptor] {
+    (self.token.map { [BearerToken.Interceptor(token: $0)] } ?? []) + [CallTracker.Interceptor()]
+  }
+}
+
 /// The span of one attempt of a call, or of a batch.
 struct CallSpan: Sendable {
   let span: any Span

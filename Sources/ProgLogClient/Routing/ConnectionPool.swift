@@ -69,7 +69,7 @@ final class ConnectionPool: Sendable {
       do throws(ProgLogError) {
         let transport = try self.security.transport(
           to: target.address, serverName: target.serverName, material: state.material, config: config)
-        let connection = GRPCClient(transport: transport.http2, interceptors: [CallTracker.Interceptor()])
+        let connection = GRPCClient(transport: transport.http2, interceptors: self.security.interceptors)
         let node = Node(address: target.address, connection: connection, tls: transport.tls)
         state.nodes[target] = node
         return .success((node, true))

@@ -22,6 +22,8 @@ public struct TLSFiles: Sendable, Hashable {
   public var privateKey: String?
   /// The name that the servers' certificates must have, if it is not the host in the address.
   public var serverName: String?
+  /// Identifies the client in place of a certificate, to servers that accept tokens.
+  public var token: BearerToken?
 
   /// Creates a set of files.
   ///
@@ -50,6 +52,8 @@ public struct TLSContents: Sendable, Hashable {
   /// The name that the servers' certificates must have, and that calls send as `:authority`, if it is not the host in
   /// the address.
   public var serverName: String?
+  /// Identifies the client in place of a certificate, to servers that accept tokens.
+  public var token: BearerToken?
 
   /// - Precondition: a certificate needs its private key, and the other way round.
   public init(
@@ -95,7 +99,8 @@ extension ClientSecurity {
   /// - Returns: `nil` for plaintext.
   /// - Throws: ``ProgLogError/invalidTLS(file:reason:)``.
   func material() throws(ProgLogError) -> TLSMaterial? {
-    switch self {
+    try self.token?.checkFile()
+    return switch self {
     case .plaintext: nil
     case .tls(let files):
       try TLSMaterial(
@@ -105,6 +110,14 @@ extension ClientSecurity {
       try TLSMaterial(
         authorities: contents.authorities.map { .text($0) }, certificate: contents.certificate.map { .text($0) },
         privateKey: contents.privateKey.map { .text($0) })
+    }
+  }
+
+  var token: BearerToken? {
+    switch self {
+    case .plaintext: nil
+    case .tls(let files): files.token
+    case .contents(let contents): contents.token
     }
   }
 

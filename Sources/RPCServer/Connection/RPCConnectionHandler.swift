@@ -34,7 +34,7 @@ final class RPCConnectionHandler: ChannelInboundHandler {
   /// Asked to drain before the handshake was through.
   private var mustDrain = false
   /// The open calls know that the server is about to go.
-  private var areCallsTold = false
+  private(set) var areCallsTold = false
   /// See ``RPCCall/settleConnection()``.
   var isSettled = false
   /// Whether anything was read since the keepalive timer last looked.
@@ -47,6 +47,8 @@ final class RPCConnectionHandler: ChannelInboundHandler {
   var partialMessageTimer: Scheduled<Void>?
   var deadlineTimer: Scheduled<Void>?
   var nextDeadlineLook: NIODeadline?
+  /// Whether the authenticator has accepted one of its calls.
+  var hadLogin = false
   private var idleTimer: Scheduled<Void>?
   private var timers: [Scheduled<Void>] = []
   private var keepaliveTimer: Scheduled<Void>?
@@ -92,6 +94,9 @@ final class RPCConnectionHandler: ChannelInboundHandler {
         handler.environment.logger.debug("connection closed: no HTTP/2 preface within \(timeouts.handshakeTimeout)")
         handler.close()
       }
+    }
+    if environment.authenticator != nil {
+      after(timeouts.loginTimeout) { if !$0.hadLogin, $0.peer.certificate == nil { $0.beginDraining() } }
     }
     if let maximumAge = timeouts.maximumAge {
       // Jitter of a tenth, so that clients that came together do not leave together (gRPC proposal A9).

@@ -12,6 +12,8 @@ struct RPCServerEnvironment: Sendable {
   let logger: Logger
   /// Where the handlers of all calls run; nil: each on the event loop of its connection.
   var handlerLoop: (any EventLoop)?
+  /// nil: a caller is who its connection says.
+  var authenticator: RPCAuthenticator?
 }
 
 /// The methods of a server, by path.

@@ -26,6 +26,8 @@ final class RPCStreamHandler: CallStream {
   private var isEndPending = false
   /// When the call has to be over; `nil` for one that may take its time, and when it is over.
   private(set) var deadline: NIODeadline?
+  /// Set if that is the end of the call's login.
+  private var statusAtDeadline: RPCStatus?
   /// Bytes of a message that is not whole yet, as the connection has counted them.
   private var partialBytes = 0
   /// When that message began; `nil` while there is none, or the handler does not read.
@@ -209,21 +211,60 @@ final class RPCStreamHandler: CallStream {
           .resourceExhausted,
           "the call's metadata has \(head.bytes) bytes, as HPACK counts them; \(maximumMetadataBytes) are allowed"))
     }
+    if let login = environment.authenticator?(callContext.metadata, callContext.peer, connection.eventLoop) {
+      wait(for: login, call)
+    } else {
+      begin(call)
+    }
+    if let deadline { limit(to: deadline, nil) }
+    if endStream, !isEnded { requestEnded() }
+  }
+
+  /// The request stays unread meanwhile, within the stream's window.
+  private func wait(for login: EventLoopFuture<Result<RPCLogin, RPCStatus>>, _ anonymous: RPCCall) {
+    let wasDraining = connection.areCallsTold
+    pauseReading()
+    login.assumeIsolated().whenSuccess { [self] result in
+      guard !isEnded else { return }
+      // Its handler would not learn of it.
+      guard connection.areCallsTold == wasDraining else { return terminate() }
+      switch result {
+      case .failure(let refusal): fail(refusal)
+      case .success(let login):
+        connection.hadLogin = true
+        let call = RPCCall(
+          context: anonymous.context.of(login), span: anonymous.span, eventLoop: connection.eventLoop, stream: self)
+        self.call = call
+        begin(call, resuming: true)
+        limit(to: login.end, login.statusAtEnd)
+      }
+    }
+  }
+
+  private func begin(_ call: RPCCall, resuming: Bool = false) {
     for interceptor in environment.interceptors {
-      if let refusal = interceptor(callContext) { return fail(refusal) }
+      if let refusal = interceptor(call.context) { return fail(refusal) }
     }
     guard connection.relay?.isFull != true else {
       return fail(RPCStatus(.unavailable, "too many requests of this connection are waiting; try again later"))
     }
-    handler = connection.relay?.makeHandler(call) ?? method.makeHandler(call)
-    if let deadline, !isEnded {
-      self.deadline = deadline
-      connection.deadlineAdded(deadline)
-    }
-    if endStream { requestEnded() }
+    // Before the handler is made, which may pause on its own account.
+    if resuming { isPaused = false }
+    handler = connection.relay?.makeHandler(call) ?? call.method.makeHandler(call)
+    guard resuming else { return }
+    deliver()
+    replenishWindow()
+  }
+
+  /// - Parameter status: with which the call ends at that time; nil: DEADLINE_EXCEEDED.
+  private func limit(to time: NIODeadline, _ status: RPCStatus?) {
+    guard !isEnded, time < deadline ?? .distantFuture else { return }
+    (deadline, statusAtDeadline) = (time, status)
+    connection.deadlineAdded(time)
   }
 
   func deadlinePassed() {
+    if let statusAtDeadline { return fail(statusAtDeadline) }
     end(RPCStatus(.deadlineExceeded, "the call's deadline has passed"), .deadlineExceeded)
   }
 

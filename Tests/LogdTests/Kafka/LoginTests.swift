@@ -1,7 +1,9 @@
 import Authorization
 import Foundation
+import NIOCore
 import Testing
 
+@testable import BearerTokens
 @testable import ConfigFiles
 @testable import KafkaServer
 @testable import Logd
@@ -13,7 +15,7 @@ import Testing
   }
 
   private static func name(_ step: SaslExchange.Step) -> String? {
-    if case .success(let user, _) = step { user.identity.subject.text } else { nil }
+    if case .success(let login, _) = step { login.identity.subject.text } else { nil }
   }
 
   @Test(arguments: [
@@ -53,6 +55,35 @@ import Testing
     var (one, other) = (SaslExchange(.scramSHA256, nonce: "n"), SaslExchange(.scramSHA256, nonce: "n"))
     let token = Array("n,,n=ann,r=c".utf8)
     #expect(try one.take(token, Self.users()) == other.take(token, Self.users("users:")))
+  }
+
+  @Test(arguments: [
+    ("n,,|auth=Bearer t||", true), ("y,a=a=2Cb,|host=h|auth=bearer t|x=y||", true), ("n,,|auth=Bearer t|", false),
+    ("n,,|auth=Basic t||", false), ("n,,|auth=Bearer t|auth=Bearer u||", false), ("p=x,,|auth=Bearer t||", false),
+    ("n,ann,|auth=Bearer t||", false), ("n,,|x=y||", false), ("|", false), ("", false),
+  ])
+  func `OAUTHBEARER finds the token in a valid message`(message: String, isValid: Bool) throws {
+    var exchange = SaslExchange(.bearer, nonce: "n")
+    let step = exchange.take(Array(message.replacing("|", with: "\u{1}").utf8), try Self.users())
+    #expect(step == (isValid ? .verify("t") : .failure("this is not a valid message of OAUTHBEARER")))
+  }
+
+  @Test(arguments: [("", "ann"), ("a=ann", "ann"), ("a=root", nil)])
+  func `A token logs in its own user only`(wanted: String, expected: String?) throws {
+    var exchange = SaslExchange(.bearer, nonce: "n")
+    _ = exchange.take(Array("n,\(wanted),\u{1}auth=Bearer t\u{1}\u{1}".utf8), try Self.users())
+    let login = TokenLogin(
+      identity: try #require(Identity(subject: Subject("ann"), profile: .client)), lifetime: .seconds(1))
+    #expect(Self.name(exchange.verified(.success(login), at: .uptimeNanoseconds(0))) == expected)
+  }
+
+  @Test func `A refused token is challenged, and no second one is taken`() throws {
+    var exchange = SaslExchange(.bearer, nonce: "n")
+    let (message, now) = (Array("n,,\u{1}auth=Bearer t\u{1}\u{1}".utf8), NIODeadline.uptimeNanoseconds(0))
+    #expect(exchange.verified(.failure(TokenRefusal(.unavailable, "later")), at: now) == .tryAgain("later"))
+    #expect(
+      exchange.verified(.failure(TokenRefusal(.time, "old")), at: now) == .challenge(#"{"status":"invalid_token"}"#))
+    #expect(try exchange.take(message, Self.users()) == .failure("old"))
   }
 
   @Test func `The file may have a BOM and CRLF, or be UTF-16`() throws {

@@ -1,38 +1,74 @@
+import Authorization
+import BearerTokens
 import ConfigFiles
 import KafkaProtocol
 import NIOCore
+import ReplicaInterface
 
 extension KafkaHandlers {
   /// Before a failed login is answered, to slow guessing down: Kafka's `connection.failed.authentication.delay.ms`.
   private static let failureDelay = TimeAmount.milliseconds(100)
 
   func authenticate(_ request: SaslAuthenticateRequest, _ call: KafkaCall) {
-    guard case .underWay(var exchange, let isBare) = call.session.login, let users else {
+    let users = users?.contents ?? PasswordUsers(secret: [])
+    guard let step = call.session.exchange?.state.take(Array(buffer: request.token), users) else {
       return call.answer(
         SaslAuthenticateRequest.self,
         .with {
-          ($0.error, $0.message) = (.illegalSaslState, "this node takes no passwords: it has no --kafka-users-file")
+          $0.error = .illegalSaslState
+          $0.message = "this node takes no logins: it has no --kafka-users-file and no --token-issuer"
         })
     }
-    func answer(_ token: String) {
-      let bytes = ByteBuffer(string: token)
-      if isBare { return call.finish(.init(parts: [ByteBuffer(integer: Int32(bytes.readableBytes)), bytes])) }
-      call.answer(SaslAuthenticateRequest.self, .with { $0.token = bytes })
-    }
-    switch exchange.take(Array(buffer: request.token), users.contents) {
-    case .challenge(let token):
-      call.session.login = .underWay(exchange, isBare: isBare)
-      answer(token)
-    case .success(let user, let token):
-      call.session.login = .done(user)
-      answer(token)
-    case .failure(let reason):
-      report("login failed: \(reason)", "login", call.address)
-      let parts = SaslAuthenticateRequest.encode(
-        .with { ($0.error, $0.message) = (.saslAuthenticationFailed, reason) }, to: call.header)
-      call.eventLoop.assumeIsolated().scheduleTask(in: Self.failureDelay) {
-        call.finish(.init(parts: isBare ? nil : parts, closes: true))
+    perform(step, call)
+  }
+
+  /// The connection's next request waits until this one is answered, so the exchange does not change meanwhile.
+  private func perform(_ step: SaslExchange.Step?, _ call: KafkaCall) {
+    guard let step, !call.isEnded else { return }
+    switch step {
+    case .challenge(let token): answer(token, call)
+    case .success(let login, let token): succeed(login, token, call)
+    case .failure(let reason): fail(reason, call)
+    case .tryAgain(let reason):
+      // Clients take any error code for final, and connect again after a closed connection.
+      report("login postponed: \(reason)", "login", call.address)
+      close(call, with: nil)
+    case .verify(let token):
+      tokens?.verify(token, from: call.address, on: call.eventLoop).assumeIsolated().whenSuccess { [self] result in
+        perform(call.session.exchange?.state.verified(result, at: environment.now), call)
       }
+    }
+  }
+
+  private func answer(_ token: String, lifetime: TimeAmount = .zero, _ call: KafkaCall) {
+    let bytes = ByteBuffer(string: token)
+    if call.isBare { return call.finish(.init(parts: [ByteBuffer(integer: Int32(bytes.readableBytes)), bytes])) }
+    call.answer(
+      SaslAuthenticateRequest.self,
+      .with { ($0.token, $0.lifetimeMilliseconds) = (bytes, (lifetime.nanoseconds + 999_999) / 1_000_000) })
+  }
+
+  private func succeed(_ login: KafkaLogin, _ token: String, _ call: KafkaCall) {
+    // Requests that are under way, and the connection's producers and members, belong to the first user.
+    if let first = call.session.login?.identity.subject, first != login.identity.subject {
+      return fail("this connection is \(first)'s, and cannot log in again as \(login.identity.subject)", call)
+    }
+    (call.session.login, call.session.exchange) = (login, nil)
+    guard case .token(let end) = login.basis else { return answer(token, call) }
+    answer(token, lifetime: max(end - environment.now, .milliseconds(1)), call)
+  }
+
+  private func fail(_ reason: String, _ call: KafkaCall) {
+    report("login failed: \(reason)", "login", call.address)
+    let parts = SaslAuthenticateRequest.encode(
+      .with { ($0.error, $0.message) = (.saslAuthenticationFailed, reason) }, to: call.header)
+    close(call, with: call.isBare ? nil : parts)
+  }
+
+  /// The delay counts from the request, so that it also hides how long the check took.
+  private func close(_ call: KafkaCall, with parts: [ByteBuffer]?) {
+    call.eventLoop.assumeIsolated().scheduleTask(deadline: call.began + Self.failureDelay) {
+      call.finish(.init(parts: parts, closes: true))
     }
   }
 }

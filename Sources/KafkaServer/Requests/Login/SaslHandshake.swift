@@ -3,16 +3,16 @@ import KafkaProtocol
 
 extension KafkaHandlers {
   func beginLogin(_ request: SaslHandshakeRequest, _ call: KafkaCall) {
+    let offered = mechanisms
     var response = SaslHandshakeRequest.Response()
-    if users != nil { response.mechanisms = SaslExchange.Mechanism.allCases.map { Text($0.rawValue) } }
-    if users != nil, let mechanism = SaslExchange.Mechanism(rawValue: request.mechanism) {
-      call.session.login = .underWay(
-        SaslExchange(mechanism, nonce: Self.nonce()), isBare: call.header.version == 0)
+    response.mechanisms = offered.map { Text($0.rawValue) }
+    if let mechanism = offered.first(where: { $0.rawValue == request.mechanism }) {
+      call.session.exchange = (SaslExchange(mechanism, nonce: Self.nonce()), isBare: call.header.version == 0)
     } else {
-      response.error = users == nil ? .illegalSaslState : .unsupportedSaslMechanism
+      response.error = offered.isEmpty ? .illegalSaslState : .unsupportedSaslMechanism
       report(
-        users == nil
-          ? "it wants to log in, but this node has no --kafka-users-file"
+        offered.isEmpty
+          ? "it wants to log in, but this node has no --kafka-users-file and no --token-issuer"
           : "SASL mechanism \(request.mechanism.prefix(40).debugDescription) is not supported", "login", call.address)
     }
     call.answer(SaslHandshakeRequest.self, response)

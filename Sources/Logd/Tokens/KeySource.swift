@@ -1,13 +1,14 @@
 import AsyncHTTPClient
 import Basics
+import BearerTokens
 import Glibc
 import NIOCore
 import NIOHTTP1
 import NIOPosix
 import NIOSSL
 
-/// Where an issuer's keys are.
-package enum KeySource: Hashable, Sendable, CustomStringConvertible {
+/// Where the keys of the issuer of tokens are.
+enum KeySource: Hashable, Sendable, CustomStringConvertible {
   case file(String)
   /// - Parameter authorities: a file of those that may sign the server's certificate; nil: the system's.
   case url(String, authorities: String?)
@@ -15,18 +16,20 @@ package enum KeySource: Hashable, Sendable, CustomStringConvertible {
   /// For a whole fetch. Callers with a new key wait for it.
   private static let timeout = Duration.seconds(5)
 
-  package var description: String {
+  var description: String {
     switch self {
     case .file(let place), .url(let place, _): place
     }
   }
 
-  /// - Returns: at most ``KeySet/maximumBytes``.
+  /// - Returns: at most ``IssuerKeys/maximumBytes``.
   func read() async throws(KeysError) -> [UInt8] {
     do {
       switch self {
       case .file(let path):
-        return try await NIOThreadPool.singleton.runIfActive { try SmallFile.read(path, limit: KeySet.maximumBytes) }
+        return try await NIOThreadPool.singleton.runIfActive {
+          try SmallFile.read(path, limit: IssuerKeys.maximumBytes)
+        }
       case .url(let url, let authorities):
         // A client for each fetch: they are minutes apart, and the authorities may have changed.
         let client = HTTPClient(
@@ -39,7 +42,7 @@ package enum KeySource: Hashable, Sendable, CustomStringConvertible {
     } catch let error as FileError {
       throw KeysError(description: "\(error.problem)")
     } catch is NIOTooManyBytesError {
-      throw KeysError(description: "the answer has more than \(KeySet.maximumBytes) bytes")
+      throw KeysError(description: "the answer has more than \(IssuerKeys.maximumBytes) bytes")
     } catch NIOSSLError.handshakeFailed(let cause) {
       throw KeysError(description: "TLS failed; a private authority needs --token-jwks-ca-file: \(cause)")
     } catch {
@@ -85,9 +88,11 @@ package enum KeySource: Hashable, Sendable, CustomStringConvertible {
   private static func fetch(_ url: String, _ client: HTTPClient) async throws -> [UInt8] {
     let answer = try await client.execute(HTTPClientRequest(url: url), deadline: .distantFuture)
     guard answer.status == .ok else {
-      let advice = answer.headers.first(name: "location").map { "; redirections are not followed: use \($0.quoted)" }
+      let advice = answer.headers.first(name: "location").map {
+        "; redirections are not followed: use \($0.prefix(200))"
+      }
       throw KeysError(description: "the answer has status \(answer.status.code)\(advice ?? "")")
     }
-    return Array(buffer: try await answer.body.collect(upTo: KeySet.maximumBytes))
+    return Array(buffer: try await answer.body.collect(upTo: IssuerKeys.maximumBytes))
   }
 }

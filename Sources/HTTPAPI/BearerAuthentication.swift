@@ -1,0 +1,37 @@
+package import BearerTokens
+import HTTPTypes
+package import Hummingbird
+import NIOCore
+
+/// For a port that admits clients without a certificate: each of their requests needs a token, whatever its path.
+package struct BearerAuthentication: RouterMiddleware {
+  private let tokens: TokenVerifier
+  private let answers: HTTPAnswers
+
+  package init(tokens: TokenVerifier, answers: HTTPAnswers) { (self.tokens, self.answers) = (tokens, answers) }
+
+  @concurrent package func handle(
+    _ request: Request, context: APIRequestContext,
+    next: @concurrent (Request, APIRequestContext) async throws -> Response
+  ) async throws -> Response {
+    var context = context
+    let (address, eventLoop) = (context.channel.remoteAddress, context.channel.eventLoop)
+    if let token = request.headers[.authorization].flatMap(TokenVerifier.token(inHeader:)) {
+      switch try await tokens.verify(token, from: address, on: eventLoop).get() {
+      case .success(let login): context.login = (login.identity, eventLoop.now + login.lifetime)
+      case .failure(let refusal): return response(to: refusal)
+      }
+    } else if await context.certificate == nil {
+      return response(to: tokens.refuseAnonymous(from: address))
+    }
+    return try await next(request, context)
+  }
+
+  /// RFC 6750 §3.
+  private func response(to refusal: TokenRefusal) -> Response {
+    guard !refusal.isTemporary else { return answers.failure(.serviceUnavailable, refusal.description) }
+    var response = answers.failure(.unauthorized, refusal.description)
+    response.headers[.wwwAuthenticate] = refusal.reason == .missing ? "Bearer" : "Bearer error=\"invalid_token\""
+    return response
+  }
+}
