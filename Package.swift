@@ -234,8 +234,7 @@ let allTargets: [Target] =
       name: "ProgLogClient",
       dependencies: [
         "Basics", "Certificates", "ProgLogAPI", grpcCore, grpcProtobuf, grpcTransport, swiftProtobuf, collections,
-        nioCore,
-        nioSSL, x509, tracing,
+        nioCore, nioSSL, x509, crypto, cryptoExtras, tracing,
       ],
       swiftSettings: swiftSettings),
     .target(

@@ -52,6 +52,12 @@ package struct MethodPermissions: Sendable {
       + methods(
         of: "proglog.admin.v1.Groups",
         ["ListGroups": .topic, "ListAssignments": .topic, "CommitOffsets": .topic, "DeleteGroup": .topic])
+      + methods(
+        of: "proglog.admin.v1.Access",
+        [
+          "ListAcls": .topic, "CreateAcls": .topic, "DeleteAcls": .topic, "ListUsers": .topic, "SetUser": .topic,
+          "DeleteUser": .topic,
+        ])
       + methods(of: "proglog.admin.v1.Transactions", ["ListOpenTransactions": .topic])
       + methods(
         of: "proglog.admin.v1.Files",

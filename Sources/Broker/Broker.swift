@@ -12,6 +12,7 @@ package final class Broker: Sendable {
   package let groups: Groups
   package let transactions: Transactions
   package let topicAdmin: TopicAdmin
+  package let accessAdmin: AccessAdmin
   package let diskUsage: DiskUsage
   package let appender: Appender
   package let conditionalAppender: ConditionalAppender
@@ -29,6 +30,8 @@ package final class Broker: Sendable {
     groups = Groups(log: log, cluster: cluster, gate: gate, catalog: catalog, logger: logger)
     transactions = Transactions(log: log, gate: gate, catalog: catalog, groups: groups)
     topicAdmin = TopicAdmin(catalog: catalog, autoCreation: autoCreation, logger: logger)
+    accessAdmin = AccessAdmin(catalog: catalog)
+    log.observeAccess { gate.publish($0) }
     diskUsage = DiskUsage(log: log)
     appender = Appender(catalog: catalog, topicAdmin: topicAdmin)
     conditionalAppender = ConditionalAppender(catalog: catalog, topicAdmin: topicAdmin, groups: groups)

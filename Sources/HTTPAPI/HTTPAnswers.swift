@@ -110,7 +110,7 @@ package struct HTTPAnswers: Sendable {
     case .denied, .noAccessRule: .forbidden
     case .overLimit: .tooManyRequests
     case .batch(.overTopicLimit): .contentTooLarge
-    case .invalidName, .valuesOnly, .batch: .badRequest
+    case .invalidName, .access, .valuesOnly, .batch: .badRequest
     case .topic, .unknownPartition, .outOfRange, .partitionDeleted: .notFound
     case .unsupported, .needsVersion3: .notImplemented
     case .invalid: .badRequest

@@ -28,6 +28,7 @@ package enum KafkaErrorCode: Int16, Error, Sendable {
   case topicAuthorizationFailed = 29
   case groupAuthorizationFailed = 30
   case invalidTimestamp = 32
+  case clusterAuthorizationFailed = 31
   case unsupportedSaslMechanism = 33
   case illegalSaslState = 34
   case unsupportedVersion = 35
@@ -46,6 +47,7 @@ package enum KafkaErrorCode: Int16, Error, Sendable {
   case invalidProducerIDMapping = 49
   case invalidTransactionTimeout = 50
   case transactionalIDAuthorizationFailed = 53
+  case securityDisabled = 54
   /// Another part of the request was refused.
   case operationNotAttempted = 55
   case storageError = 56
@@ -67,6 +69,9 @@ package enum KafkaErrorCode: Int16, Error, Sendable {
   /// An open transaction is about to move the offset: ask again.
   case unstableOffsetCommit = 88
   case producerFenced = 90
+  case resourceNotFound = 91
+  case duplicateResource = 92
+  case unacceptableCredential = 93
   case unknownTopicID = 100
   case transactionalIDNotFound = 105
   case mismatchedEndpointType = 114

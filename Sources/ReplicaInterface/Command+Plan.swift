@@ -54,7 +54,7 @@ extension Command {
   package var proposesOpenTurnFirst: Bool {
     switch self {
     // They depend on the records that were accepted before them: markers, for one, come behind those.
-    case .topic, .transaction, .version, .limits, .append: true
+    case .topic, .transaction, .version, .limits, .append, .access: true
     // Commits of offsets are as frequent as records.
     case .group: false
     }
@@ -71,6 +71,7 @@ extension Command {
     case .transaction(let name, let request): return try Self.plan(request, of: name, state, context)
     case .version(let raise): return try Self.plan(raise, state, context, status())
     case .append(let append): return try Self.plan(append, state, context)
+    case .access(let changes): return try Self.plan(changes, state, context)
     case .limits(let limits):
       guard state.clusterVersion >= .version3 else { throw .needsVersion3("changing limits") }
       if let problem = limits.problem { throw .invalid(problem) }
@@ -85,6 +86,9 @@ extension Command {
       (.refused(.noSpace), .topic(.alter)),
       (.refused(.noSpace), .topic(.moveStarts)):
       true
+    // A full disk must not keep anybody's rights alive. So few changes take little of the reserve.
+    case (.refused(.noSpace), .access(let changes)):
+      changes.changes.count <= 16 && changes.changes.allSatisfy(\.isRemoval)
     default: false
     }
   }
@@ -117,6 +121,18 @@ extension Command {
     }
     guard wanted <= TopicTable.maximumPartitions else { throw .topic(.partitionsOfCluster(wanted)) }
     return purges
+  }
+
+  private static func plan(_ changes: AccessChanges, _ state: DerivedState, _ context: Context) throws(Failure) -> Plan
+  {
+    guard state.clusterVersion >= .version3 else { throw .needsVersion3("ACLs, users and quotas in the log") }
+    for change in changes.changes { if let problem = change.problem { throw .access(.invalid(problem)) } }
+    let entry = RecordBatch.change(.access(changes), timestamp: context.time)
+    guard entry.byteCount <= context.maximumEntryBytes else {
+      throw .access(.entryTooLarge(changes: changes.changes.count, maximumBytes: context.maximumEntryBytes))
+    }
+    guard state.access.hasRoom(for: changes) else { throw .access(.full) }
+    return Plan(entries: [entry], answerWhen: .readable)
   }
 
   private static func plan(_ changes: GroupChanges, _ state: DerivedState, _ context: Context) throws(Failure) -> Plan {

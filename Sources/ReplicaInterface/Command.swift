@@ -9,6 +9,7 @@ package enum Command: Sendable {
   case version(VersionRaise)
   case limits(StateLimits)
   case append(ConditionalWrite)
+  case access(AccessChanges)
 
   package enum Answer: Hashable, Sendable {
     case done
@@ -22,6 +23,7 @@ package enum Command: Sendable {
 
   package enum Failure: Error, Sendable {
     case topic(TopicRefusal)
+    case access(AccessRefusal)
     /// The cluster has this version, which has no topics.
     case unsupported(ClusterVersion)
     /// The cluster's version is older than this feature, which is named in the plural or as a gerund.

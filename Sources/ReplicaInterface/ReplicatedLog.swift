@@ -39,6 +39,12 @@ package protocol ReplicatedLog: AnyObject, Sendable {
   /// With all that was proposed, committed or not; nil while that is not known.
   var proposedGroups: GroupTable? { get }
   var proposedTransactions: TransactionTable? { get }
+  var proposedAccess: AccessTable? { get }
+
+  /// Gives `observer` the committed ACLs, users and quotas now, and whenever they change, before anybody learns of the change.
+  /// It gets nil at cluster version 3 until this node has once confirmed the leader's end: rights may have been withdrawn while
+  /// it was down. There is one observer, and it must not call the log.
+  func observeAccess(_ observer: @escaping (AccessTable?) -> Void)
 
   // MARK: Writing
 

@@ -35,6 +35,9 @@ extension PartialLog {
   var latestTopics: TopicTable? { nil }
   var proposedGroups: GroupTable? { nil }
   var proposedTransactions: TransactionTable? { nil }
+  var proposedAccess: AccessTable? { nil }
+
+  func observeAccess(_ observer: @escaping (AccessTable?) -> Void) {}
 
   func produce(
     _ writes: [TopicWrite], trace: TraceContext?, completion: @escaping (Result<[AppendResult], ProduceError>) -> Void

@@ -124,6 +124,8 @@ package struct Identity: Sendable, Hashable {
   package let profile: Profile
   /// The `notBefore` of its certificate, in seconds since 1970; nil if it has shown none to this node.
   package var certifiedFrom: Int64?
+  /// Its certificate's whole subject, `CN=alice,O=Example`, by which Kafka's ACLs name it; nil without a certificate.
+  package var certificateSubject: String?
 
   /// Nil for a name that no line of a policy can hold: empty, longer than a field may be, or with control characters,
   /// which would forge lines of a log.

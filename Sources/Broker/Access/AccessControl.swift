@@ -1,7 +1,7 @@
 package import Authorization
 import Basics
 package import Certificates
-import CommitLog
+package import CommitLog
 package import ConfigFiles
 import CoreMetrics
 import FoundationEssentials
@@ -65,16 +65,18 @@ package final class AccessControl: Sendable {
     case .client, .server:
       var identity = subject.flatMap { Identity(subject: Subject($0), profile: .client) }
       identity?.certifiedFrom = Int64(certificate.notBefore.timeIntervalSince1970)
+      identity?.certificateSubject = certificate.distinguishedName
       return identity.map { Principal(identity: $0) }
     }
   }
 
   /// Nothing is counted or logged.
   package func permits(
-    _ kind: RequestKind, on object: Object, as objectKind: ObjectKind = .topic, to identity: Identity?
+    _ kind: RequestKind, on object: Object, as objectKind: ObjectKind = .topic, to identity: Identity?,
+    acls: ACL.Permission? = nil
   ) -> Bool {
     guard let identity, validCertificates?.contents.refusal(of: identity) == nil,
-      case .permitted = kind.verdict(on: identity, by: policy?.current, object: object, as: objectKind)
+      case .permitted = verdict(kind, on: object, as: objectKind, of: identity, acls: acls)
     else { return false }
     return true
   }
@@ -89,9 +91,11 @@ package final class AccessControl: Sendable {
   /// - Parameters:
   ///   - kind: nil: no table knows the request.
   ///   - object: what the request is about; nil: the log as a whole.
+  ///   - acls: what the ACLs in the log say; nil: nothing.
+  ///   - operation: what they were asked about, for the line about a denial.
   package func answer(
     _ kind: RequestKind?, on object: Object? = nil, as objectKind: ObjectKind = .topic, of identity: Identity?,
-    from address: SocketAddress?
+    from address: SocketAddress?, acls: ACL.Permission? = nil, operation: ACL.Operation? = nil
   ) -> Answer {
     guard let identity else { return .unauthenticated(refuseNameless()) }
     if let reason = revocation(of: identity) {
@@ -101,16 +105,29 @@ package final class AccessControl: Sendable {
       return .unauthenticated(reason)
     }
     guard let kind else { return .unknown }
-    switch kind.verdict(on: identity, by: policy?.current, object: object, as: objectKind) {
+    switch verdict(kind, on: object, as: objectKind, of: identity, acls: acls) {
     case .permitted:
       permitted[kind]?.increment()
       return .permitted
     case .denied(let refusal, let decision):
       denied[kind]?.increment()
-      report(refusal, decision, address)
+      report(refusal, decision, acls, operation, address)
       return .denied(refusal)
     case .unauthenticated: return .unauthenticated("the caller is not authenticated")
     case .unknownMethod: return .unknown
+    }
+  }
+
+  /// A denial in the files or in the ACLs wins; otherwise a permission in either suffices.
+  private func verdict(
+    _ kind: RequestKind, on object: Object?, as objectKind: ObjectKind, of identity: Identity, acls: ACL.Permission?
+  ) -> MethodPermissions.Verdict {
+    let files = kind.verdict(on: identity, by: policy?.current, object: object, as: objectKind)
+    switch (acls, files, kind.requirement) {
+    case (.deny, .permitted, .permission(_, let action)), (.deny, .permitted, .nodeOrPermission(_, let action)):
+      return .denied(PermissionDenied(subject: identity.subject, object: object ?? .log, action: action), nil)
+    case (.allow, .denied(_, let decision), _) where decision?.reason ?? .noLine == .noLine: return .permitted(nil)
+    default: return files
     }
   }
 
@@ -121,12 +138,17 @@ package final class AccessControl: Sendable {
     return "the certificate has no \(name) that identifies its owner in the rules"
   }
 
-  private func report(_ refusal: PermissionDenied, _ decision: Decision?, _ address: SocketAddress?) {
+  private func report(
+    _ refusal: PermissionDenied, _ decision: Decision?, _ acls: ACL.Permission?, _ operation: ACL.Operation?,
+    _ address: SocketAddress?
+  ) {
     guard let leftOut = throttle.withLock({ $0.admit(at: .now()) }) else { return }
     var metadata: Logger.Metadata = [
       "subject": "\(refusal.subject)", "action": "\(refusal.action)", "object": "\(refusal.object)",
       "peer": "\(address.map { "\($0)" } ?? "unknown")", "why": "\(decision.map { "\($0)" } ?? "there are no rules")",
     ]
+    if acls == .deny { metadata["why"] = "denied by an ACL" }
+    metadata["operation"] = operation.map { "\($0)" }
     if leftOut > 0 { metadata["left_out"] = "\(leftOut)" }
     logger.notice("permission denied", metadata: metadata)
   }

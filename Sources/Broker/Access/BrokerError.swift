@@ -9,6 +9,7 @@ package enum BrokerError: Error, Sendable {
   /// A request that no table knows is closed to all.
   case noAccessRule
   case overLimit(UsageRefusal)
+  case access(AccessRefusal)
   case invalidName(TopicNameError)
   /// The topic is missing, or the topics do not allow a change.
   case topic(TopicRefusal)
@@ -40,6 +41,7 @@ package enum BrokerError: Error, Sendable {
     self =
       switch failure {
       case .topic(let refusal): .topic(refusal)
+      case .access(let refusal): .access(refusal)
       case .unsupported(let version): .unsupported(version)
       case .needsVersion3(let feature): .needsVersion3(feature)
       case .invalid(let problem): .invalid(problem)
@@ -56,6 +58,7 @@ extension BrokerError: CustomStringConvertible {
     case .denied(let refusal): "\(refusal)"
     case .noAccessRule: "this server has no access rule for this request"
     case .overLimit(let refusal): refusal.description
+    case .access(let refusal): refusal.description
     case .invalidName(let error): "topic: \(error)"
     case .topic(let refusal): "\(refusal)"
     case .unknownPartition(let index, let topic, let count):

@@ -10,11 +10,14 @@ package struct Caller: Sendable {
   package var authority: String?
   /// When the token of an HTTP request expires. Streams of the other protocols are ended by their connections.
   package var loginEnd: NIODeadline?
+  /// What a Kafka client calls itself, which quotas may go by.
+  package var clientID: String?
 
-  package init(identity: Identity?, address: SocketAddress?, authority: String? = nil) {
+  package init(identity: Identity?, address: SocketAddress?, authority: String? = nil, clientID: String? = nil) {
     self.identity = identity
     self.address = address
     self.authority = authority
+    self.clientID = clientID
   }
 
   /// The name that limits and shares go by.

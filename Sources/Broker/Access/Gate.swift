@@ -1,6 +1,7 @@
 package import Authorization
 package import Certificates
-import CommitLog
+package import CommitLog
+import ConfigFiles
 package import Logging
 package import NIOCore
 package import ReplicaInterface
@@ -37,6 +38,29 @@ package enum Resource: Hashable, Sendable {
     case .group: .group
     }
   }
+
+  /// As ACLs name it. The records of the cluster as a whole are those of topic `log`.
+  fileprivate func pattern(for request: RequestKind) -> (type: ACL.ResourceType, name: String) {
+    switch self {
+    case .cluster where request == .produce || request == .consume: (.topic, TopicName.log.rawValue)
+    case .cluster: (.cluster, ACL.clusterName)
+    case .topic(let name): (.topic, name)
+    case .group(let name): (.group, name)
+    case .transactionalID(let name): (.transactionalID, name)
+    }
+  }
+}
+
+extension RequestKind {
+  /// What ACLs are asked unless a request says otherwise; nil: every caller may.
+  fileprivate var operation: ACL.Operation? {
+    switch self {
+    case .produce: .write
+    case .consume: .read
+    case .admin, .join, .files: .alter
+    case .servers, .health, .reflection, .topic: nil
+    }
+  }
 }
 
 /// Decides what a caller may do, see and use, and logs what administrators did. From any thread.
@@ -45,6 +69,8 @@ package final class Gate: Sendable {
   private let access: AccessControl?
   /// nil: everybody may use as much as there is.
   let limiter: UsageLimiter?
+  private let meter = SharedUsageMeter()
+  private let published = PublishedAccess()
   private let addresses: ClientAddresses
   private let environment: any NodeEnvironment
   private let logger: Logger
@@ -76,12 +102,35 @@ package final class Gate: Sendable {
   /// nil: the rules cannot know the certificate's owner by any name, or there are none.
   package func principal(of certificate: CertificateIdentity) -> Principal? { access?.caller(certificate) }
 
+  /// The committed ACLs, users and quotas; empty before cluster version 3. nil: this node does not know them yet.
+  package var accessTable: AccessTable? { published.table }
+
+  /// Requests are judged by `table` from now on, also on connections that are open.
+  package func publish(_ table: AccessTable?) { published.replace(with: table) }
+
+  /// False while requests of the caller can only be answered with "try again".
+  package func knowsRights(of caller: Caller) -> Bool {
+    published.isKnown || access == nil || caller.identity?.profile != .client
+  }
+
   /// For what the caller tries to do: the decision is counted, and a denial is logged.
   ///
-  /// - Parameter kind: nil: no table knows the request.
-  package func permit(_ kind: RequestKind?, on resource: Resource, to caller: Caller) throws(BrokerError) {
-    switch access?.answer(kind, on: resource.object, as: resource.kind, of: caller.identity, from: caller.address) {
-    case nil, .permitted: return
+  /// - Parameters:
+  ///   - kind: what the files are asked. nil: no table knows the request.
+  ///   - operation: what the ACLs are asked. nil: Write to produce, Read to consume, and Alter to administer.
+  package func permit(
+    _ kind: RequestKind?, _ operation: ACL.Operation? = nil, on resource: Resource, to caller: Caller
+  ) throws(BrokerError) {
+    guard let access else { return }
+    guard knowsRights(of: caller) || kind == .servers || kind == .health || kind == .reflection else {
+      throw .unconfirmed(.noLeader)
+    }
+    let answer = access.answer(
+      kind, on: resource.object, as: resource.kind, of: caller.identity, from: caller.address,
+      acls: kind.flatMap { acls($0, operation, on: resource, to: caller) },
+      operation: published.hasACLs ? operation ?? kind?.operation : nil)
+    switch answer {
+    case .permitted: return
     case .unauthenticated(let reason): throw .unauthenticated(reason)
     case .denied(let refusal):
       if kind == .produce || kind == .consume, let topic = resource.topic { report(.denied, on: topic) }
@@ -99,15 +148,40 @@ package final class Gate: Sendable {
   }
 
   /// For what the caller has not tried to do: nothing is counted or logged.
-  package func allows(_ kind: RequestKind, on resource: Resource, to caller: Caller) -> Bool {
-    access?.permits(kind, on: resource.object ?? .log, as: resource.kind, to: caller.identity) ?? true
+  package func allows(
+    _ kind: RequestKind, _ operation: ACL.Operation? = nil, on resource: Resource, to caller: Caller
+  ) -> Bool {
+    guard let access else { return true }
+    return knowsRights(of: caller)
+      && access.permits(
+        kind, on: resource.object ?? .log, as: resource.kind, to: caller.identity,
+        acls: acls(kind, operation, on: resource, to: caller))
   }
 
-  /// Whether the caller is to know that the resource exists. Any right to a topic shows it; a group needs `consume`.
-  package func shows(_ resource: Resource, to caller: Caller) -> Bool {
-    if case .group = resource { return allows(.consume, on: resource, to: caller) }
-    return allows(.consume, on: resource, to: caller) || allows(.produce, on: resource, to: caller)
-      || allows(.admin, on: resource, to: caller)
+  /// What the ACLs say. They say nothing of nodes and administrators, so that no ACL locks those out.
+  private func acls(
+    _ kind: RequestKind, _ operation: ACL.Operation?, on resource: Resource, to caller: Caller
+  ) -> ACL.Permission? {
+    guard let acls = published.acls(for: caller), let identity = caller.identity, identity.profile == .client,
+      let operation = operation ?? kind.operation
+    else { return nil }
+    func permission(_ type: ACL.ResourceType, _ name: String) -> ACL.Permission? {
+      acls.permission(
+        of: identity.subject.text, alias: identity.certificateSubject, host: caller.address.flatMap(ACL.canonicalHost),
+        to: operation, on: type, name)
+    }
+    // As in Kafka, Create on the cluster is a right to create every topic.
+    if operation == .create, permission(.cluster, ACL.clusterName) == .allow { return .allow }
+    let (type, name) = resource.pattern(for: kind)
+    return permission(type, name)
+  }
+
+  /// Whether the caller is to know that the resource exists. In the files, any right to a topic shows it, and a group needs `consume`.
+  package func shows(_ resource: Resource, to caller: Caller, operation: ACL.Operation = .describe) -> Bool {
+    if case .group = resource { return allows(.consume, operation, on: resource, to: caller) }
+    return allows(.consume, operation, on: resource, to: caller)
+      || allows(.produce, operation, on: resource, to: caller)
+      || allows(.admin, operation, on: resource, to: caller)
   }
 
   /// Why the certificate of a caller is no longer accepted, which is counted; nil if it is.
@@ -121,10 +195,7 @@ package final class Gate: Sendable {
   package func charge(
     _ direction: UsageMeter.Direction, bytes: Int, on topic: String, to caller: Caller
   ) throws(BrokerError) -> TimeAmount {
-    guard let limiter else { return .zero }
-    do throws(UsageRefusal) {
-      return try limiter.charge(direction, bytes: bytes, on: topic, by: caller.user, now: environment.now)
-    } catch {
+    do throws(UsageRefusal) { return try count(direction, bytes: bytes, on: topic, to: caller) } catch {
       report(.quota, on: topic)
       throw .overLimit(error)
     }
@@ -132,9 +203,17 @@ package final class Gate: Sendable {
 
   /// Counts bytes that were read already, so that a refusal means the longest wait.
   package func chargeRead(bytes: Int, on topic: String, to caller: Caller) -> TimeAmount {
-    guard let limiter else { return .zero }
-    return (try? limiter.charge(.consume, bytes: bytes, on: topic, by: caller.user, now: environment.now))
-      ?? UsageMeter.longestWait
+    (try? count(.consume, bytes: bytes, on: topic, to: caller)) ?? UsageMeter.longestWait
+  }
+
+  private func count(
+    _ direction: UsageMeter.Direction, bytes: Int, on topic: String, to caller: Caller
+  ) throws(UsageRefusal) -> TimeAmount {
+    let quota = published.hasQuotas ? published.table.flatMap { ClientQuota(direction, of: caller, in: $0) } : nil
+    guard limiter != nil || quota != nil else { return .zero }
+    return try meter.charge(
+      direction, bytes: bytes, on: topic, by: caller.user, limits: limiter?.file.contents, quota: quota,
+      now: environment.now)
   }
 
   // MARK: What callers are told

@@ -12,8 +12,8 @@ package struct GroupAdmin {
   private var coordinator: GroupCoordinator { groups.coordinator }
   private var log: any ReplicatedLog { groups.log }
 
-  private func check(_ name: String) throws(BrokerError) {
-    try groups.permit(name, to: caller)
+  private func check(_ name: String, _ operation: ACL.Operation) throws(BrokerError) {
+    try groups.permit(name, to: caller, operation: operation)
     if let unavailable { throw unavailable }
   }
 
@@ -27,7 +27,7 @@ package struct GroupAdmin {
 
   /// nil: there is no such group.
   package func describe(_ name: String) throws(BrokerError) -> GroupDescription? {
-    try check(name)
+    try check(name, .describe)
     return description(of: name)
   }
 
@@ -39,7 +39,7 @@ package struct GroupAdmin {
   ///
   /// Throws, and does not call `completion`, if it is refused at once.
   package func delete(_ name: String, _ completion: @escaping (BrokerError?) -> Void) throws(BrokerError) {
-    try checkWithoutMembers(name)
+    try checkWithoutMembers(name, .delete)
     submitDeletion(of: name, completion)
   }
 
@@ -48,7 +48,7 @@ package struct GroupAdmin {
   /// - Parameter completion: gets an error or nil for each name.
   package func deleteExisting(_ names: [String], _ completion: @escaping ([BrokerError?]) -> Void) {
     var errors = names.map { name -> BrokerError? in
-      do throws(BrokerError) { try check(name) } catch { return error }
+      do throws(BrokerError) { try check(name, .delete) } catch { return error }
       guard let group = coordinator.group(named: name) else { return .coordinator(.groupNotFound) }
       return group.isEmpty ? nil : .coordinator(.groupNotEmpty)
     }
@@ -68,8 +68,8 @@ package struct GroupAdmin {
     groups.submit(.delete, of: name, for: caller, auditing: "delete group \(name)", completion)
   }
 
-  private func checkWithoutMembers(_ name: String) throws(BrokerError) {
-    try check(name)
+  private func checkWithoutMembers(_ name: String, _ operation: ACL.Operation) throws(BrokerError) {
+    try check(name, operation)
     if coordinator.group(named: name)?.members.isEmpty == false { throw .coordinator(.groupNotEmpty) }
   }
 
@@ -87,7 +87,7 @@ package struct GroupAdmin {
 
     /// nil: the group has none there.
     package func offset(in partition: PartitionName) throws(BrokerError) -> CommittedOffset? {
-      try catalog.gate.permit(.consume, on: .topic(partition.topic), to: caller)
+      try catalog.gate.permit(.consume, .describe, on: .topic(partition.topic), to: caller)
       // A topic that is not there was not read.
       guard let number = (catalog.table ?? TopicTable()).number(of: partition.index, in: partition.topic) else {
         return nil
@@ -99,7 +99,7 @@ package struct GroupAdmin {
 
   /// - Parameter requiresStable: an offset that an open transaction is about to move is an error.
   package func offsets(of name: String, requiresStable: Bool) throws(BrokerError) -> Offsets {
-    try check(name)
+    try check(name, .describe)
     return Offsets(
       catalog: groups.catalog, caller: caller, committed: log.groups?.groups[name]?.offsets ?? [:],
       pending: requiresStable ? log.transactions?.pendingOffsets(of: name) ?? [] : [])
@@ -117,7 +117,7 @@ package struct GroupAdmin {
   package func progress(of group: GroupDescription) -> [Progress] {
     let committed = log.groups?.groups[group.name]?.offsets ?? [:]
     let topics = (log.topics?.names(of: committed.keys) ?? []).filter {
-      groups.gate.allows(.consume, on: .topic($0.topic.rawValue), to: caller)
+      groups.gate.allows(.consume, .describe, on: .topic($0.topic.rawValue), to: caller)
     }
     return topics.flatMap { topic, partitions in
       partitions.compactMap { index, number in
@@ -138,7 +138,7 @@ package struct GroupAdmin {
   package func setOffsets(
     _ offsets: [Int: UInt64], of name: String, in topic: String, _ completion: @escaping (BrokerError?) -> Void
   ) throws(BrokerError) {
-    try checkWithoutMembers(name)
+    try checkWithoutMembers(name, .read)
     try groups.gate.permit(.consume, on: .topic(topic), to: caller)
     var valid: [PartitionNumber: CommittedOffset] = [:]
     for (index, offset) in offsets.sorted(by: { $0.key < $1.key }) {

@@ -1,5 +1,5 @@
 import Authorization
-import CommitLog
+package import CommitLog
 import KafkaProtocol
 import Logging
 import NIOCore
@@ -33,11 +33,12 @@ package final class Groups: Sendable {
   ///
   /// - Parameter clientID: the name that the client gives itself.
   package func open(
-    _ name: String, allowingEmptyName: Bool = false, for caller: Caller, clientID: String,
+    _ name: String, allowingEmptyName: Bool = false, operation: ACL.Operation = .read, for caller: Caller,
+    clientID: String,
     _ next: @escaping (Result<GroupHandle, BrokerError>) -> Void
   ) {
     guard !name.isEmpty || allowingEmptyName else { return next(.failure(.coordinator(.emptyGroupName))) }
-    do throws(BrokerError) { try permit(name, to: caller) } catch { return next(.failure(error)) }
+    do throws(BrokerError) { try permit(name, to: caller, operation: operation) } catch { return next(.failure(error)) }
     coordinator.prepare { [self] readiness in
       if let error = error(of: readiness, for: caller) { return next(.failure(error)) }
       next(.success(GroupHandle(groups: self, name: name, caller: caller, clientID: clientID)))
@@ -60,8 +61,8 @@ package final class Groups: Sendable {
     return .coordinator(readiness == .loading ? .loading(cause) : .notCoordinator(cause))
   }
 
-  func permit(_ name: String, to caller: Caller) throws(BrokerError) {
-    do throws(BrokerError) { try gate.permit(.consume, on: .group(name), to: caller) } catch {
+  func permit(_ name: String, to caller: Caller, operation: ACL.Operation = .read) throws(BrokerError) {
+    do throws(BrokerError) { try gate.permit(.consume, operation, on: .group(name), to: caller) } catch {
       throw .coordinator(.groupDenied(error))
     }
   }

@@ -1,39 +1,15 @@
 package import CommitLog
 package import ConfigFiles
-import CoreMetrics
-import NIOCore
 import ReplicaInterface
-import Synchronization
 
-/// Applies the limits of a file to what calls ask for.
+/// The limits of a file, and their check of changes to topics.
 package final class UsageLimiter: Sendable {
   package let file: EditedFile<UsageLimits>
-  private let meter = Mutex(UsageMeter())
-  private let waits = Counter(label: "proglog_limited_calls_total", dimensions: [("outcome", "waited")])
-  private let refusals = Counter(label: "proglog_limited_calls_total", dimensions: [("outcome", "refused")])
 
   package init(path: String) {
     file = EditedFile(
       path: path, maximumBytes: UsageLimits.maximumFileBytes, otherwise: UsageLimits()
     ) { bytes throws(EditedFileError) in try UsageLimits(bytes: bytes) }
-  }
-
-  /// - Returns: how long to wait until more is asked for.
-  func charge(
-    _ direction: UsageMeter.Direction, bytes: Int, on topic: String, by user: String?, now: NIODeadline
-  ) throws(UsageRefusal) -> TimeAmount {
-    let limits = file.contents
-    do throws(UsageRefusal) {
-      let wait = try meter.withLock { meter throws(UsageRefusal) in
-        meter.limits = limits
-        return try meter.charge(direction, bytes: bytes, on: topic, by: user, now: now)
-      }
-      if wait > .zero { waits.increment() }
-      return wait
-    } catch {
-      refusals.increment()
-      throw error
-    }
   }
 
   /// Whether topics may become what a change makes of them.

@@ -24,15 +24,17 @@ package struct UsageMeter: Sendable {
   }
   /// When all that was taken is paid for.
   private var paid: [Key: NIODeadline] = [:]
+  private var quotas = QuotaBuckets()
 
   package init() {}
 
   /// - Parameters:
   ///   - bytes: what the call takes.
   ///   - user: nil: nobody knows.
+  ///   - quota: holds beside the limits, so the lower one decides.
   /// - Returns: how long to wait until more is asked for.
   package mutating func charge(
-    _ direction: Direction, bytes: Int, on topic: String, by user: String?, now: NIODeadline
+    _ direction: Direction, bytes: Int, on topic: String, by user: String?, quota: ClientQuota? = nil, now: NIODeadline
   ) throws(UsageRefusal) -> TimeAmount {
     let rates = limits.limits(on: topic, by: user).compactMap { scope, limit in
       (direction == .produce ? limit.produceRate : limit.consumeRate).map {
@@ -43,12 +45,23 @@ package struct UsageMeter: Sendable {
       throw .rate(key.scope, direction, bytesPerSecond: rate)
     }
     var wait = TimeAmount.zero
+    if let quota {
+      let bucket = quotas.bucket(for: quota, direction, now: now)
+      let before = quotas.paid(bucket, rate: quota.rate) ?? now
+      guard before - now <= Self.longestWait else { throw .rate(quota.scope, direction, bytesPerSecond: quota.rate) }
+      let until = max(before, now) + Self.price(of: bytes, at: quota.rate)
+      quotas.setPaid(bucket, until: until, rate: quota.rate)
+      wait = max(wait, until - now - Self.burst)
+    }
     for (key, rate) in rates {
-      let price = TimeAmount.nanoseconds(Int64(clamping: Int128(bytes) * 1_000_000_000 / Int128(rate)))
-      let until = max(paid[key] ?? now, now) + price
+      let until = max(paid[key] ?? now, now) + Self.price(of: bytes, at: rate)
       paid[key] = until
       wait = max(wait, until - now - Self.burst)
     }
     return wait
+  }
+
+  private static func price(of bytes: Int, at rate: Int) -> TimeAmount {
+    .nanoseconds(Int64(clamping: Int128(bytes) * 1_000_000_000 / Int128(rate)))
   }
 }

@@ -130,10 +130,10 @@ package final class Catalog: Sendable {
   ///
   /// - Parameter unconfirmed: from that call; it is thrown for a partition that is missing.
   package func partition(
-    _ index: Int, of topic: String, _ isolation: Isolation = .readUncommitted, to kind: RequestKind, for caller: Caller,
-    unconfirmed: BrokerError? = nil
+    _ index: Int, of topic: String, _ isolation: Isolation = .readUncommitted, to kind: RequestKind,
+    operation: ACL.Operation? = nil, for caller: Caller, unconfirmed: BrokerError? = nil
   ) throws(BrokerError) -> Partition {
-    try gate.permit(kind, on: .topic(topic), to: caller)
+    try gate.permit(kind, operation, on: .topic(topic), to: caller)
     if let number = (log.topics ?? TopicTable()).number(of: index, in: topic) { return partition(number, isolation) }
     if let unconfirmed { throw unconfirmed }
     let name: TopicName

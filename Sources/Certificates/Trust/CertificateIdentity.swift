@@ -7,6 +7,8 @@ package import X509
 package struct CertificateIdentity: Sendable, Hashable {
   package let role: CertificateProfile
   package let commonName: String?
+  /// The whole subject, as RFC 4514 writes it.
+  package let distinguishedName: String
   /// All that it is good for, in its order, without the mark of a role and names of other kinds.
   package let names: [AlternativeName]
   package let notBefore: Date
@@ -21,6 +23,7 @@ package struct CertificateIdentity: Sendable, Hashable {
     guard parts.isForSigning else { throw .keyNotForSigning }
     self.role = try Self.role(parts)
     self.commonName = try SubjectName.commonName(of: certificate.subject)
+    self.distinguishedName = certificate.subject.description
     self.names = parts.names.compactMap { AlternativeName($0) }
     self.notBefore = certificate.notValidBefore
     self.notAfter = certificate.notValidAfter

@@ -70,6 +70,8 @@ package struct BatchKind: RawRepresentable, Hashable, Sendable {
   package static let transactionChange = BatchKind(rawValue: 7)
   /// What is to be merged, and which merged files there are.
   package static let mergeChange = BatchKind(rawValue: 8)
+  /// Changes of ACLs, users and quotas.
+  package static let accessChanges = BatchKind(rawValue: 9)
   /// How large the replicated tables may grow.
   package static let limits = BatchKind(rawValue: 12)
 }

@@ -10,7 +10,7 @@ extension DerivedState {
   static let maximumEncodedBytes =
     maximumLogBytes + 4 + TopicTable.maximumEncodedBytes + TopicProducers.maximumEncodedBytes
     + GroupTable.maximumEncodedBytes + TransactionTable.maximumEncodedBytes + Manifest.maximumEncodedBytes
-    + StateLimits.encodedBytes + Section.allCases.count * Section.headerBytes
+    + AccessTable.maximumEncodedBytes + StateLimits.encodedBytes + Section.allCases.count * Section.headerBytes
 
   /// What follows the topics in a checkpoint of version 3, in this order. Each has its tag and its length before it.
   private enum Section: UInt32, CaseIterable {
@@ -19,6 +19,7 @@ extension DerivedState {
     case producers = 3
     case groups = 4
     case transactions = 5
+    case access = 6
 
     static let headerBytes = 8
 
@@ -27,7 +28,9 @@ extension DerivedState {
   }
 
   /// About what the large tables take in a checkpoint.
-  var largeTableBytes: Int { topicProducers.estimatedBytes + groups.byteCount + transactions.byteCount }
+  var largeTableBytes: Int {
+    topicProducers.estimatedBytes + groups.byteCount + transactions.byteCount + access.byteCount
+  }
 
   /// Without the append time, which stands in the segment's header.
   func encoded() -> ByteBuffer { encodedWithRows().bytes }
@@ -63,6 +66,7 @@ extension DerivedState {
     case .producers: topicProducers.encode(into: &buffer)
     case .groups: groups.encode(into: &buffer)
     case .transactions: transactions.encode(into: &buffer)
+    case .access: access.encode(into: &buffer)
     }
   }
 
@@ -75,6 +79,7 @@ extension DerivedState {
     case .producers: topicProducers = try TopicProducers(from: &buffer, limit: limits.producerPairs)
     case .groups: groups = try GroupTable(from: &buffer, limit: limits.groupBytes)
     case .transactions: transactions = try TransactionTable(from: &buffer, limit: limits.transactionBytes)
+    case .access: access = try AccessTable(from: &buffer)
     }
   }
 

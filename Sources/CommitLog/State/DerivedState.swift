@@ -24,6 +24,7 @@ package struct DerivedState: Hashable, Sendable {
   package internal(set) var topicProducers = TopicProducers()
   package internal(set) var groups = GroupTable()
   package internal(set) var transactions = TransactionTable()
+  package internal(set) var access = AccessTable()
   package internal(set) var manifest = Manifest()
   /// Each table has a copy of its own limit.
   package internal(set) var limits = StateLimits.version2 {
@@ -82,6 +83,7 @@ package struct DerivedState: Hashable, Sendable {
       if let committed = transactions.apply(change, at: entry.appendTime) {
         groups.apply(committed, at: entry.appendTime)
       }
+    case .access(let changes): if clusterVersion >= .version3 { access.apply(changes) }
     case .limits(let new): if clusterVersion >= .version3 { limits = new }
     }
   }

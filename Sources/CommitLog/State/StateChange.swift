@@ -5,6 +5,7 @@ package enum StateChange: Hashable, Sendable {
   case topic(TopicChange)
   case groups(GroupChanges)
   case transaction(TransactionChange)
+  case access(AccessChanges)
   case limits(StateLimits)
 
   package var kind: BatchKind {
@@ -12,6 +13,7 @@ package enum StateChange: Hashable, Sendable {
     case .topic: .topicChange
     case .groups: .groupChanges
     case .transaction: .transactionChange
+    case .access: .accessChanges
     case .limits: .limits
     }
   }
@@ -21,6 +23,7 @@ package enum StateChange: Hashable, Sendable {
     case .topic(let change): change.encoded()
     case .groups(let changes): changes.encoded()
     case .transaction(let change): change.encoded()
+    case .access(let changes): changes.encoded()
     case .limits(let limits): limits.encoded()
     }
   }
@@ -30,6 +33,7 @@ package enum StateChange: Hashable, Sendable {
     case .topicChange: self = .topic(try TopicChange(decoding: payload))
     case .groupChanges: self = .groups(try GroupChanges(decoding: payload))
     case .transactionChange: self = .transaction(try TransactionChange(decoding: payload))
+    case .accessChanges: self = .access(try AccessChanges(decoding: payload))
     case .limits: self = .limits(try StateLimits(decoding: payload))
     default: throw .unknownChange(kind: kind.rawValue)
     }

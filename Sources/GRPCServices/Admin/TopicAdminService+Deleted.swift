@@ -29,8 +29,9 @@ extension TopicAdminService {
   }
 
   @Sendable func undelete(_ request: Proglog_Admin_V1_UndeleteTopicRequest, _ call: RPCCall) throws(RPCStatus) {
-    let name = try permittedName(request.name, call)
-    let newName = request.newName.isEmpty ? name : try permittedName(request.newName, call)
+    // Another name may have other readers.
+    let name = try permittedName(request.name, to: request.newName.isEmpty ? [.create] : [.read, .delete], call)
+    let newName = request.newName.isEmpty ? name : try permittedName(request.newName, to: [.create], call)
     let id = request.id.isEmpty ? nil : try TopicID(field: request.id)
     admin.undelete(name, id: id, as: newName, for: call.caller) { result in
       answer(call) { () throws(RPCStatus) in
@@ -42,7 +43,7 @@ extension TopicAdminService {
   }
 
   @Sendable func purge(_ request: Proglog_Admin_V1_PurgeTopicRequest, _ call: RPCCall) throws(RPCStatus) {
-    let name = try permittedName(request.name, call)
+    let name = try permittedName(request.name, to: [.delete], call)
     do throws(TopicRefusal) { try admin.checkDeletable(name) } catch { throw RPCStatus(error) }
     admin.purge(name, id: try TopicID(field: request.id), for: call.caller) { result in
       answer(call) { () throws(RPCStatus) in

@@ -107,7 +107,7 @@ package struct TopicAdminService: Sendable {
   }
 
   @Sendable private func alter(_ request: Proglog_Admin_V1_AlterTopicRequest, _ call: RPCCall) throws(RPCStatus) {
-    let name = try permittedName(request.name, call)
+    let name = try permittedName(request.name, to: request.operations, call)
     let topic = try topic(named: name, for: call.caller)
     // What the request leaves out stays as it is.
     let latest = admin.latestSettings(of: topic)
@@ -133,7 +133,7 @@ package struct TopicAdminService: Sendable {
   }
 
   @Sendable private func delete(_ request: Proglog_Admin_V1_DeleteTopicRequest, _ call: RPCCall) throws(RPCStatus) {
-    let name = try permittedName(request.name, call)
+    let name = try permittedName(request.name, to: [.delete], call)
     do throws(TopicRefusal) { try admin.checkDeletable(name) } catch { throw RPCStatus(error) }
     let id = request.id.isEmpty ? nil : try TopicID(field: request.id)
     admin.deleteIfPresent(name, id: id, for: call.caller) { result in
@@ -146,9 +146,13 @@ package struct TopicAdminService: Sendable {
     }
   }
 
-  func permittedName(_ text: String, _ call: RPCCall) throws(RPCStatus) -> TopicName {
+  func permittedName(
+    _ text: String, to operations: [ACL.Operation], _ call: RPCCall
+  ) throws(RPCStatus) -> TopicName {
     let name = try TopicName(field: text)
-    do throws(BrokerError) { try admin.permit(text, to: call.caller) } catch { throw RPCStatus(error) }
+    do throws(BrokerError) {
+      for operation in operations { try admin.permit(operation, on: text, to: call.caller) }
+    } catch { throw RPCStatus(error) }
     return name
   }
 
@@ -163,6 +167,14 @@ package struct TopicAdminService: Sendable {
     // A call that its client gave up was carried out all the same.
     guard !call.isEnded else { return }
     do throws(RPCStatus) { call.respond(with: try response()) } catch { call.finish(error) }
+  }
+}
+
+extension Proglog_Admin_V1_AlterTopicRequest {
+  /// As in Kafka, partitions and settings are rights of their own.
+  fileprivate var operations: [ACL.Operation] {
+    guard hasSettings || hasCleanup || hasOwner else { return [.alter] }
+    return partitions == 0 ? [.alterConfigs] : [.alter, .alterConfigs]
   }
 }
 

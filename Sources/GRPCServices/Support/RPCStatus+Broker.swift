@@ -17,6 +17,10 @@ extension RPCStatus {
           ["subject": refusal.subject.text, "object": refusal.object.text, "action": refusal.action.text])
       case .noAccessRule: RPCStatus(.permissionDenied, error.description)
       case .overLimit: status(.resourceExhausted, "LIMIT_EXCEEDED")
+      case .access(.invalid), .access(.entryTooLarge): RPCStatus(.invalidArgument, error.description)
+      case .access(.full): status(.resourceExhausted, "LIMIT_EXCEEDED")
+      case .access(.noCredential): RPCStatus(.notFound, error.description)
+      case .access(.securityDisabled): RPCStatus(.failedPrecondition, error.description)
       case .invalidName: status(.invalidArgument, "INVALID_TOPIC")
       case .topic(.unknownName(let name, let nearest)):
         status(.notFound, "UNKNOWN_TOPIC", ["topic": "\(name)", "nearest": nearest.map { "\($0)" } ?? ""])

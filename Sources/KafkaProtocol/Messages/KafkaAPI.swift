@@ -25,6 +25,9 @@ package enum KafkaAPI: Int16, CaseIterable, Sendable {
   case addOffsetsToTxn = 25
   case endTxn = 26
   case txnOffsetCommit = 28
+  case describeACLs = 29
+  case createACLs = 30
+  case deleteACLs = 31
   case describeConfigs = 32
   case alterConfigs = 33
   case describeLogDirs = 35
@@ -36,6 +39,10 @@ package enum KafkaAPI: Int16, CaseIterable, Sendable {
   case alterPartitionReassignments = 45
   case listPartitionReassignments = 46
   case offsetDelete = 47
+  case describeClientQuotas = 48
+  case alterClientQuotas = 49
+  case describeUserScramCredentials = 50
+  case alterUserScramCredentials = 51
   case describeQuorum = 55
   case describeCluster = 60
   case describeProducers = 61
@@ -73,6 +80,9 @@ package enum KafkaAPI: Int16, CaseIterable, Sendable {
     case .addOffsetsToTxn: ("AddOffsetsToTxn", 0...3, 3, AddOffsetsToTxnRequest.self)
     case .endTxn: ("EndTxn", 0...3, 3, EndTxnRequest.self)
     case .txnOffsetCommit: ("TxnOffsetCommit", 0...3, 3, TxnOffsetCommitRequest.self)
+    case .describeACLs: ("DescribeAcls", 1...3, 2, DescribeACLsRequest.self)
+    case .createACLs: ("CreateAcls", 1...3, 2, CreateACLsRequest.self)
+    case .deleteACLs: ("DeleteAcls", 1...3, 2, DeleteACLsRequest.self)
     case .describeConfigs: ("DescribeConfigs", 0...4, 4, DescribeConfigsRequest.self)
     case .alterConfigs: ("AlterConfigs", 0...2, 2, AlterConfigsRequest.self)
     case .describeLogDirs: ("DescribeLogDirs", 0...4, 2, DescribeLogDirsRequest.self)
@@ -85,6 +95,11 @@ package enum KafkaAPI: Int16, CaseIterable, Sendable {
       ("AlterPartitionReassignments", 0...1, 0, AlterPartitionReassignmentsRequest.self)
     case .listPartitionReassignments: ("ListPartitionReassignments", 0...0, 0, ListPartitionReassignmentsRequest.self)
     case .offsetDelete: ("OffsetDelete", 0...0, .max, OffsetDeleteRequest.self)
+    case .describeClientQuotas: ("DescribeClientQuotas", 0...1, 1, DescribeClientQuotasRequest.self)
+    case .alterClientQuotas: ("AlterClientQuotas", 0...1, 1, AlterClientQuotasRequest.self)
+    case .describeUserScramCredentials:
+      ("DescribeUserScramCredentials", 0...0, 0, DescribeUserScramCredentialsRequest.self)
+    case .alterUserScramCredentials: ("AlterUserScramCredentials", 0...0, 0, AlterUserScramCredentialsRequest.self)
     case .describeQuorum: ("DescribeQuorum", 0...2, 0, DescribeQuorumRequest.self)
     case .describeCluster: ("DescribeCluster", 0...1, 0, DescribeClusterRequest.self)
     case .describeProducers: ("DescribeProducers", 0...0, 0, DescribeProducersRequest.self)
@@ -104,6 +119,9 @@ package enum KafkaAPI: Int16, CaseIterable, Sendable {
   /// Those that need no cluster version 3.
   private var releasedVersions: ClosedRange<Int16>? {
     switch self {
+    case .describeACLs, .createACLs, .deleteACLs, .describeClientQuotas, .alterClientQuotas,
+      .describeUserScramCredentials, .alterUserScramCredentials:
+      nil
     default: versions
     }
   }

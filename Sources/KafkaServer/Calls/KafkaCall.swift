@@ -75,7 +75,7 @@ final class KafkaCall {
     self.header = header
     self.session = session
     isBare = session.exchange?.isBare == true
-    caller = Caller(identity: session.principal?.identity, address: address)
+    caller = Caller(identity: session.principal?.identity, address: address, clientID: header.client)
     self.eventLoop = eventLoop
     self.began = began
     self.onHandOver = onHandOver

@@ -31,6 +31,10 @@ extension KafkaFailure {
       case .overLimit, .version: .policyViolation
       case .needsVersion3: .unsupportedVersion
       case .invalid, .unexpectedEnds, .undelete: .invalidRequest
+      case .access(.invalid): .invalidRequest
+      case .access(.full), .access(.entryTooLarge): .policyViolation
+      case .access(.noCredential): .resourceNotFound
+      case .access(.securityDisabled): .securityDisabled
       case .invalidName: .invalidTopic
       case .topic(.unknownName), .topic(.unknownID), .topic(.unknownPartition), .unknownPartition, .unsupported,
         .partitionDeleted:
@@ -91,6 +95,12 @@ extension KafkaFailure {
     if case .unsupported = error { code = .policyViolation }
     // Changes go to the controller, which leads.
     if code == .notLeaderOrFollower { code = .notController }
+  }
+
+  /// For a request about ACLs, users or quotas, which are rights to the cluster.
+  init(ofAccess error: BrokerError) {
+    self.init(ofChange: error)
+    if code == .topicAuthorizationFailed { code = .clusterAuthorizationFailed }
   }
 
   /// For a partition that a request names. All that are missing get the same answer.

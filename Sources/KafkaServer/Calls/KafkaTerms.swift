@@ -1,4 +1,5 @@
 import Authorization
+import Broker
 import CommitLog
 import KafkaProtocol
 
@@ -19,17 +20,30 @@ extension TopicSettings {
 }
 
 extension AuthorizedOperations {
-  /// Every client may do these. The others are rights to topics here, or cannot be done over this protocol.
-  static let onCluster: Self = [.describe, .describeConfigs, .idempotentWrite]
-  /// All of them come with `consume` on the group's name.
-  static let onGroup: Self = [.read, .describe, .delete]
+  static func onCluster(for caller: Caller, _ broker: Broker) -> Self {
+    let ofEveryClient: Self = [.describe, .describeConfigs, .idempotentWrite]
+    // Before there are ACLs, users and quotas, nothing else can be done to the cluster over this protocol.
+    guard broker.catalog.clusterVersion >= .version3 else { return ofEveryClient }
+    return ofEveryClient.union(
+      Self(.create, .alter, .alterConfigs) { broker.gate.allows(.admin, $0, on: .cluster, to: caller) })
+  }
 
-  /// For a caller who may see the topic.
-  static func onTopic(allows: (RequestKind) -> Bool) -> Self {
-    var operations: Self = [.describe, .describeConfigs]
-    if allows(.consume) { operations.insert(.read) }
-    if allows(.produce) { operations.insert(.write) }
-    if allows(.admin) { operations.formUnion([.create, .delete, .alter, .alterConfigs]) }
-    return operations
+  static func onGroup(_ name: String, for caller: Caller, _ gate: Gate) -> Self {
+    Self(.read, .describe, .delete) { gate.allows(.consume, $0, on: .group(name), to: caller) }
+  }
+
+  static func onTopic(_ name: String, for caller: Caller, _ gate: Gate) -> Self {
+    Self(.read, .write, .create, .delete, .alter, .describe, .describeConfigs, .alterConfigs) { operation in
+      switch operation {
+      case .read: gate.allows(.consume, on: .topic(name), to: caller)
+      case .write: gate.allows(.produce, on: .topic(name), to: caller)
+      case .describe, .describeConfigs: gate.shows(.topic(name), to: caller, operation: operation)
+      default: gate.allows(.admin, operation, on: .topic(name), to: caller)
+      }
+    }
+  }
+
+  private init(_ operations: ACL.Operation..., where isAllowed: (ACL.Operation) -> Bool) {
+    self.init(rawValue: operations.filter(isAllowed).reduce(0) { $0 | 1 << Int32($1.rawValue) })
   }
 }

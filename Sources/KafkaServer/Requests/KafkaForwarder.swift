@@ -23,15 +23,17 @@ package struct ForwardedRequest: Sendable {
   package var body: ByteBuffer
   /// Empty: the client is anonymous.
   package var subject: String
+  package var certificateSubject: String?
   package var isAdmin: Bool
   package var address: SocketAddress?
   package var isExternal: Bool
 
   package init(
-    api: Int32, version: Int32, correlation: Int32, body: ByteBuffer, subject: String, isAdmin: Bool,
-    address: SocketAddress?, isExternal: Bool
+    api: Int32, version: Int32, correlation: Int32, body: ByteBuffer, subject: String, certificateSubject: String?,
+    isAdmin: Bool, address: SocketAddress?, isExternal: Bool
   ) {
     (self.api, self.version, self.correlation, self.body) = (api, version, correlation, body)
+    self.certificateSubject = certificateSubject
     (self.subject, self.isAdmin, self.address, self.isExternal) = (subject, isAdmin, address, isExternal)
   }
 }
@@ -58,7 +60,8 @@ extension KafkaHandlers {
     guard let forwarder, let leader = status.leader, leader.peer != status.peer else { return serveHere() }
     let request = ForwardedRequest(
       api: Int32(call.header.api), version: Int32(call.header.version), correlation: call.header.correlation,
-      body: body, subject: call.caller.user ?? "", isAdmin: call.caller.identity?.profile == .admin,
+      body: body, subject: call.caller.user ?? "", certificateSubject: call.caller.identity?.certificateSubject,
+      isAdmin: call.caller.identity?.profile == .admin,
       address: call.address, isExternal: call.session.isExternal)
     forwarder.forward(request, to: status.reached[leader.peer] ?? leader.address) { outcome in
       switch outcome {
@@ -81,8 +84,9 @@ extension KafkaHandlers {
     guard let api = Int16(exactly: request.api).flatMap(KafkaAPI.init), KafkaRoute(api) == .leader,
       let version = Int16(exactly: request.version), api.versions.contains(version)
     else { throw .invalid("version \(request.version) of Kafka's API \(request.api) cannot be forwarded") }
-    let client = Identity(subject: Subject(request.subject), profile: request.isAdmin ? .admin : .client)
-      .map { Principal(identity: $0) }
+    var identity = Identity(subject: Subject(request.subject), profile: request.isAdmin ? .admin : .client)
+    identity?.certificateSubject = request.certificateSubject
+    let client = identity.map { Principal(identity: $0) }
     let call = KafkaCall(
       header: RequestHeader(api: api, version: version, correlation: request.correlation),
       session: KafkaSession(number: 0, isExternal: request.isExternal) { client }, address: request.address,

@@ -25,10 +25,12 @@ enum KafkaRoute: Hashable {
       .addOffsetsToTxn, .txnOffsetCommit, .endTxn, .describeProducers, .describeTransactions:
       self = .local
     case .metadata, .describeCluster, .findCoordinator, .listGroups, .listTransactions, .describeConfigs,
-      .describeLogDirs, .electLeaders, .listPartitionReassignments:
+      .describeLogDirs, .electLeaders, .listPartitionReassignments, .describeACLs,
+      .describeUserScramCredentials, .describeClientQuotas:
       self = .afterElection
     case .createTopics, .deleteTopics, .createPartitions, .deleteRecords, .alterConfigs, .incrementalAlterConfigs,
-      .alterPartitionReassignments, .describeQuorum:
+      .alterPartitionReassignments, .describeQuorum, .createACLs, .deleteACLs, .alterUserScramCredentials,
+      .alterClientQuotas:
       self = .leader
     }
   }
@@ -36,7 +38,10 @@ enum KafkaRoute: Hashable {
 
 extension KafkaHandlers {
   func route(_ api: KafkaAPI, _ call: KafkaCall, _ body: ByteBuffer) throws(MalformedFields) {
-    switch KafkaRoute(api) {
+    let route = KafkaRoute(api)
+    // Answers that hide what a caller may not see have no way to say "try again".
+    guard route == .always || broker.gate.knowsRights(of: call.caller) else { return awaitRights(api, call, body) }
+    switch route {
     case .local where leaderWatch.value.contact == .lost: sendAway(call)
     case .always, .local: try dispatch(api, call, body)
     // A reassignment changes a setting only where settings are kept, and an earlier release would refuse it from a follower.
@@ -46,6 +51,17 @@ extension KafkaHandlers {
     case .leader:
       whenLed(call) {
         self.forward(call, body) { self.dispatchOrClose(api, call, body) }
+      }
+    }
+  }
+
+  private func awaitRights(_ api: KafkaAPI, _ call: KafkaCall, _ body: ByteBuffer) {
+    whenLed(call) { [self] in
+      broker.catalog.confirmEnd { [self] _ in
+        guard !call.isEnded else { return }
+        guard broker.gate.knowsRights(of: call.caller) else { return sendAway(call) }
+        guard KafkaRoute(api) == .leader else { return dispatchOrClose(api, call, body) }
+        forward(call, body) { self.dispatchOrClose(api, call, body) }
       }
     }
   }

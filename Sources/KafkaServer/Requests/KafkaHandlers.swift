@@ -155,6 +155,13 @@ package final class KafkaHandlers: Sendable {
     case .electLeaders: try serve(electLeaders)
     case .describeLogDirs: try serve(describeLogDirs)
     case .describeQuorum: try serve(describeQuorum)
+    case .describeACLs: try serve(describeACLs)
+    case .createACLs: try serve(createACLs)
+    case .deleteACLs: try serve(deleteACLs)
+    case .describeUserScramCredentials: try serve(describeUsers)
+    case .alterUserScramCredentials: try serve(alterUsers)
+    case .describeClientQuotas: try serve(describeQuotas)
+    case .alterClientQuotas: try serve(alterQuotas)
     case .initProducerID: try serve(initProducer)
     case .addPartitionsToTxn: try serve(addPartitions)
     case .addOffsetsToTxn: try serve(addOffsets)
@@ -216,11 +223,11 @@ package final class KafkaHandlers: Sendable {
   /// - Parameter unconfirmed: thrown for one that is missing.
   func partition(
     _ index: Int32, of topic: String, _ isolation: Isolation = .readUncommitted, for kind: RequestKind,
-    _ call: KafkaCall, unconfirmed: BrokerError? = nil
+    operation: ACL.Operation? = nil, _ call: KafkaCall, unconfirmed: BrokerError? = nil
   ) throws(KafkaFailure) -> Partition {
     do throws(BrokerError) {
       return try broker.catalog.partition(
-        Int(index), of: topic, isolation, to: kind, for: call.caller, unconfirmed: unconfirmed)
+        Int(index), of: topic, isolation, to: kind, operation: operation, for: call.caller, unconfirmed: unconfirmed)
     } catch { throw KafkaFailure(error, ofPartition: index) }
   }
 }

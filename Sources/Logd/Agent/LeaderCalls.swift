@@ -95,6 +95,7 @@ extension ForwardedMessage {
     (apiKey, apiVersion, correlationID) = (request.api, request.version, request.correlation)
     body = Data(request.body.readableBytesView)
     (subject, isAdmin, isExternal) = (request.subject, request.isAdmin, request.isExternal)
+    certificateSubject = request.certificateSubject ?? ""
     clientIp = request.address?.ipAddress ?? ""
     clientPort = UInt32(clamping: request.address?.port ?? 0)
   }
@@ -104,7 +105,9 @@ extension ForwardedRequest {
   fileprivate init(_ message: ForwardedMessage) {
     self.init(
       api: message.apiKey, version: message.apiVersion, correlation: message.correlationID,
-      body: ByteBuffer(bytes: message.body), subject: message.subject, isAdmin: message.isAdmin,
+      body: ByteBuffer(bytes: message.body), subject: message.subject,
+      certificateSubject: message.certificateSubject.isEmpty ? nil : message.certificateSubject,
+      isAdmin: message.isAdmin,
       address: UInt16(exactly: message.clientPort).flatMap {
         try? SocketAddress(ipAddress: message.clientIp, port: Int($0))
       }, isExternal: message.isExternal)

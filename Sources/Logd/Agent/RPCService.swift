@@ -22,7 +22,7 @@ struct RPCService: Service {
   private static let soleVoterTimeout = TimeAmount.seconds(30)
   private static let serviceNames = [
     LogService.name, AdminService.name, TopicService.name, TopicAdminService.name, GroupService.name,
-    TransactionService.name, GroupMemberService.name,
+    TransactionService.name, GroupMemberService.name, AccessService.name,
   ]
 
   let configuration: NodeConfiguration
@@ -102,6 +102,7 @@ struct RPCService: Service {
     let groupService = GroupService(groups: broker.groups)
     let transactionService = TransactionService(transactions: broker.transactions)
     return service.methods + admin.methods + groupService.methods + transactionService.methods
+      + AccessService(admin: broker.accessAdmin).methods
       + GroupMemberService(groups: broker.groups).methods + FileService(files: files).methods + [kafka.forwardingMethod]
   }
 

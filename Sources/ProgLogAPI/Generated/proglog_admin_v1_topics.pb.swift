@@ -605,6 +605,9 @@ package nonisolated struct Proglog_Admin_V1_ForwardKafkaRequestRequest: Sendable
   /// Whether the client came to the port for other networks.
   package var isExternal: Bool = false
 
+  /// The whole subject of the client's certificate, by which ACLs may name it. Empty: it has logged in otherwise.
+  package var certificateSubject: String = String()
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -1427,7 +1430,7 @@ nonisolated extension Proglog_Admin_V1_PurgeTopicResponse: SwiftProtobuf.Message
 
 nonisolated extension Proglog_Admin_V1_ForwardKafkaRequestRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ForwardKafkaRequestRequest"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}api_key\0\u{3}api_version\0\u{3}correlation_id\0\u{1}body\0\u{1}subject\0\u{3}is_admin\0\u{3}client_ip\0\u{3}client_port\0\u{3}is_external\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}api_key\0\u{3}api_version\0\u{3}correlation_id\0\u{1}body\0\u{1}subject\0\u{3}is_admin\0\u{3}client_ip\0\u{3}client_port\0\u{3}is_external\0\u{3}certificate_subject\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1444,6 +1447,7 @@ nonisolated extension Proglog_Admin_V1_ForwardKafkaRequestRequest: SwiftProtobuf
       case 7: try { try decoder.decodeSingularStringField(value: &self.clientIp) }()
       case 8: try { try decoder.decodeSingularUInt32Field(value: &self.clientPort) }()
       case 9: try { try decoder.decodeSingularBoolField(value: &self.isExternal) }()
+      case 10: try { try decoder.decodeSingularStringField(value: &self.certificateSubject) }()
       default: break
       }
     }
@@ -1477,6 +1481,9 @@ nonisolated extension Proglog_Admin_V1_ForwardKafkaRequestRequest: SwiftProtobuf
     if self.isExternal != false {
       try visitor.visitSingularBoolField(value: self.isExternal, fieldNumber: 9)
     }
+    if !self.certificateSubject.isEmpty {
+      try visitor.visitSingularStringField(value: self.certificateSubject, fieldNumber: 10)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1490,6 +1497,7 @@ nonisolated extension Proglog_Admin_V1_ForwardKafkaRequestRequest: SwiftProtobuf
     if lhs.clientIp != rhs.clientIp {return false}
     if lhs.clientPort != rhs.clientPort {return false}
     if lhs.isExternal != rhs.isExternal {return false}
+    if lhs.certificateSubject != rhs.certificateSubject {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

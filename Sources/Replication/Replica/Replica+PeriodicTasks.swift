@@ -28,6 +28,7 @@ extension Replica {
     noteClusterBegun()
     expireTransactions()
     reviewProducerShares()
+    confirmAccess()
     recordTables()
   }
 

@@ -105,6 +105,7 @@ extension Replica {
     let (committed, flushed) = state.ask { ($0.commitIndex, $0.flushedIndex) }
     apply(state.views.advance(committed: committed, flushed: flushed))
     let news = state.views.applyReadable()
+    if state.views.committed.hasAccessNews { publishAccess() }
     if case .none = news { return }
     state.readers.topicsAdvanced(news)
     state.proposals.topicsAdvanced()

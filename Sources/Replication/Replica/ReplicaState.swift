@@ -30,6 +30,7 @@ final class ReplicaState {
   var affiliation: Affiliation
   var reports = Reports()
   var shutdown = Shutdown()
+  var access = AccessPublishing()
 
   init(
     core: RaftCore, log: Log, environment: any NodeEnvironment, metrics: ReplicaMetrics, spanBuffer: SpanBuffer?,
@@ -122,6 +123,13 @@ extension ReplicaState {
     var refusing: Set<NodeID> = []
     var refusals = RefusalState()
     var tables = TableGauges()
+  }
+
+  struct AccessPublishing {
+    var observer: ((AccessTable?) -> Void)?
+    /// Whether this node has had all of the leader's entries once since it started.
+    var isConfirmed = false
+    var isConfirming = false
   }
 
   struct Shutdown {

@@ -15,6 +15,8 @@ struct ReadableTopics {
   private var pending: Deque<RecordBatch> = []
   /// Behind everything that can be read.
   private var readable = LogIndex(0)
+  /// Whether ``takeAccess()`` may have another table than last time.
+  private(set) var hasAccessNews = true
 
   /// - Parameters:
   ///   - state: of a log that ends at `end`.
@@ -40,6 +42,13 @@ struct ReadableTopics {
 
   private var isKnown: Bool { index <= readable && !isLost }
 
+  /// nil while it is not known, and the news then stays.
+  mutating func takeAccess() -> AccessTable? {
+    guard isKnown else { return nil }
+    hasAccessNews = false
+    return known.access
+  }
+
   mutating func appended(_ batches: [RecordBatch]) {
     pending.append(contentsOf: batches.lazy.filter(\.changesTopics))
   }
@@ -56,6 +65,7 @@ struct ReadableTopics {
     guard isLost else { return }
     known = state
     isLost = false
+    hasAccessNews = true
     index = end.lastIndex
     pending.removeAll { $0.index <= end.lastIndex }
     settle()
@@ -92,6 +102,7 @@ struct ReadableTopics {
       pending.removeFirst()
       known.apply(first)
       index = first.index
+      if first.kind == .accessChanges || first.kind == .clusterVersion { hasAccessNews = true }
       if first.holdsTopics {
         partitions += first.partitions
         if first.holdsChanges { isChanged = isChanged || first.changes.contains { $0.kind == .topicChange } }

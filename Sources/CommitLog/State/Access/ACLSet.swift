@@ -1,6 +1,6 @@
 /// ACLs by principal, resource and host. A check costs a lookup for each length that the caller's prefixes have, and a few more.
 package struct ACLSet: Hashable, Sendable {
-  private struct Principal: Hashable {
+  private struct Principal: PageKey {
     var isUser: Bool
     /// Of a user, without `User:`, so that a check need not build a string.
     var name: ExactText
@@ -39,7 +39,7 @@ package struct ACLSet: Hashable, Sendable {
     }
   }
 
-  private var principals: [Principal: Grants] = [:]
+  private var principals = PagedDictionary<Principal, Grants>()
   package private(set) var count = 0
 
   package var isEmpty: Bool { count == 0 }

@@ -4,8 +4,8 @@ package struct AccessTable: Hashable, Sendable {
   package static let maximumBytes = 8 << 20
 
   package private(set) var acls = ACLSet()
-  private var credentials: [ExactText: [ScramMechanism: ScramCredential]] = [:]
-  private var quotaValues: [QuotaEntity: [QuotaKey: Double]] = [:]
+  private var credentials = PagedDictionary<ExactText, [ScramMechanism: ScramCredential]>()
+  private var quotaValues = PagedDictionary<QuotaEntity, [QuotaKey: Double]>()
   /// Of the contents, encoded.
   package private(set) var byteCount = 0
 

@@ -1,6 +1,6 @@
 /// A name that is compared by its bytes, as Kafka compares it. `String` takes canonically equivalent texts for one, so a user
 /// whose name has the other form would get someone else's rights.
-package struct ExactText: Hashable, Comparable, Sendable, CustomStringConvertible, ExpressibleByStringLiteral {
+package struct ExactText: PageKey, Comparable, CustomStringConvertible, ExpressibleByStringLiteral {
   package let text: String
 
   package init(_ text: String) { self.text = text }

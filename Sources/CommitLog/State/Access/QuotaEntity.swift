@@ -1,5 +1,5 @@
 /// The clients that a quota is for: a user, a client ID, both, or an IP address.
-package struct QuotaEntity: Hashable, Sendable {
+package struct QuotaEntity: PageKey {
   package enum Name: Hashable, Comparable, Sendable {
     /// The entity does not have this part.
     case absent

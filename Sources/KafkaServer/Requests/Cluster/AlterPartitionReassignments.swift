@@ -49,7 +49,7 @@ extension KafkaHandlers {
     carryOut(
       wanted, call, onlyChecks: false,
       operation: { wanted throws(KafkaFailure) in
-        let topic = try self.administeredTopic(wanted.topic, call)
+        let topic = try self.administeredTopic(wanted.topic, .alterConfigs, call)
         var settings = self.broker.topicAdmin.latestSettings(of: topic)
         settings.listedReplicas = wanted.factor
         return .configure(topic, settings)

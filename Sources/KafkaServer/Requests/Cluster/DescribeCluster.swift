@@ -6,7 +6,7 @@ extension KafkaHandlers {
     if request.endpointType == DescribeClusterRequest.brokers {
       let cluster = cluster(for: call)
       (response.clusterID, response.controller) = (cluster.id ?? "", cluster.leader ?? -1)
-      if request.includesOperations { response.operations = .onCluster }
+      if request.includesOperations { response.operations = .onCluster(for: call.caller, broker) }
       response.brokers = cluster.liveBrokers.map { broker in
         .with { ($0.id, $0.host, $0.port, $0.rack) = (broker.id, broker.host, broker.port, broker.rack) }
       }

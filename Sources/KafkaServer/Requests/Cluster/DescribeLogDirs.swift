@@ -17,7 +17,7 @@ extension KafkaHandlers {
           result.error = .storageError
         }
         // As over gRPC, the disk as a whole is for the cluster's administrators.
-        if let volume = measurement?.volume, broker.gate.allows(.admin, on: .cluster, to: call.caller) {
+        if let volume = measurement?.volume, broker.gate.allows(.admin, .describe, on: .cluster, to: call.caller) {
           (result.totalBytes, result.usableBytes) = (Int64(clamping: volume.all), Int64(clamping: volume.free))
         }
         call.answer(DescribeLogDirsRequest.self, .with { $0.directories = [result] })

@@ -36,7 +36,7 @@ extension KafkaHandlers {
   private func creatable(_ text: String?, _ call: KafkaCall) -> TopicName? {
     guard let autoCreator = broker.topicAdmin.autoCreator, let text, let name = try? TopicName(text),
       autoCreator.obstacle(to: name) == nil,
-      (try? broker.gate.permit(.produce, on: .topic(text), to: call.caller)) != nil
+      (try? broker.gate.permit(.produce, .create, on: .topic(text), to: call.caller)) != nil
     else { return nil }
     return name
   }
@@ -79,10 +79,10 @@ extension KafkaHandlers {
     } else {
       response.topics = broker.catalog.topics(shownTo: call.caller).map { describe($0, cluster) }
     }
-    if request.includesClusterOperations { response.clusterOperations = .onCluster }
+    if request.includesClusterOperations { response.clusterOperations = .onCluster(for: call.caller, broker) }
     for index in response.topics.indices where request.includesTopicOperations {
       guard response.topics[index].error == .none, let name = response.topics[index].name else { continue }
-      response.topics[index].operations = .onTopic { broker.gate.allows($0, on: .topic(name), to: call.caller) }
+      response.topics[index].operations = .onTopic(name, for: call.caller, broker.gate)
     }
     call.answer(MetadataRequest.self, response)
   }

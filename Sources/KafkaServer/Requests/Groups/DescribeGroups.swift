@@ -8,7 +8,7 @@ extension KafkaHandlers {
         var result = DescribeGroupsRequest.Group.with { $0.name = name.value }
         do throws(BrokerError) {
           if let group = try admin.describe(name.value) { result.describe(group) } else { result.state = "Dead" }
-          if request.includesOperations { result.operations = .onGroup }
+          if request.includesOperations { result.operations = .onGroup(name.value, for: call.caller, self.broker.gate) }
         } catch { (result.error, result.state) = (KafkaErrorCode(ofCoordinator: error), "") }
         return result
       }

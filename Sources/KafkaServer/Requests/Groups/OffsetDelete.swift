@@ -1,10 +1,11 @@
 import Broker
+import CommitLog
 import KafkaProtocol
 
 extension KafkaHandlers {
   func deleteOffsets(_ request: OffsetDeleteRequest, _ call: KafkaCall) {
     func refuse(_ error: KafkaErrorCode) { call.answer(OffsetDeleteRequest.self, .with { $0.error = error }) }
-    withGroup(request.group, call, orElse: refuse) { group in
+    withGroup(request.group, operation: .delete, call, orElse: refuse) { group in
       do throws(BrokerError) {
         try group.deleteOffsets(in: request.topics.partitionNames) { errors in
           var response = OffsetDeleteRequest.Response()

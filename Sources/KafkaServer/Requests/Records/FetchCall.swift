@@ -1,3 +1,4 @@
+import Authorization
 import Broker
 import CommitLog
 import KafkaProtocol
@@ -26,6 +27,7 @@ final class FetchCall {
   private var waiters: [(partition: Partition, waiter: ReadWaiter)] = []
   /// Until the first of the waiters runs. One entry may wake several, and only one of them may go on.
   private var isWaiting = false
+  private var hasWaited = false
   /// What is sent instead of the stored batches of some partitions.
   private var converted: [Int: ByteBuffer] = [:]
   private var timer: Scheduled<Void>?
@@ -145,7 +147,7 @@ final class FetchCall {
   // MARK: Waiting
 
   private func wait(for indexes: [Int]) {
-    isWaiting = true
+    (isWaiting, hasWaited) = (true, true)
     // One that is there already wakes it at once, and the others are not asked.
     for index in indexes where isWaiting {
       guard let partition = sources[index].partition else { continue }
@@ -196,9 +198,26 @@ final class FetchCall {
     }
   }
 
+  /// The caller may have lost a right while the request waited for records.
+  private func refuseWithdrawnRights() {
+    guard hasWaited, handlers.broker.gate.hasAccessRules else { return }
+    var first = 0
+    for topic in request.topics {
+      let indexes = first..<first + topic.partitions.count
+      first = indexes.upperBound
+      guard indexes.contains(where: { !plan.partitions[$0].batches.isEmpty }) else { continue }
+      do throws(BrokerError) {
+        try handlers.broker.gate.permitAgain(.consume, on: .topic(topic.name), to: call.caller)
+      } catch {
+        for index in indexes { refuse(index, KafkaFailure(error)) }
+      }
+    }
+  }
+
   private func answer() {
     stopWaiting()
     refuseOldEpochs()
+    refuseWithdrawnRights()
     convert { [self] in
       guard !call.isEnded else { return }
       var (response, pause, rest) = (response(), TimeAmount.zero, plan.partitions[...])

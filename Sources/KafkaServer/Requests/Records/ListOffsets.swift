@@ -16,7 +16,9 @@ extension KafkaHandlers {
         do throws(KafkaFailure) {
           if let unconfirmed { throw KafkaFailure(unconfirmed) }
           find(
-            wanted.1.time, in: try partition(wanted.1.index, of: wanted.0, isolation, for: .consume, call), call, done)
+            wanted.1.time,
+            in: try partition(wanted.1.index, of: wanted.0, isolation, for: .consume, operation: .describe, call), call,
+            done)
         } catch { done(.failure(error)) }
       } then: { (found: [TimeSearch.Found]) in
         var rest = found[...]

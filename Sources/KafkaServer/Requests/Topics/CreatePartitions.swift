@@ -13,7 +13,7 @@ extension KafkaHandlers {
     carryOut(
       request.topics, call, onlyChecks: request.onlyChecks,
       operation: { wanted throws(KafkaFailure) in
-        let topic = try self.administeredTopic(wanted.name, call)
+        let topic = try self.administeredTopic(wanted.name, .alter, call)
         guard Int(wanted.partitions) > topic.partitions.count else {
           throw KafkaFailure(
             .invalidPartitions, "topic \"\(topic.name)\" has \(topic.partitions.count) partitions already")

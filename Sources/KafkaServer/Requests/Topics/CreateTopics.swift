@@ -14,7 +14,7 @@ extension KafkaHandlers {
     carryOut(
       request.topics, call, onlyChecks: request.onlyChecks,
       operation: { topic throws(KafkaFailure) in
-        try self.permitAdministering(topic.name, call)
+        try self.permitAdministering(topic.name, .create, call)
         let name = try Self.validName(topic.name)
         guard self.broker.catalog.lookUp(topic.name) == nil else {
           throw KafkaFailure(.topicAlreadyExists, "topic \"\(name)\" already exists")

@@ -39,7 +39,9 @@ extension KafkaHandlers {
     guard resource.type == ConfigResource.topic else {
       throw KafkaFailure(.invalidRequest, "only topics and brokers have settings")
     }
-    do throws(BrokerError) { try broker.topicAdmin.permitDescribing(resource.name, to: call.caller) } catch {
+    do throws(BrokerError) {
+      try broker.topicAdmin.permitDescribing(resource.name, to: call.caller, operation: .describeConfigs)
+    } catch {
       throw KafkaFailure(error)
     }
     guard let topic = broker.catalog.lookUp(try Self.validName(resource.name).rawValue) else {

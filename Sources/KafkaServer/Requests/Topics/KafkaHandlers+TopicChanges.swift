@@ -44,7 +44,7 @@ extension KafkaHandlers {
         guard wanted.resource.type == ConfigResource.topic else {
           throw KafkaFailure(.invalidRequest, "broker settings cannot be changed by this API: see 'logd --help'")
         }
-        let topic = try self.administeredTopic(wanted.resource.name, call)
+        let topic = try self.administeredTopic(wanted.resource.name, .alterConfigs, call)
         var settings = self.broker.topicAdmin.latestSettings(of: topic)
         try change(wanted.configs, &settings)
         return .configure(topic, settings)
@@ -68,8 +68,10 @@ extension KafkaHandlers {
     }
   }
 
-  func permitAdministering(_ name: String, _ call: KafkaCall) throws(KafkaFailure) {
-    do throws(BrokerError) { try broker.topicAdmin.permit(name, to: call.caller) } catch { throw KafkaFailure(error) }
+  func permitAdministering(_ name: String, _ operation: ACL.Operation, _ call: KafkaCall) throws(KafkaFailure) {
+    do throws(BrokerError) { try broker.topicAdmin.permit(operation, on: name, to: call.caller) } catch {
+      throw KafkaFailure(error)
+    }
   }
 
   static func validName(_ text: String) throws(KafkaFailure) -> TopicName {
@@ -79,8 +81,8 @@ extension KafkaHandlers {
   }
 
   /// A topic that the caller may change or delete.
-  func administeredTopic(_ text: String, _ call: KafkaCall) throws(KafkaFailure) -> Topic {
-    try permitAdministering(text, call)
+  func administeredTopic(_ text: String, _ operation: ACL.Operation, _ call: KafkaCall) throws(KafkaFailure) -> Topic {
+    try permitAdministering(text, operation, call)
     guard let name = try? TopicName(text), broker.catalog.table != nil else {
       throw KafkaFailure(.unknownTopicOrPartition, "there is no topic \"\(text)\"")
     }

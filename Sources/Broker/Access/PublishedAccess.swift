@@ -1,0 +1,37 @@
+import CommitLog
+import NIOCore
+import Synchronization
+
+/// The committed ``AccessTable``, for every thread. A cluster without ACLs or quotas pays no lock for them.
+final class PublishedAccess: Sendable {
+  private let current = Mutex<AccessTable?>(AccessTable())
+  private let known = Atomic(true)
+  private let withACLs = Atomic(false)
+  private let withQuotas = Atomic(false)
+  /// For ``PlantedNodeFault/rightsOfLogin``.
+  private let firstSeen = Mutex<[SocketAddress?: ACLSet]>([:])
+
+  var table: AccessTable? { current.withLock { $0 } }
+  var isKnown: Bool { known.load(ordering: .acquiring) }
+  var hasACLs: Bool { withACLs.load(ordering: .acquiring) }
+  var hasQuotas: Bool { withQuotas.load(ordering: .acquiring) }
+
+  /// nil: there are none.
+  func acls(for caller: Caller) -> ACLSet? {
+    guard hasACLs, let acls = current.withLock({ $0?.acls }) else { return nil }
+    guard PlantedNodeFault.rightsOfLogin.isPlanted else { return acls }
+    return firstSeen.withLock { seen in
+      if seen[caller.address] == nil { seen[caller.address] = acls }
+      return seen[caller.address]
+    }
+  }
+
+  /// Call it from one thread. `known` is written last, so a reader that sees it also sees the denials.
+  func replace(with table: AccessTable?) {
+    if table == nil { known.store(false, ordering: .releasing) }
+    current.withLock { $0 = table }
+    withACLs.store(table?.acls.isEmpty == false || PlantedNodeFault.rightsOfLogin.isPlanted, ordering: .releasing)
+    withQuotas.store(table?.hasQuotas == true, ordering: .releasing)
+    known.store(table != nil, ordering: .releasing)
+  }
+}

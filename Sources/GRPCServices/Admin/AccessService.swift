@@ -1,0 +1,153 @@
+package import Broker
+import CommitLog
+import FoundationEssentials
+import ProgLogAPI
+package import RPCServer
+import SwiftProtobuf
+
+/// `proglog.admin.v1.Access`, served on the event loop that owns the log.
+package struct AccessService: Sendable {
+  package static let name = "proglog.admin.v1.Access"
+
+  let admin: AccessAdmin
+
+  package init(admin: AccessAdmin) { self.admin = admin }
+
+  package var methods: [RPCMethod] {
+    [
+      .unary("/\(Self.name)/ListAcls", decoding: listACLs), .unary("/\(Self.name)/CreateAcls", decoding: createACLs),
+      .unary("/\(Self.name)/DeleteAcls", decoding: deleteACLs), .unary("/\(Self.name)/ListUsers", decoding: listUsers),
+      .unary("/\(Self.name)/SetUser", decoding: setUser), .unary("/\(Self.name)/DeleteUser", decoding: deleteUser),
+    ]
+  }
+
+  @Sendable private func listACLs(_ request: Proglog_Admin_V1_ListAclsRequest, _ call: RPCCall) throws(RPCStatus) {
+    let filter = try ACLFilter(request.filter)
+    admin.read(.acls, for: call.caller) { result in
+      answer(call, result) { table in
+        Proglog_Admin_V1_ListAclsResponse.with { $0.acls = table.acls.selected(by: filter).map { .init($0) } }
+      }
+    }
+  }
+
+  @Sendable private func createACLs(_ request: Proglog_Admin_V1_CreateAclsRequest, _ call: RPCCall) throws(RPCStatus) {
+    let acls = try request.acls.map { message throws(RPCStatus) in try ACL(message) }
+    admin.add(acls, for: call.caller) { answer(call, $0) { Proglog_Admin_V1_CreateAclsResponse() } }
+  }
+
+  @Sendable private func deleteACLs(_ request: Proglog_Admin_V1_DeleteAclsRequest, _ call: RPCCall) throws(RPCStatus) {
+    let filters = try request.filters.map { message throws(RPCStatus) in try ACLFilter(message) }
+    admin.removeACLs(filters, for: call.caller) { result in
+      answer(call, result) { removed in
+        Proglog_Admin_V1_DeleteAclsResponse.with { $0.deleted = removed.joined().map { .init($0) } }
+      }
+    }
+  }
+
+  @Sendable private func listUsers(_ request: Proglog_Admin_V1_ListUsersRequest, _ call: RPCCall) {
+    admin.read(.users, for: call.caller) { result in
+      answer(call, result) { table in
+        Proglog_Admin_V1_ListUsersResponse.with { $0.users = table.users.map { .init($0, in: table) } }
+      }
+    }
+  }
+
+  @Sendable private func setUser(_ request: Proglog_Admin_V1_SetUserRequest, _ call: RPCCall) throws(RPCStatus) {
+    var credentials: [ScramMechanism: ScramCredential] = [:]
+    for message in request.user.credentials {
+      let mechanism: ScramMechanism = try required(message.mechanism, "mechanism")
+      let credential = ScramCredential(
+        salt: Array(message.salt), iterations: Int(message.iterations), storedKey: Array(message.storedKey),
+        serverKey: Array(message.serverKey))
+      guard credentials.updateValue(credential, forKey: mechanism) == nil else {
+        throw RPCStatus(.invalidArgument, "credentials: there are two for \(mechanism)")
+      }
+    }
+    guard !credentials.isEmpty else {
+      throw RPCStatus(.invalidArgument, "credentials: give one at least, or call DeleteUser")
+    }
+    admin.replaceUser(request.user.name, with: credentials, for: call.caller) {
+      answer(call, $0) { Proglog_Admin_V1_SetUserResponse() }
+    }
+  }
+
+  @Sendable private func deleteUser(_ request: Proglog_Admin_V1_DeleteUserRequest, _ call: RPCCall) {
+    admin.replaceUser(request.name, with: [:], for: call.caller) {
+      answer(call, $0) { Proglog_Admin_V1_DeleteUserResponse() }
+    }
+  }
+
+  private func answer<Value>(
+    _ call: RPCCall, _ result: Result<Value, BrokerError>, with response: (Value) -> some SwiftProtobuf.Message
+  ) {
+    // A call that its client gave up was carried out all the same.
+    guard !call.isEnded else { return }
+    switch result {
+    case .success(let value): call.respond(with: response(value))
+    case .failure(let error): call.finish(RPCStatus(error))
+    }
+  }
+}
+
+/// The messages' enums and the table's both have Kafka's numbers.
+private func required<Value: RawRepresentable<Int8>>(
+  _ number: some SwiftProtobuf.Enum, _ field: String
+) throws(RPCStatus) -> Value {
+  guard let value = Int8(exactly: number.rawValue).flatMap({ Value(rawValue: $0) }) else {
+    throw RPCStatus(
+      .invalidArgument, "\(field): \(number.rawValue == 0 ? "it is missing" : "\(number.rawValue) is not valid here")")
+  }
+  return value
+}
+
+extension ACL {
+  fileprivate init(_ message: Proglog_Admin_V1_Acl) throws(RPCStatus) {
+    self.init(
+      try required(message.permission, "permission"), principal: message.principal, host: message.host,
+      try required(message.operation, "operation"), on: try required(message.resourceType, "resource_type"),
+      message.name,
+      try required(message.patternType, "pattern_type"))
+  }
+}
+
+extension ACLFilter {
+  fileprivate init(_ message: Proglog_Admin_V1_Acl) throws(RPCStatus) {
+    self.init()
+    if !message.name.isEmpty { name = ExactText(message.name) }
+    if !message.principal.isEmpty { principal = ExactText(message.principal) }
+    if !message.host.isEmpty { host = ExactText(message.host) }
+    if message.resourceType != .unspecified {
+      resourceType = .some(try required(message.resourceType, "resource_type"))
+    }
+    if message.operation != .unspecified { operation = .some(try required(message.operation, "operation")) }
+    if message.permission != .unspecified { permission = .some(try required(message.permission, "permission")) }
+    if message.patternType != .unspecified {
+      pattern = message.patternType == .match ? .match : .only(try required(message.patternType, "pattern_type"))
+    }
+  }
+}
+
+extension Proglog_Admin_V1_Acl {
+  fileprivate init(_ acl: ACL) {
+    self.init()
+    (name, principal, host) = (acl.name.text, acl.principal.text, acl.host.text)
+    resourceType = .init(rawValue: Int(acl.resourceType.rawValue)) ?? .unspecified
+    patternType = .init(rawValue: Int(acl.patternType.rawValue)) ?? .unspecified
+    operation = .init(rawValue: Int(acl.operation.rawValue)) ?? .unspecified
+    permission = .init(rawValue: Int(acl.permission.rawValue)) ?? .unspecified
+  }
+}
+
+extension Proglog_Admin_V1_ScramUser {
+  /// Without salts and keys.
+  fileprivate init(_ user: String, in table: AccessTable) {
+    self.init()
+    name = user
+    credentials = table.credentials(of: user).map { mechanism, credential in
+      .with {
+        $0.mechanism = .init(rawValue: Int(mechanism.rawValue)) ?? .unspecified
+        $0.iterations = UInt32(clamping: credential.iterations)
+      }
+    }
+  }
+}

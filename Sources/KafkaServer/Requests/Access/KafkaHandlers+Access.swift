@@ -1,0 +1,36 @@
+import Broker
+import CommitLog
+import KafkaProtocol
+
+/// What the requests about ACLs, users and quotas share.
+extension KafkaHandlers {
+  /// Answers with what `fill` makes of the table, or with why the caller does not see it.
+  func readAccess<Request: KafkaRequest>(
+    _ part: AccessAdmin.Part, _ request: Request, _ call: KafkaCall,
+    fill: @escaping (AccessTable, inout Request.Response) throws(KafkaFailure) -> Void
+  ) where Request.Response: ExplainedResult {
+    broker.accessAdmin.read(part, for: call.caller) { [self] result in
+      guard !call.isEnded else { return }
+      // Administrators' clients retry after a closed connection, and after none of these requests' errors.
+      if case .failure(.unconfirmed) = result { return sendAway(call) }
+      var response = Request.Response()
+      do throws(KafkaFailure) { try fill(try result.mapError { KafkaFailure(ofAccess: $0) }.get(), &response) } catch {
+        response.refuse(error)
+      }
+      call.answer(Request.self, response)
+    }
+  }
+}
+
+extension ExplainedResult {
+  /// - Parameters:
+  ///   - outcome: of the whole request.
+  ///   - part: as this part of it was decoded.
+  mutating func refuse(ifFailed outcome: Result<some Any, BrokerError>, or part: Result<some Any, KafkaFailure>) {
+    if case .failure(let error) = outcome {
+      refuse(KafkaFailure(ofAccess: error))
+    } else if case .failure(let failure) = part {
+      refuse(failure)
+    }
+  }
+}
