@@ -38,7 +38,8 @@ struct LogctlCommand: AsyncParsableCommand {
       GroupsCommand.self,
       OffsetsCommand.self, ConsoleCommand.self, ServersCommand.self, MembersCommand.self, ClusterCommand.self,
       BackupCommand.self, RestoreCommand.self, LogCommand.self, ImportCommand.self, BenchCommand.self,
-      CertsCommand.self, ACLCommand.self, ContextCommand.self, CompletionCommand.self, VersionCommand.self,
+      CertsCommand.self, ACLCommand.self, UsersCommand.self, ContextCommand.self, CompletionCommand.self,
+      VersionCommand.self,
     ])
 
   static func main() async {

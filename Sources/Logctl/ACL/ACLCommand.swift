@@ -1,7 +1,7 @@
 import ArgumentParser
 import Authorization
 
-/// Commands on the files that say who may do what, without a server.
+/// Commands on the rules of access: the files, without a server, and the ACLs in the log.
 struct ACLCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "acl",
@@ -13,7 +13,7 @@ struct ACLCommand: ParsableCommand {
       Example:
         logctl acl check root '*' produce --model model.conf --policy policy.csv
       """,
-    subcommands: [ACLCheckCommand.self])
+    subcommands: [ACLCheckCommand.self, ACLListCommand.self, ACLAddCommand.self, ACLRemoveCommand.self])
 }
 
 /// Says whether a request would be allowed, and why.
