@@ -19,6 +19,11 @@ package struct AccessTable: Hashable, Sendable {
     credentials[ExactText(user)]?[mechanism]
   }
 
+  /// Of the first user in order that has one for the mechanism. It looks at every user.
+  package func firstCredential(_ mechanism: ScramMechanism) -> ScramCredential? {
+    credentials.lazy.filter { $0.value[mechanism] != nil }.min { $0.key < $1.key }?.value[mechanism]
+  }
+
   /// By mechanism; empty if there is no such user.
   package func credentials(of user: String) -> [(mechanism: ScramMechanism, credential: ScramCredential)] {
     ScramMechanism.allCases.compactMap { mechanism in credential(of: user, mechanism).map { (mechanism, $0) } }
