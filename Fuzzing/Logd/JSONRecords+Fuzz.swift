@@ -1,3 +1,4 @@
+import Broker
 import CommitLog
 import Foundation
 import FuzzSupport
@@ -30,6 +31,40 @@ extension FuzzTarget {
         let request = try JSONRecords.produceRequest(bytes, now: epoch)
         try require(isJSON(input), "a body that is no JSON was accepted")
         for record in request.records { try requireRoundTrip(of: record) }
+        return true
+      } catch let error as RecordMessages.BadBody {
+        try require(!error.description.isEmpty, "an error without a text")
+        return false
+      }
+    })
+
+  /// The body of `POST /append`.
+  static let jsonAppend = FuzzTarget(
+    "json-append", maximumBytes: 512,
+    seeds: {
+      [
+        #"{"partitions":[{"topic":"a","partition":0,"expected_end_offset":7,"records":[{"key":"k","value":[1]}]}]}"#,
+        #"{"partitions":[{"topic":"a","partition":1,"expected_end_offset":0},{"topic":"b","partition":0,"records":[]}]}"#,
+        #"{"partitions":[],"commit":{"group":"g","offsets":[{"topic":"in","partition":2,"offset":3.0}]}}"#,
+      ].map { Array($0.utf8) }
+    },
+    dictionary: [
+      #""partitions""#, #""expected_end_offset""#, #""records""#, #""commit""#, #""offsets""#, "null", "1e3",
+    ],
+    run: { input in
+      struct Conditions: Decodable {
+        struct Part: Decodable {
+          var expectedEndOffset: UInt64?
+        }
+        var partitions: [Part]
+      }
+      do {
+        let request = try JSONAppend.request(ByteBuffer(bytes: input), now: epoch)
+        let decoder = JSONDecoder()
+        decoder.keyDecodingStrategy = .convertFromSnakeCase
+        let ends = try decoder.decode(Conditions.self, from: Data(input)).partitions.map(\.expectedEndOffset)
+        try require(request.parts.map(\.expectedEnd?.rawValue) == ends, "Foundation reads the conditions as \(ends)")
+        try require(request.problem != "", "a problem without a text")
         return true
       } catch let error as RecordMessages.BadBody {
         try require(!error.description.isEmpty, "an error without a text")

@@ -55,6 +55,44 @@ extension FuzzTarget {
       return request != nil
     })
 
+  static let appendRequest = FuzzTarget(
+    "append-request", maximumBytes: 512,
+    seeds: {
+      let records = Log_V2_AppendRequest.with {
+        $0.partitions = [
+          .with { ($0.topic, $0.expectedEndOffset) = ("leases", 0) },
+          .with {
+            ($0.topic, $0.partition, $0.records) = ("bücher", 3, [.with { $0.value = Data("v".utf8) }, .init()])
+          },
+        ]
+      }
+      let commit = Log_V2_AppendRequest.with {
+        ($0.commit.group, $0.commit.member, $0.commit.generation) = ("g", "m", -1)
+        $0.commit.offsets = [.with { ($0.topic, $0.partition, $0.offset, $0.topicID) = ("in", 1, .max, "0f") }]
+      }
+      let bytes: [[UInt8]] = try [records, commit].map { try $0.serializedBytes() }
+      return [bytes[0], bytes[1], bytes[1] + bytes[0] + bytes[1]]
+    },
+    run: { input in
+      func decode(_ bytes: [UInt8]) -> ConditionalAppend? {
+        try? TopicMessages.decodeAppendRequest(ByteBuffer(bytes: bytes), now: arrival)
+      }
+      let request = decode(input)
+      try require(request?.problem != "", "a problem without a text")
+      guard let generated = try? Log_V2_AppendRequest(serializedBytes: input, options: knownFields) else {
+        return request != nil
+      }
+      let rewritten = decode(try generated.serializedBytes())
+      let isValid = generated.partitions.flatMap(\.records).allSatisfy {
+        $0.timestampMilliseconds.magnitude <= Int64.max / 1000
+      }
+      try require((rewritten != nil) == isValid, "\(generated) is \(rewritten == nil ? "refused" : "read")")
+      for request in [request, rewritten].compactMap({ $0 }) {
+        try require(request == conditionalAppend(generated), "\(request), by the generated code \(generated)")
+      }
+      return request != nil
+    })
+
   static let topicConsumeRequest = FuzzTarget(
     "topic-consume-request", maximumBytes: 128,
     seeds: {
@@ -157,6 +195,25 @@ extension FuzzTarget {
       && request.records == generated.records.map(topicRecord)
       && producer == (generated.hasProducer ? generated.producer : nil)
       && request.trace == TraceContext(parent: generated.traceparent, state: generated.tracestate)
+  }
+
+  private static func conditionalAppend(_ request: Log_V2_AppendRequest) -> ConditionalAppend {
+    let parts = request.partitions.map {
+      ConditionalAppend.Part(
+        PartitionName(topic: $0.topic, index: Int($0.partition)),
+        expectedEnd: $0.hasExpectedEndOffset ? Offset($0.expectedEndOffset) : nil, records: $0.records.map(topicRecord))
+    }
+    let commit = request.commit
+    let offsets = commit.offsets.map {
+      GroupCommit.Position(
+        PartitionName(topic: $0.topic, index: Int($0.partition)), offset: $0.offset,
+        topicID: $0.topicID.isEmpty ? nil : $0.topicID)
+    }
+    let member =
+      commit.member.isEmpty ? nil : GroupMember(id: commit.member, instance: nil, generation: commit.generation)
+    return ConditionalAppend(
+      parts: parts, commit: request.hasCommit ? GroupCommit(group: commit.group, member: member, offsets: offsets) : nil
+    )
   }
 
   private static func topicRecord(_ record: Log_V2_Record) -> TopicRecord {

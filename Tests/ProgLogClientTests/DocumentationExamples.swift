@@ -83,6 +83,19 @@ enum DocumentationExamples {
     }
   }
 
+  static func appendConditionally(_ client: ProgLogClient) async throws {
+    var end = try await client.offsets(topic: "accounts", partition: 0).upperBound
+    do {
+      let ranges = try await client.append([
+        PartitionAppend(topic: "accounts", partition: 0, expectedEnd: end, records: [TopicRecord(value: "paid 20")]),
+        PartitionAppend(topic: "outbox", partition: 0, records: [TopicRecord(value: "send a receipt")]),
+      ])
+      end = ranges[0].upperBound
+    } catch let error as UnexpectedEndError {
+      print("read from \(end) to \(error.mismatches[0].actual), and decide again")
+    }
+  }
+
   static func fromTime(_ client: ProgLogClient) async throws {
     let anHourAgo = Date(timeIntervalSinceNow: -3_600)
     for try await record in client.consume(topic: "orders", from: .time(anHourAgo)) {

@@ -66,6 +66,9 @@ extension FakeLog {
       self.unary("TopicProduce", node, path: log + "Produce") { (request: Log_V2_ProduceRequest) in
         try self.answer(request, node: node)
       },
+      self.unary("Append", node, path: log + "Append") { (request: Log_V2_AppendRequest) in
+        Log_V2_AppendResponse.with { $0.offsets = request.partitions.map(\.expectedEndOffset) }
+      },
       self.failing(
         "TopicProduceStream", node,
         RPCMethod(log + "ProduceStream") { call in

@@ -29,10 +29,10 @@ struct TopicAdminTests {
       #expect(topic.partitions.count == 5 && topic.retention == TopicRetention(bytes: 3))
       let listed = try await leader { try await $0.topics(at: $1) }
       #expect(listed == [topic])
-      try await leader { try await $0.deleteTopic("a", id: "another", at: $1) }
+      _ = try await leader { try await $0.deleteTopic("a", id: "another", at: $1) }
       #expect(log.state.topics.count == 1)
       log.update { $0.lostAnswers = 1 }
-      try await leader { try await $0.deleteTopic("a", id: topic.id, at: $1) }
+      _ = try await leader { try await $0.deleteTopic("a", id: topic.id, at: $1) }
       #expect(log.state.topics.isEmpty)
     }
   }

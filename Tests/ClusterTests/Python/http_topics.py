@@ -14,11 +14,12 @@ import sys
 import tempfile
 import time
 import unittest
+import urllib.request
 
 import confluent_kafka
 import confluent_kafka.admin
 
-from http_support import PATIENCE, Server
+from http_support import PATIENCE, Server, eventually
 
 PROGRAMS = sys.argv[1:3]
 Event = collections.namedtuple("Event", "name id data")
@@ -74,6 +75,10 @@ class Case(unittest.TestCase):
         response = self.server.request("POST", f"/topics/{self.topic}/records", body)
         self.assertEqual(response.status, 200, response.read())
 
+    def append_if(self, *partitions):
+        response = self.server.request("POST", "/append", json.dumps({"partitions": partitions}))
+        return response.status, json.load(response)
+
     def open(self, query="", after=None):
         response = self.server.request("GET", f"/topics/{self.topic}/events?{query}", headers={"Last-Event-ID": after} if after else {})
         self.addCleanup(response.close)
@@ -87,6 +92,29 @@ class OneServer(Case):
     @classmethod
     def setUpClass(cls):
         cls.server = cls.enterClassContext(Server(PROGRAMS))
+
+    def test_a_conditional_append_is_made_once_and_a_refusal_has_the_ends(self):
+        self.create(partitions=2)
+        written, other = ({"topic": self.topic, "partition": partition} for partition in (0, 1))
+        request = [written | {"expected_end_offset": 0, "records": [{"value": 1}, {"value": 2}]}, other | {"expected_end_offset": 0}]
+        self.assertEqual(self.append_if(*request), (200, {"partitions": [written | {"offset": 0, "end_offset": 2}, other | {"end_offset": 0}]}))
+        status, refusal = self.append_if(*request)
+        self.assertEqual((status, [partition["end_offset"] for partition in refusal["partitions"]]), (409, [2, 0]))
+        record = {"records": [{"value": 3}]}
+        self.server.logctl("topics", "create", "compacted", "--cleanup", "compact")
+        for partition, status, words in [
+                (other | record | {"expected_end": 0}, 400, "partitions.1.expected_end is not one of"),
+                (other | record | {"expected_end_offset": None}, 400, "is not a whole number"),
+                ({"topic": self.topic} | record, 400, "partitions.1.partition is missing"),
+                ({"topic": "log", "partition": 0} | record, 400, 'topic "log" does not support'),
+                ({"topic": "compacted", "partition": 0} | record, 400, "needs a key"),
+                ({"topic": self.topic, "partition": 2, "expected_end_offset": 0}, 404, "has no partition 2"),
+                (other | {"records": [{"value": "x" * (1 << 20)}]}, 413, "max-record-bytes"),
+                (other | {"records": [{"value": "x" * (600 << 10)}] * 2}, 413, "max-batch-bytes")]:
+            found, answer = self.append_if(written | record, partition)
+            self.assertEqual(found, status, answer)
+            self.assertIn(words, answer["error"])
+        self.assertEqual(self.server.logctl("consume", "--topic", self.topic), b"1\n2\n")
 
     def test_a_value_is_stored_as_it_was_written(self):
         self.create()
@@ -210,6 +238,17 @@ class OwnServers(Case):
         self.assertEqual([event.name for event in self.stream("from=0&follow=false")], ["position", *["message"] * 3, "end"])
         self.assertGreater(time.monotonic() - began, 1)
 
+    def test_a_conditional_append_counts_against_a_quota_and_as_traffic(self):
+        limits = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "limits.yaml")
+        limits.write_text("topics:\n  test_*: {produce-rate: 200KiB}\n")
+        self.server = self.enterContext(Server(PROGRAMS, "--limits-file", limits))
+        self.create()
+        began = time.monotonic()
+        self.assertEqual(self.append_if({"topic": self.topic, "partition": 0, "records": [{"value": "x" * (100 << 10)}] * 3})[0], 200)
+        self.assertGreater(time.monotonic() - began, 0.4)
+        series = f'proglog_topic_records_in_total{{topic="{self.topic}"}} 3'
+        eventually(series, lambda: series in urllib.request.urlopen(f"http://{self.server.addresses['ops_addr']}/metrics").read().decode())
+
     def test_a_withdrawn_right_ends_a_silent_stream(self):
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         for arguments in (["init"], ["issue", "--profile", "node", "--name", "n1", "--ip", "127.0.0.1"], ["issue", "--profile", "client", "--name", "ada"]):
@@ -225,6 +264,7 @@ class OwnServers(Case):
         stream = self.stream()
         start = next(stream)
         self.assertEqual(self.server.request("POST", "/topics/log/records", '{"record": {"value": 1}}').status, 403)
+        self.assertEqual(self.append_if({"topic": "orders", "partition": 0, "records": [{"value": 1}]})[0], 403)
         (folder / "policy.csv").write_text("p, bob, *, consume\n")
         self.server.process.send_signal(signal.SIGHUP)
         self.assertEqual([(event.name, event.data["status"]) for event in stream], [("end", 403)])

@@ -11,6 +11,8 @@ REASONS = re.compile("|".join([
     r'records of topic "log" have a value, and neither key nor headers',
     r"the topic is compacted, so every record needs a key",
     r"an offset belongs to one partition",
+    # JSON Schema can only ask for whole items to differ.
+    r"repeats an earlier partition",
     # It depends on --http-values. The fields that end in _base64 have a pattern, and are not excused.
     r"\.(key|value) is not base64",
     # An ID has to be one that the server has sent.
