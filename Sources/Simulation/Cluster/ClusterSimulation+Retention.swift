@@ -34,7 +34,7 @@ extension ClusterSimulation {
     // Of an even number all but the longest log may lack what is before the next entry, and the half of them is no quorum.
     // So it is with a change of members that the longest log alone has.
     guard newest.configuration.voters.count % 2 == 1, !hasDeadVoters,
-      oracle.highestConfiguration <= newest.index.rawValue
+      oracle.highestConfiguration <= newest.index.rawValue, !lacksRoomForLostEntries(in: newest.configuration)
     else {
       readableSince = now
       return
