@@ -377,9 +377,8 @@ let allTargets: [Target] =
     .target(
       name: "NodeSimulation",
       dependencies: [
-        "Archive", "Basics", "Broker", "CommitLog", "KafkaProtocol", "KafkaServer", "Raft", "ReplicaInterface",
-        "Replication", "Simulation", "TestSupport", nioCore,
-        collections, logging,
+        "Archive", "Authorization", "Basics", "Broker", "Certificates", "CommitLog", "KafkaProtocol", "KafkaServer",
+        "Raft", "ReplicaInterface", "Replication", "Simulation", "TestSupport", nioCore, collections, logging,
       ], swiftSettings: swiftSettings + plantedBugs),
     .executableTarget(
       name: "Simulate",

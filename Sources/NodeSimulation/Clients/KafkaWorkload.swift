@@ -1,14 +1,24 @@
+import KafkaProtocol
 import NIOCore
 
 /// A mix of Kafka's clients, drawn from the world's random numbers, and the checks of what they are told.
 ///
 /// If the world has set `TopicProducers.simulatedLimit` when it makes the workload, short-lived producers fill that table.
 final class KafkaWorkload: ClientWorkload {
+  private static let group = "readers"
+
   private let context: ClientContext
+  private var hasStartedClients = false
+  private var instances = 0
 
   init(world: any ClientWorld) { context = ClientContext(world) }
 
   func start() { create(WorkloadTopic.allCases[...], KafkaClient("setup", context)) }
+
+  func version3Began() {
+    context.hasVersion3 = true
+    if hasStartedClients, !context.isFinishing { startVersion3Clients() }
+  }
 
   func finish(_ done: @escaping () -> Void) {
     context.finish { [context] in FinalAudit(context, done: done).start() }
@@ -23,7 +33,10 @@ final class KafkaWorkload: ClientWorkload {
     }
     let next = { [self] in
       for index in 0..<topic.initialPartitions { context.records.add(PartitionKey(topic, index)) }
-      create(topics.dropFirst(), client)
+      client.describeExisting(topic.rawValue) { [self] found in
+        context.topicIDs[topic.rawValue] = found.id
+        create(topics.dropFirst(), client)
+      }
     }
     guard topic != .log else { return next() }
     client.create(topic.rawValue, partitions: topic.initialPartitions, settings: topic.settings, then: next)
@@ -37,13 +50,25 @@ final class KafkaWorkload: ClientWorkload {
     }
     if context.oneIn(2) { PlainProducer(context).start() }
     for number in 0..<context.pick([0, 1, 1, 2]) { TransactionalProducer(.init("billing-\(number)"), context).start() }
-    let members = context.pick([0, 0, 1, 2, 3])
-    for number in 0..<members {
-      GroupConsumer(group: "readers", instance: context.oneIn(4) ? "static-\(number)" : nil, context).start()
-    }
-    if members == 0 || context.oneIn(3) { SoloConsumer(context).start() }
     if context.oneIn(2) { PartitionAdministrator(context).start() }
     if context.oneIn(3) { SettingsAdministrator(context).start() }
     if context.oneIn(3) { TopicRecycler(context).start() }
+    if context.oneIn(4) { RacingAppenders(context).start() }
+    hasStartedClients = true
+    if context.hasVersion3 { startVersion3Clients() }
+    if context.owners.claims.isEmpty { startMembers(context.pick([0, 0, 1, 2, 3])) }
+    if context.owners.claims.isEmpty || context.oneIn(3) { SoloConsumer(context).start() }
+  }
+
+  private func startVersion3Clients() {
+    if context.world.checksAccess { AccessAdministrator(context).start() }
+    if context.oneIn(5) { TopicRestorer(context).start() }
+  }
+
+  private func startMembers(_ count: Int) {
+    for _ in 0..<count {
+      instances += 1
+      context.startMember(of: Self.group, instance: context.oneIn(4) ? "static-\(instances)" : nil)
+    }
   }
 }

@@ -36,7 +36,8 @@ final class FilesScenario: Scenario, @unchecked Sendable {  // Its tasks run on 
     let repeatsOffsets = [PlantedNodeFault.leaderKnowsCommittedOnly, .offsetsOfCommittedRecords].contains(
       where: \.isPlanted)
     faults = Fault.allCases.filter {
-      scheduler.chance(percent: $0 == .flippedBit ? 50 : 40) && !($0 == .fullDisk && repeatsOffsets)
+      $0 == .flippedBit
+        ? cluster.settings.hasBitRot : scheduler.chance(percent: 40) && !($0 == .fullDisk && repeatsOffsets)
     }
     fillsDisks = scheduler.chance(percent: 10)
     settings.scrubInterval = .seconds(3)
@@ -48,6 +49,11 @@ final class FilesScenario: Scenario, @unchecked Sendable {  // Its tasks run on 
       settings.eraseWithin = ErasureSchedule.leastMargin + (store == nil ? .zero : settings.archiveRetention)
     }
     observe()
+  }
+
+  /// Whether a deleted topic may be purged while the clients run.
+  var purgesEarly: Bool {
+    faults.contains(.fullDisk) || faults.contains(.erasureRequest) || settings.eraseWithin != nil
   }
 
   private func observe() {

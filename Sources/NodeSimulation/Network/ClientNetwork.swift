@@ -1,3 +1,4 @@
+import Broker
 import CommitLog
 import NIOCore
 import Simulation
@@ -8,7 +9,7 @@ final class ClientNetwork {
   struct Listener {
     var process: SimulatedProcess
     /// Runs on the process's loop. false: the port is closed by now.
-    var accept: (any Channel) -> Bool
+    var accept: (any Channel, _ user: String?) -> Bool
   }
 
   struct Host {
@@ -25,6 +26,9 @@ final class ClientNetwork {
   var hosts: [Host]
   /// Of each thousand packets, so many are lost and retransmitted much later.
   var retransmissionsPerMille = 0
+  /// Of all packets that have been sent.
+  private(set) var lastArrival = NIODeadline.uptimeNanoseconds(0)
+  private var lastPort: UInt16 = 0
 
   init(hosts: Int, _ scheduler: Scheduler, _ recorder: Recorder) {
     self.hosts = Array(repeating: Host(), count: hosts)
@@ -32,10 +36,32 @@ final class ClientNetwork {
     self.recorder = recorder
   }
 
-  func connect(to host: Int, receive: @escaping (ByteBuffer) -> Void, closed: @escaping () -> Void) -> Connection {
-    let connection = Connection(self, host: host, callbacks: (receive, closed))
+  func connect(
+    to host: Int, as user: String?, receive: @escaping (ByteBuffer) -> Void, closed: @escaping () -> Void
+  ) -> Connection {
+    let connection = Connection(self, host: host, user: user, callbacks: (receive, closed))
     connection.dial()
     return connection
+  }
+
+  /// See ``ClientWorld/call(_:_:completion:)``.
+  func call<Answer>(
+    _ server: Server?, at host: Int, _ request: @escaping (Broker, Caller, @escaping (Answer) -> Void) -> Void,
+    completion: @escaping (Answer?) -> Void
+  ) {
+    var pending = Optional(completion)
+    let finish = { [unowned self] (answer: Answer?) in
+      if let completion = pending.take() { scheduler.schedule(at: arrival(at: host)) { completion(answer) } }
+    }
+    guard let server else { return finish(nil) }
+    server.process.onDeath.append { finish(nil) }
+    server.process.loop.runOnLoop(at: arrival(at: host)) {
+      guard !server.isStopping else { return finish(nil) }
+      request(server.broker, Caller(identity: server.principal(nil)?.identity, address: nil)) {
+        // The machine may have stopped within the write that led to this answer.
+        if !server.process.disk.isStopped { finish($0) }
+      }
+    }
   }
 
   /// Both ends get a reset, as from a proxy that restarts or a process that was killed.
@@ -49,15 +75,18 @@ final class ClientNetwork {
   private func arrival(at host: Int) -> NIODeadline {
     let isLost = retransmissionsPerMille > 0 && scheduler.dice.chance(perMille: retransmissionsPerMille)
     let delay = isLost ? scheduler.duration(milliseconds: 50...1200) : scheduler.duration(microseconds: 100...2000)
-    return max(scheduler.now, hosts[host].stalledUntil) + delay
+    let arrival = max(scheduler.now, hosts[host].stalledUntil) + delay
+    lastArrival = max(lastArrival, arrival)
+    return arrival
   }
 
   final class Connection: ClientConnection {
     /// One for all clients, from the range that is reserved for examples.
-    private static let clientAddress = try? SocketAddress(ipAddress: "192.0.2.1", port: 40000)
+    private static let clientHost = "192.0.2.1"
 
     private unowned let network: ClientNetwork
     private let host: Int
+    private let user: String?
     /// nil once the client has closed the connection or was told that it is closed.
     private var callbacks: (receive: (ByteBuffer) -> Void, closed: () -> Void)?
     /// nil until the handshake is complete.
@@ -69,9 +98,11 @@ final class ClientNetwork {
     private var lastAtNode = NIODeadline.uptimeNanoseconds(0)
     private var lastAtClient = NIODeadline.uptimeNanoseconds(0)
 
-    fileprivate init(_ network: ClientNetwork, host: Int, callbacks: ((ByteBuffer) -> Void, () -> Void)) {
+    fileprivate init(_ network: ClientNetwork, host: Int, user: String?, callbacks: ((ByteBuffer) -> Void, () -> Void))
+    {
       self.network = network
       self.host = host
+      self.user = user
       self.callbacks = callbacks
     }
 
@@ -91,14 +122,16 @@ final class ClientNetwork {
 
     private func accept(by listener: Listener) {
       guard !isReset else { return }
-      let channel = SimulatedChannel(on: listener.process.loop, from: Self.clientAddress) { [self] bytes in
+      network.lastPort &+= 1
+      let address = try? SocketAddress(ipAddress: Self.clientHost, port: Int(network.lastPort))
+      let channel = SimulatedChannel(on: listener.process.loop, from: address) { [self] bytes in
         if !isReset { toClient(bytes) }
         guard bytes == nil else { return }
         self.channel = nil
         network.hosts[host].connections.removeAll { $0 === self }
       }
       self.channel = channel
-      if listener.accept(channel) { channel.activate() } else { channel.close(promise: nil) }
+      if listener.accept(channel, user) { channel.activate() } else { channel.close(promise: nil) }
     }
 
     func send(_ request: ByteBuffer) {

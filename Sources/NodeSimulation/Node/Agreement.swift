@@ -1,3 +1,4 @@
+import Broker
 import CommitLog
 import Raft
 import Replication
@@ -38,6 +39,7 @@ struct Agreement {
         compare("groups", \.groups, served: server.replica.groups)
         compare("transactions", \.transactions, served: server.replica.transactions)
         compare("producers", \.topicProducers, served: server.replica.producers)
+        compare("ACLs", \.access, served: server.broker.gate.accessTable)
         compare("merged files", \.manifest, served: stored.manifest)
       }
     }

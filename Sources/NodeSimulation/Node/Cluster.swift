@@ -14,6 +14,8 @@ final class Node {
   var disk: SimulatedDisk
   /// nil while the node is down.
   fileprivate(set) var server: Server?
+  /// How many processes have begun to serve.
+  fileprivate(set) var lives = 0
   /// A bit has flipped on this machine's disk.
   var hasBadDisk = false
   /// Since the log was last opened, so that its end mark may be out of date.
@@ -82,6 +84,7 @@ final class Cluster {
           host: node.host, process: process, log: log, settings: settings, peers: peers,
           forwarder: SimulatedForwarder(self, host: node.host, process: process), logger: logger(for: node, process))
         node.server = server
+        node.lives += 1
         clients.hosts[node.host].isOff = false
         clients.hosts[node.host].listener = .init(process: process, accept: server.accept)
         process.onDiskStopped = { [unowned self] in

@@ -6,7 +6,18 @@ import Simulation
 /// How the nodes of a run are set up, drawn from its seed. Times and sizes are small, so that a short run has many elections and
 /// segments.
 struct NodeSettings {
+  /// The cluster's version during a run.
+  enum Versions { case two, raised, three }
+
+  /// A group's partitions are assigned at most so often.
+  static let assignmentInterval = TimeAmount.milliseconds(150)
+
   var nodes: Int
+  var versions: Versions
+  /// Clients show certificates, and ACLs apply.
+  var checksAccess: Bool
+  /// Bits flip on some disks.
+  var hasBitRot: Bool
   var raft = Raft.Settings()
   var log: Log.Configuration
   /// Of topics that have none of their own.
@@ -28,5 +39,10 @@ struct NodeSettings {
     diskMicroseconds = 100...[1000, 5000, 20000][dice.below(3)]
     networkMicroseconds = 50...[500, 3000, 10000][dice.below(3)]
     clockErrorMilliseconds = [0, 20, 300][dice.below(3)]
+    versions = [.two, .raised, .raised, .three, .three, .three, .three, .three][dice.below(8)]
+    checksAccess = versions != .two && dice.below(4) == 0
+    hasBitRot = dice.below(2) == 0
+    // Such a file is part of a checkpoint, whose damage only an administrator can mend.
+    if !hasBitRot, dice.below(2) == 0 { log.maximumInlineTableBytes = 0 }
   }
 }

@@ -1,5 +1,7 @@
+import Authorization
 import Basics
 import Broker
+import Certificates
 import CommitLog
 import KafkaServer
 import Logging
@@ -23,6 +25,7 @@ final class Server {
   let process: SimulatedProcess
   let log: Log
   let replica: Replica
+  let broker: Broker
   let logger: Logger
   private let connections: NIOLoopBound<KafkaConnections>
   private let handlers: KafkaHandlers
@@ -35,17 +38,24 @@ final class Server {
     host: Int, process: SimulatedProcess, log: Log, settings: NodeSettings, peers: PeerNetwork,
     forwarder: any KafkaForwarder, logger: Logger
   ) throws {
+    let configuration = Replica.Configuration(
+      maximumRecordBytes: 2048, raft: settings.raft,
+      initialClusterVersion: settings.versions == .three ? .version3 : .released,
+      newestClusterVersion: settings.versions == .two ? .released : .version3)
     let replica = try Replica.start(
       name: NodeID(Self.name(of: host)), log: log,
-      configuration: Replica.Configuration(maximumRecordBytes: 2048, raft: settings.raft), environment: process,
+      configuration: configuration, environment: process,
       metrics: ReplicaMetrics(), health: ClusterHealth(), logger: logger)
     replica.begin(
       address: Self.peerAddress(of: host), transport: peers.attach(process, as: replica.peer, at: host, events: replica)
     )
+    // Its lines about denials are limited by the real clock, so they would differ between replays.
+    let silent = Logger(label: "access") { _ in SwiftLogNoOpLogHandler() }
     let gate = Gate(
-      access: nil, limiter: nil, addresses: ClientAddresses(path: nil, ownHost: Self.name(of: host)),
+      access: settings.checksAccess ? AccessControl(policy: nil, subject: .commonName, logger: silent) : nil,
+      limiter: nil, addresses: ClientAddresses(path: nil, ownHost: Self.name(of: host)),
       environment: process, logger: logger)
-    let broker = Broker(log: replica, cluster: replica, gate: gate, logger: logger)
+    broker = Broker(log: replica, cluster: replica, gate: gate, logger: logger)
     let addresses = KafkaAddresses()
     addresses.listen(at: HostPort(host: Self.name(of: host), port: 9092), rack: nil)
     addresses.update((0..<settings.nodes).map { (Self.name(of: $0), ["kafka": Self.kafkaAddress(of: $0)]) })
@@ -68,13 +78,25 @@ final class Server {
   var status: Raft.Status { process.loop.enter { replica.nodeStatus.raft } }
 
   /// - Returns: false when the server no longer listens.
-  func accept(_ channel: any Channel) -> Bool {
-    !isStopping && (try? connections.value.accept(channel)) != nil
+  func accept(_ channel: any Channel, user: String?) -> Bool {
+    let principal = principal(user)
+    return !isStopping && (try? connections.value.accept(channel) { { principal } }) != nil
+  }
+
+  /// What TLS would find in a client's certificate.
+  ///
+  /// - Parameter user: nil: an administrator.
+  func principal(_ user: String?) -> Principal? {
+    guard broker.gate.hasAccessRules else { return nil }
+    return Identity(subject: Subject(user ?? "admin"), profile: user == nil ? .admin : .client).map {
+      Principal(identity: $0)
+    }
   }
 
   /// For another member. A malformed request gets no answer.
   func serve(_ request: ForwardedRequest, completion: @escaping (ByteBuffer) -> Void) {
-    try? handlers.serve(request, forwardedBy: Caller(identity: nil, address: nil), completion: completion)
+    let member = Caller(identity: Identity(subject: Subject("member"), profile: .node), address: nil)
+    try? handlers.serve(request, forwardedBy: member, completion: completion)
   }
 
   /// Runs a task beside the replica.

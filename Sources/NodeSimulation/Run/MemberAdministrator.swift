@@ -1,16 +1,20 @@
 import CommitLog
 import NIOCore
 import Raft
+import ReplicaInterface
 import Replication
 import Simulation
 
-/// Makes every node a voter, as the operator does: when the cluster is formed, and after a node has lost its volume.
+/// Makes every node a voter, as the operator does: when the cluster is formed, and after a node has lost its volume. It also raises
+/// the cluster's version.
 final class MemberAdministrator {
   private static let pollInterval = TimeAmount.milliseconds(20)
 
   private let cluster: Cluster
   /// What it is doing; nil: all nodes are voters.
   private(set) var unfinished: String?
+  /// nil: the version is as planned.
+  private(set) var unraised: String?
 
   init(_ cluster: Cluster) { self.cluster = cluster }
 
@@ -23,6 +27,26 @@ final class MemberAdministrator {
         if case .failure(let refusal) = result { return cluster.recorder.fail("the cluster forms", "\(refusal)") }
         cluster.scheduler.schedule(in: .zero) { self.reconcile(then: done) }
       }
+    }
+  }
+
+  /// Asks until a node has applied version 3.
+  func raiseVersion(in delay: TimeAmount, then done: @escaping () -> Void) {
+    unraised = "the version is not raised"
+    cluster.scheduler.schedule(in: delay) { [self] in
+      if let leader = cluster.leader?.server, !leader.process.loop.isPaused {
+        guard leader.process.loop.enter({ leader.replica.clusterVersion }) < .version3 else {
+          cluster.recorder.note("the cluster has version 3")
+          cluster.recorder.cover("version raised under load")
+          unraised = nil
+          return done()
+        }
+        let peers = leader.status.configuration?.configuration.members.map(\.peer) ?? []
+        let raise = VersionRaise(
+          version: .version3, supported: Dictionary(uniqueKeysWithValues: peers.map { ($0, .version3) }))
+        leader.process.loop.enter { leader.replica.submit(.version(raise)) { _ in } }
+      }
+      raiseVersion(in: Self.pollInterval, then: done)
     }
   }
 

@@ -66,6 +66,12 @@ final class Nemesis {
     }
   }
 
+  /// One fault that ends the leader's leadership, and needs no remedy.
+  func replaceLeader() {
+    let faults: [Fault] = [.kill, .powerLoss, .restart] + (cluster.nodes.count > 1 ? [.transfer, .transfer] : [])
+    if let leader = cluster.leader, let fault = scheduler.dice.pick(faults) { inject(fault, at: leader) }
+  }
+
   private func scheduleNext() {
     scheduler.schedule(in: scheduler.duration(milliseconds: 10...longestGapMilliseconds)) { [self] in
       guard isActive else { return }

@@ -35,12 +35,13 @@ package final class World {
   private static let maximumEvents = 2_000_000
   private static let pollInterval = TimeAmount.milliseconds(20)
 
-  private let scheduler: Scheduler
-  private let recorder: Recorder
-  private let cluster: Cluster
+  let scheduler: Scheduler
+  let recorder: Recorder
+  let cluster: Cluster
+  let files: FilesScenario
   private let scenarios: [any Scenario]
   private let members: MemberAdministrator
-  private let nemesis: Nemesis
+  let nemesis: Nemesis
   private var workload: (any ClientWorkload)?
   /// Says what the run waits for.
   private var unfinished: () -> String? = { "the cluster has not formed" }
@@ -50,7 +51,8 @@ package final class World {
     scheduler = Scheduler(seed: seed)
     recorder = Recorder(scheduler, transcript: transcript)
     cluster = Cluster(NodeSettings(&scheduler.dice), scheduler, recorder)
-    scenarios = [FilesScenario(cluster)]
+    files = FilesScenario(cluster)
+    scenarios = [files]
     members = MemberAdministrator(cluster)
     nemesis = Nemesis(cluster, members: members, scenarios: scenarios)
   }
@@ -103,6 +105,11 @@ package final class World {
     unfinished = { workload.unfinished }
     workload.start()
     nemesis.start()
+    switch cluster.settings.versions {
+    case .two: recorder.cover("the cluster stays at version 2")
+    case .three: workload.version3Began()
+    case .raised: members.raiseVersion(in: scheduler.duration(milliseconds: 0...1500), then: workload.version3Began)
+    }
     scheduler.schedule(in: scheduler.duration(milliseconds: Self.faultMilliseconds)) { [self] in
       recorder.note("the faults are over")
       nemesis.heal()
@@ -116,7 +123,7 @@ package final class World {
   private func awaitAgreement() {
     let agreement = Agreement(cluster: cluster)
     unfinished = { [members, scenarios] in
-      members.unfinished ?? agreement.unfinished ?? scenarios.lazy.compactMap(\.unfinished).first
+      members.unfinished ?? members.unraised ?? agreement.unfinished ?? scenarios.lazy.compactMap(\.unfinished).first
     }
     guard unfinished() == nil else { return scheduler.schedule(in: Self.pollInterval, awaitAgreement) }
     agreement.check()
@@ -132,28 +139,4 @@ package final class World {
     while scheduler.runNext() {}
     (workload, unfinished) = (nil, { nil })
   }
-}
-
-extension World: ClientWorld {
-  var now: NIODeadline { scheduler.now }
-
-  var bootstrapServers: [String] { cluster.nodes.map { Server.kafkaAddress(of: $0.host) } }
-
-  func random(below bound: Int) -> Int { scheduler.dice.below(bound) }
-
-  func schedule(in delay: TimeAmount, _ action: @escaping () -> Void) { scheduler.schedule(in: delay, action) }
-
-  func connect(
-    to address: String, receive: @escaping (ByteBuffer) -> Void, closed: @escaping () -> Void
-  ) -> any ClientConnection {
-    let host = bootstrapServers.firstIndex(of: address)
-    if host == nil { fail("metadata names the nodes", "a client was sent to \(address)") }
-    return cluster.clients.connect(to: host ?? 0, receive: receive, closed: closed)
-  }
-
-  func note(_ text: @autoclosure () -> String) { recorder.note(text()) }
-
-  func cover(_ situation: String) { recorder.cover(situation) }
-
-  func fail(_ check: String, _ what: String) { recorder.fail(check, what) }
 }

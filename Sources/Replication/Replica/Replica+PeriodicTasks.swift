@@ -41,7 +41,7 @@ extension Replica {
     var status = state.core.status
     if state.files.shortage != nil { status.hasRoom = false }
     state.reports.progress.record(
-      status, applied: state.views.end.lastIndex.rawValue, missing: state.readers.missing ?? 0)
+      status, applied: appliedIndex.rawValue, missing: state.readers.missing ?? 0)
   }
 
   /// Of a leader: each member once, for as long as it lasts.

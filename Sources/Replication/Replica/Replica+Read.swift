@@ -18,6 +18,9 @@ extension Replica: ReplicatedLog {
   package var lastKnownVersion: ClusterVersion { state.views.committed.lastKnownVersion }
   package var limits: StateLimits { state.views.committed.limits }
 
+  /// The last entry that can be read here.
+  package var appliedIndex: LogIndex { state.views.end.lastIndex }
+
   package var latestTopics: TopicTable? {
     (state.isLeader && !PlantedNodeFault.staleSettings.isPlanted ? state.views.proposed.state?.topics : nil) ?? topics
   }

@@ -27,6 +27,7 @@ final class PartitionAdministrator {
   private func grow(to count: Int32) {
     let topic = WorkloadTopic.orders.rawValue
     let request = CreatePartitionsRequest.with { $0.topics = [.with { ($0.name, $0.partitions) = (topic, count) }] }
+    context.isAddingPartition = true
     client.retry(request, to: .anyNode) { [self] _, error, isRetry in
       guard error == .none || error == .invalidPartitions && isRetry else {
         client.unexpected(error, from: .createPartitions)
@@ -38,6 +39,7 @@ final class PartitionAdministrator {
           "\(topic) has \(result.partitions.count) partitions, not \(count)")
         context.world.cover("a topic gains a partition")
         context.records.add(PartitionKey(.orders, count - 1))
+        context.isAddingPartition = false
         start()
       }
     }

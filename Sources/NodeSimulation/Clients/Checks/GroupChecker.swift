@@ -29,17 +29,32 @@ final class GroupChecker {
   private var owners: [Ownership: String] = [:]
   /// The newest with an assignment, by group.
   private var generations: [String: Int32] = [:]
+  /// Of the groups whose members have epochs of their own (KIP-848).
+  var groupsWithEpochs: Set<String> = []
+  private var newestOwners: [Key: (member: String, generation: Int32)] = [:]
   /// Those that a commit was sent for.
   private(set) var keys: [Key] = []
 
   init(_ reporter: CheckReporter) { self.reporter = reporter }
 
   /// - Returns: the commit's number, which is its metadata.
-  func makeCommit(_ key: Key, offset: Int64, generation: Int32 = .max, in transaction: SentTransaction? = nil) -> Int {
+  func makeCommit(
+    _ key: Key, offset: Int64, by member: String = "", generation: Int32 = .max, in transaction: SentTransaction? = nil
+  ) -> Int {
     if !keys.contains(key) { keys.append(key) }
-    let isFenced = generation < generations[key.group] ?? 0
+    let isFenced =
+      groupsWithEpochs.contains(key.group)
+      ? newestOwners[key].map { $0.member != member && generation < $0.generation } ?? false
+      : generation < generations[key.group] ?? 0
     commits.append(Commit(key: key, offset: offset, transaction: transaction, isFenced: isFenced))
     return commits.count - 1
+  }
+
+  /// For a request that cannot carry metadata.
+  ///
+  /// - Returns: the commit's number, which is its offset.
+  func makeBareCommit(_ key: Key, in transaction: SentTransaction) -> Int {
+    makeCommit(key, offset: Int64(commits.count), in: transaction)
   }
 
   func acknowledged(_ number: Int) {
@@ -60,7 +75,7 @@ final class GroupChecker {
 
   func fetched(_ result: OffsetFetchRequest.PartitionResult, for key: Key, oldestAllowed: Int?) {
     var event: String { "group \(key.group) has offset \(result.offset) in \(key.partition)" }
-    let number = result.metadata.flatMap { Int($0) }
+    let number = result.metadata.flatMap { Int($0) } ?? (result.offset < 0 ? nil : Int(result.offset))
     if let oldestAllowed, number ?? -1 < oldestAllowed {
       return reporter.fail(
         "committed offsets never go back",
@@ -76,6 +91,7 @@ final class GroupChecker {
 
   func assigned(_ key: Key, to member: String, generation: Int32) {
     generations[key.group] = max(generation, generations[key.group] ?? generation)
+    if generation >= newestOwners[key]?.generation ?? 0 { newestOwners[key] = (member, generation) }
     let owner = owners.updateValue(member, forKey: Ownership(key: key, generation: generation)) ?? member
     reporter.require(
       owner == member, "a partition has one owner",

@@ -41,6 +41,9 @@ final class RecordChecker {
     return history
   }
 
+  /// The ID of the next record.
+  var count: Int { records.count }
+
   func knownEnd(of partition: PartitionKey) -> Int64 { self[partition].end }
 
   // MARK: Writes
@@ -78,6 +81,9 @@ final class RecordChecker {
   private func locate(_ record: SentRecord, at offset: Int64, _ verb: String) {
     var event: String { "\(record) was \(verb) at offset \(offset) of \(record.partition)" }
     reporter.require(!record.isRefused, "a refused record is not stored", event)
+    reporter.require(
+      record.expectedOffset ?? offset == offset, "one append at most gets an expected offset",
+      "\(event), but expected \(record.expectedOffset ?? -1)")
     // A late copy of an aborted batch may be stored in the next transaction, which then has to abort too.
     if let known = record.offset, known != offset, !record.isAborted {
       reporter.fail("a record is stored once", "\(event), and before at \(known)")
@@ -174,8 +180,18 @@ final class RecordChecker {
   /// The checks that need the outcomes of all transactions.
   func finish() {
     for partition in partitions {
+      checkAppends(in: partition)
       checkOrder(in: partition)
       checkGaps(in: partition)
+    }
+  }
+
+  /// A conditional append of which anything was seen, if only the group's offset, has all its records.
+  private func checkAppends(in partition: PartitionKey) {
+    for record in self[partition].records where record.isCommitted && record.offset == nil {
+      guard let expected = record.expectedOffset, expected >= self[partition].deletion.requested else { continue }
+      reporter.fail(
+        "records and offsets move together", "\(record) is committed, and is not at \(expected) of \(partition)")
     }
   }
 

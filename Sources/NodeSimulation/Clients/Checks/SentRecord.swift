@@ -17,6 +17,8 @@ final class SentRecord: CustomStringConvertible {
   /// From an acknowledgement or a read.
   var offset: Int64?
   var isRefused = false
+  /// Of a conditional append: the only offset that it may get.
+  var expectedOffset: Int64?
 
   init(
     id: Int, partition: PartitionKey, key: UInt8?, isTombstone: Bool, producer: Int64?, transaction: SentTransaction?,

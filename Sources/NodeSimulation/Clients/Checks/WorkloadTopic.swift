@@ -67,5 +67,5 @@ extension ConfigEntry {
 }
 
 extension TimeAmount {
-  fileprivate var milliseconds: Int64 { nanoseconds / 1_000_000 }
+  var milliseconds: Int64 { nanoseconds / 1_000_000 }
 }

@@ -9,59 +9,70 @@ final class BrokerConnection {
     var complete: (ByteBuffer?) -> Void
   }
 
+  static let longestRetransmission = TimeAmount.milliseconds(300)
+
   private let context: ClientContext
   private let client: String
   private let address: String
   private var socket: (any ClientConnection)?
   private var pending: [Pending] = []
   private var correlation: Int32 = 0
+  /// What the node has advertised.
+  private var supported: [ApiVersionsRequest.Range] = []
   /// Requests that wait for the answer to ApiVersions, as those of every real client do; nil once it has come. So a node accepts a
   /// client's connections in the order in which the client uses them.
-  private var held: [ByteBuffer]?
+  private var held: [() -> ByteBuffer?]?
   /// A request whose packet was lost, and those behind it. The kernel sends them again after the client has given up.
   private var delayed: [ByteBuffer] = []
 
   var isClosed: Bool { socket == nil }
 
-  init(to address: String, client: String, _ context: ClientContext) {
+  init(to address: String, client: String, user: String?, _ context: ClientContext) {
     (self.context, self.client, self.address) = (context, client, address)
     socket = context.world.connect(
-      to: address, receive: { [weak self] in self?.receive($0) }, closed: { [weak self] in self?.fail("closed") })
-    send(ApiVersionsRequest.with { $0.software = "librdkafka" }, timeout: .milliseconds(400)) { [weak self] response in
-      guard let self, response != nil else { return }
-      for request in held ?? [] { socket?.send(request) }
-      held = nil
+      to: address, as: user, receive: { [weak self] in self?.receive($0) },
+      closed: { [weak self] in self?.fail("closed") })
+    supported = [.init(.apiVersions)]
+    let request = ApiVersionsRequest.with { $0.software = "librdkafka" }
+    send(request, in: KafkaAPI.apiVersions.versions, timeout: .milliseconds(400)) { [weak self] response in
+      guard let self, let response else { return }
+      supported = response.apis
+      for encode in held.take() ?? [] { if let frame = encode() { socket?.send(frame) } }
     }
     held = []
   }
 
-  /// - Parameter completion: gets nil if no answer came, so the outcome is unknown.
+  /// - Parameters:
+  ///   - versions: those that the client can use. It takes the newest that the node has too.
+  ///   - completion: gets nil if no answer came, so the outcome is unknown.
   func send<Request: KafkaRequest>(
-    _ request: Request, timeout: TimeAmount, _ completion: @escaping (Request.Response?) -> Void
+    _ request: Request, in versions: ClosedRange<Int16>, timeout: TimeAmount,
+    _ completion: @escaping (Request.Response?) -> Void
   ) {
     correlation += 1
     let (api, correlation) = (Request.api, correlation)
-    let header = RequestHeader(api: api, version: api.simulatedVersion, correlation: correlation, client: client)
-    var frame = ByteBuffer()
-    do throws(MalformedFields) {
-      let body = try header.encode(request, for: api)
-      frame.writeInteger(Int32(body.readableBytes))
-      frame.writeImmutableBuffer(body)
-    } catch { preconditionFailure("writing \(request) cannot fail: \(error)") }
+    var version: Int16 = -1
     pending.append(
       Pending(correlation: correlation) { [context, address] bytes in
-        do throws(MalformedFields) { completion(try bytes.map(Request.decodeResponse)) } catch {
-          context.world.fail("responses are well-formed", "\(api.name) from \(address): \(error)")
-        }
+        do throws(MalformedFields) {
+          completion(try bytes.map { bytes throws(MalformedFields) in try Request.decodeResponse(bytes, version) })
+        } catch { context.world.fail("responses are well-formed", "\(api.name) from \(address): \(error)") }
       })
+    let encode: () -> ByteBuffer? = { [unowned self] in
+      version = min(versions.upperBound, supported.first { $0.api == api.rawValue }?.newest ?? -1)
+      guard versions.contains(version) else { return reconnect(for: api) }
+      return request.frame(RequestHeader(api: api, version: version, correlation: correlation, client: client))
+    }
     var timeout = timeout
     if held != nil {
-      held?.append(frame)
-    } else if !delayed.isEmpty || api != .apiVersions && context.losesPacket() {
-      delayed.append(frame)
-      timeout = min(timeout, context.milliseconds(0...20))
-    } else {
-      socket?.send(frame)
+      held?.append(encode)
+    } else if let frame = encode() {
+      if !delayed.isEmpty || api != .apiVersions && context.losesPacket() {
+        delayed.append(frame)
+        timeout = min(timeout, context.milliseconds(0...20))
+      } else {
+        socket?.send(frame)
+      }
     }
     context.world.schedule(in: timeout) { [weak self] in
       guard let self, pending.contains(where: { $0.correlation == correlation }) else { return }
@@ -69,10 +80,17 @@ final class BrokerConnection {
     }
   }
 
+  /// The node advertised its versions before it knew of cluster version 3.
+  private func reconnect(for api: KafkaAPI) -> ByteBuffer? {
+    supported = []
+    context.world.schedule(in: .zero) { [weak self] in self?.fail("it lacks the version of \(api.name)") }
+    return nil
+  }
+
   /// No completion runs afterwards.
   func close() {
     if let socket, !delayed.isEmpty {
-      context.world.schedule(in: context.milliseconds(0...300)) { [delayed] in
+      context.world.schedule(in: context.milliseconds(0...Int(Self.longestRetransmission.milliseconds))) { [delayed] in
         for request in delayed { socket.send(request) }
         socket.close()
       }
@@ -100,16 +118,18 @@ final class BrokerConnection {
   }
 }
 
-extension KafkaAPI {
-  /// The newest, except that these clients name topics by their names.
-  fileprivate var simulatedVersion: Int16 {
-    self == .fetch ? FetchRequest.firstVersionWithTopicIDs - 1 : versions.upperBound
-  }
-}
-
 extension KafkaRequest {
-  fileprivate static func decodeResponse(_ bytes: ByteBuffer) throws(MalformedFields) -> Response {
-    let version = api.simulatedVersion
+  fileprivate func frame(_ header: RequestHeader) -> ByteBuffer {
+    var frame = ByteBuffer()
+    do throws(MalformedFields) {
+      let body = try header.encode(self, for: Self.api)
+      frame.writeInteger(Int32(body.readableBytes))
+      frame.writeImmutableBuffer(body)
+    } catch { preconditionFailure("writing \(self) cannot fail: \(error)") }
+    return frame
+  }
+
+  fileprivate static func decodeResponse(_ bytes: ByteBuffer, _ version: Int16) throws(MalformedFields) -> Response {
     var reader = FieldReader(bytes, version: version, isFlexible: api.isFlexible(version))
     if reader.isFlexible, api != .apiVersions { try reader.codeTags() }
     var response = Response()

@@ -1,4 +1,5 @@
 import CommitLog
+import KafkaProtocol
 import NIOCore
 
 /// What the clients of a run share: the world, the checks, and their pace.
@@ -7,6 +8,7 @@ final class ClientContext {
   let reporter: CheckReporter
   let records: RecordChecker
   let groups: GroupChecker
+  let owners: OwnerChecker
   let leaders: LeaderChecker
   /// Whether the world has lowered the bound of the producer table so far that the clients reach it.
   let isProducerTableSmall = TopicProducers.simulatedLimit != nil
@@ -15,9 +17,15 @@ final class ClientContext {
   /// One in so many requests times out almost at once, so that retries meet their first copies without any fault.
   private let earlyTimeoutOdds: Int
 
+  var hasVersion3 = false
+  /// Of ``WorkloadTopic``, by name.
+  var topicIDs: [String: KafkaID] = [:]
+  /// A partition may exist that ``records`` does not list yet.
+  var isAddingPartition = false
   private(set) var isFinishing = false
   /// The clients that have not closed, in the order of their creation.
   private(set) var running: [(name: String, activity: () -> String)] = []
+  private var onFinishing: [() -> Void] = []
   private var onIdle: (() -> Void)?
   private var clientCount = 0
 
@@ -25,6 +33,7 @@ final class ClientContext {
     self.world = world
     reporter = CheckReporter(world)
     (records, groups, leaders) = (RecordChecker(reporter), GroupChecker(reporter), LeaderChecker(reporter))
+    owners = OwnerChecker(reporter)
     longestPause = [100, 200, 400][world.random(below: 3)]
     earlyTimeoutOdds = [6, 20, 1000][world.random(below: 3)]
   }
@@ -65,9 +74,13 @@ final class ClientContext {
     notifyIfIdle()
   }
 
+  func whenFinishing(_ action: @escaping () -> Void) { if isFinishing { action() } else { onFinishing.append(action) } }
+
   /// Tells the clients to end what they have begun.
   func finish(whenIdle next: @escaping () -> Void) {
     (isFinishing, onIdle) = (true, next)
+    for action in onFinishing { action() }
+    onFinishing = []
     notifyIfIdle()
   }
 

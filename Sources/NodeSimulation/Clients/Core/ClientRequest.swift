@@ -166,3 +166,11 @@ extension IncrementalAlterConfigsRequest: ClientRequest {
 extension DescribeConfigsRequest: ClientRequest {
   static func error(in response: Response) -> KafkaErrorCode { response.results.firstError(\.error) }
 }
+
+extension CreateACLsRequest: ClientRequest {
+  static func error(in response: Response) -> KafkaErrorCode { response.results.firstError(\.error) }
+}
+
+extension DeleteACLsRequest: ClientRequest {
+  static func error(in response: Response) -> KafkaErrorCode { response.results.firstError(\.error) }
+}

@@ -16,6 +16,10 @@ final class KafkaClient {
   let context: ClientContext
   private(set) var name = ""
   private(set) var leaderEpoch: Int32 = -1
+  /// Of the requests whose meaning depends on the version. Later versions of Fetch name topics by ID.
+  var versions: [KafkaAPI: ClosedRange<Int16>] = [.fetch: 12...12]
+  /// nil: an administrator, to which no ACL applies.
+  private let user: String?
   /// The key that FindCoordinator is asked for.
   private let coordinated: (kind: FindCoordinatorRequest.Kind, key: String)?
   private var connections: [(address: String, lane: Lane, connection: BrokerConnection)] = []
@@ -25,11 +29,15 @@ final class KafkaClient {
   private var leaderWaiters: [(String) -> Void] = []
   private var coordinator: String?
   private var failures = 0
-  private var lastEvent = "has sent nothing"
-  private var isClosed = false
+  /// For the message of a run that makes no progress.
+  var lastEvent = "has sent nothing"
+  private(set) var isClosed = false
 
-  init(_ role: String, _ context: ClientContext, coordinated: (FindCoordinatorRequest.Kind, String)? = nil) {
-    (self.context, self.coordinated) = (context, coordinated)
+  init(
+    _ role: String, _ context: ClientContext, coordinated: (FindCoordinatorRequest.Kind, String)? = nil,
+    user: String? = nil
+  ) {
+    (self.context, self.coordinated, self.user) = (context, coordinated, user)
     name = context.register(role) { [weak self] in self?.lastEvent ?? "was dropped" }
   }
 
@@ -94,7 +102,8 @@ final class KafkaClient {
     _ completion: @escaping (Request.Response?) -> Void
   ) {
     guard !isClosed else { return }
-    connection(to: address, lane).send(request, timeout: context.requestTimeout(wait: wait)) { [self] response in
+    let (versions, timeout) = (versions[Request.api] ?? Request.api.versions, context.requestTimeout(wait: wait))
+    connection(to: address, lane).send(request, in: versions, timeout: timeout) { [self] response in
       guard !isClosed else { return }
       let error = response.map(Request.error)
       lastEvent = "\(Request.api.name) at \(address): \(error.map { $0 == .none ? "ok" : "\($0)" } ?? "no answer")"
@@ -112,7 +121,7 @@ final class KafkaClient {
   private func connection(to address: String, _ lane: Lane) -> BrokerConnection {
     connections.removeAll { $0.connection.isClosed }
     if let open = connections.first(where: { $0.address == address && $0.lane == lane }) { return open.connection }
-    let connection = BrokerConnection(to: address, client: name, context)
+    let connection = BrokerConnection(to: address, client: name, user: user, context)
     connections.append((address, lane, connection))
     return connection
   }

@@ -34,6 +34,7 @@ final class TransactionalProducer {
   /// Begins an epoch, which aborts what is open.
   func start() {
     guard !hasSuccessor else { return client.close() }
+    client.versions = [.produce: 3...11, .endTxn: 3...4, .txnOffsetCommit: 3...4]
     var request = InitProducerIDRequest.with { ($0.producerID, $0.epoch) = (producer.id, producer.epoch) }
     (request.transactionalID, request.transactionTimeoutMilliseconds) = (identity.name, Int32(Self.timeoutMilliseconds))
     client.retry(request, to: .coordinator) { [self] response, error, _ in
