@@ -18,7 +18,7 @@ extension FuzzTarget {
       guard let choice = input.first else { return false }
       var (exchange, isUnderstood) = (SaslExchange(mechanisms[Int(choice) % mechanisms.count], nonce: "b"), false)
       for token in input.dropFirst().split(separator: UInt8(ascii: "\n")).prefix(2) {
-        let step = exchange.take(Array(token), users)
+        let step = exchange.take(Array(token), Accounts(file: users))
         if case .success = step { try require(false, "somebody logged in without the password") }
         if case .failure = step { return isUnderstood || step == SaslExchange.wrongCredentials }
         isUnderstood = true

@@ -1,4 +1,5 @@
 import Authorization
+import CommitLog
 import NIOCore
 
 /// A login that has succeeded.
@@ -6,6 +7,7 @@ struct KafkaLogin: Equatable {
   /// What it rests on. It ends when that does.
   enum Basis: Equatable {
     case file(PasswordUsers.User)
+    case log(ScramMechanism, ScramCredential)
     case token(end: NIODeadline)
   }
 

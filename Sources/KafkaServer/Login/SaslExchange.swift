@@ -1,5 +1,6 @@
 import Authorization
 import BearerTokens
+import CommitLog
 import FoundationEssentials
 import NIOCore
 
@@ -20,6 +21,8 @@ struct SaslExchange {
     case tryAgain(String)
     /// Verify this bearer token, and pass the result to ``verified(_:at:)``.
     case verify(String)
+    /// Run it: the login is what it returns.
+    case check(PasswordCheck)
   }
 
   /// What SCRAM's first round has settled.
@@ -33,6 +36,7 @@ struct SaslExchange {
 
   /// It does not tell which of the two.
   static let wrongCredentials = Step.failure("the user name or the password is wrong")
+  private static let usersUnknown = Step.tryAgain("this node does not know the cluster's users yet")
   private static let impersonation = Step.failure(
     "acting as another user is not supported; leave the authorization ID out")
 
@@ -52,14 +56,14 @@ struct SaslExchange {
 
   private var malformed: Step { .failure("this is not a valid message of \(mechanism.rawValue)") }
 
-  mutating func take(_ token: [UInt8], _ users: PasswordUsers) -> Step {
+  mutating func take(_ token: [UInt8], _ accounts: Accounts) -> Step {
     if mechanism == .bearer { return takeBearer(token) }
     let fields = token.split(separator: mechanism == .plain ? 0 : UInt8(ascii: ","), omittingEmptySubsequences: false)
     let texts = fields.compactMap { String(validating: $0, as: UTF8.self) }
     guard texts.count == fields.count else { return malformed }
-    if mechanism == .plain { return checkPassword(texts, users) }
-    guard let challenge else { return makeChallenge(texts, users) }
-    return checkProof(texts, challenge, users)
+    if mechanism == .plain { return checkPassword(texts, accounts) }
+    guard let challenge else { return makeChallenge(texts, accounts) }
+    return checkProof(texts, challenge, accounts)
   }
 
   private mutating func takeBearer(_ bytes: [UInt8]) -> Step {
@@ -85,41 +89,50 @@ struct SaslExchange {
     }
   }
 
-  private func checkPassword(_ fields: [String], _ users: PasswordUsers) -> Step {
+  private func checkPassword(_ fields: [String], _ accounts: Accounts) -> Step {
     guard fields.count == 3 else { return malformed }
     guard fields[0].isEmpty || fields[0] == fields[1] else { return Self.impersonation }
-    let digest = users.digest(of: fields[2].utf8)
-    guard let user = users.users[fields[1]], digest.isSameSecret(as: user.digest) else { return Self.wrongCredentials }
-    return .success(KafkaLogin(identity: user.identity, basis: .file(user)), token: "")
+    let (name, password) = (fields[1], fields[2])
+    let digest = accounts.file?.digest(of: password.utf8)
+    if let user = accounts.file?.users[name], digest?.isSameSecret(as: user.digest) == true {
+      return .success(KafkaLogin(identity: user.identity, basis: .file(user)), token: "")
+    }
+    guard accounts.canTell(of: name) else { return Self.usersUnknown }
+    let check = accounts.check(password, of: name)
+    return check.candidates.isEmpty || password.isEmpty ? Self.wrongCredentials : .check(check)
   }
 
-  private mutating func makeChallenge(_ fields: [String], _ users: PasswordUsers) -> Step {
+  private var scram: ScramMechanism { mechanism == .scramSHA256 ? .sha256 : .sha512 }
+
+  private mutating func makeChallenge(_ fields: [String], _ accounts: Accounts) -> Step {
     guard fields.count >= 4, ["n", "y"].contains(fields[0]), let escaped = fields[2].value(of: "n"),
       let clientNonce = fields[3].value(of: "r")
     else { return malformed }
     guard fields[1].isEmpty || fields[1].value(of: "a") == escaped else { return Self.impersonation }
     let name = escaped.unescapedName
-    let token =
-      "r=\(clientNonce)\(nonce),s=\(Data(users.salt(of: name)).base64EncodedString()),i=\(ScramKeys.iterations)"
+    guard accounts.canTell(of: name) else { return Self.usersUnknown }
+    // Also for a known user, whose answer would else come sooner.
+    let decoy = accounts.decoy(for: name, scram)
+    let credential = accounts.scramUser(name, scram)?.credential ?? decoy
+    let token = "r=\(clientNonce)\(nonce),s=\(Data(credential.salt).base64EncodedString()),i=\(credential.iterations)"
     challenge = Challenge(
       name: name, header: "\(fields[0]),\(fields[1]),", nonce: clientNonce + nonce,
       transcript: (fields.dropFirst(2) + [token]).joined(separator: ","))
     return .challenge(token)
   }
 
-  private func checkProof(_ fields: [String], _ challenge: Challenge, _ users: PasswordUsers) -> Step {
+  private func checkProof(_ fields: [String], _ challenge: Challenge, _ accounts: Accounts) -> Step {
     // librdkafka before 2.6.1 sends its own part of the nonce twice.
     guard fields.count >= 3, fields[0].value(of: "c") == Data(challenge.header.utf8).base64EncodedString(),
       fields[1].value(of: "r")?.hasSuffix(challenge.nonce) == true,
       let proof = fields.last?.value(of: "p").flatMap({ Data(base64Encoded: $0) })
     else { return malformed }
-    let hash: ScramHash = mechanism == .scramSHA256 ? .sha256 : .sha512
-    let transcript = ([challenge.transcript] + fields.dropLast()).joined(separator: ",")
-    guard let user = users.users[challenge.name],
-      let signature = user.keys[hash]?.verify(Array(proof), of: Array(transcript.utf8), hash)
+    guard accounts.canTell(of: challenge.name) else { return Self.usersUnknown }
+    let transcript = Array(([challenge.transcript] + fields.dropLast()).joined(separator: ",").utf8)
+    guard let user = accounts.scramUser(challenge.name, scram),
+      let signature = ScramKeys(user.credential).verify(Array(proof), of: transcript, ScramHash(scram))
     else { return Self.wrongCredentials }
-    return .success(
-      KafkaLogin(identity: user.identity, basis: .file(user)), token: "v=\(Data(signature).base64EncodedString())")
+    return .success(user.login, token: "v=\(Data(signature).base64EncodedString())")
   }
 }
 

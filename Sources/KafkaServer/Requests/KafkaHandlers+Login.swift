@@ -1,5 +1,6 @@
 import Authorization
 import Broker
+import CommitLog
 import ConfigFiles
 import KafkaProtocol
 import ReplicaInterface
@@ -8,7 +9,14 @@ import ReplicaInterface
 extension KafkaHandlers {
   /// By which clients can log in. If there is any, they need no certificate.
   var mechanisms: [SaslExchange.Mechanism] {
-    SaslExchange.Mechanism.allCases.filter { $0 == .bearer ? tokens != nil : users != nil }
+    SaslExchange.Mechanism.allCases.filter { $0 == .bearer ? tokens != nil : takesPasswords }
+  }
+
+  /// Without TLS, a port that is open to all stays so whatever users the log has.
+  private var takesPasswords: Bool { users != nil || hasUsersInLog && broker.gate.hasAccessRules }
+
+  var accounts: Accounts {
+    Accounts(file: users?.contents, table: hasUsersInLog ? broker.gate.accessTable : AccessTable())
   }
 
   /// Whether the client has shown as much as this node asks for.
@@ -19,7 +27,7 @@ extension KafkaHandlers {
   /// Until a client is known, it may only ask for versions and log in. It may log in again at any time (KIP-368), and has to once its token
   /// has expired.
   func admit(_ api: KafkaAPI, _ session: KafkaSession) throws(Refusal) {
-    if let login = session.login, isWithdrawn(login) {
+    if let login = session.login, accounts.hasWithdrawn(login) {
       throw Refusal(reason: "user \(login.identity.subject) was removed or has a new password", label: "login")
     }
     switch (api, session.exchange) {
@@ -38,13 +46,6 @@ extension KafkaHandlers {
       }
       if knows(session) { return }
       throw Refusal(reason: "\(api.name) needs a login by SASL, or a certificate that names its owner", label: "login")
-    }
-  }
-
-  private func isWithdrawn(_ login: KafkaLogin) -> Bool {
-    switch login.basis {
-    case .file(let user): users?.contents.users[login.identity.subject.text] != user
-    case .token: false
     }
   }
 

@@ -23,14 +23,18 @@ package final class KafkaHandlers: Sendable {
     package var usersFile: String?
     /// Where clients of the external port reach each member, as a ``ClientAddressBook``.
     package var addressesFile: String?
+    /// Whether users in the log may log in, which needs cluster version 3.
+    package var hasUsersInLog: Bool
 
     package init(
-      electionTimeout: Duration, retention: RetentionPolicy, usersFile: String? = nil, addressesFile: String? = nil
+      electionTimeout: Duration, retention: RetentionPolicy, usersFile: String? = nil, addressesFile: String? = nil,
+      hasUsersInLog: Bool = false
     ) {
       self.electionTimeout = electionTimeout
       self.retention = retention
       self.usersFile = usersFile
       self.addressesFile = addressesFile
+      self.hasUsersInLog = hasUsersInLog
     }
   }
 
@@ -48,8 +52,10 @@ package final class KafkaHandlers: Sendable {
   let maximumRequestBytes: Int
   /// Of topics that have none of their own.
   let retention: RetentionPolicy
-  /// nil: nobody can log in with a password.
+  /// nil: there is no file of users.
   package let users: EditedFile<PasswordUsers>?
+  let hasUsersInLog: Bool
+  let passwordChecks: NIOLoopBound<PasswordChecks>
   /// nil: nobody can log in with a token.
   let tokens: TokenVerifier?
   /// What clients of the external port are told.
@@ -79,6 +85,8 @@ package final class KafkaHandlers: Sendable {
     retention = settings.retention
     users = settings.usersFile.map(PasswordUsers.file)
     externalAddresses = settings.addressesFile.map { ClientAddresses(path: $0, ownHost: "").file }
+    hasUsersInLog = settings.hasUsersInLog
+    passwordChecks = NIOLoopBound(PasswordChecks(environment), eventLoop: environment.eventLoop)
     self.tokens = tokens
     self.tracer = tracer
     self.logger = logger

@@ -218,7 +218,8 @@ struct NodeService: Service {
         broker: broker, addresses: addresses,
         settings: KafkaHandlers.Settings(
           electionTimeout: configuration.electionTimeout, retention: configuration.retention,
-          usersFile: settings.usersFile, addressesFile: settings.addressesFile),
+          usersFile: settings.usersFile, addressesFile: settings.addressesFile,
+          hasUsersInLog: configuration.newestClusterVersion >= .version3),
         forwarder: AdminKafkaForwarder(security: configuration.clientSecurity, eventLoop: eventLoop, logger: logger),
         tokens: security?.tokens, tracer: tracer, logger: logger)
     }.get()

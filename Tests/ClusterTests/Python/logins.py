@@ -23,6 +23,7 @@ import urllib.request
 
 import confluent_kafka
 import grpc
+from confluent_kafka import admin
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
 
@@ -30,7 +31,7 @@ LOGD, LOGCTL = sys.argv.pop(1), sys.argv.pop(1)
 # The helpers want the name of a cluster; every call here gives its own.
 os.environ.update(BROKERS="", LOGCTL_CONFIG="/nonexistent", NO_PROXY="127.0.0.1", no_proxy="127.0.0.1")
 import kafka_wire  # noqa: E402
-from kafka_support import PATIENCE, eventually, run  # noqa: E402
+from kafka_support import PATIENCE, eventually, only, run  # noqa: E402
 
 IS_LONG = bool(os.environ.get("PROGLOG_LONG_TESTS"))
 TEMPORARY = tempfile.TemporaryDirectory()
@@ -360,6 +361,54 @@ class Tokens(unittest.TestCase):
         self.assertEqual(call(KEY.token()), "OK")
         self.assertGreater(NODES[-1].metric("proglog_token_keys_failed_reloads_total"), 0)
         self.assertIn("the answer has more than 262144 bytes", NODES[-1].log.read_text())
+
+
+class UsersInTheLog(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.node = Node("v3", "--bootstrap", "--unreleased-version-3")
+        cls.admin = admin.AdminClient(librdkafka([], cls.node, security_protocol="ssl", ssl_certificate_location=ADMIN[1], ssl_key_location=ADMIN[3]))
+        only(cls.admin.create_topics([admin.NewTopic("orders", 1)]))
+
+    @classmethod
+    def tearDownClass(cls):
+        del cls.admin
+
+    def set_password(self, user, password, mechanism=admin.ScramMechanism.SCRAM_SHA_512):
+        change = admin.UserScramCredentialUpsertion(user, admin.ScramCredentialInfo(mechanism, 8192), password.encode())
+        only(self.admin.alter_user_scram_credentials([change]))
+
+    def log_in(self, user, password):
+        """None: it was refused."""
+        connection = connect(self.node)
+        connection.ask("SaslHandshake", 1, mechanism="PLAIN")
+        error = connection.ask("SaslAuthenticate", 2, auth_bytes=f"\0{user}\0{password}".encode()).error_code
+        self.assertIn(error, (0, 58))
+        return None if error else connection
+
+    def test_a_user_logs_in_every_way_without_a_certificate(self):
+        for mechanism in (admin.ScramMechanism.SCRAM_SHA_256, admin.ScramMechanism.SCRAM_SHA_512):
+            self.set_password("ann", "sesame", mechanism)
+        for mechanism in ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"):
+            errors = []
+            producer = confluent_kafka.Producer(librdkafka(errors, self.node, sasl_mechanism=mechanism, sasl_username="ann", sasl_password="sesame"))
+            producer.produce("orders", b"x", on_delivery=lambda error, _: error and errors.append(error))
+            self.assertEqual((producer.flush(PATIENCE), errors), (0, []))
+        self.assertIsNone(self.log_in("ann", "wrong") or self.log_in("nobody", "sesame"))
+        self.assertFalse(is_served(connect(self.node)))
+
+    def test_a_new_password_or_a_removal_ends_open_connections(self):
+        self.set_password("bob", "first")
+        with concurrent.futures.ThreadPoolExecutor(8) as pool:
+            before = list(pool.map(self.log_in, ["bob"] * 8, ["first"] * 8))
+        self.assertTrue(all(map(is_served, before)))
+        self.set_password("bob", "second")
+        self.assertFalse(any(map(is_served, before)))
+        self.assertIsNone(self.log_in("bob", "first"))
+        after = self.log_in("bob", "second")
+        self.assertTrue(is_served(after))
+        only(self.admin.alter_user_scram_credentials([admin.UserScramCredentialDeletion("bob", admin.ScramMechanism.SCRAM_SHA_512)]))
+        self.assertFalse(is_served(after))
 
 
 if __name__ == "__main__":

@@ -3,7 +3,7 @@ import Testing
 
 /// The cases are in Python/logins.py.
 @Suite(.enabled(if: Python.isInstalled, "run 'make deps'")) struct LoginTests {
-  @Test func `Tokens open every port until they expire, with the keys that their issuer has now`() async throws {
+  @Test func `Tokens, and passwords in the log, admit clients for as long as they are valid`() async throws {
     let result = try await run(
       Python.path, ["-B", "\(Python.scripts)/logins.py", Products.path("logd"), Products.path("logctl")],
       within: .seconds(600))

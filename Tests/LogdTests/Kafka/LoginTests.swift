@@ -14,6 +14,8 @@ import Testing
     try PasswordUsers(bytes: Array(text.utf8), secret: [1])
   }
 
+  private static func accounts() throws -> Accounts { Accounts(file: try users()) }
+
   private static func name(_ step: SaslExchange.Step) -> String? {
     if case .success(let login, _) = step { login.identity.subject.text } else { nil }
   }
@@ -24,7 +26,7 @@ import Testing
   ])
   func `PLAIN takes the user's own password and nothing else`(token: String, isRight: Bool) throws {
     var exchange = SaslExchange(.plain, nonce: "n")
-    #expect(Self.name(exchange.take(Array(token.utf8), try Self.users())) == (isRight ? "ann" : nil))
+    #expect(Self.name(exchange.take(Array(token.utf8), try Self.accounts())) == (isRight ? "ann" : nil))
   }
 
   @Test func `SCRAM's keys are those of the example in RFC 7677`() throws {
@@ -41,20 +43,22 @@ import Testing
     let (users, hash, first) = (try Self.users(), ScramHash.sha512, "n=a=2Cb=3Dc,r=client")
     let salt = users.salt(of: "a,b=c")
     let challenge = "r=clientone,s=\(Data(salt).base64EncodedString()),i=4096"
-    let key = hash.sign(Array("Client Key".utf8), with: hash.derive(Array("pass word".utf8), salt: salt))
+    let key = hash.sign(
+      Array("Client Key".utf8), with: hash.derive(Array("pass word".utf8), salt: salt, iterations: 4096))
     let signature = hash.sign(Array("\(first),\(challenge),c=biws,r=clientone".utf8), with: hash.digest(of: key))
     let proof = Data(zip(key, signature).map { $0 ^ $1 }).base64EncodedString()
     for (nonce, expected) in [("one", "a,b=c"), ("two", nil)] {
       var exchange = SaslExchange(.scramSHA512, nonce: nonce)
-      _ = exchange.take(Array("n,,\(first)".utf8), users)
-      #expect(Self.name(exchange.take(Array("c=biws,r=client\(nonce),p=\(proof)".utf8), users)) == expected)
+      _ = exchange.take(Array("n,,\(first)".utf8), Accounts(file: users))
+      #expect(
+        Self.name(exchange.take(Array("c=biws,r=client\(nonce),p=\(proof)".utf8), Accounts(file: users))) == expected)
     }
   }
 
   @Test func `An unknown user is challenged like any other`() throws {
     var (one, other) = (SaslExchange(.scramSHA256, nonce: "n"), SaslExchange(.scramSHA256, nonce: "n"))
     let token = Array("n,,n=ann,r=c".utf8)
-    #expect(try one.take(token, Self.users()) == other.take(token, Self.users("users:")))
+    #expect(try one.take(token, Self.accounts()) == other.take(token, Accounts(file: Self.users("users:"))))
   }
 
   @Test(arguments: [
@@ -64,14 +68,14 @@ import Testing
   ])
   func `OAUTHBEARER finds the token in a valid message`(message: String, isValid: Bool) throws {
     var exchange = SaslExchange(.bearer, nonce: "n")
-    let step = exchange.take(Array(message.replacing("|", with: "\u{1}").utf8), try Self.users())
+    let step = exchange.take(Array(message.replacing("|", with: "\u{1}").utf8), try Self.accounts())
     #expect(step == (isValid ? .verify("t") : .failure("this is not a valid message of OAUTHBEARER")))
   }
 
   @Test(arguments: [("", "ann"), ("a=ann", "ann"), ("a=root", nil)])
   func `A token logs in its own user only`(wanted: String, expected: String?) throws {
     var exchange = SaslExchange(.bearer, nonce: "n")
-    _ = exchange.take(Array("n,\(wanted),\u{1}auth=Bearer t\u{1}\u{1}".utf8), try Self.users())
+    _ = exchange.take(Array("n,\(wanted),\u{1}auth=Bearer t\u{1}\u{1}".utf8), try Self.accounts())
     let login = TokenLogin(
       identity: try #require(Identity(subject: Subject("ann"), profile: .client)), lifetime: .seconds(1))
     #expect(Self.name(exchange.verified(.success(login), at: .uptimeNanoseconds(0))) == expected)
@@ -83,7 +87,7 @@ import Testing
     #expect(exchange.verified(.failure(TokenRefusal(.unavailable, "later")), at: now) == .tryAgain("later"))
     #expect(
       exchange.verified(.failure(TokenRefusal(.time, "old")), at: now) == .challenge(#"{"status":"invalid_token"}"#))
-    #expect(try exchange.take(message, Self.users()) == .failure("old"))
+    #expect(try exchange.take(message, Self.accounts()) == .failure("old"))
   }
 
   @Test func `The file may have a BOM and CRLF, or be UTF-16`() throws {

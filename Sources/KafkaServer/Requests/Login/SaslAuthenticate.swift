@@ -1,6 +1,5 @@
 import Authorization
 import BearerTokens
-import ConfigFiles
 import KafkaProtocol
 import NIOCore
 import ReplicaInterface
@@ -10,8 +9,7 @@ extension KafkaHandlers {
   private static let failureDelay = TimeAmount.milliseconds(100)
 
   func authenticate(_ request: SaslAuthenticateRequest, _ call: KafkaCall) {
-    let users = users?.contents ?? PasswordUsers(secret: [])
-    guard let step = call.session.exchange?.state.take(Array(buffer: request.token), users) else {
+    guard let step = call.session.exchange?.state.take(Array(buffer: request.token), accounts) else {
       return call.answer(
         SaslAuthenticateRequest.self,
         .with {
@@ -33,6 +31,14 @@ extension KafkaHandlers {
       // Clients take any error code for final, and connect again after a closed connection.
       report("login postponed: \(reason)", "login", call.address)
       close(call, with: nil)
+    case .check(let check):
+      let isTaken = passwordChecks.value.add(check) { [self] result in
+        switch result {
+        case .success(let login): perform(login.map { .success($0, token: "") } ?? SaslExchange.wrongCredentials, call)
+        case .failure(let error): perform(.tryAgain("\(error)"), call)
+        }
+      }
+      if !isTaken { perform(.tryAgain("\(PasswordChecks.maximumWaiting) passwords wait to be checked"), call) }
     case .verify(let token):
       tokens?.verify(token, from: call.address, on: call.eventLoop).assumeIsolated().whenSuccess { [self] result in
         perform(call.session.exchange?.state.verified(result, at: environment.now), call)

@@ -1,0 +1,100 @@
+import Authorization
+import CommitLog
+
+/// Everybody who has a password: the users of the file, and those in the log. A name that both have is the file's.
+struct Accounts {
+  /// Java's salts are numbers in base 36. Other clients take random bytes.
+  private static let saltDigits = Array("0123456789abcdefghijklmnopqrstuvwxyz".utf8)
+
+  /// nil: there is no file.
+  var file: PasswordUsers?
+  /// nil: this node does not know it yet.
+  var table: AccessTable? = AccessTable()
+
+  /// Whether the node can tell if there is such a user.
+  func canTell(of name: String) -> Bool { table != nil || file?.users[name] != nil }
+
+  /// What checks the user's password by SCRAM, and the login that it gives; nil: nothing does.
+  func scramUser(_ name: String, _ mechanism: ScramMechanism) -> (credential: ScramCredential, login: KafkaLogin)? {
+    guard let file, let user = file.users[name] else { return userInLog(name, mechanism) }
+    return user.keys[ScramHash(mechanism)].map { keys in
+      let credential = ScramCredential(
+        salt: file.salt(of: name), iterations: ScramKeys.iterations, storedKey: keys.stored, serverKey: keys.server)
+      return (credential, KafkaLogin(identity: user.identity, basis: .file(user)))
+    }
+  }
+
+  private func userInLog(
+    _ name: String, _ mechanism: ScramMechanism
+  ) -> (credential: ScramCredential, login: KafkaLogin)? {
+    guard let credential = table?.credential(of: name, mechanism),
+      let identity = Identity(subject: Subject(name), profile: .client)
+    else { return nil }
+    return (credential, KafkaLogin(identity: identity, basis: .log(mechanism, credential)))
+  }
+
+  /// What an unknown user is challenged with, so that nobody can find out which users exist. It is made like a real user's: for the log,
+  /// with the first one's iterations and kind of salt, and alike on all nodes. Its keys match no password.
+  func decoy(for name: String, _ mechanism: ScramMechanism) -> ScramCredential {
+    var decoy = ScramCredential(
+      salt: (file ?? PasswordUsers(secret: [0])).salt(of: name), iterations: ScramKeys.iterations, storedKey: [],
+      serverKey: [])
+    guard let model = table?.firstCredential(mechanism) else { return decoy }
+    let bytes = (0...model.salt.count / 64).flatMap {
+      ScramHash.sha512.sign(Array("decoy \($0) \(name)".utf8), with: model.serverKey)
+    }
+    // With users of both kinds, so are the unknown ones.
+    if file?.users.isEmpty == false, bytes[model.salt.count].isMultiple(of: 2) { return decoy }
+    let isText = model.salt.allSatisfy(Self.saltDigits.contains)
+    decoy.salt = bytes.prefix(model.salt.count).map { isText ? Self.saltDigits[Int($0) % Self.saltDigits.count] : $0 }
+    decoy.iterations = model.iterations
+    return decoy
+  }
+
+  /// For a password that is not that of a user of the file.
+  func check(_ password: String, of name: String) -> PasswordCheck {
+    let isInFile = file?.users[name] != nil
+    // Each mechanism that some user has costs a derivation, whoever asks.
+    let candidates = ScramMechanism.allCases.filter { table?.firstCredential($0) != nil }.map { mechanism in
+      let user = isInFile ? nil : userInLog(name, mechanism)
+      return PasswordCheck.Candidate(
+        hash: ScramHash(mechanism), credential: user?.credential ?? decoy(for: name, mechanism), login: user?.login)
+    }
+    return PasswordCheck(password: Array(password.utf8), candidates: candidates)
+  }
+
+  /// Whether the user was removed, or has a new password.
+  func hasWithdrawn(_ login: KafkaLogin) -> Bool {
+    let name = login.identity.subject.text
+    return switch login.basis {
+    case .file(let user): file?.users[name] != user
+    // While the table is unknown, so are the user's rights, and its requests are told to try again.
+    case .log(let mechanism, let credential): table.map { $0.credential(of: name, mechanism) != credential } ?? false
+    case .token: false
+    }
+  }
+}
+
+/// A password of PLAIN, and the SCRAM keys that it may belong to.
+struct PasswordCheck: Equatable, Sendable {
+  struct Candidate: Equatable {
+    var hash: ScramHash
+    var credential: ScramCredential
+    /// nil: it is a decoy.
+    var login: KafkaLogin?
+  }
+
+  var password: [UInt8]
+  var candidates: [Candidate]
+
+  /// Takes milliseconds, so not on the event loop.
+  ///
+  /// - Returns: nil if the password is wrong.
+  func run() -> KafkaLogin? {
+    candidates.first { candidate in
+      let credential = candidate.credential
+      return ScramKeys(password: password, salt: credential.salt, iterations: credential.iterations, candidate.hash)
+        .stored.isSameSecret(as: credential.storedKey)
+    }?.login
+  }
+}

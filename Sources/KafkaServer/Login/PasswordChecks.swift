@@ -1,0 +1,33 @@
+import DequeModule
+import NIOCore
+import ReplicaInterface
+
+/// Runs the key derivations of PLAIN off the event loop, one at a time: the threads also read for consumers, and strangers can ask for
+/// derivations. Use it on the node's event loop.
+final class PasswordChecks {
+  /// Some seconds of work. A password has at most 16 KiB, so they hold 4 MiB.
+  static let maximumWaiting = 256
+
+  private let environment: any NodeEnvironment
+  /// The first one is running.
+  private var queue: Deque<(check: PasswordCheck, completion: (Result<KafkaLogin?, any Error>) -> Void)> = []
+
+  init(_ environment: any NodeEnvironment) { self.environment = environment }
+
+  /// - Returns: false if too many wait; `completion` is then not called.
+  func add(_ check: PasswordCheck, completion: @escaping (Result<KafkaLogin?, any Error>) -> Void) -> Bool {
+    guard queue.count < Self.maximumWaiting else { return false }
+    queue.append((check, completion))
+    if queue.count == 1 { runFirst() }
+    return true
+  }
+
+  private func runFirst() {
+    guard let check = queue.first?.check else { return }
+    environment.runBlocking { check.run() }.assumeIsolated().whenComplete { [self] result in
+      let completion = queue.removeFirst().completion
+      runFirst()
+      completion(result)
+    }
+  }
+}
