@@ -1,3 +1,4 @@
+import Authorization
 package import CommitLog
 import ReplicaInterface
 
@@ -19,6 +20,10 @@ extension TopicAdmin {
     _ name: TopicName, id: TopicID?, as newName: TopicName, for caller: Caller, completion: @escaping Completion
   ) {
     let text = "undelete topic \(name)" + (newName == name ? "" : " as \(newName)")
+    // Otherwise whoever may delete a topic could move its records to a name that they may read.
+    do throws(BrokerError) {
+      if newName != name { try catalog.gate.permit(.consume, on: .topic(name.rawValue), to: caller) }
+    } catch { return completion(.failure(error)) }
     catalog.confirmEnd { [self] unconfirmed in
       if let refusal = unconfirmed ?? versionRefusal { return finish(text, caller, refusal, completion) }
       guard let topic = newestDeleted.first(where: { $0.name == name && id ?? $0.id == $0.id }) else {
