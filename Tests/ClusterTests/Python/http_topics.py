@@ -246,7 +246,7 @@ class OwnServers(Case):
         began = time.monotonic()
         self.assertEqual(self.append_if({"topic": self.topic, "partition": 0, "records": [{"value": "x" * (100 << 10)}] * 3})[0], 200)
         self.assertGreater(time.monotonic() - began, 0.4)
-        series = f'proglog_topic_records_in_total{{topic="{self.topic}"}} 3'
+        series = f'proglog_topic_produced_records_total{{topic="{self.topic}"}} 3'
         eventually(series, lambda: series in urllib.request.urlopen(f"http://{self.server.addresses['ops_addr']}/metrics").read().decode())
 
     def test_a_withdrawn_right_ends_a_silent_stream(self):
