@@ -7,7 +7,7 @@ ARG SWIFT_IMAGE=docker.io/library/swift:6.3-bookworm
 FROM ${SWIFT_IMAGE} AS toolchain
 RUN apt-get update -qq \
   && DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends \
-    binutils ca-certificates liblz4-dev libsnappy-dev libzstd-dev python3 zlib1g-dev \
+    binutils ca-certificates liblz4-dev libre2-dev libsnappy-dev libzstd-dev python3 zlib1g-dev \
   && rm -rf /var/lib/apt/lists/*
 WORKDIR /src
 

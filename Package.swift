@@ -210,6 +210,8 @@ let allTargets: [Target] =
     .systemLibrary(name: "CRecordCodecs", providers: [.apt(["libsnappy-dev", "liblz4-dev", "libzstd-dev"])]),
     .target(name: "RecordCompression", dependencies: ["CRecordCodecs", nioCore], swiftSettings: swiftSettings),
     .target(name: "CCommitLog"),
+    // Subscriptions by pattern are in RE2's syntax, and Swift's own Regex backtracks.
+    .target(name: "CRE2", linkerSettings: [.linkedLibrary("re2")]),
     .target(
       name: "CommitLog", dependencies: ["CCommitLog", "Compression", "RecordCompression", nioCore],
       swiftSettings: swiftSettings),
@@ -284,7 +286,7 @@ let allTargets: [Target] =
     .target(
       name: "Broker",
       dependencies: [
-        "Authorization", "Basics", "Certificates", "CommitLog", "ConfigFiles", "KafkaProtocol", "Raft",
+        "Authorization", "Basics", "CRE2", "Certificates", "CommitLog", "ConfigFiles", "KafkaProtocol", "Raft",
         "ReplicaInterface", "Telemetry", nioCore, logging, metrics, tracing, yams,
       ], swiftSettings: swiftSettings),
     // What the ports of a node share: TLS, and frames behind a length.

@@ -74,10 +74,18 @@ package enum KafkaErrorCode: Int16, Error, Sendable {
   case unacceptableCredential = 93
   case unknownTopicID = 100
   case transactionalIDNotFound = 105
+  /// Give up all partitions, and join again.
+  case fencedMemberEpoch = 110
+  /// The member that has this instance ID has not left.
+  case unreleasedInstanceID = 111
+  case unsupportedAssignor = 112
+  /// Try again with the epoch that the next heartbeat brings.
+  case staleMemberEpoch = 113
   case mismatchedEndpointType = 114
   case unsupportedEndpointType = 115
   /// Abort the transaction; the producer can go on.
   case transactionAbortable = 120
+  case invalidRegularExpression = 128
 }
 
 /// What came of a part of a request, with room for a sentence about it.

@@ -141,7 +141,7 @@ struct TopicProducersTests {
   func eviction() {
     var producers = Self.full
     let new = Int64(StateLimits.version2.producerPairs)
-    #expect(verdict(producers, new, at: 1299) == .full(retryAfter: .seconds(1)))
+    #expect(verdict(producers, new, at: 1299) == .full(limit: 65_536, retryAfter: .seconds(1)))
     #expect(verdict(producers, new, at: 1300) == .next)
     Self.append(new, at: 1300, to: &producers)
     #expect(producers.states.count == StateLimits.version2.producerPairs)
@@ -149,7 +149,7 @@ struct TopicProducersTests {
     // The others go in their turn; the one that wrote again is protected for longer.
     for id in 1..<new { Self.append(new + id, at: 1300, to: &producers) }
     #expect(verdict(producers, 0, at: 1309) != .next)
-    #expect(verdict(producers, 1, at: 1309) == .full(retryAfter: .seconds(1)))
+    #expect(verdict(producers, 1, at: 1309) == .full(limit: 65_536, retryAfter: .seconds(1)))
   }
 
   @Test("a pair is protected until it can be evicted")
@@ -179,7 +179,7 @@ struct TopicProducersTests {
     }
     // The next leader's is right.
     Self.append(0, at: 1030, to: &producers, sequence: 3)
-    #expect(verdict(producers, .max, at: 1329) == .full(retryAfter: .seconds(1)))
+    #expect(verdict(producers, .max, at: 1329) == .full(limit: 65_536, retryAfter: .seconds(1)))
     #expect(verdict(producers, .max, at: 1330) == .next)
   }
 

@@ -26,6 +26,7 @@ package enum CoordinatorError: Sendable {
   case unknownMember
   case fencedInstance
   case illegalGeneration
+  case staleEpoch
   case rebalanceInProgress
 
   case noSuchPartition(Int, topic: TopicName)
@@ -61,6 +62,7 @@ extension CoordinatorError: CustomStringConvertible {
     case .unknownMember: "the group has no such member: join it again"
     case .fencedInstance: "another process has joined the group with this instance ID; this one must stop"
     case .illegalGeneration: "the member's generation is over: join the group again"
+    case .staleEpoch: "the member's epoch is older than its assignment: try again after the next heartbeat"
     case .rebalanceInProgress: "the group is rebalancing: join it again"
     case .noSuchPartition(let index, let topic): "there is no partition \(index) of a topic \"\(topic)\""
     case .offsetTooLarge(let offset): "offset \(offset) is beyond 2^63 - 1"

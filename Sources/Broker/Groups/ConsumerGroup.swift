@@ -51,7 +51,7 @@ struct ConsumerGroup {
   }
 
   /// In milliseconds, up to Kafka's `group.max.session.timeout.ms`.
-  private static let sessionTimeouts = 1_000...1_800_000
+  static let sessionTimeouts = 1_000...1_800_000
   static let newGroupDelay = TimeAmount.seconds(1)
 
   private(set) var members: [Member] = []

@@ -3,7 +3,7 @@ import NIOCore
 
 /// What Kafka's consumers tell each other through their coordinator: subscriptions and assignments.
 ///
-/// Later versions only add fields at the end. So every version is read as version 0, and every client reads that.
+/// Later versions only add fields at the end. So version 0 is written, which every client reads.
 enum ConsumerProtocol {
   /// The protocol type of a group of consumers.
   static let type = "consumer"
@@ -18,6 +18,32 @@ enum ConsumerProtocol {
     bytes.flatMap { decode(Text.self, from: $0) }.map { Set($0.map(\.value)) }
   }
 
+  /// The partitions that a member says it reads. Empty before version 1, whose members give up all before they join.
+  static func ownedPartitions(inSubscription bytes: ByteBuffer?) -> Assignment {
+    var (reader, version, topics) = (
+      FieldReader(bytes ?? ByteBuffer(), version: 0, isFlexible: false), Int16(0), [Text]()
+    )
+    var (userData, owned) = (RecordBytes(), [TopicPartitions<Number<Int32>>]())
+    do {
+      try reader.code(&version)
+      try reader.code(&topics)
+      try reader.code(&userData)
+      if version >= 1 { try reader.code(&owned) }
+    } catch { return [:] }
+    return assignment(of: owned)
+  }
+
+  static func hasUserData(inAssignment bytes: ByteBuffer) -> Bool {
+    var (reader, version) = (FieldReader(bytes, version: 0, isFlexible: false), Int16(0))
+    var (partitions, userData) = ([TopicPartitions<Number<Int32>>](), RecordBytes())
+    do {
+      try reader.code(&version)
+      try reader.code(&partitions)
+      try reader.code(&userData)
+    } catch { return false }
+    return userData.byteCount > 0
+  }
+
   static func bytes(of assignment: Assignment) -> ByteBuffer {
     encode(
       assignment.sorted { $0.key < $1.key }.map { name, indices in
@@ -27,8 +53,12 @@ enum ConsumerProtocol {
 
   /// Each topic's partitions ascend, and none is negative. Empty if the bytes are no assignment.
   static func assignment(in bytes: ByteBuffer) -> Assignment {
+    assignment(of: decode(TopicPartitions<Number<Int32>>.self, from: bytes) ?? [])
+  }
+
+  private static func assignment(of topics: [TopicPartitions<Number<Int32>>]) -> Assignment {
     var partitions: [String: Set<Int>] = [:]
-    for topic in decode(TopicPartitions<Number<Int32>>.self, from: bytes) ?? [] {
+    for topic in topics {
       partitions[topic.name, default: []].formUnion(topic.partitions.map { Int($0.value) }.filter { $0 >= 0 })
     }
     return partitions.mapValues { $0.sorted() }

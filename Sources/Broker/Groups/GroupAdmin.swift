@@ -1,5 +1,6 @@
 import Authorization
 package import CommitLog
+package import KafkaProtocol
 package import ReplicaInterface
 
 /// What a caller sees of groups, and does to them, from outside. Use it in the turn in which ``Groups`` hands it out.
@@ -32,7 +33,29 @@ package struct GroupAdmin {
   }
 
   private func description(of name: String) -> GroupDescription? {
-    coordinator.group(named: name).map { GroupDescription($0, name: name) }
+    coordinator.assignedGroup(named: name).map { GroupDescription($0, name: name, coordinator.assigned.topics) }
+      ?? coordinator.group(named: name).map { GroupDescription($0, name: name) }
+  }
+
+  /// nil: there is no such group, or it is a classic one.
+  package func describeAssigned(_ name: String) throws(BrokerError) -> ConsumerGroupDescribeRequest.Group? {
+    guard try describe(name)?.isAssigned == true,
+      let group = coordinator.assignedGroup(named: name)?.description(named: name, coordinator.assigned.topics)
+    else { return nil }
+    let topics = Set(group.members.flatMap { $0.assignment.topics + $0.target.topics }.map(\.name))
+    guard topics.contains(where: { !groups.gate.shows(.topic($0), to: caller) }) else { return group }
+    return .with {
+      ($0.name, $0.error, $0.message) = (
+        name, .topicAuthorizationFailed, "the group reads topics that the caller may not see"
+      )
+    }
+  }
+
+  /// For a member of the consumer protocol that asks for offsets. One that was removed must not begin to read from them.
+  package func checkMember(_ id: String, epoch: Int32, of name: String) throws(BrokerError) {
+    guard coordinator.assigned.has(name) else { return }
+    guard let member = coordinator.assigned.groups[name]?.members[id] else { throw .coordinator(.unknownMember) }
+    guard member.epoch == epoch else { throw .coordinator(.staleEpoch) }
   }
 
   /// Deletes a group without members. That there is no such group is no error.

@@ -43,13 +43,16 @@ final class GroupCoordinator {
     }
   }
 
-  private let log: any ReplicatedLog
+  let log: any ReplicatedLog
   private let control: any ClusterControl
   private let quota: GroupQuota
   private let logger: Logger
   /// In which this node leads, and knows all that the leaders before it had committed.
   private var term: Term?
-  private var groups: [String: ConsumerGroup] = [:]
+  var groups: [String: ConsumerGroup] = [:]
+  let assigned: AssignedGroups
+  let patterns: TopicPatterns
+  private var timers = GroupTimers()
   private var waiting: [ConsumerGroup.Call: (group: String, answer: Waiting)] = [:]
   private var lastCall: ConsumerGroup.Call = 0
   private var timer: Scheduled<Void>?
@@ -59,6 +62,8 @@ final class GroupCoordinator {
   init(log: any ReplicatedLog, control: any ClusterControl, limiter: UsageLimiter? = nil, logger: Logger) {
     self.log = log
     quota = GroupQuota(log: log, limiter: limiter, logger: logger)
+    assigned = AssignedGroups(log: log, quota: quota, logger: logger)
+    patterns = TopicPatterns(environment: log.environment)
     self.control = control
     self.logger = logger
   }
@@ -89,21 +94,26 @@ final class GroupCoordinator {
     }
   }
 
-  private var now: NIODeadline { log.environment.now }
+  var now: NIODeadline { log.environment.now }
 
   private func load() {
     for name in (log.groups?.groups ?? [:]).keys.sorted() {
-      guard let stored = storedGroup(named: name) else { continue }
-      quota[ownerOf: name] = stored.owner
-      if !stored.group.isEmpty { groups[name] = stored.group }
+      if let group = assignedGroup(named: name) {
+        quota[ownerOf: name] = group.header.owner
+        if !group.members.isEmpty { assigned.adopt(group, named: name) }
+      } else if let stored = storedGroup(named: name) {
+        quota[ownerOf: name] = stored.owner
+        if !stored.group.isEmpty { groups[name] = stored.group }
+        timers.check(name, by: stored.group.deadline)
+      }
     }
     quota.count(groups, now: self.now)
     startTimer()
   }
 
-  /// As the log has it; nil: it has none.
+  /// As the log has it; nil: it has no classic group of that name.
   private func storedGroup(named name: String) -> StoredGroup? {
-    guard let known = log.groups?.groups[name] else { return nil }
+    guard let known = log.groups?.groups[name], !AssignedGroup.isStored(in: known) else { return nil }
     do throws(MalformedFields) { return try StoredGroup(decoding: known.generation, now: self.now) } catch {
       logger.error("a consumer group has to rebalance from scratch", metadata: ["group": "\(name)", "why": "\(error)"])
       return StoredGroup()
@@ -114,7 +124,8 @@ final class GroupCoordinator {
   private func reset() {
     guard term != nil else { return }
     term = nil
-    groups = [:]
+    (groups, timers) = ([:], GroupTimers())
+    assigned.reset()
     quota.reset()
     timer?.cancel()
     timer = nil
@@ -131,11 +142,14 @@ final class GroupCoordinator {
     _ request: JoinGroupRequest, version: Int16, client: GroupClient,
     _ answer: @escaping (JoinGroupRequest.Response) -> Void
   ) {
-    var client = client
-    client.id = String(client.id.unicodeScalars.prefix(Self.longestClient))
+    let client = shortened(client)
     let (name, id) = (
       request.group, "\(client.id.isEmpty ? "member" : client.id)-\(log.environment.randomTopicID())"
     )
+    if hasAssignedMembers(name) {
+      return joinAssignedGroup(request, version: version, client: client, newID: id, answer)
+    }
+    revertIfEmpty(name)
     do throws(GroupRefusal) {
       try quota.admit(request, as: id, to: groups[name] ?? ConsumerGroup(), by: client)
     } catch {
@@ -147,10 +161,7 @@ final class GroupCoordinator {
       }
       return Waiting.join(answer).refuse(.groupMaxSizeReached)
     }
-    // The first member's user replaces one that only set offsets, such as an administrator.
-    if let user = client.user, quota[ownerOf: name] == nil || groups[name]?.members.isEmpty ?? true {
-      quota[ownerOf: name] = user
-    }
+    noteOwner(client, of: name, isFirstMember: groups[name]?.members.isEmpty ?? true)
     let call = wait(for: name, .join(answer))
     use(name) {
       $0.join(request, version: version, client: client.id, host: client.host, newID: id, call, now: self.now)
@@ -158,16 +169,32 @@ final class GroupCoordinator {
     startTimer()
   }
 
+  func shortened(_ client: GroupClient) -> GroupClient {
+    var client = client
+    client.id = String(client.id.unicodeScalars.prefix(Self.longestClient))
+    return client
+  }
+
+  /// The first member's user replaces one that only set offsets, such as an administrator.
+  func noteOwner(_ client: GroupClient, of name: String, isFirstMember: Bool) {
+    if let user = client.user, quota[ownerOf: name] == nil || isFirstMember { quota[ownerOf: name] = user }
+  }
+
   func sync(_ request: SyncGroupRequest, _ answer: @escaping (SyncGroupRequest.Response) -> Void) {
+    if assigned.has(request.group) { return syncAssignedGroup(request, answer) }
     let call = wait(for: request.group, .sync(answer))
     use(request.group) { $0.sync(request, call, now: self.now) }
   }
 
   func heartbeat(_ request: HeartbeatRequest) -> KafkaErrorCode {
-    groups[request.group]?.heartbeat(request, now: self.now) ?? .unknownMemberID
+    if assigned.has(request.group) { return useAssignedGroup(request.group) { $0.heartbeat(request, $1, now: now) } }
+    return groups[request.group]?.heartbeat(request, now: self.now) ?? .unknownMemberID
   }
 
   func leave(_ member: LeaveGroupRequest.Member, of group: String) -> KafkaErrorCode {
+    if assigned.has(group) {
+      return useAssignedGroup(group) { group, _ in group.leave(member.id, instance: member.instance) }
+    }
     guard groups[group] != nil else { return .unknownMemberID }
     var error = KafkaErrorCode.none
     use(group) {
@@ -178,9 +205,25 @@ final class GroupCoordinator {
     return error
   }
 
-  func checkCommit(by member: GroupMember, of name: String) -> KafkaErrorCode {
+  /// - Parameter isTransactional: then a client outside the group may commit while it has members.
+  func checkCommit(
+    by member: GroupMember, of name: String, in partitions: some Sequence<PartitionName>, isTransactional: Bool = false
+  ) -> KafkaErrorCode {
+    if isTransactional, member.isOutsideGroup { return .none }
+    if assigned.has(name), let group = assigned.groups[name] {
+      let indices = Dictionary(grouping: partitions, by: \.topic)
+      let error = group.checkCommit(
+        by: member, in: assigned.topics.partitions(in: indices.mapValues { $0.map(\.index) }))
+      // Producers do not know the errors of the consumer protocol.
+      return isTransactional && error == .staleMemberEpoch ? .illegalGeneration : error
+    }
+    // A member that has lost its partitions must not commit what it made of them (KIP-447).
+    if isTransactional {
+      return group(named: name)?.check(member.id, instance: member.instance, generation: member.generation)
+        ?? .unknownMemberID
+    }
     // As in Kafka, a member of a group that is gone is told that its generation is over.
-    guard group(named: name) != nil || member.generation < 0 else { return .illegalGeneration }
+    guard member.generation < 0 || group(named: name) != nil else { return .illegalGeneration }
     return (groups[name] ?? ConsumerGroup()).checkCommit(by: member)
   }
 
@@ -196,18 +239,31 @@ final class GroupCoordinator {
     }
     if groups[name]?.leftTopics.since.isEmpty == false, let names = log.topics?.names(of: offsets.keys) {
       groups[name]?.leftTopics.committed(to: names.map(\.topic.rawValue))
+    } else if assigned.groups[name]?.header.leftTopics.since.isEmpty == false,
+      let names = log.topics?.names(of: offsets.keys)
+    {
+      assigned.use(name) { group, _ in
+        group.header.leftTopics.committed(to: names.map(\.topic.rawValue))
+      } completion: { _ in
+      }
     }
     return nil
   }
 
-  /// nil: there is no such group.
-  func group(named name: String) -> ConsumerGroup? { groups[name] ?? storedGroup(named: name)?.group }
+  /// nil: there is no such group. An ``AssignedGroup`` is shown as a classic one.
+  func group(named name: String) -> ConsumerGroup? {
+    groups[name] ?? assignedGroup(named: name)?.asClassicGroup(assigned.topics) ?? storedGroup(named: name)?.group
+  }
 
   /// Of the groups that were used in this term, or had members when it began. The log has the others.
-  var activities: [String: GroupActivity] { groups.mapValues(GroupActivity.init) }
+  var activities: [String: GroupActivity] {
+    groups.mapValues(GroupActivity.init).merging(
+      assigned.groups.mapValues { GroupActivity(members: $0.members.count, rebalances: Int($0.header.epoch)) }
+    ) { $1 }
+  }
 
   /// All names, in order.
-  var names: [String] { Set(groups.keys).union((log.groups?.groups ?? [:]).keys).sorted() }
+  var names: [String] { Set(groups.keys).union(assigned.groups.keys).union((log.groups?.groups ?? [:]).keys).sorted() }
 
   /// Delete only a group without members, and ``admit(_:of:by:)`` offsets first.
   func submit(
@@ -215,6 +271,7 @@ final class GroupCoordinator {
   ) {
     if case .delete = change {
       groups[name] = nil
+      assigned.remove(name)
       quota[ownerOf: name] = nil
     }
     log.submit(.group(name, change), completion: completion)
@@ -235,6 +292,7 @@ final class GroupCoordinator {
     quota.membersChanged()
     // One that had members is kept: the log may not have yet that it has none.
     if !group.isEmpty || group.generation > 0 { groups[name] = group }
+    timers.check(name, by: group.deadline)
     for action in actions {
       switch action {
       case .join(let call, let response):
@@ -252,6 +310,12 @@ final class GroupCoordinator {
 
   /// Writes the owner and the left topics, for which no client waits. A group that is rebalancing writes them with its assignments.
   private func storeNotes(of name: String) {
+    if let group = assignedGroup(named: name) {
+      assigned.adopt(group, named: name)
+      return assigned.use(name) { _, _ in
+      } completion: { _ in
+      }
+    }
     let group = group(named: name) ?? ConsumerGroup()
     if group.phase == .stable { log.submit(.group(name, generation(of: group, name))) { _ in } }
   }
@@ -295,8 +359,11 @@ final class GroupCoordinator {
   private func tick() {
     guard log.termAsLeader == term else { return reset() }
     let now = self.now
-    let timedOut = groups.compactMap { name, group in group.deadline.flatMap { $0 <= now ? name : nil } }
-    for name in timedOut.sorted() { use(name) { $0.tick(now) } }
+    for name in timers.takeExpired(at: now) {
+      guard let deadline = groups[name]?.deadline else { continue }
+      if deadline <= now { use(name) { $0.tick(now) } } else { timers.check(name, by: deadline) }
+    }
+    assigned.tick()
     if now >= nextExpiry {
       nextExpiry = now + Self.expiryInterval
       if control.nodeStatus.mayDelete { expire(at: log.environment.time) }
@@ -314,7 +381,14 @@ final class GroupCoordinator {
   func expire(at now: Timestamp) {
     log.proposeTurn()
     for name in log.proposedGroups?.groups.keys.sorted() ?? [] {
-      if groups[name]?.isEmpty == false {
+      if hasAssignedMembers(name) {
+        var expired: [PartitionNumber] = []
+        assigned.use(name) { group, _ in
+          expired = expiredOffsets(of: name, outside: group.subscribedTopics, &group.header.leftTopics, at: now)
+        } completion: { _ in
+        }
+        forget(expired, of: name)
+      } else if groups[name]?.isEmpty == false {
         expireOffsets(of: name, at: now)
       } else if let changedAt = log.proposedGroups?.groups[name]?.changedAt,
         changedAt.advanced(by: Self.retention) < now
@@ -326,16 +400,30 @@ final class GroupCoordinator {
 
   private func expireOffsets(of name: String, at now: Timestamp) {
     guard var group = groups[name], group.phase == .stable, !group.members.isEmpty,
-      let subscribed = group.subscribedTopics,
-      let known = log.proposedGroups?.groups[name].flatMap({ log.topics?.names(of: $0.offsets.keys) })
+      let subscribed = group.subscribedTopics
     else { return }
-    let (before, left) = (group.leftTopics, Set(known.map(\.topic.rawValue)).subtracting(subscribed))
-    let expired = group.leftTopics.expire(left, now: now, retention: Self.retention)
+    let before = group.leftTopics
+    let expired = expiredOffsets(of: name, outside: subscribed, &group.leftTopics, at: now)
     groups[name] = group
     if group.leftTopics != before { storeNotes(of: name) }
+    forget(expired, of: name)
+  }
+
+  private func expiredOffsets(
+    of name: String, outside subscribed: Set<String>, _ leftTopics: inout LeftTopics, at now: Timestamp
+  ) -> [PartitionNumber] {
+    guard let known = log.proposedGroups?.groups[name].flatMap({ log.topics?.names(of: $0.offsets.keys) }) else {
+      return []
+    }
+    let left = Set(known.map(\.topic.rawValue)).subtracting(subscribed)
+    let expired = leftTopics.expire(left, now: now, retention: Self.retention)
     let pending = expired.isEmpty ? [] : log.proposedTransactions?.pendingOffsets(of: name) ?? []
-    let numbers = known.filter { expired.contains($0.topic.rawValue) }.flatMap(\.partitions).map(\.number)
-      .filter { !pending.contains($0) }
-    if !numbers.isEmpty { log.submit(.group(name, .forget(numbers))) { _ in } }
+    return known.filter { expired.contains($0.topic.rawValue) }.flatMap(\.partitions).map(\.number).filter {
+      !pending.contains($0)
+    }
+  }
+
+  private func forget(_ partitions: [PartitionNumber], of name: String) {
+    if !partitions.isEmpty { log.submit(.group(name, .forget(partitions))) { _ in } }
   }
 }

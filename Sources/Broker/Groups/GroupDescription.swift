@@ -15,11 +15,21 @@ package struct GroupDescription: Sendable {
   }
 
   package let name: String
-  package let state: String
+  /// Kafka's `classic` or `consumer`.
+  package private(set) var type = "classic"
+  package private(set) var state: String
   package let protocolType: String
   /// Empty unless the group is stable.
-  package let protocolName: String
+  package private(set) var protocolName: String
   package let members: [Member]
+
+  /// Whether the coordinator assigns its partitions.
+  package var isAssigned: Bool { type != "classic" }
+
+  init(_ group: AssignedGroup, name: String, _ topics: GroupTopics) {
+    self.init(group.asClassicGroup(topics), name: name)
+    (type, state, protocolName) = ("consumer", group.state, members.isEmpty ? "" : group.assignor)
+  }
 
   init(_ group: ConsumerGroup, name: String) {
     // During a rebalance, the protocol and the assignments are those of a generation that is over.

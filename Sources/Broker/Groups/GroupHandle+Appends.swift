@@ -45,7 +45,7 @@ extension GroupHandle {
     let offsets: [(PartitionName, CommittedOffset)]
     do throws(BrokerError) { offsets = try request.offsets.map(checked) } catch { return completion(error) }
     let member = request.member ?? GroupMember(id: "", instance: nil, generation: -1)
-    let check = groups.coordinator.checkCommit(by: member, of: name)
+    let check = groups.coordinator.checkCommit(by: member, of: name, in: offsets.lazy.map(\.0))
     if request.member == nil, check == .unknownMemberID { return completion(.coordinator(.groupNotEmpty)) }
     commit(
       offsets, check: check, { completion($0.shared ?? $0.byPosition.min { $0.key < $1.key }?.value) }, write: write)

@@ -38,7 +38,8 @@ package struct GroupHandle {
     _ offsets: [(PartitionName, CommittedOffset)], as member: GroupMember,
     _ completion: @escaping (PartitionErrors) -> Void
   ) {
-    commit(offsets, check: coordinator.checkCommit(by: member, of: name), completion) { admitted, done in
+    commit(offsets, check: coordinator.checkCommit(by: member, of: name, in: offsets.lazy.map(\.0)), completion) {
+      admitted, done in
       groups.submit(.offsets(admitted), of: name, for: caller, auditing: nil, done)
     }
   }
@@ -48,13 +49,7 @@ package struct GroupHandle {
     _ offsets: [(PartitionName, CommittedOffset)], as member: GroupMember,
     _ completion: @escaping (PartitionErrors) -> Void, write: Write
   ) {
-    var check = KafkaErrorCode.none
-    // A member that has lost its partitions must not commit what it made of them (KIP-447).
-    if !member.isOutsideGroup {
-      check =
-        coordinator.group(named: name)?.check(member.id, instance: member.instance, generation: member.generation)
-        ?? .unknownMemberID
-    }
+    let check = coordinator.checkCommit(by: member, of: name, in: offsets.lazy.map(\.0), isTransactional: true)
     commit(offsets, check: check, completion, write: write)
   }
 
@@ -117,6 +112,7 @@ extension CoordinatorError {
     case .unknownMemberID: self = .unknownMember
     case .fencedInstanceID: self = .fencedInstance
     case .illegalGeneration: self = .illegalGeneration
+    case .staleMemberEpoch: self = .staleEpoch
     case .rebalanceInProgress: self = .rebalanceInProgress
     default: preconditionFailure("a group refused a member's commit with \(check)")
     }

@@ -63,6 +63,7 @@ final class GroupQuota {
     let growth = table.growth(by: change, of: name)
     var entryBytes = growth
     if case .generation(let bytes) = change { entryBytes = bytes.readableBytes }
+    if case .records = change { entryBytes = GroupChanges([("", change)]).encoded().readableBytes }
     try checkEntry(of: entryBytes, name, client)
     guard growth > 0 else { return growth }
     try check(growth, in: .log, name, client)

@@ -1,4 +1,5 @@
 import CommitLog
+import KafkaProtocol
 
 /// The topics in which a group has offsets though none of its members subscribes to them, and since when. The log has no time for
 /// each offset, so the coordinator stores this with the group's members.
@@ -15,5 +16,24 @@ struct LeftTopics: Equatable {
   /// A commit starts the time again.
   mutating func committed(to topics: some Sequence<String>) {
     for topic in topics { since[topic] = nil }
+  }
+}
+
+extension LeftTopics {
+  /// As a list in the fields of a stored group.
+  mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
+    var list = since.sorted { $0.key < $1.key }.map { Stored(name: $0, microseconds: $1.microseconds) }
+    try coder.code(&list)
+    since = Dictionary(list.map { ($0.name, Timestamp(microseconds: $0.microseconds)) }) { $1 }
+  }
+
+  private struct Stored: Fields {
+    var name = ""
+    var microseconds: Int64 = 0
+
+    mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
+      try coder.code(&name)
+      try coder.code(&microseconds)
+    }
   }
 }

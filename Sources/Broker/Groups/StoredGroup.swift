@@ -29,9 +29,7 @@ struct StoredGroup {
     var additions = Additions()
     additions.owner = owner
     additions.offers = group.members.map { member in .with { $0.names = member.protocols.map { Text($0.name) } } }
-    additions.leftTopics = group.leftTopics.since.sorted { $0.key < $1.key }.map { name, time in
-      .with { ($0.name, $0.microseconds) = (name, time.microseconds) }
-    }
+    additions.leftTopics = group.leftTopics
     var writer = FieldWriter(version: Self.version, isFlexible: true)
     do throws(MalformedFields) {
       try writer.code(&generation)
@@ -93,9 +91,7 @@ extension StoredGroup {
     group = ConsumerGroup(
       generation: generation.number, protocolType: generation.protocolType, protocolName: generation.protocolName,
       leader: generation.leader, members: members)
-    for topic in additions.leftTopics {
-      group.leftTopics.since[topic.name] = Timestamp(microseconds: topic.microseconds)
-    }
+    group.leftTopics = additions.leftTopics
     owner = additions.owner
   }
 }
@@ -142,27 +138,17 @@ private struct Additions: Fields {
   var owner: String?
   /// For each member. Without them, a new member that knows only another of the offered protocols would be refused.
   var offers: [Offers] = []
-  var leftTopics: [LeftTopic] = []
+  var leftTopics = LeftTopics()
 
   mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
     try coder.code(&owner)
     try coder.code(&offers)
-    try coder.code(&leftTopics)
+    try leftTopics.code(with: &coder)
   }
 
   struct Offers: Fields {
     var names: [Text] = []
 
     mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) { try coder.code(&names) }
-  }
-
-  struct LeftTopic: Fields {
-    var name = ""
-    var microseconds: Int64 = 0
-
-    mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
-      try coder.code(&name)
-      try coder.code(&microseconds)
-    }
   }
 }

@@ -11,6 +11,16 @@ extension CatalogTopic {
   package var listedID: TopicID { id ?? .log }
 }
 
+extension TopicTable {
+  /// With `log`.
+  func catalogTopic(named name: String) -> CatalogTopic? {
+    if name == TopicName.log.rawValue { return .log }
+    return (try? TopicName(name)).flatMap(topic(named:)).map(CatalogTopic.init)
+  }
+
+  func name(ofListed id: TopicID) -> TopicName? { id == .log ? .log : topic(id)?.name }
+}
+
 /// For requests about all topics, or about topics by their IDs. Nothing here asks the leader.
 extension Catalog {
   /// The topics that the caller may see: `log` first, then the others by name.
@@ -21,7 +31,7 @@ extension Catalog {
   }
 
   /// Of the topic with this ``CatalogTopic/listedID``, without a check of access.
-  package func name(of id: TopicID) -> TopicName? { id == .log ? .log : table?.topic(id)?.name }
+  package func name(of id: TopicID) -> TopicName? { (table ?? TopicTable()).name(ofListed: id) }
 
   /// The partitions that exist and that the caller may see, by topic, in order.
   ///

@@ -45,6 +45,9 @@ package final class Catalog: Sendable {
 
   package var clusterVersion: ClusterVersion { log.clusterVersion }
 
+  /// Also before this node knows what is committed. For what clients are told to expect.
+  package var lastKnownVersion: ClusterVersion { log.lastKnownVersion }
+
   /// All committed topics but `log`; nil until this node knows them.
   package var table: TopicTable? { log.topics }
 
@@ -79,8 +82,7 @@ package final class Catalog: Sendable {
 
   /// As far as this node knows, and without a check of access.
   package func lookUp(_ name: String) -> CatalogTopic? {
-    if name == TopicName.log.rawValue { return .log }
-    return (try? TopicName(name)).flatMap { log.topics?.topic(named: $0) }.map(CatalogTopic.init)
+    (log.topics ?? TopicTable()).catalogTopic(named: name)
   }
 
   /// The caller checks access first.

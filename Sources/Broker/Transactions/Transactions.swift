@@ -25,19 +25,10 @@ package final class Transactions: Sendable {
     _ name: String?, current: ProducerEpoch?, timeoutMilliseconds: Int32, for caller: Caller,
     _ completion: @escaping (Result<ProducerEpoch, BrokerError>) -> Void
   ) {
-    // It need not be remembered: two producers with one number are less likely than a broken disk.
-    let unused = max(1, Int64(log.environment.random() >> 1))
+    let unused = unusedID()
     guard let name else { return completion(.success(ProducerEpoch(id: unused, epoch: 0))) }
     let start = TransactionRequest.start(current: current, timeoutMilliseconds: timeoutMilliseconds, unusedID: unused)
-    submit(start, of: name, for: caller) { result in
-      completion(
-        result.map { answer in
-          guard case .producer(let producer) = answer else {
-            preconditionFailure("the start of a producer was answered with \(answer)")
-          }
-          return producer
-        })
-    }
+    submit(start, of: name, for: caller) { completion($0.map(\.producer)) }
   }
 
   /// Lets the transaction write to all of the partitions, or to none.
@@ -60,6 +51,31 @@ package final class Transactions: Sendable {
     }
   }
 
+  /// Adds the partitions of batches that are about to be appended, for a producer that does not do so itself (KIP-890). The change is in
+  /// the log before the batches, so nothing waits for it. If it is refused, so are they.
+  ///
+  /// - Returns: why the batches should be sent again instead.
+  package func include(
+    _ partitions: [Partition], in name: String, by producer: ProducerEpoch, for caller: Caller
+  ) -> BrokerError? {
+    guard let missing = missing(partitions, from: name, of: producer), !missing.isEmpty,
+      gate.allows(.produce, on: .transactionalID(name), to: caller)
+    else { return nil }
+    var refusal: BrokerError?
+    log.submit(.transaction(name, .add(producer, missing))) { result in
+      if case .failure(let failure) = result { refusal = BrokerError(failure) }
+    }
+    return refusal
+  }
+
+  /// A function of its own, so that no copy of the table outlives it. nil: the producer does not hold the ID.
+  private func missing(
+    _ partitions: [Partition], from name: String, of producer: ProducerEpoch
+  ) -> Set<PartitionNumber>? {
+    guard let session = log.proposedTransactions?.sessions[name], session.producer == producer else { return nil }
+    return Set(partitions.lazy.map(\.number).filter { $0 != .log && !session.partitions.contains($0) })
+  }
+
   /// Lets the transaction commit offsets of the group.
   package func addGroup(
     _ group: String, to name: String, by producer: ProducerEpoch, for caller: Caller,
@@ -70,9 +86,11 @@ package final class Transactions: Sendable {
   }
 
   /// Adds offsets that take effect when the transaction commits.
+  ///
+  /// - Parameter opens: whether it opens a transaction if none is open (KIP-890).
   package func commitOffsets(
     _ offsets: [(PartitionName, CommittedOffset)], of group: GroupHandle, as member: GroupMember, in name: String,
-    by producer: ProducerEpoch, _ completion: @escaping (PartitionErrors) -> Void
+    by producer: ProducerEpoch, opens: Bool, _ completion: @escaping (PartitionErrors) -> Void
   ) {
     // Before the offsets count against the team's quota.
     if !gate.allows(.produce, on: .transactionalID(name), to: group.caller),
@@ -81,7 +99,9 @@ package final class Transactions: Sendable {
       return completion(PartitionErrors(shared: refusal))
     }
     group.commitInTransaction(offsets, as: member, completion) { admitted, done in
-      change(.move(producer, group: group.name, admitted), of: name, for: group.caller, done)
+      change(
+        opens ? .openAndMove(producer, group: group.name, admitted) : .move(producer, group: group.name, admitted),
+        of: name, for: group.caller, done)
     }
   }
 
@@ -91,6 +111,19 @@ package final class Transactions: Sendable {
   ) {
     change(.end(producer, commits: commits), of: name, for: caller, completion)
   }
+
+  /// The same, and gives the producer the epoch of its next transaction (KIP-890).
+  package func endAndAdvance(
+    _ name: String, by producer: ProducerEpoch, commits: Bool, for caller: Caller,
+    _ completion: @escaping (Result<ProducerEpoch, BrokerError>) -> Void
+  ) {
+    submit(.endAndAdvance(producer, commits: commits, unusedID: unusedID()), of: name, for: caller) {
+      completion($0.map(\.producer))
+    }
+  }
+
+  /// It need not be remembered: two producers with one number are less likely than a broken disk.
+  private func unusedID() -> Int64 { max(1, Int64(log.environment.random() >> 1)) }
 
   /// Goes on when this node has all that was acknowledged before, or knows that it cannot answer.
   package func administer(for caller: Caller, _ next: @escaping (TransactionAdmin) -> Void) {
@@ -128,5 +161,12 @@ package final class Transactions: Sendable {
       return .coordinator(.transactionalIDDenied(error))
     }
     return nil
+  }
+}
+
+extension Command.Answer {
+  fileprivate var producer: ProducerEpoch {
+    guard case .producer(let producer) = self else { preconditionFailure("a transaction was answered with \(self)") }
+    return producer
   }
 }

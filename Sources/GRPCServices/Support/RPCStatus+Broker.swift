@@ -64,7 +64,7 @@ extension RPCStatus {
       case .emptyGroupName, .offsetTooLarge, .metadataTooLarge, .emptyTransactionalID, .topicWithoutTransactions,
         .invalidSessionTimeout:
         RPCStatus(.invalidArgument, message)
-      case .unknownMember, .fencedInstance, .illegalGeneration:
+      case .unknownMember, .fencedInstance, .illegalGeneration, .staleEpoch:
         RPCStatus(.failedPrecondition, message, details: [Self.errorInfo("MEMBER_FENCED")])
       case .inconsistentProtocol:
         RPCStatus(.failedPrecondition, message, details: [Self.errorInfo("INCONSISTENT_GROUP_PROTOCOL")])

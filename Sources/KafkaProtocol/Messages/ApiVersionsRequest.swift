@@ -23,13 +23,17 @@ package struct ApiVersionsRequest: KafkaRequest, Hashable {
 
     package init() {}
 
-    /// All that there is.
-    package static let all: Response = {
-      var response = Response()
-      response.apis = KafkaAPI.allCases.map { Range($0) }
-      response.features = Feature.fields
-      return response
-    }()
+    /// All that a cluster of version 2 answers.
+    package static let released = Response(hasVersion3: false)
+    package static let all = Response(hasVersion3: true)
+
+    private init(hasVersion3: Bool) {
+      apis = KafkaAPI.allCases.compactMap { api in
+        api.versions(hasVersion3: hasVersion3).map { Range(api, newest: $0.upperBound) }
+      }
+      // Clients take the features of the highest epoch that they have seen.
+      features = hasVersion3 ? Feature.fields(Feature.ofKafka4, epoch: 1) : Feature.fields(Feature.ofKafka3, epoch: 0)
+    }
 
     /// For a version that is not known here: in the layout of version 0, which every client reads, with what it may ask for instead (KIP-511).
     package static let unsupported: Response = {
@@ -52,19 +56,25 @@ package struct ApiVersionsRequest: KafkaRequest, Hashable {
 
   /// A feature with one level, which is both supported and finalized (KIP-584).
   private struct Feature: Fields {
-    /// Consoles take a broker's version from this one. Level 20 is Kafka 3.8, which clients also infer from the versions of the requests.
-    /// Without `transaction.version` and `group.version`, clients keep to the protocols from before Kafka 4.
-    var name = "metadata.version"
-    var level: Int16 = 20
+    var name = ""
+    var level: Int16 = 0
+
+    /// Consoles take a broker's version from `metadata.version`: level 20 is Kafka 3.8, and 25 is 4.0.
+    static let ofKafka3 = [Feature(name: "metadata.version", level: 20)]
+    /// Without the first and the last, clients keep to the protocols from before Kafka 4.
+    static let ofKafka4 = [
+      Feature(name: "group.version", level: 1), Feature(name: "metadata.version", level: 25),
+      Feature(name: "transaction.version", level: 2),
+    ]
 
     /// Tags 0 to 2: the supported features, the epoch of the finalized ones, and those.
-    static var fields: [TaggedField] {
-      var (writer, list) = (FieldWriter(version: 3, isFlexible: true), [Feature()])
+    static func fields(_ features: [Feature], epoch: Int64) -> [TaggedField] {
+      var (writer, list) = (FieldWriter(version: 3, isFlexible: true), features)
       do throws(MalformedFields) { try writer.code(&list) } catch {
         preconditionFailure("writing a response cannot fail: \(error)")
       }
       let bytes = writer.finish().joined()
-      return [bytes, ByteBuffer(integer: Int64(0)), bytes].enumerated().map { TaggedField(tag: UInt32($0), bytes: $1) }
+      return [bytes, ByteBuffer(integer: epoch), bytes].enumerated().map { TaggedField(tag: UInt32($0), bytes: $1) }
     }
 
     mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
@@ -82,10 +92,10 @@ package struct ApiVersionsRequest: KafkaRequest, Hashable {
 
     package init() {}
 
-    package init(_ api: KafkaAPI) {
+    package init(_ api: KafkaAPI, newest: Int16? = nil) {
       self.api = api.rawValue
       oldest = api.advertisedVersions.lowerBound
-      newest = api.advertisedVersions.upperBound
+      self.newest = newest ?? api.advertisedVersions.upperBound
     }
 
     package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {

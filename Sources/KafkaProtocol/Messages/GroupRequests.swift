@@ -285,7 +285,7 @@ package struct ListGroupsRequest: KafkaRequest, Hashable {
     package var name = ""
     package var protocolType = ""
     package var state = ""
-    private var type = "classic"
+    package var type = "classic"
 
     package init() {}
 
@@ -301,6 +301,8 @@ package struct ListGroupsRequest: KafkaRequest, Hashable {
 /// Asks for the members of groups.
 package struct DescribeGroupsRequest: KafkaRequest, Hashable {
   package static let api = KafkaAPI.describeGroups
+  /// Earlier ones describe a missing group as dead.
+  package static let firstVersionWithNotFound: Int16 = 6
 
   package var groups: [Text] = []
   package var includesOperations = false
@@ -326,6 +328,7 @@ package struct DescribeGroupsRequest: KafkaRequest, Hashable {
 
   package struct Group: Fields, Hashable {
     package var error = KafkaErrorCode.none
+    package var message: String?
     package var name = ""
     package var state = ""
     package var protocolType = ""
@@ -337,6 +340,7 @@ package struct DescribeGroupsRequest: KafkaRequest, Hashable {
 
     package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
       try error.code(with: &coder)
+      if coder.version >= DescribeGroupsRequest.firstVersionWithNotFound { try coder.code(&message) }
       try coder.code(&name)
       try coder.code(&state)
       try coder.code(&protocolType)

@@ -48,38 +48,40 @@ package enum KafkaAPI: Int16, CaseIterable, Sendable {
   case describeProducers = 61
   case describeTransactions = 65
   case listTransactions = 66
+  case consumerGroupHeartbeat = 68
+  case consumerGroupDescribe = 69
 
   private var row: (name: String, versions: ClosedRange<Int16>, firstFlexible: Int16, request: any KafkaRequest.Type) {
     switch self {
     // Before 2, records are in the format of before Kafka 0.10.
-    case .produce: ("Produce", 2...11, 9, ProduceRequest.self)
+    case .produce: ("Produce", 2...12, 9, ProduceRequest.self)
     // The same. Later ones are for brokers that copy.
     case .fetch: ("Fetch", 2...16, 12, FetchRequest.self)
     // Later ones are for tiered storage.
     case .listOffsets: ("ListOffsets", 1...7, 6, ListOffsetsRequest.self)
     case .metadata: ("Metadata", 0...12, 9, MetadataRequest.self)
-    // sarama 1.22 sends 1. From 9 on, the coordinator assigns partitions (KIP-848).
-    case .offsetCommit: ("OffsetCommit", 1...8, 8, OffsetCommitRequest.self)
-    case .offsetFetch: ("OffsetFetch", 1...8, 6, OffsetFetchRequest.self)
+    // sarama 1.22 sends 1.
+    case .offsetCommit: ("OffsetCommit", 1...9, 8, OffsetCommitRequest.self)
+    case .offsetFetch: ("OffsetFetch", 1...9, 6, OffsetFetchRequest.self)
     case .findCoordinator: ("FindCoordinator", 0...4, 3, FindCoordinatorRequest.self)
     case .joinGroup: ("JoinGroup", 0...9, 6, JoinGroupRequest.self)
     case .heartbeat: ("Heartbeat", 0...4, 4, HeartbeatRequest.self)
     case .leaveGroup: ("LeaveGroup", 0...5, 4, LeaveGroupRequest.self)
     case .syncGroup: ("SyncGroup", 0...5, 4, SyncGroupRequest.self)
-    case .describeGroups: ("DescribeGroups", 0...5, 5, DescribeGroupsRequest.self)
+    case .describeGroups: ("DescribeGroups", 0...6, 5, DescribeGroupsRequest.self)
     case .listGroups: ("ListGroups", 0...5, 3, ListGroupsRequest.self)
     case .saslHandshake: ("SaslHandshake", 0...1, .max, SaslHandshakeRequest.self)
     case .apiVersions: ("ApiVersions", 0...4, 3, ApiVersionsRequest.self)
     case .createTopics: ("CreateTopics", 0...7, 5, CreateTopicsRequest.self)
     case .deleteTopics: ("DeleteTopics", 0...6, 4, DeleteTopicsRequest.self)
     case .deleteRecords: ("DeleteRecords", 0...2, 2, DeleteRecordsRequest.self)
-    // Later versions of the requests for transactions are those of KIP-890.
-    case .initProducerID: ("InitProducerId", 0...4, 2, InitProducerIDRequest.self)
+    case .initProducerID: ("InitProducerId", 0...5, 2, InitProducerIDRequest.self)
     case .offsetForLeaderEpoch: ("OffsetForLeaderEpoch", 2...4, 4, OffsetForLeaderEpochRequest.self)
+    // Later ones are between brokers.
     case .addPartitionsToTxn: ("AddPartitionsToTxn", 0...3, 3, AddPartitionsToTxnRequest.self)
-    case .addOffsetsToTxn: ("AddOffsetsToTxn", 0...3, 3, AddOffsetsToTxnRequest.self)
-    case .endTxn: ("EndTxn", 0...3, 3, EndTxnRequest.self)
-    case .txnOffsetCommit: ("TxnOffsetCommit", 0...3, 3, TxnOffsetCommitRequest.self)
+    case .addOffsetsToTxn: ("AddOffsetsToTxn", 0...4, 3, AddOffsetsToTxnRequest.self)
+    case .endTxn: ("EndTxn", 0...5, 3, EndTxnRequest.self)
+    case .txnOffsetCommit: ("TxnOffsetCommit", 0...5, 3, TxnOffsetCommitRequest.self)
     case .describeACLs: ("DescribeAcls", 1...3, 2, DescribeACLsRequest.self)
     case .createACLs: ("CreateAcls", 1...3, 2, CreateACLsRequest.self)
     case .deleteACLs: ("DeleteAcls", 1...3, 2, DeleteACLsRequest.self)
@@ -105,6 +107,8 @@ package enum KafkaAPI: Int16, CaseIterable, Sendable {
     case .describeProducers: ("DescribeProducers", 0...0, 0, DescribeProducersRequest.self)
     case .describeTransactions: ("DescribeTransactions", 0...0, 0, DescribeTransactionsRequest.self)
     case .listTransactions: ("ListTransactions", 0...0, 0, ListTransactionsRequest.self)
+    case .consumerGroupHeartbeat: ("ConsumerGroupHeartbeat", 0...1, 0, ConsumerGroupHeartbeatRequest.self)
+    case .consumerGroupDescribe: ("ConsumerGroupDescribe", 0...1, 0, ConsumerGroupDescribeRequest.self)
     }
   }
 
@@ -122,6 +126,14 @@ package enum KafkaAPI: Int16, CaseIterable, Sendable {
     case .describeACLs, .createACLs, .deleteACLs, .describeClientQuotas, .alterClientQuotas,
       .describeUserScramCredentials, .alterUserScramCredentials:
       nil
+    // Transactions of version 2 (KIP-890).
+    case .produce: 2...11
+    case .initProducerID: 0...4
+    case .addOffsetsToTxn, .endTxn, .txnOffsetCommit: 0...3
+    // Groups whose coordinator assigns the partitions (KIP-848).
+    case .offsetCommit, .offsetFetch: 1...8
+    case .describeGroups: 0...5
+    case .consumerGroupHeartbeat, .consumerGroupDescribe: nil
     default: versions
     }
   }

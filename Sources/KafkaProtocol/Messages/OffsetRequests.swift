@@ -116,6 +116,9 @@ package struct OffsetFetchRequest: KafkaRequest, Hashable {
 
   package struct Group: Fields, Hashable {
     package var name = ""
+    /// Of a member that asks, in a group whose coordinator assigns the partitions.
+    package var member: String?
+    package var memberEpoch: Int32 = -1
     /// nil: all that it has read.
     package var topics: [Topic]?
 
@@ -123,6 +126,10 @@ package struct OffsetFetchRequest: KafkaRequest, Hashable {
 
     package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
       try coder.code(&name)
+      if coder.version >= 9 {
+        try coder.code(&member)
+        try coder.code(&memberEpoch)
+      }
       if coder.version >= 2 { return try coder.code(&topics) }
       var named = topics ?? []
       try coder.code(&named)

@@ -3,6 +3,8 @@ package struct ProduceRequest: KafkaRequest, Hashable {
   package static let api = KafkaAPI.produce
   /// Clients of earlier ones do not know TRANSACTION_ABORTABLE (KIP-890).
   package static let firstVersionWithAbortableErrors: Int16 = 11
+  /// A transactional batch adds its partition to the transaction (KIP-890).
+  package static let firstVersionThatAddsPartitions: Int16 = 12
   /// Earlier ones have messages of format 1.
   package static let firstVersionWithBatches: Int16 = 3
 

@@ -63,6 +63,8 @@ package struct AddOffsetsToTxnRequest: KafkaRequest, Hashable {
 /// Makes a group's offsets part of a transaction.
 package struct TxnOffsetCommitRequest: KafkaRequest, Hashable {
   package static let api = KafkaAPI.txnOffsetCommit
+  /// It needs no AddOffsetsToTxn before it (KIP-890).
+  package static let firstVersionThatAddsGroup: Int16 = 5
 
   package var transactionalID = ""
   package var group = ""
@@ -109,6 +111,8 @@ package struct TxnOffsetCommitRequest: KafkaRequest, Hashable {
 /// Commits or aborts a transaction.
 package struct EndTxnRequest: KafkaRequest, Hashable {
   package static let api = KafkaAPI.endTxn
+  /// Each transaction has an epoch of its own (KIP-890).
+  package static let firstVersionThatRaisesEpoch: Int16 = 5
 
   package var transactionalID = ""
   package var producerID: Int64 = -1
@@ -124,7 +128,23 @@ package struct EndTxnRequest: KafkaRequest, Hashable {
     try coder.code(&commits)
   }
 
-  package typealias Response = AddOffsetsToTxnRequest.Response
+  package struct Response: Fields, Hashable {
+    package var throttleMilliseconds: Int32 = 0
+    package var error = KafkaErrorCode.none
+    /// For the next transaction.
+    package var producerID: Int64 = -1
+    package var epoch: Int16 = -1
+
+    package init() {}
+
+    package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
+      try coder.code(&throttleMilliseconds)
+      try error.code(with: &coder)
+      guard coder.version >= EndTxnRequest.firstVersionThatRaisesEpoch else { return }
+      try coder.code(&producerID)
+      try coder.code(&epoch)
+    }
+  }
 }
 
 /// Asks for the idempotent producers of partitions.

@@ -168,6 +168,7 @@ extension KafkaErrorCode {
       case .unknownMember: .unknownMemberID
       case .fencedInstance: .fencedInstanceID
       case .illegalGeneration: .illegalGeneration
+      case .staleEpoch: .staleMemberEpoch
       case .rebalanceInProgress: .rebalanceInProgress
       case .noSuchPartition: .unknownTopicOrPartition
       case .offsetTooLarge: .offsetOutOfRange

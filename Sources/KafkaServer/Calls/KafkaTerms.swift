@@ -3,22 +3,6 @@ import Broker
 import CommitLog
 import KafkaProtocol
 
-extension KafkaID {
-  init(_ id: TopicID) { self.init(high: id.high, low: id.low) }
-}
-
-extension TopicID {
-  init(_ id: KafkaID) { self.init(high: id.high, low: id.low) }
-}
-
-extension TopicSettings {
-  /// How many replicas clients are told of at most; nil: all members.
-  var listedReplicas: Int? {
-    get { replicationFactor.map { Int(clamping: $0) } }
-    set { replicationFactor = newValue.map { UInt64(clamping: $0) } }
-  }
-}
-
 extension AuthorizedOperations {
   static func onCluster(for caller: Caller, _ broker: Broker) -> Self {
     let ofEveryClient: Self = [.describe, .describeConfigs, .idempotentWrite]

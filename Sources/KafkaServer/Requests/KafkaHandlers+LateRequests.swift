@@ -77,3 +77,9 @@ extension SyncGroupRequest: OrderedRequest {
     member.isEmpty ? nil : .member(.coordination, group: group, id: member)
   }
 }
+
+extension ConsumerGroupHeartbeatRequest: OrderedRequest {
+  fileprivate var sender: NewestConnections.Sender? {
+    member.isEmpty ? nil : .member(.coordination, group: group, id: member)
+  }
+}

@@ -22,7 +22,8 @@ enum KafkaRoute: Hashable {
     case .apiVersions, .saslHandshake, .saslAuthenticate, .produce: self = .always
     case .fetch, .listOffsets, .offsetForLeaderEpoch, .joinGroup, .syncGroup, .heartbeat, .leaveGroup, .offsetCommit,
       .offsetFetch, .offsetDelete, .describeGroups, .deleteGroups, .initProducerID, .addPartitionsToTxn,
-      .addOffsetsToTxn, .txnOffsetCommit, .endTxn, .describeProducers, .describeTransactions:
+      .addOffsetsToTxn, .txnOffsetCommit, .endTxn, .describeProducers, .describeTransactions, .consumerGroupHeartbeat,
+      .consumerGroupDescribe:
       self = .local
     case .metadata, .describeCluster, .findCoordinator, .listGroups, .listTransactions, .describeConfigs,
       .describeLogDirs, .electLeaders, .listPartitionReassignments, .describeACLs,

@@ -92,18 +92,20 @@ package final class KafkaHandlers: Sendable {
     self.logger = logger
   }
 
+  var hasVersion3: Bool { broker.catalog.lastKnownVersion >= .version3 }
+
   func handle(_ call: KafkaCall, _ body: ByteBuffer) throws(Refusal) {
     let header = call.header
-    guard let api = KafkaAPI(rawValue: header.api) else {
+    guard let api = KafkaAPI(rawValue: header.api), let versions = api.versions(hasVersion3: hasVersion3) else {
       throw Refusal(reason: "API \(header.api) of Kafka is not supported\(Self.client(header))", label: "unknown_api")
     }
     metrics.began(api)
-    guard api.versions.contains(header.version) else {
+    guard versions.contains(header.version) else {
       // Clients ask in their newest version, and in an older one after this answer.
       if api == .apiVersions { return answerUnknownVersion(call) }
       throw Refusal(
-        reason: "version \(header.version) of Kafka's \(api.name) is not supported, only \(api.versions.lowerBound) to "
-          + "\(api.versions.upperBound)\(Self.client(header)); Kafka's clients of 0.10.1 and later have them",
+        reason: "version \(header.version) of Kafka's \(api.name) is not supported, only \(versions.lowerBound) to "
+          + "\(versions.upperBound)\(Self.client(header)); Kafka's clients of 0.10.1 and later have them",
         label: "unknown_version")
     }
     try admit(api, call.session)
@@ -178,6 +180,8 @@ package final class KafkaHandlers: Sendable {
     case .describeProducers: try serve(describeProducers)
     case .describeTransactions: try serve(describeTransactions)
     case .listTransactions: try serve(listTransactions)
+    case .consumerGroupHeartbeat: try serve(consumerHeartbeat)
+    case .consumerGroupDescribe: try serve(describeConsumerGroups)
     }
   }
 

@@ -7,7 +7,16 @@ extension KafkaHandlers {
       let groups = request.groups.distinct(by: \.value).map { name in
         var result = DescribeGroupsRequest.Group.with { $0.name = name.value }
         do throws(BrokerError) {
-          if let group = try admin.describe(name.value) { result.describe(group) } else { result.state = "Dead" }
+          let (group, saysNotFound) = (
+            try admin.describe(name.value), call.header.version >= DescribeGroupsRequest.firstVersionWithNotFound
+          )
+          // Tools that are too old for ConsumerGroupDescribe are shown such a group as a classic one.
+          if let group, !(group.isAssigned && saysNotFound) {
+            result.describe(group)
+          } else {
+            result.state = "Dead"
+            if saysNotFound { (result.error, result.message) = (.groupNotFound, "there is no such classic group") }
+          }
           if request.includesOperations { result.operations = .onGroup(name.value, for: call.caller, self.broker.gate) }
         } catch { (result.error, result.state) = (KafkaErrorCode(ofCoordinator: error), "") }
         return result

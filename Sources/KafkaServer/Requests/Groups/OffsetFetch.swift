@@ -9,6 +9,7 @@ extension KafkaHandlers {
         var result = OffsetFetchRequest.GroupResult.with { $0.name = group.name }
         do throws(BrokerError) {
           let offsets = try admin.offsets(of: group.name, requiresStable: request.requiresStable)
+          if let member = group.member { try admin.checkMember(member, epoch: group.memberEpoch, of: group.name) }
           result.topics = Self.results(in: group.topics ?? .init(offsets.partitions), offsets.offset)
         } catch let refusal {
           result.error = KafkaErrorCode(ofCoordinator: refusal)

@@ -119,11 +119,32 @@ extension KafkaHandlers {
       // The producer may have moved to another connection while the batches were decompressed.
       guard !self.dropIfLate(request, call) else { return }
       progress.missing = writes.count
-      for (write, batch) in zip(writes, batches) { self.append(batch, write, request, progress) }
+      let refusal = self.includeInTransaction(writes, batches, request, call)
+      for (write, batch) in zip(writes, batches) {
+        if let refusal {
+          Receiver(progress: progress, origin: write.origin, partition: write.partition).receive(
+            .failure(refusal), appendTime: nil)
+        } else {
+          self.append(batch, write, request, progress)
+        }
+      }
       if writes.isEmpty { progress.answer() }
       // The log accepts any sequence from a producer that it does not know, so nothing may follow a first batch that can still fail.
       if !progress.closes, !writes.contains(where: { $0.origin.producer?.sequence == 0 }) { call.handOver() }
     }
+  }
+
+  /// - Returns: why all batches are refused.
+  private func includeInTransaction(
+    _ writes: [Write], _ batches: [Result<TopicBatch, KafkaFailure>], _ request: ProduceRequest, _ call: KafkaCall
+  ) -> BrokerError? {
+    guard let name = request.transactionalID, call.header.version >= ProduceRequest.firstVersionThatAddsPartitions
+    else { return nil }
+    let transactional = zip(writes, batches).filter { (try? $1.get())?.isTransactional == true }.map(\.0)
+    guard let producer = transactional.first?.origin.producer else { return nil }
+    return broker.transactions.include(
+      transactional.map(\.partition), in: name, by: ProducerEpoch(id: producer.id, epoch: producer.epoch),
+      for: call.caller)
   }
 
   private func refusal(ofOmittedBatch bytes: Int, for partition: Partition) -> KafkaFailure {

@@ -14,7 +14,8 @@ extension KafkaHandlers {
       let (name, producer) = (request.transactionalID, ProducerEpoch(id: request.producerID, epoch: request.epoch))
       let member = GroupMember(id: request.member, instance: request.instance, generation: request.generation)
       broker.transactions.commitOffsets(
-        request.topics.committedOffsets(), of: group, as: member, in: name, by: producer
+        request.topics.committedOffsets(), of: group, as: member, in: name, by: producer,
+        opens: call.header.version >= TxnOffsetCommitRequest.firstVersionThatAddsGroup
       ) { errors in
         answer(self.reportedCode(of: errors.shared, inTransaction: name, call, saysFencedFrom: .max), errors)
       }

@@ -1,0 +1,25 @@
+#include "CRE2.h"
+
+#include <re2/re2.h>
+
+struct cre2_pattern : RE2 {
+  using RE2::RE2;
+};
+
+cre2_pattern *cre2_compile(const char *pattern, size_t length) {
+  RE2::Options options;
+  options.set_encoding(RE2::Options::EncodingLatin1);
+  options.set_log_errors(false);
+  options.set_never_capture(true);
+  return new cre2_pattern(re2::StringPiece(pattern, length), options);
+}
+
+void cre2_free(cre2_pattern *pattern) { delete pattern; }
+
+const char *cre2_error(const cre2_pattern *pattern) { return pattern->ok() ? nullptr : pattern->error().c_str(); }
+
+int cre2_size(const cre2_pattern *pattern) { return pattern->ProgramSize(); }
+
+bool cre2_matches_whole(const cre2_pattern *pattern, const char *text, size_t length) {
+  return RE2::FullMatch(re2::StringPiece(text, length), *pattern);
+}

@@ -1,0 +1,25 @@
+import Broker
+import KafkaProtocol
+
+extension KafkaHandlers {
+  func describeConsumerGroups(_ request: ConsumerGroupDescribeRequest, _ call: KafkaCall) {
+    broker.groups.administer(for: call.caller) { admin in
+      let groups = request.groups.distinct(by: \.value).map { name in
+        var result = ConsumerGroupDescribeRequest.Group.with { $0.name = name.value }
+        do throws(BrokerError) {
+          guard let group = try admin.describeAssigned(name.value) else {
+            // Tools then ask by DescribeGroups.
+            result.refuse(KafkaFailure(.groupNotFound, "there is no such group of the consumer protocol"))
+            return result
+          }
+          result = group
+          if request.includesOperations, group.error == .none {
+            result.operations = .onGroup(name.value, for: call.caller, self.broker.gate)
+          }
+        } catch { result.error = KafkaErrorCode(ofCoordinator: error) }
+        return result
+      }
+      call.answer(ConsumerGroupDescribeRequest.self, .with { $0.groups = groups })
+    }
+  }
+}
