@@ -139,6 +139,7 @@ class Security(unittest.TestCase):
                 "TxnOffsetCommit",
             53: "InitProducerId EndTxn DescribeTransactions"}
         newest = {api.api_key: api.max_version for api in ann.ask("ApiVersions", 0).api_keys}
+        newest[kafka_wire.MESSAGES["FetchRequest"].API_KEY] = 12  # Later ones name topics by ID.
         special = {"DescribeGroups": {"groups": ["g"]}, "AddPartitionsToTxn": {"partitions": [0]}}
         for code, apis in refusals.items():
             for api in apis.split():
