@@ -1,4 +1,4 @@
-import NIOCore
+package import NIOCore
 
 /// Entries of version 2: batches of partitions, as many as one turn has, so that all of them cost one entry and one sync.
 extension RecordBatch {
@@ -7,10 +7,10 @@ extension RecordBatch {
   /// - Parameters:
   ///   - baseOffsets: of each batch; nil: those that they have. They are written into the entry, for a batch may share its bytes with
   ///     what came from a socket, and would be copied for it.
-  ///   - changes: take effect with the batches, and after them. They need cluster version 3.
+  ///   - encodedChanges: of the replicated tables. They need cluster version 3.
   package init(
     topics batches: [(partition: PartitionNumber, batch: TopicBatch)], baseOffsets: [Offset]? = nil,
-    changes: [StateChange] = []
+    encodedChanges: ByteBuffer? = nil
   ) {
     let bytes = batches.reduce(0) { $0 + BatchLayout.stampBytes + $1.batch.byteCount }
     var buffer = Self.version2(capacity: bytes)
@@ -24,8 +24,8 @@ extension RecordBatch {
         "no offsets are left for \(batch.count) records from \(offset)")
       buffer.setInteger(offset.rawValue, at: start + TopicBatchLayout.baseOffset)
     }
-    if !changes.isEmpty {
-      let length = buffer.writeImmutableBuffer(changes.encoded())
+    if let encodedChanges {
+      let length = buffer.writeImmutableBuffer(encodedChanges)
       buffer.setInteger(UInt32(length), at: BatchLayout.changesLength, endianness: .little)
     }
     self.init(completing: &buffer, kind: .records, number: UInt32(batches.count))
@@ -65,23 +65,11 @@ extension RecordBatch {
 
   private var changesLength: Int { holdsChanges ? Int(field(at: BatchLayout.changesLength, as: UInt32.self)) : 0 }
 
-  /// Those that follow its batches.
-  package var changes: [StateChange] {
-    do throws(TopicFormatError) { return try decodeChanges() } catch {
-      preconditionFailure("the changes of checked entry \(index) are not valid: \(error)")
-    }
-  }
-
-  private func decodeChanges() throws(TopicFormatError) -> [StateChange] {
+  /// What follows its batches; empty in an entry of version 2.
+  var encodedChanges: ByteBuffer {
     var bytes = buffer
     bytes.moveReaderIndex(forwardBy: byteCount - changesLength)
-    return try [StateChange](decoding: bytes)
-  }
-
-  /// The oldest format of a store that may hold it.
-  var storeFormat: StoreFormat {
-    guard hasTopicLayout else { return .log }
-    return holdsChanges ? .sections : clusterVersion.map { max(StoreFormat($0), .topics) } ?? .topics
+    return bytes
   }
 
   /// Whether it has batches of partitions.
@@ -158,7 +146,6 @@ extension RecordBatch {
       throw rest.readableBytes > changesLength
         ? .trailingBytes(rest.readableBytes - changesLength) : .malformedTopicEntry
     }
-    guard !holdsChanges || (try? decodeChanges()) != nil else { throw .malformedTopicEntry }
   }
 }
 

@@ -108,6 +108,14 @@ enum StoreFormat: UInt8, Comparable, Sendable {
   static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
 }
 
+extension RecordBatch {
+  /// The oldest format of a store that may hold it.
+  var storeFormat: StoreFormat {
+    guard hasTopicLayout else { return .log }
+    return holdsChanges ? .sections : clusterVersion.map { max(StoreFormat($0), .topics) } ?? .topics
+  }
+}
+
 /// 24 bytes between batches that say: everything before here had been synced when this was written.
 ///
 /// Recovery needs it to tell the two kinds of bad bytes apart. A write that was never synced may come back torn and in any

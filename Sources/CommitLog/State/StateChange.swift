@@ -64,4 +64,15 @@ extension RecordBatch {
   package static func change(_ change: StateChange, timestamp: Timestamp) -> RecordBatch {
     RecordBatch(kind: change.kind, payload: change.payload, timestamp: timestamp)
   }
+
+  /// - Parameter changes: take effect with the batches, and after them.
+  package init(
+    topics batches: [(partition: PartitionNumber, batch: TopicBatch)], baseOffsets: [Offset]? = nil,
+    changes: [StateChange]
+  ) {
+    self.init(topics: batches, baseOffsets: baseOffsets, encodedChanges: changes.isEmpty ? nil : changes.encoded())
+  }
+
+  /// Those that follow its batches. If one cannot be decoded, none takes effect, as with an entry that is a change.
+  package var changes: [StateChange] { (try? [StateChange](decoding: encodedChanges)) ?? [] }
 }

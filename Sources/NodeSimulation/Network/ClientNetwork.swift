@@ -1,4 +1,3 @@
-import Broker
 import CommitLog
 import NIOCore
 import Simulation
@@ -44,26 +43,6 @@ final class ClientNetwork {
     return connection
   }
 
-  /// See ``ClientWorld/call(_:_:completion:)``.
-  func call<Answer>(
-    _ server: Server?, at host: Int, _ request: @escaping (Broker, Caller, @escaping (Answer) -> Void) -> Void,
-    completion: @escaping (Answer?) -> Void
-  ) {
-    var pending = Optional(completion)
-    let finish = { [unowned self] (answer: Answer?) in
-      if let completion = pending.take() { scheduler.schedule(at: arrival(at: host)) { completion(answer) } }
-    }
-    guard let server else { return finish(nil) }
-    server.process.onDeath.append { finish(nil) }
-    server.process.loop.runOnLoop(at: arrival(at: host)) {
-      guard !server.isStopping else { return finish(nil) }
-      request(server.broker, Caller(identity: server.principal(nil)?.identity, address: nil)) {
-        // The machine may have stopped within the write that led to this answer.
-        if !server.process.disk.isStopped { finish($0) }
-      }
-    }
-  }
-
   /// Both ends get a reset, as from a proxy that restarts or a process that was killed.
   func resetConnections(to host: Int, tellingClients: Bool = true) {
     let connections = hosts[host].connections
@@ -72,7 +51,7 @@ final class ClientNetwork {
   }
 
   /// When a packet that is sent now arrives.
-  private func arrival(at host: Int) -> NIODeadline {
+  func arrival(at host: Int) -> NIODeadline {
     let isLost = retransmissionsPerMille > 0 && scheduler.dice.chance(perMille: retransmissionsPerMille)
     let delay = isLost ? scheduler.duration(milliseconds: 50...1200) : scheduler.duration(microseconds: 100...2000)
     let arrival = max(scheduler.now, hosts[host].stalledUntil) + delay
