@@ -145,7 +145,7 @@ extension FuzzTarget {
 
   /// The state at a segment's start, which a store file has behind its header.
   static let checkpoint = FuzzTarget(
-    "checkpoint", maximumBytes: 1024,
+    "checkpoint", maximumBytes: 2048,
     seeds: {
       var state = DerivedState()
       var seeds = [Array(buffer: state.encoded())]
@@ -164,6 +164,13 @@ extension FuzzTarget {
         state.apply(stamped)
         seeds.append(Array(buffer: state.encoded()))
       }
+      for entry in [RecordBatch(clusterVersion: .version3), RecordBatch(topics: [], changes: stateChanges)] {
+        let stamped = entry.stamped(
+          index: end.nextIndex, term: Term(1), baseOffset: end.nextOffset, appendTime: Samples.time)
+        end = end.after(stamped)
+        state.apply(stamped)
+      }
+      seeds.append(Array(buffer: state.encoded()))
       return seeds
     },
     run: { input in

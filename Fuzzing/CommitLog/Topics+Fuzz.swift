@@ -187,6 +187,43 @@ extension FuzzTarget {
     do throws(TopicNameError) { return try TopicName(text) } catch { preconditionFailure("\(error)") }
   }
 
+  private static let kafkaSettings = {
+    var settings = TopicSettings()
+    (settings.written, settings.replicationFactor, settings.usesAppendTime) = (["segment.ms": "1"], 3, true)
+    return settings
+  }()
+
+  /// Some of each kind that version 3 adds to.
+  static var stateChanges: [StateChange] {
+    let producer = ProducerEpoch(id: 1, epoch: 2)
+    return changes.dropLast().map { .topic($0) } + [
+      .limits(.largest),
+      .groups(GroupChanges([("g", .records(generation: ByteBuffer(string: "x"), ["a": ByteBuffer(), "b": nil]))])),
+      .transaction(.start(name: "a", producer, previous: nil, timeoutMilliseconds: 1)),
+      .transaction(.advance(name: "a", producer, previous: producer, committed: true)),
+    ]
+  }
+
+  /// The changes behind the batches in an entry of version 3.
+  static let entryChanges = FuzzTarget(
+    "entry-changes", maximumBytes: 1024,
+    seeds: { ([stateChanges] + stateChanges.map { [$0] }).map { Array(buffer: $0.encoded()) } },
+    run: { input in
+      guard let changes = try? [StateChange](decoding: ByteBuffer(bytes: input)) else { return false }
+      var (state, bytes) = (DerivedState(), RecordBatch(topics: [], changes: changes).buffer)
+      let entry = try RecordBatch(decoding: &bytes)
+      try require(entry.changes == changes, "changes do not decode to themselves")
+      state.apply(
+        RecordBatch(clusterVersion: .version3).stamped(
+          index: LogIndex(1), term: Term(1), baseOffset: Offset(0), appendTime: Samples.time))
+      state.apply(entry.stamped(index: LogIndex(2), term: Term(1), baseOffset: Offset(0), appendTime: Samples.time))
+      var groups = ByteBuffer()
+      state.groups.encode(into: &groups)
+      try require(
+        groups.readableBytes == 4 + state.groups.byteCount, "the groups do not have the bytes that were counted")
+      return true
+    })
+
   private static let changes: [TopicChange] = [
     .create(
       id: TopicID(high: 1, low: 2), name: name("orders"), partitions: 2,
@@ -194,6 +231,10 @@ extension FuzzTarget {
     .create(id: TopicID(high: 1, low: 3), name: name("b"), partitions: 1, settings: TopicSettings(retentionBytes: 9)),
     .alter(id: TopicID(high: 1, low: 2), partitions: 3, settings: TopicSettings()),
     .moveStarts(log: Offset(4), index: LogIndex(5), partitions: [PartitionNumber(1): Offset(0)]),
+    .alter(id: TopicID(high: 1, low: 3), partitions: nil, settings: kafkaSettings),
+    .softDelete(id: TopicID(high: 1, low: 3)),
+    .undelete(id: TopicID(high: 1, low: 3), name: name("c")),
+    .softDelete(id: TopicID(high: 1, low: 3)),
     .delete(id: TopicID(high: 1, low: 3)),
   ]
 

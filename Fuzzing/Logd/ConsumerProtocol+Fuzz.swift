@@ -16,6 +16,8 @@ extension FuzzTarget {
       try require(
         ConsumerProtocol.assignment(in: ConsumerProtocol.bytes(of: assignment)) == assignment,
         "an assignment does not read back")
+      _ = ConsumerProtocol.ownedPartitions(inSubscription: ByteBuffer(bytes: input))
+      _ = ConsumerProtocol.hasUserData(inAssignment: ByteBuffer(bytes: input))
       guard let topics = ConsumerProtocol.topics(inSubscription: ByteBuffer(bytes: input)) else {
         return !assignment.isEmpty
       }

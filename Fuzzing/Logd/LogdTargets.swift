@@ -5,5 +5,5 @@ let logdTargets: [FuzzTarget] = [
   .topicProduceRequest, .topicConsumeRequest, .topicResponses, .jsonRecords, .eventID,
   .appendRequest, .jsonAppend,
   .peerGreeting, .peerFrames,
-  .kafkaLogin, .bearerToken, .keySet, .consumerProtocol,
+  .kafkaLogin, .bearerToken, .keySet, .consumerProtocol, .assignedGroup,
 ]
