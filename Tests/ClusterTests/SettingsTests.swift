@@ -26,7 +26,7 @@ import Testing
     case .opsPort: "9402"
     case .bootstrap, .allowPlaintextOnNetwork: "true"
     case .initialClusterVersion: "1"
-    case .development: "true"
+    case .development, .unreleasedVersion3: "true"
     case .electionTimeout: "2s"
     case .heartbeatInterval: "50ms"
     case .maximumStoreBytes: "9MiB"

@@ -46,6 +46,8 @@ struct TopicTableModelTests {
         guard let (name, topic) = topics.first(where: { $0.value.id == id }) else { return true }
         topics[name] = nil
         for number in topic.partitions { partitions[number] = nil }
+      // Version3Tests has these.
+      case .softDelete, .undelete: return false
       case .moveStarts(let log, let index, let starts):
         let isAllowed = starts.allSatisfy { number, start in
           let end = partitions[number.rawValue]?[1] ?? UInt64.max

@@ -265,4 +265,69 @@ import Testing
       }
     }
   }
+
+  // MARK: Version 2 (KIP-890)
+
+  private func finish(
+    _ world: World, _ producer: ProducerEpoch, commits: Bool, surviving: Int = .max
+  ) throws -> ProducerEpoch {
+    try world.ask(.endAndAdvance(producer, commits: commits, unusedID: 99), surviving: surviving)
+  }
+
+  @Test(arguments: [false, true])
+  func `A delayed end cannot end the next transaction, and a retry gets its answer again`(commits: Bool) throws {
+    let world = World()
+    let first = try world.start()
+    try world.write("1", to: Self.first, by: first)
+    let second = try finish(world, first, commits: commits)
+    #expect(second == ProducerEpoch(id: first.id, epoch: 1))
+    #expect(try finish(world, first, commits: commits) == second)
+    #expect(throws: commits ? TransactionRefusal.notOpen : .timedOut) { try finish(world, first, commits: !commits) }
+    try world.write("2", to: Self.first, by: second)
+    #expect(throws: TransactionRefusal.fenced) { try finish(world, first, commits: commits) }
+    #expect(try world.read(Self.first) == (commits ? ["1"] : []))
+  }
+
+  @Test func `An empty abort begins the next epoch, and an empty commit is refused`() throws {
+    let world = World()
+    let first = try world.start()
+    #expect(throws: TransactionRefusal.notOpen) { try finish(world, first, commits: true) }
+    #expect(try finish(world, first, commits: false).epoch == 1)
+    #expect(try finish(world, first, commits: false).epoch == 1)
+    #expect(throws: TransactionRefusal.fenced) { try world.ask(.add(first, [Self.first])) }
+  }
+
+  @Test func `A producer recovers from a timeout by aborting, unless another instance has started`() throws {
+    let world = World()
+    let (first, offsets) = (try world.start(), [Self.first: CommittedOffset(offset: 5)])
+    try world.ask(.openAndMove(first, group: "g", offsets))
+    world.now = world.now.advanced(by: .seconds(61))
+    try world.ask(.expire)
+    #expect(throws: TransactionRefusal.timedOut) { try world.ask(.openAndMove(first, group: "g", offsets)) }
+    #expect(throws: TransactionRefusal.timedOut) { try finish(world, first, commits: true) }
+    let second = try finish(world, first, commits: false)
+    try world.ask(.openAndMove(second, group: "g", offsets))
+    #expect(world.place == nil)
+    let third = try finish(world, second, commits: true)
+    #expect(world.place == 5)
+    try world.write("1", to: Self.first, by: third)
+    try world.start()
+    #expect(throws: TransactionRefusal.fenced) { try finish(world, third, commits: false) }
+  }
+
+  @Test(arguments: [0, 1, 2]) func `A producer that runs out of epochs gets a new ID, wherever its leader dies`(
+    surviving: Int
+  ) throws {
+    let world = World()
+    let last = ProducerEpoch(id: 7, epoch: .max - 1)
+    world.append(
+      .transactionChange(.start(name: "a", last, previous: nil, timeoutMilliseconds: 1000), timestamp: world.now))
+    try world.write("1", to: Self.first, by: last)
+    _ = try finish(world, last, commits: true, surviving: surviving)
+    let next = try finish(world, last, commits: true)
+    #expect(next == ProducerEpoch(id: 99, epoch: 0))
+    try world.write("2", to: Self.first, by: next)
+    _ = try finish(world, next, commits: true)
+    #expect(try world.read(Self.first) == ["1", "2"])
+  }
 }

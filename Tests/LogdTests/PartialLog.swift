@@ -35,6 +35,8 @@ extension PartialLog {
   var latestTopics: TopicTable? { nil }
   var proposedGroups: GroupTable? { nil }
   var proposedTransactions: TransactionTable? { nil }
+  var lastKnownVersion: ClusterVersion { clusterVersion }
+  var limits: StateLimits { .version2 }
   var proposedAccess: AccessTable? { nil }
 
   func observeAccess(_ observer: @escaping (AccessTable?) -> Void) {}

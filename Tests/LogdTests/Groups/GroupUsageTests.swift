@@ -26,7 +26,7 @@ import Testing
   @Test(arguments: GroupUsage.Store.allCases)
   func `A team that takes all it can leaves space for its own groups and for other teams`(store: GroupUsage.Store) {
     var usage = GroupUsage()
-    let step = store.capacity / 1000
+    let step = usage.capacity(of: store) / 1000
     func fill(_ user: String, isNewGroup: Bool) -> Int {
       var steps = 0
       while usage.refusal(of: step, in: store, for: .named(.user(user)), isNewGroup: isNewGroup) == nil {

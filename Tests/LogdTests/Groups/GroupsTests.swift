@@ -210,7 +210,8 @@ import Testing
       #expect(try await node.ask { transactions.addGroup("billing", to: "t", by: producer, for: node.ann, $0) } == nil)
       let errors = try await node.inGroup {
         transactions.commitOffsets(
-          [(Self.orders, CommittedOffset(offset: 3))], of: $0, as: Self.outsider, in: "t", by: producer, $1)
+          [(Self.orders, CommittedOffset(offset: 3))], of: $0, as: Self.outsider, in: "t", by: producer,
+          opens: false, $1)
       }
       #expect(errors == [:])
       #expect(try await node.offset() == nil)

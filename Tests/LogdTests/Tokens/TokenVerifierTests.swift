@@ -157,11 +157,12 @@ import Testing
         verifier.verify(try issuer.token(header: ["kid": "\"\(number)\""]), from: nil, on: loop)
           .whenSuccess { arrival.yield($0.refusal) }
       }
-      #expect(await arrived.next() == .unavailable)
+      let first = await arrived.next(isolation: #isolation)
+      #expect(first == .unavailable)
       #expect(world.reads.load(ordering: .relaxed) == 1)
     }
     // A node that stops leaves nobody waiting.
-    for _ in 0..<IssuerKeys.maximumWaiting { #expect(await arrived.next() == .unavailable) }
+    for _ in 0..<IssuerKeys.maximumWaiting { #expect(await arrived.next(isolation: #isolation) == .unavailable) }
   }
 
   @Test func `Keys that cannot be used are named, and do not spoil the others`() async throws {
