@@ -16,6 +16,7 @@ struct NodeSimulationTests {
     (.retryOfAbortedBatch, 1), (.producerNotRemembered, 2), (.staleSettings, 1), (.epochWithoutLeader, 0),
     (.offsetsOfCommittedRecords, 0), (.writesToDeletedTopics, 2), (.retriesOfCommittedBatchesOnly, 0),
     (.leaderKnowsCommittedOnly, 1), (.startWithoutState, 0), (.archiveHistoryUnchecked, 10), (.fullDiskFreesNothing, 2),
+    (.assignedBeforeRelease, 0), (.newLeaderReassigns, 0), (.rightsOfLogin, 0), (.conditionOnCommitted, 0),
   ]
 
   @Test("no promise to a client is broken, and the runs meet the situations that could break one")
@@ -29,6 +30,8 @@ struct NodeSimulationTests {
       "a write is answered with an unknown outcome", "a deleted topic is created again", "merge finished",
       "merged file fetched", "part of a segment fetched", "bit flipped in a merged file", "hold stored by a quorum",
       "a topic fills the disks", "archive restored", "disk put back under an archive",
+      "version raised under load", "a withdrawn right is refused", "one of several conditional appends wins",
+      "a deleted topic is restored",
     ]
     let least: UInt64 = TestLength.isFull ? 200 : 8
     for seed in 0..<least + 100 where seed < least || !missing.isEmpty {
