@@ -83,7 +83,8 @@ package final class IssuerKeys: Sendable {
       tasks.addTask { await self.requestWhenDue() }
       for await _ in requests.stream {
         await refresh()
-        try? await Task.sleep(for: pause)
+        // A cancelled stream still delivers the request that it has buffered.
+        do { try await Task.sleep(for: pause) } catch { break }
       }
     }
     state.withLock { state in
