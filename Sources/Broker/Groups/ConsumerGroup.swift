@@ -421,7 +421,9 @@ struct ConsumerGroup {
 
   /// Whether a client may say how far the group has read. One that is no member may while there are none.
   func checkCommit(by member: GroupMember) -> KafkaErrorCode {
-    if member.isOutsideGroup { return members.isEmpty ? .none : .unknownMemberID }
+    // Whatever its ID: a consumer of the new protocol makes up its own, also if it never joins.
+    if member.generation < 0, members.isEmpty { return .none }
+    if member.isOutsideGroup { return .unknownMemberID }
     let error = check(member.id, instance: member.instance, generation: member.generation)
     if error == .none, case .syncing = phase { return .rebalanceInProgress }
     return error

@@ -219,6 +219,7 @@ final class GroupCoordinator {
     }
     // A member that has lost its partitions must not commit what it made of them (KIP-447).
     if isTransactional {
+      if member.generation < 0, group(named: name)?.members.isEmpty ?? true { return .none }
       return group(named: name)?.check(member.id, instance: member.instance, generation: member.generation)
         ?? .unknownMemberID
     }

@@ -377,8 +377,10 @@ import Testing
   @Test func `Only members say how far the group has read, or anybody while there are none`() {
     var world = World()
     var member = GroupMember(id: "", instance: nil, generation: -1)
-    #expect(world.group.checkCommit(by: member) == .none)
+    let unjoined = GroupMember(id: "made up by the client", instance: nil, generation: -1)
+    #expect([member, unjoined].map(world.group.checkCommit) == [.none, .none])
     world.settle()
+    #expect(world.group.checkCommit(by: unjoined) == .unknownMemberID)
     #expect(world.group.checkCommit(by: member) == .unknownMemberID)
     (member.id, member.generation) = (world.ids["a"] ?? "", 1)
     #expect(world.group.checkCommit(by: member) == .none)
