@@ -58,7 +58,7 @@ struct TopicChangeTests {
     "what a newer version wrote is refused as such",
     arguments: [
       ([2, 1], "format 2 of topic changes"),
-      ([1, 5], "topic change 5"),
+      ([1, 99], "topic change 99"),
       (joined([1, 2], idBytes, [2, 1, 99, 0]), "topic setting 99"),
     ] as [([UInt8], String)])
   func newer(bytes: [UInt8], what: String) {

@@ -261,7 +261,11 @@ struct TopicProducersTests {
       }
     }
     var buffer = encoded(producers)
-    #expect(buffer.readableBytes == TopicProducers.maximumEncodedBytes)
+    // The statement is for the largest limit. All pairs are alike, so this table stands for a part of that one.
+    let (header, parts) = (
+      encoded(TopicProducers()).readableBytes, StateLimits.largest.producerPairs / StateLimits.version2.producerPairs
+    )
+    #expect(header + parts * (buffer.readableBytes - header) == TopicProducers.maximumEncodedBytes)
     #expect(try TopicProducers(from: &buffer) == producers)
   }
 

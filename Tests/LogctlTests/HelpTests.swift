@@ -40,7 +40,8 @@ import Testing
       "cluster resume", "cluster recover", "backup verify", "restore", "log verify", "log repair", "log merge",
       "import",
       "certs init", "certs issue", "certs renew", "certs verify", "certs roll start", "certs roll switch",
-      "certs roll finish", "certs roll abort", "acl check", "context use", "completion", "version",
+      "certs roll finish", "certs roll abort", "acl check", "acl add", "acl remove", "users set", "users delete",
+      "context use", "completion", "version",
     ]
     #expect(Set(without.map(\.0)).symmetricDifference(listingNothing) == [])
   }

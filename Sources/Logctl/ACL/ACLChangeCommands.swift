@@ -38,7 +38,7 @@ struct ACLAddCommand: AsyncParsableCommand {
       its topic and on its group. Needs cluster version 3.
 
       Examples:
-        logctl acl add --user alice --operation read --operation write --topic shop. --prefix
+        logctl acl add --user alice --operation write --topic shop. --prefix
         logctl acl add --user alice --operation read --group billing
         logctl acl add --user '*' --operation all --topic shop.secrets --deny
       """, shouldDisplay: false)
