@@ -57,6 +57,7 @@ package enum KafkaErrorCode: Int16, Error, Sendable {
   /// Send a Fetch that names all partitions.
   case fetchSessionNotFound = 70
   case fencedLeaderEpoch = 74
+  case unsupportedCompressionType = 76
   /// Join again with the ID that comes with it.
   case memberIDRequired = 79
   case groupMaxSizeReached = 81

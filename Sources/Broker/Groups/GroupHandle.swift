@@ -31,6 +31,12 @@ package struct GroupHandle {
 
   package func leave(_ member: LeaveGroupRequest.Member) -> KafkaErrorCode { coordinator.leave(member, of: name) }
 
+  /// false for a member of the classic protocol, and for one that is unknown.
+  package func usesConsumerProtocol(_ member: String) -> Bool {
+    coordinator.assigned.has(name)
+      && coordinator.assigned.groups[name]?.members[member].map { $0.classicProtocol == nil } == true
+  }
+
   // MARK: Offsets
 
   /// Commits those of the offsets that can be kept.

@@ -1,6 +1,7 @@
 /// Finds the offset of a time, or an end of a partition.
 package struct ListOffsetsRequest: KafkaRequest, Hashable {
   package static let api = KafkaAPI.listOffsets
+  package static let firstVersionWithNewest: Int16 = 7
 
   /// Asked for in place of a time.
   package static let latest: Int64 = -1

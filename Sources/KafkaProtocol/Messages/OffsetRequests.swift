@@ -1,6 +1,8 @@
 /// Keeps how far a group has read.
 package struct OffsetCommitRequest: KafkaRequest, Hashable {
   package static let api = KafkaAPI.offsetCommit
+  /// Earlier ones have a generation in its place.
+  package static let firstVersionWithMemberEpoch: Int16 = 9
 
   package var group = ""
   /// -1: of a client that is no member.

@@ -7,6 +7,7 @@ package struct ProduceRequest: KafkaRequest, Hashable {
   package static let firstVersionThatAddsPartitions: Int16 = 12
   /// Earlier ones have messages of format 1.
   package static let firstVersionWithBatches: Int16 = 3
+  package static let firstVersionWithZstd: Int16 = 7
 
   package var transactionalID: String?
   /// How many copies there are to be before the answer: 0 wants no answer at all, -1 waits for a quorum.

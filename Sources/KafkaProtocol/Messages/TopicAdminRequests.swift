@@ -35,7 +35,7 @@ package struct CreateTopicsRequest: KafkaRequest, Hashable {
   }
 
   package struct Assignment: Fields, Hashable {
-    private var partition: Int32 = 0
+    package var partition: Int32 = 0
     package var brokers: [Number<Int32>] = []
 
     package init() {}
@@ -184,7 +184,7 @@ package struct CreatePartitionsRequest: KafkaRequest, Hashable {
     package var name = ""
     /// How many there are to be in all.
     package var partitions: Int32 = 0
-    private var assignments: [Assignment]?
+    package var assignments: [Assignment]?
 
     package init() {}
 
@@ -195,10 +195,12 @@ package struct CreatePartitionsRequest: KafkaRequest, Hashable {
     }
   }
 
-  private struct Assignment: Fields, Hashable {
-    var brokers: [Number<Int32>] = []
+  package struct Assignment: Fields, Hashable {
+    package var brokers: [Number<Int32>] = []
 
-    mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) { try coder.code(&brokers) }
+    package init() {}
+
+    package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) { try coder.code(&brokers) }
   }
 
   package struct Response: Fields, Hashable {

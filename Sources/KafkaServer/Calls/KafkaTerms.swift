@@ -9,11 +9,17 @@ extension AuthorizedOperations {
     // Before there are ACLs, users and quotas, nothing else can be done to the cluster over this protocol.
     guard broker.catalog.clusterVersion >= .version3 else { return ofEveryClient }
     return ofEveryClient.union(
-      Self(.create, .alter, .alterConfigs) { broker.gate.allows(.admin, $0, on: .cluster, to: caller) })
+      Self(.create, .alter, .alterConfigs, .clusterAction) { broker.gate.allows(.admin, $0, on: .cluster, to: caller) })
   }
 
-  static func onGroup(_ name: String, for caller: Caller, _ gate: Gate) -> Self {
-    Self(.read, .describe, .delete) { gate.allows(.consume, $0, on: .group(name), to: caller) }
+  static func onGroup(_ name: String, for caller: Caller, _ broker: Broker) -> Self {
+    func isAllowed(_ operation: ACL.Operation) -> Bool {
+      broker.gate.allows(.consume, operation, on: .group(name), to: caller)
+    }
+    let ofMembers = Self(.read, .describe, .delete, where: isAllowed)
+    // Groups have no settings, but ACLs can give the rights to them.
+    guard broker.catalog.clusterVersion >= .version3 else { return ofMembers }
+    return ofMembers.union(Self(.describeConfigs, .alterConfigs, where: isAllowed))
   }
 
   static func onTopic(_ name: String, for caller: Caller, _ gate: Gate) -> Self {

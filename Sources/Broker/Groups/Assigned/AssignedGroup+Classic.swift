@@ -91,6 +91,11 @@ extension AssignedGroup {
     var response = SyncGroupRequest.Response()
     response.error = check(request.member, instance: request.instance, generation: request.generation, now: now)
     guard response.error == .none, let member = members[request.member] else { return response }
+    guard [nil, ConsumerProtocol.type].contains(request.protocolType),
+      [nil, member.classicProtocol].contains(request.protocolName)
+    else {
+      return .with { $0.error = .inconsistentGroupProtocol }
+    }
     (response.protocolType, response.protocolName) = (ConsumerProtocol.type, member.classicProtocol ?? "")
     response.assignment = ConsumerProtocol.bytes(of: topics.assignment(of: member.assigned.keys))
     return response

@@ -17,8 +17,13 @@ extension AssignedGroup {
       .with {
         ($0.id, $0.instance, $0.rack, $0.epoch) = (id, member.instance, member.rack, member.epoch)
         ($0.client, $0.host, $0.type) = (member.client, member.host, member.classicProtocol == nil ? 1 : 0)
-        ($0.topics, $0.pattern) = (member.subscription.topics.sorted().map { Text($0) }, member.subscription.pattern)
-        ($0.assignment, $0.target) = (describe(member.assigned.keys), describe(targets[id] ?? []))
+        ($0.topics, $0.pattern) = (
+          member.subscription.topics.sorted().map { Text($0) }, member.subscription.pattern ?? ""
+        )
+        // Until it has released a partition, tools show it as the one that reads it.
+        ($0.assignment, $0.target) = (
+          describe(Set(member.assigned.keys).union(member.revoking.keys)), describe(targets[id] ?? [])
+        )
       }
     }
     return group

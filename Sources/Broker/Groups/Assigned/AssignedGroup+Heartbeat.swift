@@ -21,9 +21,12 @@ extension AssignedGroup {
       if request.epoch == Request.pauseEpoch { update(id, to: member, now: now) } else { remove(id) }
       return response
     }
-    let before = member.assigned
+    let (before, subscribed) = (member.assigned, member.subscription)
     member.take(request, client: client, host: host, matches: matches)
     update(id, to: member, now: now)
+    if subscribed.pattern == member.subscription.pattern, subscribed.matches != matches {
+      awaitMatches(like: member.subscription, now: now)
+    }
     assignIfNeeded(topics, now: now)
     // Clients send all fields when they join, and after any failure.
     let isFull =
@@ -93,7 +96,6 @@ extension AssignedGroup {
   func checkCommit(by claimed: GroupMember, in partitions: @autoclosure () -> Set<AssignedPartition>) -> KafkaErrorCode
   {
     if claimed.generation < 0, members.isEmpty { return .none }
-    if let holder = member(withInstance: claimed.instance), holder != claimed.id { return .fencedInstanceID }
     guard let member = members[claimed.id] else { return .unknownMemberID }
     guard claimed.generation != member.epoch || member.epoch < 0 else { return .none }
     guard member.classicProtocol == nil else { return .illegalGeneration }

@@ -80,6 +80,8 @@ struct AssignedGroup {
   private var subscribers: [String: Int] = [:]
   private var instances: [String: String] = [:]
   private var nextAssignment = NIODeadline.distantPast
+  /// Until then, a target waits for members to learn the new matches of their pattern.
+  private var matchesDeadline: NIODeadline?
   private var nextTopicCheck = NIODeadline.distantPast
   /// What ``takeChange()`` has to write.
   var storedHeader: Header?
@@ -100,7 +102,7 @@ struct AssignedGroup {
   var state: String {
     guard !members.isEmpty else { return "Empty" }
     guard header.targetEpoch == header.epoch else { return "Assigning" }
-    return members.allSatisfy { hasTarget($1, $0) } ? "Stable" : "Reconciling"
+    return members.allSatisfy { hasTarget($1, $0) && $1.epoch != Request.pauseEpoch } ? "Stable" : "Reconciling"
   }
 
   func hasTarget(_ member: Member, _ id: String) -> Bool {
@@ -183,14 +185,23 @@ struct AssignedGroup {
 
   // MARK: Targets
 
+  /// Each member's heartbeat brings its own matches, for members may have different rights. A target from before all have come would
+  /// give a new topic to the first member, take its other partitions for that, and move both back at the next heartbeat.
+  mutating func awaitMatches(like subscription: Subscription, now: NIODeadline) {
+    let isAwaited = members.values.contains {
+      $0.subscription.pattern == subscription.pattern && $0.subscription.matches != subscription.matches
+    }
+    matchesDeadline = isAwaited ? matchesDeadline ?? now + Self.heartbeatInterval + Self.assignmentInterval : nil
+  }
+
   /// Computes a target if one is needed, and the last one is not too recent.
   mutating func assignIfNeeded(_ topics: GroupTopics, now: NIODeadline) {
     if now >= nextTopicCheck {
       nextTopicCheck = now + Self.assignmentInterval
       if fingerprint(of: topics) != header.fingerprint { raiseEpoch() }
     }
-    guard header.targetEpoch < header.epoch, now >= nextAssignment else { return }
-    nextAssignment = now + Self.assignmentInterval
+    guard header.targetEpoch < header.epoch, now >= max(nextAssignment, matchesDeadline ?? now) else { return }
+    (nextAssignment, matchesDeadline) = (now + Self.assignmentInterval, nil)
     (header.targetEpoch, header.fingerprint) = (header.epoch, fingerprint(of: topics))
     let ordered = members.sorted { $0.key < $1.key }
     guard assignor == UniformAssignor.name else {

@@ -22,7 +22,14 @@ extension KafkaHandlers {
 
   /// Each entity is changed as a whole, or not at all.
   func alterQuotas(_ request: AlterClientQuotasRequest, _ call: KafkaCall) {
-    let entries = request.entries.map { entry in Result { () throws(KafkaFailure) in try Self.quotas(of: entry) } }
+    var request = request
+    let repeated = request.entries.removeRepeated { Set($0.entity) }
+    let entries = request.entries.map { entry in
+      Result { () throws(KafkaFailure) in
+        guard !repeated.contains(Set(entry.entity)) else { throw .namedTwice("this entity") }
+        return try Self.quotas(of: entry)
+      }
+    }
     let valid = entries.flatMap { (try? $0.get()) ?? [] }
     broker.accessAdmin.changeQuotas(valid, onlyChecks: request.onlyChecks, for: call.caller) { outcome in
       var response = AlterClientQuotasRequest.Response()
@@ -78,9 +85,14 @@ private struct QuotaFilter {
       case (2, nil): name = nil
       default: throw KafkaFailure(.invalidRequest, "match type 0 needs a name, and types 1 and 2 take none")
       }
-      guard wanted.updateValue(name, forKey: try QuotaEntity.path(of: component.type)) == nil else {
+      // As in Kafka, where a later release may know more types.
+      let unknown: KafkaErrorCode = component.type.isEmpty ? .invalidRequest : .unsupportedVersion
+      guard wanted.updateValue(name, forKey: try QuotaEntity.path(of: component.type, orElse: unknown)) == nil else {
         throw KafkaFailure(.invalidRequest, "the filter has \(component.type) twice")
       }
+    }
+    guard wanted[\.ip] == nil || wanted.count == 1 else {
+      throw KafkaFailure(.invalidRequest, "no quota is of both an ip and a user or client-id: ask for one of them")
     }
   }
 
@@ -93,13 +105,15 @@ private struct QuotaFilter {
 }
 
 extension QuotaEntity {
-  fileprivate static func path(of type: String) throws(KafkaFailure) -> WritableKeyPath<QuotaEntity, Name> {
+  fileprivate static func path(
+    of type: String, orElse code: KafkaErrorCode = .invalidRequest
+  ) throws(KafkaFailure) -> WritableKeyPath<QuotaEntity, Name> {
     switch type {
     case "user": \.user
     case "client-id": \.clientID
     case "ip": \.ip
     default:
-      throw KafkaFailure(.invalidRequest, "\"\(type.prefix(64))\" is no entity type; there are user, client-id and ip")
+      throw KafkaFailure(code, "\"\(type.prefix(64))\" is no entity type; there are user, client-id and ip")
     }
   }
 }

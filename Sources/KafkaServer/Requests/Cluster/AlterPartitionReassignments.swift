@@ -58,6 +58,16 @@ extension KafkaHandlers {
 }
 
 extension KafkaCluster {
+  /// - Parameter assignments: the brokers of each new partition of a topic.
+  func check(assignments: [[Number<Int32>]]) throws(KafkaFailure) {
+    for brokers in assignments {
+      if let refusal = refusal(ofReplicas: brokers.map(\.value), keepingCount: nil) { throw refusal }
+      guard brokers.count == assignments[0].count else {
+        throw KafkaFailure(.invalidReplicaAssignment, "give all partitions the same number of brokers")
+      }
+    }
+  }
+
   /// Why Kafka would not assign a partition to these brokers; nil: it would.
   ///
   /// - Parameters:

@@ -24,7 +24,8 @@ extension KafkaHandlers {
           }
         }
       }
-      response.nodes = cluster.brokers.map { broker in
+      let hasQuorum = response.topics.contains { $0.partitions.contains { $0.error != .unknownTopicOrPartition } }
+      response.nodes = (hasQuorum || !isStrict ? cluster.brokers : []).map { broker in
         var (node, listener) = (DescribeQuorumRequest.Node(), DescribeQuorumRequest.Listener())
         (listener.name, listener.host, listener.port) = (listenerName, broker.host, UInt16(clamping: broker.port))
         (node.id, node.listeners) = (broker.id, [listener])

@@ -1,13 +1,16 @@
 import Broker
+import CommitLog
 import KafkaProtocol
 
 extension KafkaHandlers {
-  /// A request for all partitions gets those that needed an election: none.
+  /// A request for all partitions gets those that needed an election: none. From version 3 on it lists their topics, as Kafka does.
   func electLeaders(_ request: ElectLeadersRequest, _ call: KafkaCall) {
     let notNeeded = KafkaFailure(
       .electionNotNeeded, "one member leads all partitions: 'logctl cluster transfer' chooses another")
     broker.catalog.awaitTopics(request.topics?.map(\.name) ?? []) { [self] unconfirmed in
-      let topics = (request.topics ?? []).map { topic in
+      let all = request.topics == nil && hasVersion3 ? broker.catalog.partitions(nil, shownTo: call.caller) : []
+      let topics = (request.topics ?? all.map { topic, _ in TopicPartitions(name: topic.rawValue, partitions: []) }).map
+      { topic in
         topic.map { index in administer(index.value, of: topic.name, call, unconfirmed: unconfirmed) { notNeeded } }
       }
       call.answer(ElectLeadersRequest.self, .with { $0.topics = topics })

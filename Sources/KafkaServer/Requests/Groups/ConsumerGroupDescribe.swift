@@ -7,6 +7,7 @@ extension KafkaHandlers {
       let groups = request.groups.distinct(by: \.value).map { name in
         var result = ConsumerGroupDescribeRequest.Group.with { $0.name = name.value }
         do throws(BrokerError) {
+          guard !name.value.isEmpty else { throw .coordinator(.emptyGroupName) }
           guard let group = try admin.describeAssigned(name.value) else {
             // Tools then ask by DescribeGroups.
             result.refuse(KafkaFailure(.groupNotFound, "there is no such group of the consumer protocol"))
@@ -14,7 +15,7 @@ extension KafkaHandlers {
           }
           result = group
           if request.includesOperations, group.error == .none {
-            result.operations = .onGroup(name.value, for: call.caller, self.broker.gate)
+            result.operations = .onGroup(name.value, for: call.caller, self.broker)
           }
         } catch { result.error = KafkaErrorCode(ofCoordinator: error) }
         return result

@@ -17,7 +17,7 @@ extension KafkaHandlers {
             result.state = "Dead"
             if saysNotFound { (result.error, result.message) = (.groupNotFound, "there is no such classic group") }
           }
-          if request.includesOperations { result.operations = .onGroup(name.value, for: call.caller, self.broker.gate) }
+          if request.includesOperations { result.operations = .onGroup(name.value, for: call.caller, self.broker) }
         } catch { (result.error, result.state) = (KafkaErrorCode(ofCoordinator: error), "") }
         return result
       }

@@ -11,10 +11,25 @@ extension KafkaHandlers {
     broker.catalog.confirmEnd { [self] unconfirmed in
       let epoch = cluster(for: call).term
       let isolation: Isolation = request.readsCommitted ? .readCommitted : .readUncommitted
+      var request = request
+      var repeated: Set<PartitionName> = []
+      for index in request.topics.indices where isStrict {
+        let name = request.topics[index].name
+        repeated.formUnion(
+          request.topics[index].partitions.removeRepeated { PartitionName(topic: name, index: Int($0.index)) })
+      }
       call.inTurn(request.topics.flatMap { topic in topic.partitions.map { (topic.name, $0) } }) {
         [self] wanted, done in
         do throws(KafkaFailure) {
           if let unconfirmed { throw KafkaFailure(unconfirmed) }
+          guard !repeated.contains(PartitionName(topic: wanted.0, index: Int(wanted.1.index))) else {
+            throw .namedTwice("this partition")
+          }
+          if isStrict, wanted.1.time == ListOffsetsRequest.newest,
+            call.header.version < ListOffsetsRequest.firstVersionWithNewest
+          {
+            throw KafkaFailure(.unsupportedVersion, "this version cannot ask for the largest timestamp")
+          }
           find(
             wanted.1.time,
             in: try partition(wanted.1.index, of: wanted.0, isolation, for: .consume, operation: .describe, call), call,

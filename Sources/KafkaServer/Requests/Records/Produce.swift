@@ -186,12 +186,25 @@ extension KafkaHandlers {
         throw KafkaFailure(
           .invalidRequiredAcks, "acks is \(request.acks): use all, 1 or 0; here 1 waits for a quorum too")
       }
+      if isStrict { try Self.check(batch, sentIn: progress.call.header.version) }
       broker.appender.append(
         batch, to: write.partition, write.rules, transactionalID: request.transactionalID, by: progress.call.caller,
         trace: progress.call.trace, receiver: receiver)
     } catch {
       write.partition.countInvalidBatch()
       receiver.finish(.failure(error))
+    }
+  }
+
+  private static func check(_ batch: TopicBatch, sentIn version: Int16) throws(KafkaFailure) {
+    guard version >= ProduceRequest.firstVersionWithBatches else { return }
+    // A program that copies batches may count on keeping their offsets.
+    guard batch.baseOffset.rawValue == 0 else {
+      throw KafkaFailure(
+        .invalidRecord, "the batch begins at offset \(batch.baseOffset): write 0, for the server gives the offsets")
+    }
+    guard version >= ProduceRequest.firstVersionWithZstd || batch.codec != .zstd else {
+      throw KafkaFailure(.unsupportedCompressionType, "this version of Produce has no zstd")
     }
   }
 }

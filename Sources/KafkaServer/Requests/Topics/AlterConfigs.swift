@@ -4,7 +4,8 @@ import KafkaProtocol
 extension KafkaHandlers {
   func replaceConfigs(_ request: AlterConfigsRequest, _ call: KafkaCall) {
     changeSettings(request.resources.map { ($0.resource, $0.configs) }, call, onlyChecks: request.onlyChecks) {
-      configs, settings throws(KafkaFailure) in
+      ($0.name, $0.value == nil)
+    } _: { configs, settings throws(KafkaFailure) in
       let factor = settings.replicationFactor
       settings = TopicSettings(owner: settings.owner)
       settings.replicationFactor = factor

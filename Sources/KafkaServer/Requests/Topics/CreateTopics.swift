@@ -5,6 +5,8 @@ import ReplicaInterface
 
 extension KafkaHandlers {
   func createTopics(_ request: CreateTopicsRequest, _ call: KafkaCall) {
+    var request = request
+    let repeated = isStrict ? request.topics.removeRepeated(by: \.name) : []
     var response = CreateTopicsRequest.Response()
     response.topics = request.topics.map { topic in
       var result = CreateTopicsRequest.TopicResult()
@@ -14,6 +16,7 @@ extension KafkaHandlers {
     carryOut(
       request.topics, call, onlyChecks: request.onlyChecks,
       operation: { topic throws(KafkaFailure) in
+        guard !repeated.contains(topic.name) else { throw .namedTwice("this topic") }
         try self.permitAdministering(topic.name, .create, call)
         let name = try Self.validName(topic.name)
         guard self.broker.catalog.lookUp(topic.name) == nil else {
@@ -23,6 +26,7 @@ extension KafkaHandlers {
           throw KafkaFailure(
             .invalidReplicationFactor, "the replication factor must be positive, or -1; every member gets a copy")
         }
+        if self.isStrict { try self.checkAssignments(of: topic, call) }
         return .create(
           name, id: self.environment.randomTopicID(), partitions: self.partitions(of: topic),
           settings: try self.settings(of: topic))
@@ -48,8 +52,23 @@ extension KafkaHandlers {
       })
   }
 
+  private func checkAssignments(of topic: CreateTopicsRequest.Topic, _ call: KafkaCall) throws(KafkaFailure) {
+    guard !topic.assignments.isEmpty else { return }
+    guard topic.partitions == -1, topic.replicationFactor == -1 else {
+      throw KafkaFailure(
+        .invalidRequest, "with assignments, the number of partitions and the replication factor must be -1")
+    }
+    guard topic.assignments.map({ Int($0.partition) }).sorted().elementsEqual(topic.assignments.indices) else {
+      throw KafkaFailure(.invalidReplicaAssignment, "assign each partition once, from 0 on and without a gap")
+    }
+    try cluster(for: call).check(assignments: topic.assignments.map(\.brokers))
+  }
+
   private func settings(of topic: CreateTopicsRequest.Topic) throws(KafkaFailure) -> TopicSettings {
     var settings = TopicSettings()
+    if isStrict, let config = topic.configs.first(where: { $0.value == nil }) {
+      throw .noValue(.invalidConfig, of: config.name)
+    }
     for config in topic.configs { try set(config.name, config.value, in: &settings) }
     let factor = topic.assignments.first?.brokers.count ?? Int(topic.replicationFactor)
     if keepsSettings, factor > 0 { settings.listedReplicas = factor }

@@ -4,6 +4,8 @@ import KafkaProtocol
 
 extension KafkaHandlers {
   func deleteTopics(_ request: DeleteTopicsRequest, _ call: KafkaCall) {
+    var request = request
+    let repeated = isStrict ? request.topics.removeRepeated(by: \.self) : []
     var response = DeleteTopicsRequest.Response()
     response.topics = request.topics.map { topic in
       var result = DeleteTopicsRequest.TopicResult()
@@ -15,8 +17,12 @@ extension KafkaHandlers {
     carryOut(
       request.topics, call, onlyChecks: false,
       operation: { wanted throws(KafkaFailure) in
+        guard !repeated.contains(wanted) else { throw .namedTwice("this topic") }
         guard wanted.name != nil || wanted.id != .none else {
           throw KafkaFailure(.invalidRequest, "give the name or the ID of the topic")
+        }
+        guard !self.isStrict || wanted.name == nil || wanted.id == .none else {
+          throw KafkaFailure(.invalidRequest, "give only the name or only the ID of the topic")
         }
         guard let name = wanted.name ?? self.broker.catalog.name(of: TopicID(wanted.id))?.rawValue else {
           throw KafkaFailure(.unknownTopicID, "no topic has this ID")

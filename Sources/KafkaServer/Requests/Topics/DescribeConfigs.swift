@@ -35,7 +35,14 @@ extension KafkaHandlers {
   private func configs(
     of resource: ConfigResource, _ call: KafkaCall
   ) throws(KafkaFailure) -> [TopicConfigs.Entry] {
-    if resource.type == ConfigResource.broker { return configs(ofBroker: Int32(resource.name), call) }
+    if resource.type == ConfigResource.broker {
+      let id = Int32(resource.name)
+      guard !isStrict || resource.name.isEmpty || id.map(cluster(for: call).replicas.contains) == true else {
+        throw KafkaFailure(.invalidRequest, "name one of the brokers \(cluster(for: call).replicas), or none for all")
+      }
+      // Tools take the settings of no particular broker for those that somebody has set for the whole cluster.
+      return configs(ofBroker: id, call).filter { !isStrict || id != nil || $0.source == .cluster }
+    }
     guard resource.type == ConfigResource.topic else {
       throw KafkaFailure(.invalidRequest, "only topics and brokers have settings")
     }

@@ -4,7 +4,8 @@ import KafkaProtocol
 extension KafkaHandlers {
   func alterConfigs(_ request: IncrementalAlterConfigsRequest, _ call: KafkaCall) {
     changeSettings(request.resources.map { ($0.resource, $0.configs) }, call, onlyChecks: request.onlyChecks) {
-      configs, settings throws(KafkaFailure) in
+      ($0.name, $0.value == nil && IncrementalAlterConfigsRequest.Config.Operation(rawValue: $0.operation) != .delete)
+    } _: { configs, settings throws(KafkaFailure) in
       for config in configs {
         switch IncrementalAlterConfigsRequest.Config.Operation(rawValue: config.operation) {
         case .set: try self.set(config.name, config.value, in: &settings)

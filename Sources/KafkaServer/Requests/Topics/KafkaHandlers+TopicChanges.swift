@@ -9,6 +9,10 @@ extension KafkaHandlers {
   /// Whether topics keep all of Kafka's settings and their replication factor.
   var keepsSettings: Bool { broker.catalog.clusterVersion >= .version3 }
 
+  /// Whether a request that contradicts itself is refused, as in Kafka. Earlier releases guessed, and a cluster goes on doing so until its
+  /// version is raised.
+  var isStrict: Bool { hasVersion3 }
+
   /// Performs one operation after the other, so that each is judged by what came of those before it.
   func carryOut<Wanted>(
     _ wanted: [Wanted], _ call: KafkaCall, onlyChecks: Bool,
@@ -33,14 +37,21 @@ extension KafkaHandlers {
     }
   }
 
-  func changeSettings<Configs>(
-    _ wanted: [(resource: ConfigResource, configs: Configs)], _ call: KafkaCall, onlyChecks: Bool,
-    _ change: @escaping (Configs, inout TopicSettings) throws(KafkaFailure) -> Void,
+  /// - Parameter entry: the setting's name, and whether it lacks a value that it needs.
+  func changeSettings<Config>(
+    _ wanted: [(resource: ConfigResource, configs: [Config])], _ call: KafkaCall, onlyChecks: Bool,
+    entry: @escaping (Config) -> (name: String, lacksValue: Bool),
+    _ change: @escaping ([Config], inout TopicSettings) throws(KafkaFailure) -> Void,
     then answer: @escaping (IncrementalAlterConfigsRequest.Response) -> Void
   ) {
+    let repeated = isStrict ? wanted.repeated(by: \.resource) : []
     carryOut(
       wanted, call, onlyChecks: onlyChecks,
       operation: { wanted throws(KafkaFailure) in
+        guard !repeated.contains(wanted.resource) else { throw .namedTwice("this resource") }
+        let entries = self.isStrict ? wanted.configs.map(entry) : []
+        if let name = entries.repeated(by: \.name).min() { throw .namedTwice("\(name.prefix(255))") }
+        if let name = entries.first(where: \.lacksValue)?.name { throw .noValue(.invalidRequest, of: name) }
         guard wanted.resource.type == ConfigResource.topic else {
           throw KafkaFailure(.invalidRequest, "broker settings cannot be changed by this API: see 'logd --help'")
         }
@@ -89,6 +100,14 @@ extension KafkaHandlers {
     do throws(BrokerError) { return try broker.topicAdmin.topic(named: name, for: call.caller) } catch {
       throw KafkaFailure(.unknownTopicOrPartition, error.description)
     }
+  }
+}
+
+extension KafkaFailure {
+  static func namedTwice(_ what: String) -> Self { Self(.invalidRequest, "the request names \(what) twice") }
+
+  static func noValue(_ code: KafkaErrorCode, of setting: String) -> Self {
+    Self(code, "\(setting.prefix(255)) is null: give a value, or leave the setting out")
   }
 }
 

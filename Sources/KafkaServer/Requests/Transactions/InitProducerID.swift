@@ -4,6 +4,11 @@ import KafkaProtocol
 
 extension KafkaHandlers {
   func initProducer(_ request: InitProducerIDRequest, _ call: KafkaCall) {
+    // Taken for a new instance, it would fence the producer that it may have come from.
+    if isStrict, (request.producerID < 0) != (request.epoch < 0) {
+      return call.answer(
+        InitProducerIDRequest.self, .with { ($0.error, $0.producerID, $0.epoch) = (.invalidRequest, -1, -1) })
+    }
     let current =
       request.producerID < 0 || request.epoch < 0 ? nil : ProducerEpoch(id: request.producerID, epoch: request.epoch)
     broker.transactions.initProducer(
