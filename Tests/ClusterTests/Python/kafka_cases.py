@@ -46,7 +46,8 @@ def produce(k, case, records, **given):
 
 
 def fetch(k, case, **given):
-    return k.ask("Fetch", case, **{"partition_max_bytes": 1 << 20, "forgotten_topics_data": [], **given})
+    topic_id = k.ids.get(given.get("topic", k.name), UNKNOWN_ID)
+    return k.ask("Fetch", case, **{"topic_id": topic_id, "partition_max_bytes": 1 << 20, "forgotten_topics_data": [], **given})
 
 
 def offset_at(k, case, timestamp, **given):
@@ -567,18 +568,26 @@ def instances(k):
 class Transactional:
     """A producer with the scenario's transactional ID."""
 
-    def __init__(self, k, case):
-        answer = k.ask("InitProducerId", case, transaction_timeout_ms=600_000)
+    def __init__(self, k, case, timeout=600_000):
+        answer = k.ask("InitProducerId", case, transaction_timeout_ms=timeout)
         self.k, self.id, self.epoch = k, answer.producer_id, answer.producer_epoch
 
     def ask(self, api, case, **given):
         given = {"producer_id": self.id, "producer_epoch": self.epoch, "transactional_id": self.k.name, **given}
         if api == "AddPartitionsToTxn":
             given = {"partitions": [0], **given, **{"v3_and_below_" + name: value for name, value in given.items()}}
-        return self.k.ask(api, case, **given) if case else self.k.do(api, **given)
+        answer = self.k.ask(api, case, **given) if case else self.k.do(api, **given)
+        if api == "EndTxn" and self.k.versions[api] >= 5 and answer.error_code == 0:
+            self.epoch = answer.producer_epoch
+        return answer
 
-    def send(self, case, sequence, **given):
-        records = batch(producer=self.id, epoch=self.epoch, sequence=sequence, transactional=True)
+    def open(self):
+        """From Produce 12 on, the first batch does that."""
+        if self.k.versions["Produce"] < 12:
+            self.ask("AddPartitionsToTxn", None)
+
+    def send(self, case, sequence, epoch=None, **given):
+        records = batch(producer=self.id, epoch=self.epoch if epoch is None else epoch, sequence=sequence, transactional=True)
         produce(self.k, case, records, **{"transactional_id": self.k.name, **given})
 
 
@@ -624,8 +633,9 @@ def transactions(k):
     producer.ask("EndTxn", "aborting what is committed", committed=False)
     look_at_transaction(k, "a committed transaction")
     producer.ask("AddPartitionsToTxn", None)
-    producer.send("a second transaction", 1)
-    produce(k, "a plain batch of a producer in a transaction", batch(producer=producer.id, sequence=2))
+    sequence = 0 if producer.epoch else 1
+    producer.send("a second transaction", sequence)
+    produce(k, "a plain batch of a producer in a transaction", batch(producer=producer.id, epoch=producer.epoch, sequence=sequence + 1))
 
 
 @scenario

@@ -4,6 +4,7 @@ import typing
 
 ANY = object()
 INVALID_REQUEST, INVALID_CONFIG, INVALID_RECORD = 42, 40, 87
+ILLEGAL_GENERATION, UNKNOWN_MEMBER_ID, GROUP_ID_NOT_FOUND, TRANSACTION_ABORTABLE = 22, 25, 69, 120
 
 
 class Rule(typing.NamedTuple):
@@ -101,4 +102,67 @@ KNOWN = {
         *accepted("InitProducerId", "an ID without an epoch"),
         Rule(r"SyncGroup 5: no protocol", "/error_code"),
     ],
+}
+
+
+def as_before(*titles):
+    return {title: KNOWN[title] for title in titles}
+
+
+# The rows of docs/unreleased/kafka-differences.md.
+KNOWN_AT_VERSION_3 = {
+    **as_before("Requests and features"),
+    "Replication factor": accepted("CreateTopics", "replication factor 3"),
+    "The quorum": [
+        Rule(r"DescribeQuorum 2: the metadata log", "*/last_*_timestamp", -1),
+        Rule(r"DescribeQuorum 2: the metadata log", "*/replica_directory_id", "an ID"),
+        Rule(r"DescribeQuorum 2: the metadata log", "/nodes/*"),
+    ],
+    "Brokers' settings": refused(INVALID_REQUEST, "IncrementalAlterConfigs", "a broker"),
+    **as_before("Names"),
+    "Both mechanisms of a user": accepted("AlterUserScramCredentials", "both mechanisms at once"),
+    "A quota for two users": refused(INVALID_REQUEST, "AlterClientQuotas", "a type twice"),
+    **as_before("Default retention"),
+    "Other defaults": [
+        Rule(r"DescribeConfigs \d+: all of a topic", "*/max.compaction.lag.ms/value", "604800000"),
+        Rule(r"DescribeConfigs \d+: all of a topic", "*/max.message.bytes/value"),
+        Rule(r"DescribeConfigs \d+: all of a topic", "*/min.insync.replicas/config_source", 5),
+        Rule(r"DescribeConfigs \d+: all of a topic", "*/message.timestamp.after.max.ms/value", str(2**63 - 1)),
+        *accepted("Produce", "a timestamp in 2100"),
+    ],
+    "An empty `cleanup.policy`": refused(INVALID_CONFIG, "IncrementalAlterConfigs", "cleanup.policy="),
+    "Values of settings": accepted("IncrementalAlterConfigs", "delete.retention.ms=-1", "min.compaction.lag.ms=-1", "max.compaction.lag.ms=0",
+                                   "message.format.version=2.8"),
+    "Spelling": [
+        Rule(r"CreateTopics 7: many settings", "*/value"),
+        Rule(r"DescribeConfigs \d+: min.cleanable.dirty.ratio as it was written", "*/value", "0.10"),
+    ],
+    **as_before("Synonyms", "Validating a topic"),
+    "A member of a group that is gone": [
+        Rule(r"ConsumerGroupHeartbeat \d+: (a member of|leaving) an unknown group", "/error_code", UNKNOWN_MEMBER_ID),
+        *refused(ILLEGAL_GENERATION, "OffsetCommit", "a member of an (unknown group|empty group ID)"),
+    ],
+    "The next heartbeat": [
+        Rule(r"ConsumerGroupHeartbeat \d+: (before releasing a partition|waiting for a partition|joining a classic group)", "/heartbeat_interval_ms", 500),
+    ],
+    "Old tools and new groups": [Rule(r"DescribeGroups 0: a group of the consumer protocol", "/groups/NAME/*")],
+    "A group that nobody could join": [
+        *KNOWN["A group that nobody could join"],
+        *refused(GROUP_ID_NOT_FOUND, "DescribeGroups", "a group that has refused all"),
+    ],
+    "SyncGroup without a protocol": [Rule(r"SyncGroup 5: no protocol", "/error_code")],
+    **as_before("Timeouts", "Malformed batches"),
+    "A batch that is sent again": [Rule(r"Produce (\d+: .* again|12: in a transaction)", "*/log_append_time_ms", -1)],
+    **as_before("The largest timestamp of a batch", "Fetch sessions", "Leader epochs"),
+    "A commit after an abort": [
+        Rule(r"EndTxn 5: (committing after the timeout|an abort is repeated as a commit)", "/error_code", TRANSACTION_ABORTABLE),
+    ],
+    "The first sequence": accepted("Produce", "a first batch that does not begin at 0"),
+    "A plain batch in a transaction": accepted("Produce", "a plain batch of a producer in a transaction"),
+    "Producers' times": [
+        *KNOWN["Producers' times"][:1],
+        Rule(r"DescribeTransactions 0: (a committed transaction|(committed|aborted) with a new epoch)", "*/transaction_start_time_ms", -1),
+    ],
+    "Offsets in a transaction": [Rule(r"DescribeTransactions 0: .*", "*/topics/__consumer_offsets", "absent")],
+    **as_before("Producers' epochs"),
 }

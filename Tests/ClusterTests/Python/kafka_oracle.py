@@ -1,6 +1,7 @@
 """Compares logd's answers to kafka_cases.py with Apache Kafka's. BROKERS names one node that has served no other client.
 
-kafka_answers.txt has what Kafka 4.3 answered. With KAFKA_HOME, a broker is started and asked too, and RECORD=1 writes that file anew."""
+kafka_answers.txt has what Kafka 4.3 answered. With KAFKA_HOME, a broker is started and asked too, and RECORD=1 writes that file anew.
+With CLUSTER_VERSION=3, the node has that version: kafka_cases_3.py is added, and the answers are in kafka_answers_3.txt."""
 
 import concurrent.futures
 import contextlib
@@ -14,16 +15,22 @@ import subprocess
 import tempfile
 import unittest
 
-from kafka_cases import SCENARIOS
-from kafka_differences import ANY, KNOWN
+import kafka_cases
+import kafka_cases_3
+import kafka_differences
 from kafka_probe import Probe, versions_of
-from kafka_support import HOSTS, eventually, run
+from kafka_support import BROKERS, HOSTS, eventually, run
 
 HERE = pathlib.Path(__file__).parent
-RECORDING = HERE / "kafka_answers.txt"
-DOCUMENT = HERE.parents[2] / "docs" / "kafka-differences.md"
+DOCS = HERE.parents[2] / "docs"
+if os.environ.get("CLUSTER_VERSION") == "3":
+    SCENARIOS, KNOWN = kafka_cases.SCENARIOS + kafka_cases_3.SCENARIOS, kafka_differences.KNOWN_AT_VERSION_3
+    RECORDING, DOCUMENT = HERE / "kafka_answers_3.txt", DOCS / "unreleased" / "kafka-differences.md"
+else:
+    SCENARIOS, KNOWN = kafka_cases.SCENARIOS, kafka_differences.KNOWN
+    RECORDING, DOCUMENT = HERE / "kafka_answers.txt", DOCS / "kafka-differences.md"
 KAFKA_HOME = os.environ.get("KAFKA_HOME")
-LOGD = (HOSTS[0], 9092)
+LOGD = (HOSTS[0], int(BROKERS.rpartition(":")[2]))
 ABSENT = "absent"
 # Kafka's defaults, but for what one broker needs, what makes it quick, and creating topics on first use, which logd does not do by default.
 BROKER_SETTINGS = """
@@ -40,6 +47,7 @@ offsets.topic.num.partitions=1
 transaction.state.log.replication.factor=1
 transaction.state.log.min.isr=1
 transaction.state.log.num.partitions=1
+transaction.abort.timed.out.transaction.cleanup.interval.ms=500
 """
 
 
@@ -77,10 +85,10 @@ def common_versions(kafka):
 
 def answers_of(address, versions):
     """The two runs of a scenario follow each other, since some names cannot be made unique."""
-    def play(scenario):
+    def play(scenario, ends):
         answers = {}
-        for end, edition in enumerate(("oldest", "newest")):
-            name = f"{scenario.__name__.replace('_', '-')}-{edition}"
+        for end in ends:
+            name = f"{scenario.__name__.replace('_', '-')}-{('oldest', 'newest')[end]}"
             probe = Probe(address, name, {api: pair[end] for api, pair in versions.items()}, lags=address != LOGD)
             try:
                 scenario(probe)
@@ -89,9 +97,10 @@ def answers_of(address, versions):
             answers.update(probe.answers)
         return answers
 
+    plays = [(scenario, ends) for scenario in SCENARIOS for ends in ([[0], [1]] if hasattr(scenario, "overlaps") else [[0, 1]])]
     # Kafka verifies the transactions of concurrent requests together, and then chooses all their error codes by the version of one.
-    with concurrent.futures.ThreadPoolExecutor(len(SCENARIOS) if address == LOGD else 1) as pool:
-        return {case: answer for answers in pool.map(play, SCENARIOS) for case, answer in answers.items()}
+    with concurrent.futures.ThreadPoolExecutor(len(plays) if address == LOGD else 1) as pool:
+        return {case: answer for answers in pool.map(play, *zip(*plays)) for case, answer in answers.items()}
 
 
 def differences(kafka, ours, path=""):
@@ -108,7 +117,7 @@ def explanation(case, path, ours):
     """The rule of kafka_differences.py that allows this."""
     for title, rules in KNOWN.items():
         for rule in rules:
-            if re.fullmatch(rule.case, case) and fnmatch.fnmatchcase(path, rule.field) and rule.ours in (ours, ANY):
+            if re.fullmatch(rule.case, case) and fnmatch.fnmatchcase(path, rule.field) and rule.ours in (ours, kafka_differences.ANY):
                 return title, rule
 
 

@@ -1,14 +1,18 @@
 """Sends the requests of kafka_cases.py to one server, and reduces its answers to what two servers can agree on."""
 
 import itertools
+import json
+import time
 import uuid
 
 from kafka.protocol.api_message import ApiMessage
 from kafka.record.memory_records import MemoryRecords
 
+import kafka_wire
+from kafka_messages import CONSUMER_MESSAGES
 from kafka_support import eventually
-from kafka_wire import MESSAGES, Connection
 
+MESSAGES = {**kafka_wire.MESSAGES, **CONSUMER_MESSAGES}
 NAMES = {kind.API_KEY: name[:-len("Request")] for name, kind in MESSAGES.items() if name.endswith("Request")}
 CLOSED = "the connection is closed"
 # LEADER_NOT_AVAILABLE, NOT_LEADER_OR_FOLLOWER, the coordinator's three, and CONCURRENT_TRANSACTIONS: clients ask again.
@@ -17,7 +21,7 @@ RETRIABLE = {5, 6, 14, 15, 16, 51}
 IGNORED = {"error_message", "batch_index_error_message", "documentation", "throttle_time_ms"}
 # Lists have no order. Their elements are matched by the first of these that they have.
 KEYS = ["name", "topic", "topic_name", "resource_name", "group_id", "transactional_id", "key", "member_id", "partition_index", "index",
-        "partition", "api_key", "batch_index"]
+        "partition", "api_key", "batch_index", "user", "mechanism", "entity_type"]
 # The other fields of something that has failed mean nothing.
 BESIDE_AN_ERROR = {"error_code", "record_errors", *KEYS}
 BROKER_FIELDS = {"node_id", "broker_id", "controller_id", "leader_id", "replica_id", "replica_nodes", "isr_nodes", "replicas", "resource_name"}
@@ -25,7 +29,10 @@ BROKER_FIELDS = {"node_id", "broker_id", "controller_id", "leader_id", "replica_
 OWN_FIELDS = {"host", "port", "cluster_id", "client_host", "log_dir", "total_bytes", "usable_bytes", "partition_size",
               "transaction_start_time_ms", "last_fetch_timestamp", "last_caught_up_timestamp", "log_end_offset", "finalized_features_epoch"}
 OF_TOPIC = 1
-CHANGES_TOPICS = {"CreateTopics", "DeleteTopics", "CreatePartitions", "AlterConfigs", "IncrementalAlterConfigs"}
+# The epochs of a group rise by steps that each server chooses.
+GROUP_EPOCHS = {"member_epoch", "group_epoch", "assignment_epoch"}
+CHANGES_METADATA = {"CreateTopics", "DeleteTopics", "CreatePartitions", "AlterConfigs", "IncrementalAlterConfigs", "AlterUserScramCredentials",
+                    "AlterClientQuotas"}
 
 
 def build(kind, fields, given):
@@ -41,6 +48,11 @@ def build(kind, fields, given):
     return kind(**content)
 
 
+def unless_now(milliseconds):
+    """A time that a server has taken from its clock is not the same twice."""
+    return "now" if abs(milliseconds / 1000 - time.time()) < 600 else milliseconds
+
+
 def error_codes(value):
     if isinstance(value, list):
         return {code for element in value for code in error_codes(element)}
@@ -49,7 +61,7 @@ def error_codes(value):
     return set()
 
 
-class Exchange(Connection):
+class Exchange(kafka_wire.Connection):
     """One request on a connection of its own, so that none waits for another or suffers from it."""
 
     def __init__(self, address, api, version, given):
@@ -82,7 +94,7 @@ class Probe:
     def __init__(self, address, name, versions, lags):
         """`versions` has one for each request. `lags`: the server acknowledges changes before they show, as Kafka does."""
         self.address, self.name, self.versions, self.lags = address, name, versions, lags
-        self.answers, self.aliases, self.topics, self.barriers = {}, {}, {}, itertools.count()
+        self.answers, self.aliases, self.topics, self.ids, self.barriers = {}, {}, {}, {}, itertools.count()
         self.defaults = dict(name=name, topic=name, group_id=name, transactional_id=name, resource_name=name, resource_type=2, timeout_ms=30_000)
         self.broker = Exchange(address, "Metadata", 1, {"topics": []}).answer().brokers[0].node_id
         self.epoch = 0
@@ -98,7 +110,7 @@ class Probe:
             return (answer is None or not error_codes(answer.to_dict(json=False)) & RETRIABLE) and [answer]
 
         (answer,) = eventually(f"a final answer to {api}", attempt)
-        if self.lags and api in CHANGES_TOPICS:
+        if self.lags and api in CHANGES_METADATA:
             self._await_metadata()
         if self.lags and api in ("EndTxn", "InitProducerId"):
             eventually("the markers are written", lambda: not self.do(
@@ -120,7 +132,8 @@ class Probe:
         assert created.topics[0].error_code == 0, created
         self.epoch = self.do("Metadata", 9, name=name).topics[0].partitions[0].leader_epoch
         self.topics[created.topics[0].topic_id] = f"the ID of {name}"
-        return created.topics[0].topic_id
+        self.ids[name] = created.topics[0].topic_id
+        return self.ids[name]
 
     def _await_metadata(self):
         # Kafka applies changes in order, but two may become visible together before either is complete. So it takes two more.
@@ -164,6 +177,10 @@ class Probe:
             return "present"
         if field in BROKER_FIELDS and str(value) == str(self.broker):
             return "this broker"
+        if field == "log_append_time_ms":
+            return unless_now(value)
+        if field in GROUP_EPOCHS and value > 0:
+            return self._alias("epoch", value)
         if field == "leader_epoch":
             return f"current{value - self.epoch:+}"
         if field in ("member_id", "leader", "producer_id"):
@@ -181,8 +198,10 @@ class Probe:
     @staticmethod
     def _by_key(elements):
         keyed = {}
-        for element in elements:
-            key = str(next((element.pop(name) for name in KEYS if name in element), "element"))
+        # Those that have no key are matched by their content.
+        have_keys = any(name in element for element in elements for name in KEYS)
+        for element in elements if have_keys else sorted(elements, key=lambda element: json.dumps(element, sort_keys=True)):
+            key = str(next((element.pop(name) for name in [*KEYS, "topic_id"] if name in element), "element"))
             while key in keyed:
                 key += " again"
             keyed[key] = element
@@ -195,6 +214,6 @@ class Probe:
             assert batch.validate_crc()
             producer = f"{self._reduce('Fetch', 'producer_id', batch.producer_id)}/{batch.producer_epoch}"
             records = ["marker " + record.key.hex() if batch.is_control_batch else
-                       f"{record.offset}@{record.timestamp} {record.key} {record.value and len(record.value)} {record.headers}" for record in batch]
+                       f"{record.offset}@{unless_now(record.timestamp)} {record.key} {record.value and len(record.value)} {record.headers}" for record in batch]
             lines.append(f"{batch.base_offset} {batch.attributes:#x} {producer}: {', '.join(records)}")
         return lines
