@@ -50,7 +50,8 @@ import Testing
     /// A second after the last request, so that a target is not postponed.
     @discardableResult
     func send(
-      _ id: String, _ epoch: Int32, owns: [Int]? = nil, after: Int64 = 1, _ change: (inout Request) -> Void = { _ in }
+      _ id: String, _ epoch: Int32, owns: [Int]? = nil, after: Int64 = 1, matches: Set<String> = [],
+      _ change: (inout Request) -> Void = { _ in }
     ) -> String {
       wait(after)
       var request = Request.with { ($0.group, $0.member, $0.epoch) = ("g", id, epoch) }
@@ -61,7 +62,7 @@ import Testing
       change(&request)
       let response =
         AssignedGroup.refusal(of: request, version: 1)
-        ?? group.heartbeat(request, client: "c", host: "h", matches: [], topics, now: now)
+        ?? group.heartbeat(request, client: "c", host: "h", matches: matches, topics, now: now)
       store()
       guard response.error == .none else { return "\(response.error)" }
       return "\(response.epoch)"
@@ -141,6 +142,22 @@ import Testing
     #expect(world.group.deadline == world.now + .seconds(1))
     world.wait(1)
     #expect(world.group.state == "Empty" && world.group.targets.isEmpty)
+  }
+
+  @Test(arguments: [false, true])
+  func `A new match of a pattern is assigned once all members know it, or after a heartbeat's time`(isHidden: Bool) {
+    let world = World()
+    for id in ["x", "y"] { world.send(id, 0, matches: ["a"]) { ($0.topics, $0.pattern) = ([], ".*") } }
+    world.send("x", 1, owns: [0, 1, 2, 3], matches: ["a"])
+    world.send("x", 1, owns: [0, 1], matches: ["a"])
+    #expect(world.send("y", 2, matches: ["a"]) == "2: 23")
+    let before = world.group.targets
+    world.create("b", 4)
+    world.send("x", 2, matches: ["a", "b"])
+    #expect(world.group.targets == before)
+    world.send("y", 2, after: isHidden ? 6 : 4, matches: isHidden ? ["a"] : ["a", "b"])
+    #expect(world.group.targets.mapValues(\.count) == ["x": 4, "y": 4])
+    #expect(before.allSatisfy { $1.isSubset(of: world.group.targets[$0] ?? []) } != isHidden)
   }
 
   @Test func `Members that start together share one target`() {
