@@ -21,13 +21,13 @@ package final class Broker: Sendable {
   /// - Parameter autoCreation: nil: a topic that a client names first is an error.
   package init(
     log: any ReplicatedLog, cluster: any ClusterControl, gate: Gate, autoCreation: TopicAutoCreator.Settings? = nil,
-    logger: Logger
+    groupTiming: GroupTiming = GroupTiming(), logger: Logger
   ) {
     environment = log.environment
     self.cluster = cluster
     self.gate = gate
     catalog = Catalog(log: log, gate: gate)
-    groups = Groups(log: log, cluster: cluster, gate: gate, catalog: catalog, logger: logger)
+    groups = Groups(log: log, cluster: cluster, gate: gate, catalog: catalog, timing: groupTiming, logger: logger)
     transactions = Transactions(log: log, gate: gate, catalog: catalog, groups: groups)
     topicAdmin = TopicAdmin(catalog: catalog, autoCreation: autoCreation, logger: logger)
     accessAdmin = AccessAdmin(catalog: catalog)

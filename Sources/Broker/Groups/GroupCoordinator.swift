@@ -59,10 +59,13 @@ final class GroupCoordinator {
   private var nextExpiry = NIODeadline.distantPast
   private var nextCount = NIODeadline.distantPast
 
-  init(log: any ReplicatedLog, control: any ClusterControl, limiter: UsageLimiter? = nil, logger: Logger) {
+  init(
+    log: any ReplicatedLog, control: any ClusterControl, limiter: UsageLimiter? = nil,
+    timing: GroupTiming = GroupTiming(), logger: Logger
+  ) {
     self.log = log
     quota = GroupQuota(log: log, limiter: limiter, logger: logger)
-    assigned = AssignedGroups(log: log, quota: quota, logger: logger)
+    assigned = AssignedGroups(log: log, quota: quota, timing: timing, logger: logger)
     patterns = TopicPatterns(environment: log.environment)
     self.control = control
     self.logger = logger

@@ -15,12 +15,15 @@ package final class Groups: Sendable {
   let catalog: Catalog
   private let boundCoordinator: NIOLoopBound<GroupCoordinator>
 
-  init(log: any ReplicatedLog, cluster: any ClusterControl, gate: Gate, catalog: Catalog, logger: Logger) {
+  init(
+    log: any ReplicatedLog, cluster: any ClusterControl, gate: Gate, catalog: Catalog, timing: GroupTiming,
+    logger: Logger
+  ) {
     self.log = log
     self.gate = gate
     self.catalog = catalog
     boundCoordinator = NIOLoopBound(
-      GroupCoordinator(log: log, control: cluster, limiter: gate.limiter, logger: logger),
+      GroupCoordinator(log: log, control: cluster, limiter: gate.limiter, timing: timing, logger: logger),
       eventLoop: log.environment.eventLoop)
   }
 

@@ -23,6 +23,7 @@ extension AssignedGroup {
     }
     let (before, subscribed) = (member.assigned, member.subscription)
     member.take(request, client: client, host: host, matches: matches)
+    member.sessionTimeout = timing.sessionTimeout
     update(id, to: member, now: now)
     if subscribed.pattern == member.subscription.pattern, subscribed.matches != matches {
       awaitMatches(like: member.subscription, now: now)
@@ -37,7 +38,7 @@ extension AssignedGroup {
     response.epoch = member.epoch
     let isWaiting = header.targetEpoch < header.epoch || !hasTarget(member, id)
     response.intervalMilliseconds = Int32(
-      (isWaiting ? Self.waitingInterval : Self.heartbeatInterval).nanoseconds / 1_000_000)
+      (isWaiting ? timing.waitingInterval : timing.heartbeatInterval).nanoseconds / 1_000_000)
     if isFull || member.assigned != before || reported.map({ $0 != Set(member.assigned.keys) }) == true {
       response.assignment = member.assigned.keys.asHeartbeatTopics
     }
@@ -109,7 +110,7 @@ extension AssignedGroup {
 extension AssignedGroup.Member {
   fileprivate mutating func take(_ request: AssignedGroup.Request, client: String, host: String, matches: Set<String>) {
     if request.epoch == AssignedGroup.Request.joinEpoch {
-      (instance, classicProtocol, sessionTimeout) = (request.instance, nil, AssignedGroup.sessionTimeout)
+      (instance, classicProtocol) = (request.instance, nil)
       (self.client, self.host, subscription) = (client, host, AssignedGroup.Subscription())
     }
     rack = request.rack ?? rack

@@ -19,7 +19,7 @@ struct AssignedGroup {
     var client = ""
     var host = ""
     var subscription = Subscription()
-    var sessionTimeout = AssignedGroup.sessionTimeout
+    var sessionTimeout = TimeAmount.zero
     var rebalanceTimeout = TimeAmount.zero
     /// The assignor that a member of the classic protocol named first; nil for all others.
     var classicProtocol: String?
@@ -61,15 +61,9 @@ struct AssignedGroup {
     var leftTopics = LeftTopics()
   }
 
-  /// Kafka's `group.consumer.session.timeout.ms` and `group.consumer.heartbeat.interval.ms`.
-  static let sessionTimeout = TimeAmount.seconds(45)
-  static let heartbeatInterval = TimeAmount.seconds(5)
-  /// For a member that waits for partitions.
-  static let waitingInterval = TimeAmount.milliseconds(500)
-  /// Between two targets, so that members that start together cost few, and between two looks at the topics.
-  static let assignmentInterval = TimeAmount.seconds(1)
   static let assignors = [UniformAssignor.name, RangeAssignor.name]
 
+  var timing = GroupTiming()
   var header = Header()
   private(set) var members: [String: Member] = [:]
   private(set) var targets: [String: Set<AssignedPartition>] = [:]
@@ -191,17 +185,17 @@ struct AssignedGroup {
     let isAwaited = members.values.contains {
       $0.subscription.pattern == subscription.pattern && $0.subscription.matches != subscription.matches
     }
-    matchesDeadline = isAwaited ? matchesDeadline ?? now + Self.heartbeatInterval + Self.assignmentInterval : nil
+    matchesDeadline = isAwaited ? matchesDeadline ?? now + timing.heartbeatInterval + timing.assignmentInterval : nil
   }
 
   /// Computes a target if one is needed, and the last one is not too recent.
   mutating func assignIfNeeded(_ topics: GroupTopics, now: NIODeadline) {
     if now >= nextTopicCheck {
-      nextTopicCheck = now + Self.assignmentInterval
+      nextTopicCheck = now + timing.assignmentInterval
       if fingerprint(of: topics) != header.fingerprint { raiseEpoch() }
     }
     guard header.targetEpoch < header.epoch, now >= max(nextAssignment, matchesDeadline ?? now) else { return }
-    (nextAssignment, matchesDeadline) = (now + Self.assignmentInterval, nil)
+    (nextAssignment, matchesDeadline) = (now + timing.assignmentInterval, nil)
     (header.targetEpoch, header.fingerprint) = (header.epoch, fingerprint(of: topics))
     let ordered = members.sorted { $0.key < $1.key }
     guard assignor == UniformAssignor.name else {

@@ -29,6 +29,7 @@ final class AssignedGroups {
 
   private let log: any ReplicatedLog
   private let quota: GroupQuota
+  private let timing: GroupTiming
   private let logger: Logger
   private var throttle = LogThrottle()
   /// Those that were used in this term, or had members when it began.
@@ -38,8 +39,8 @@ final class AssignedGroups {
   private var lastWrites: [String: Write] = [:]
   private var timers = GroupTimers()
 
-  init(log: any ReplicatedLog, quota: GroupQuota, logger: Logger) {
-    (self.log, self.quota, self.logger) = (log, quota, logger)
+  init(log: any ReplicatedLog, quota: GroupQuota, timing: GroupTiming, logger: Logger) {
+    (self.log, self.quota, self.timing, self.logger) = (log, quota, timing, logger)
   }
 
   private var now: NIODeadline { log.environment.now }
@@ -63,6 +64,7 @@ final class AssignedGroups {
   /// From now on the group is of this kind.
   func adopt(_ group: AssignedGroup, named name: String) {
     groups[name] = group
+    groups[name]?.timing = timing
     timers.check(name, by: group.deadline)
   }
 
