@@ -9,7 +9,7 @@ final class TransactionalProducer {
   final class Identity {
     let name: String
     fileprivate var transactions = 0
-    /// The newest that InitProducerId has returned.
+    /// The newest that an instance was given.
     fileprivate var epoch: Int16 = -1
 
     init(_ name: String) { self.name = name }
@@ -25,6 +25,8 @@ final class TransactionalProducer {
   /// The partition and the size of the first batch whose sequence was taken back.
   private var takenBack: (partition: PartitionKey, count: Int)?
   private var hasSuccessor = false
+  /// Transactions version 2 (KIP-890): each has an epoch of its own, and nothing is added before it is written.
+  private var usesVersion2 = false
 
   init(_ identity: Identity, _ context: ClientContext) {
     (self.identity, self.context) = (identity, context)
@@ -34,7 +36,11 @@ final class TransactionalProducer {
   /// Begins an epoch, which aborts what is open.
   func start() {
     guard !hasSuccessor else { return client.close() }
-    client.versions = [.produce: 3...11, .endTxn: 3...4, .txnOffsetCommit: 3...4]
+    usesVersion2 = context.hasVersion3 && context.oneIn(2)
+    client.versions =
+      usesVersion2
+      ? [.produce: 12...12, .endTxn: 5...5, .txnOffsetCommit: 5...5]
+      : [.produce: 3...11, .endTxn: 3...4, .txnOffsetCommit: 3...4]
     var request = InitProducerIDRequest.with { ($0.producerID, $0.epoch) = (producer.id, producer.epoch) }
     (request.transactionalID, request.transactionTimeoutMilliseconds) = (identity.name, Int32(Self.timeoutMilliseconds))
     client.retry(request, to: .coordinator) { [self] response, error, _ in
@@ -58,6 +64,7 @@ final class TransactionalProducer {
     var partitions = [takenBack?.partition ?? context.pick(candidates)]
     if case let other = context.pick(candidates), other != partitions[0] { partitions.append(other) }
     client.note("begins \(transaction) as \(producer)")
+    guard !usesVersion2 else { return write(to: partitions[...], in: transaction) }
     var request = AddPartitionsToTxnRequest.with { $0.topics = partitions.listing { Number($0.index) } }
     (request.transactionalID, request.producerID, request.epoch) = (identity.name, producer.id, producer.epoch)
     coordinate(request, in: transaction) { self.write(to: partitions[...], in: transaction) }
@@ -70,11 +77,16 @@ final class TransactionalProducer {
     client.retry(request, to: .coordinator) { [self] _, error, _ in
       guard error != .none else { return next() }
       transaction.resolve(isCommitted: false, context.reporter, because: "its producer gave it up")
-      recover(from: error, Request.api)
+      recover(from: error, Request.api, in: transaction)
     }
   }
 
-  private func recover(from error: KafkaErrorCode, _ api: KafkaAPI) {
+  private func recover(from error: KafkaErrorCode, _ api: KafkaAPI, in transaction: SentTransaction) {
+    if error == .transactionAbortable, usesVersion2 {
+      context.world.cover("a producer aborts after its timeout and goes on")
+      transaction.resolve(isCommitted: false, context.reporter, because: "it had timed out")
+      return end(transaction, commits: false)
+    }
     if error == .producerFenced || error == .invalidProducerEpoch {
       context.world.cover(hasSuccessor ? "a producer is fenced by its successor" : "a transaction times out")
     } else {
@@ -111,7 +123,7 @@ final class TransactionalProducer {
         end(transaction, commits: false)
       case .refused(let error, _):
         transaction.resolve(isCommitted: false, context.reporter, because: "its producer gave it up")
-        guard error == .outOfOrderSequence else { return recover(from: error, .produce) }
+        guard error == .outOfOrderSequence else { return recover(from: error, .produce, in: transaction) }
         context.world.cover("a transaction is refused for its sequence")
         start()
       }
@@ -123,9 +135,7 @@ final class TransactionalProducer {
   private func sendOffsets(in transaction: SentTransaction) {
     guard context.oneIn(2) else { return decide(transaction) }
     let key = GroupChecker.Key(group: identity.name, partition: PartitionKey(.orders, 0))
-    var add = AddOffsetsToTxnRequest.with { ($0.transactionalID, $0.group) = (identity.name, key.group) }
-    (add.producerID, add.epoch) = (producer.id, producer.epoch)
-    coordinate(add, in: transaction) { [self] in
+    let commit = { [self] in
       let offset = Int64(identity.transactions)
       let number = context.groups.makeCommit(key, offset: offset, in: transaction)
       var commit = TxnOffsetCommitRequest.with { ($0.transactionalID, $0.group) = (identity.name, key.group) }
@@ -133,6 +143,10 @@ final class TransactionalProducer {
       commit.topics = key.partition.listing(.with { ($0.offset, $0.metadata) = (offset, "\(number)") })
       coordinate(commit, in: transaction) { self.decide(transaction, offsets: key) }
     }
+    guard !usesVersion2 else { return commit() }
+    var add = AddOffsetsToTxnRequest.with { ($0.transactionalID, $0.group) = (identity.name, key.group) }
+    (add.producerID, add.epoch) = (producer.id, producer.epoch)
+    coordinate(add, in: transaction, then: commit)
   }
 
   // MARK: Ending
@@ -159,17 +173,27 @@ final class TransactionalProducer {
     client.note("\(commits ? "commits" : "aborts") \(transaction)")
     var request = EndTxnRequest.with { ($0.transactionalID, $0.commits) = (identity.name, commits) }
     (request.producerID, request.epoch) = (producer.id, producer.epoch)
-    client.retry(request, to: .coordinator) { [self] _, error, isRetry in
+    client.retry(request, to: .coordinator) { [self] response, error, isRetry in
       guard error == .none else {
         if !isRetry { transaction.resolve(isCommitted: false, reporter, because: "EndTxn was refused") }
-        return recover(from: error, .endTxn)
+        return recover(from: error, .endTxn, in: transaction)
       }
       transaction.resolve(isCommitted: commits, reporter, because: "EndTxn succeeded")
       context.world.cover(commits ? "a transaction commits" : "a transaction aborts")
       if isRetry { context.world.cover("EndTxn is sent again") }
+      if usesVersion2 { advance(to: ProducerEpoch(id: response.producerID, epoch: response.epoch)) }
       guard let offsets else { return takenBack == nil ? context.pause(then: begin) : begin() }
       if commits { context.world.cover("a transaction commits offsets") }
       client.fetchOffsets(of: offsets.group, in: [offsets.partition]) { _ in self.context.pause(then: self.begin) }
     }
+  }
+
+  private func advance(to next: ProducerEpoch) {
+    context.world.cover("a transaction ends with a new epoch")
+    // Its successor may have a later one by now, but never the same.
+    context.reporter.require(
+      next.epoch > producer.epoch && next.epoch != identity.epoch, "a successor fences its predecessor",
+      "\(client.name) got epoch \(next.epoch) after \(producer.epoch), and the newest was \(identity.epoch)")
+    (producer, identity.epoch, sequences, takenBack) = (next, max(next.epoch, identity.epoch), [:], nil)
   }
 }
