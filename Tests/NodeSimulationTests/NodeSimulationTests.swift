@@ -31,7 +31,10 @@ struct NodeSimulationTests {
       "merged file fetched", "part of a segment fetched", "bit flipped in a merged file", "hold stored by a quorum",
       "a topic fills the disks", "archive restored", "disk put back under an archive",
       "version raised under load", "a withdrawn right is refused", "one of several conditional appends wins",
-      "a deleted topic is restored",
+      "a deleted topic is restored", "a member releases a partition and keeps reading",
+      "a member of the consumer protocol is fenced", "a group has members of both protocols",
+      "a stable group gets a new leader", "a transaction ends with a new epoch",
+      "a producer aborts after its timeout and goes on",
     ]
     let least: UInt64 = TestLength.isFull ? 200 : 8
     for seed in 0..<least + 100 where seed < least || !missing.isEmpty {

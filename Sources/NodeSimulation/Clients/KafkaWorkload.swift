@@ -55,14 +55,20 @@ final class KafkaWorkload: ClientWorkload {
     if context.oneIn(3) { TopicRecycler(context).start() }
     if context.oneIn(4) { RacingAppenders(context).start() }
     hasStartedClients = true
+    startMembers(context.pick([0, 0, 1, 2, 3]))
     if context.hasVersion3 { startVersion3Clients() }
-    if context.owners.claims.isEmpty { startMembers(context.pick([0, 0, 1, 2, 3])) }
     if context.owners.claims.isEmpty || context.oneIn(3) { SoloConsumer(context).start() }
   }
 
   private func startVersion3Clients() {
     if context.world.checksAccess { AccessAdministrator(context).start() }
     if context.oneIn(5) { TopicRestorer(context).start() }
+    guard context.consumerProtocolPercent > 0, !context.owners.claims.isEmpty else { return }
+    // One that joins a group at work.
+    context.world.schedule(in: context.milliseconds(0...1000)) { [self] in
+      if !context.isFinishing { startMembers(1) }
+    }
+    if context.oneIn(2) { GroupWatcher(group: Self.group, context).start() }
   }
 
   private func startMembers(_ count: Int) {

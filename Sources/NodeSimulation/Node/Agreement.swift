@@ -16,6 +16,7 @@ struct Agreement {
       guard [status.lastIndex, status.flushedIndex, status.commitIndex].allSatisfy({ $0 == last }) else {
         return "\(node.name) has flushed \(status.flushedIndex) and committed \(status.commitIndex) of \(last) entries"
       }
+      guard server.broker.gate.accessTable != nil else { return "\(node.name) has not confirmed its ACLs" }
     }
     return nil
   }

@@ -1,3 +1,4 @@
+import Broker
 import CommitLog
 import NIOCore
 import Raft
@@ -9,8 +10,12 @@ struct NodeSettings {
   /// The cluster's version during a run.
   enum Versions { case two, raised, three }
 
-  /// A group's partitions are assigned at most so often.
-  static let assignmentInterval = TimeAmount.milliseconds(150)
+  static var groupTiming: GroupTiming {
+    var timing = GroupTiming()
+    (timing.sessionTimeout, timing.assignmentInterval) = (.milliseconds(1500), .milliseconds(150))
+    (timing.heartbeatInterval, timing.waitingInterval) = (.milliseconds(150), .milliseconds(30))
+    return timing
+  }
 
   var nodes: Int
   var versions: Versions

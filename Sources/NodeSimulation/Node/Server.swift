@@ -55,7 +55,7 @@ final class Server {
       access: settings.checksAccess ? AccessControl(policy: nil, subject: .commonName, logger: silent) : nil,
       limiter: nil, addresses: ClientAddresses(path: nil, ownHost: Self.name(of: host)),
       environment: process, logger: logger)
-    broker = Broker(log: replica, cluster: replica, gate: gate, logger: logger)
+    broker = Broker(log: replica, cluster: replica, gate: gate, groupTiming: NodeSettings.groupTiming, logger: logger)
     let addresses = KafkaAddresses()
     addresses.listen(at: HostPort(host: Self.name(of: host), port: 9092), rack: nil)
     addresses.update((0..<settings.nodes).map { (Self.name(of: $0), ["kafka": Self.kafkaAddress(of: $0)]) })

@@ -1,3 +1,4 @@
+import Broker
 import NIOCore
 
 /// What the running members of one group take themselves to own, from moment to moment.
@@ -7,8 +8,8 @@ final class OwnerChecker {
     let name: String
     var topics: [WorkloadTopic]
     fileprivate(set) var partitions: [PartitionKey] = []
-    /// nil: it is joining, or has partitions to give up.
-    fileprivate(set) var settledEpoch: Int32?
+    /// False while it is joining, or has partitions to give up.
+    fileprivate var isSettled = false
     fileprivate var sessionEnd = NIODeadline.distantPast
     fileprivate var rebalanceEnd = NIODeadline.distantPast
     /// When it sent the newest heartbeat that was answered.
@@ -17,7 +18,7 @@ final class OwnerChecker {
     fileprivate init(name: String, topics: [WorkloadTopic]) { (self.name, self.topics) = (name, topics) }
   }
 
-  static let sessionTimeout = TimeAmount.milliseconds(1500)
+  static let sessionTimeout = NodeSettings.groupTiming.sessionTimeout
   static let rebalanceTimeout = TimeAmount.milliseconds(800)
 
   private let reporter: CheckReporter
@@ -42,17 +43,17 @@ final class OwnerChecker {
   /// The member no longer reads these partitions.
   func release(_ partitions: [PartitionKey], of claim: Claim) {
     claim.partitions.removeAll(where: partitions.contains)
-    claim.settledEpoch = nil
+    claim.isSettled = false
   }
 
   /// The coordinator has answered a request that the member sent at `sentAt`.
   ///
-  /// - Parameter epoch: nil: the member is to give up partitions, or has yet to take some.
-  func confirm(_ claim: Claim, owning partitions: [PartitionKey], settledIn epoch: Int32?, sentAt: NIODeadline) {
+  /// - Parameter isSettled: false: the member is to give up partitions, or has yet to take some.
+  func confirm(_ claim: Claim, owning partitions: [PartitionKey], isSettled: Bool = true, sentAt: NIODeadline) {
     if now >= claim.sessionEnd { lastLapse = now }
-    (claim.partitions, claim.settledEpoch, claim.heardAt) = (partitions, epoch, sentAt)
+    (claim.partitions, claim.isSettled, claim.heardAt) = (partitions, isSettled, sentAt)
     claim.sessionEnd = sentAt + Self.sessionTimeout
-    if epoch != nil { claim.rebalanceEnd = sentAt + Self.rebalanceTimeout }
+    if isSettled { claim.rebalanceEnd = sentAt + Self.rebalanceTimeout }
     guard isInForce(claim) else { return }
     for other in claims where other !== claim {
       guard let shared = partitions.first(where: other.partitions.contains) else { continue }
@@ -68,12 +69,10 @@ final class OwnerChecker {
     lastLapse >= time || claims.contains { now >= $0.sessionEnd }
   }
 
-  /// Why the members do not agree yet; nil: they are in one epoch, and each partition of their topics has one owner.
+  /// Why the members do not agree yet; nil: each partition of their topics has one owner.
   func disagreement(over partitions: [PartitionKey]) -> String? {
     for claim in claims {
-      guard claim.settledEpoch != nil, claim.settledEpoch == claims[0].settledEpoch, isInForce(claim) else {
-        return "\(claim.name) has not reached the epoch of \(claims[0].name)"
-      }
+      guard claim.isSettled, isInForce(claim) else { return "\(claim.name) has not settled" }
       if let extra = claim.partitions.first(where: { !claim.topics.contains(where: $0.belongs) }) {
         return "\(claim.name) owns \(extra) without a subscription"
       }

@@ -66,7 +66,7 @@ final class GroupConsumer {
       // A static member keeps its partitions under a new member ID.
       context.groups.assigned(.init(group: group, partition: partition), to: instance ?? member, generation: generation)
     }
-    context.owners.confirm(claim, owning: partitions, settledIn: generation, sentAt: sentAt)
+    context.owners.confirm(claim, owning: partitions, sentAt: sentAt)
     reader.take(partitions.filter(context.records.partitions.contains), then: consume)
   }
 
@@ -105,7 +105,7 @@ final class GroupConsumer {
     let sentAt = context.world.now
     client.retry(request, to: .coordinator) { [self] _, error, _ in
       guard error == .none else { return rejoin(after: error, .heartbeat) }
-      context.owners.confirm(claim, owning: claim.partitions, settledIn: generation, sentAt: sentAt)
+      context.owners.confirm(claim, owning: claim.partitions, sentAt: sentAt)
       if context.isFinishing, !context.owners.isWatched { return leave() }
       guard !context.isFinishing, context.oneIn(12) else { return context.pause(then: consume) }
       context.startMember(of: group, instance: instance)
@@ -121,11 +121,5 @@ final class GroupConsumer {
     client.send(LeaveGroupRequest.with { ($0.group, $0.members) = (group, [leaving]) }, to: .coordinator) { _ in
       self.client.close()
     }
-  }
-}
-
-extension ClientContext {
-  func startMember(of group: String, instance: String?) {
-    GroupConsumer(group: group, instance: instance, self).start()
   }
 }

@@ -16,6 +16,8 @@ final class ClientContext {
   private let longestPause: Int
   /// One in so many requests times out almost at once, so that retries meet their first copies without any fault.
   private let earlyTimeoutOdds: Int
+  /// Of the members that start at version 3, so many speak the consumer protocol.
+  let consumerProtocolPercent: Int
 
   var hasVersion3 = false
   /// Of ``WorkloadTopic``, by name.
@@ -36,6 +38,7 @@ final class ClientContext {
     owners = OwnerChecker(reporter)
     longestPause = [100, 200, 400][world.random(below: 3)]
     earlyTimeoutOdds = [6, 20, 1000][world.random(below: 3)]
+    consumerProtocolPercent = [0, 50, 100, 100][world.random(below: 4)]
   }
 
   // MARK: Chance

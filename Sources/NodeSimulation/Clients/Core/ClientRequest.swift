@@ -118,6 +118,14 @@ extension HeartbeatRequest: ClientRequest {
   static func error(in response: Response) -> KafkaErrorCode { response.error }
 }
 
+extension ConsumerGroupHeartbeatRequest: ClientRequest {
+  static func error(in response: Response) -> KafkaErrorCode { response.error }
+}
+
+extension ConsumerGroupDescribeRequest: ClientRequest {
+  static func error(in response: Response) -> KafkaErrorCode { response.groups.firstError(\.error) }
+}
+
 extension LeaveGroupRequest: ClientRequest {
   static func error(in response: Response) -> KafkaErrorCode { response.error }
 }

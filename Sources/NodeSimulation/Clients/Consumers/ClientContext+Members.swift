@@ -1,0 +1,10 @@
+extension ClientContext {
+  /// Of either protocol, so that a group is rolled from one to the other, and back.
+  func startMember(of group: String, instance: String?) {
+    guard hasVersion3, world.random(below: 100) < consumerProtocolPercent else {
+      return GroupConsumer(group: group, instance: instance, self).start()
+    }
+    groups.groupsWithEpochs.insert(group)
+    AssignedConsumer(group: group, instance: instance, self).start()
+  }
+}
