@@ -237,6 +237,9 @@ struct TopicTableModelTests {
     )
     settings.cleanup = .compact
     (settings.minimumLagMilliseconds, settings.maximumLagMilliseconds, settings.tombstoneMilliseconds) = (1, 1, 1)
+    (settings.replicationFactor, settings.maximumBatchBytes, settings.usesAppendTime) = (1, 1, true)
+    (settings.timestampBeforeMilliseconds, settings.timestampAfterMilliseconds) = (1, 1)
+    settings.written = ["a": String(repeating: "v", count: TopicSettings.maximumWrittenBytes - 5)]
     for number in 0..<UInt64(count) {
       let name = TopicName(stringLiteral: String(repeating: "x", count: 246) + String(number + 100))
       table.apply(
@@ -246,6 +249,8 @@ struct TopicTableModelTests {
     }
     #expect(table.partitions.count == count)
     let rows = encoded(table).readableBytes - TopicTable.headerBytes
-    #expect(rows * 128 == TopicTable.maximumEncodedBytes - TopicTable.headerBytes)
+    // A deleted topic adds its slot and a time, and the first one the length of their list.
+    let deletions = count * (4 + 8 + 4)
+    #expect((rows + deletions) * 128 == TopicTable.maximumEncodedBytes - TopicTable.headerBytes)
   }
 }
