@@ -23,6 +23,7 @@ struct Measurement {
   /// What was reached, against what was to be.
   enum Goal {
     case ratioAtLeast(Double)
+    case ratioAtMost(Double)
     case atLeast(Double)
     case atMost(Double)
     case none
@@ -54,6 +55,7 @@ struct Measurement {
   var isMet: Bool? {
     switch goal {
     case .ratioAtLeast(let least): ratio.map { $0 >= least }
+    case .ratioAtMost(let most): ratio.map { $0 <= most }
     case .atLeast(let least): ours >= least
     case .atMost(let most): ours <= most
     case .none: nil

@@ -13,7 +13,7 @@ enum Benchmarks {
     AuthorizationBenchmark.self, SecureBenchmark.self, TracesBenchmark.self, IdleClusterBenchmark.self,
     TopicsBenchmark.self, PartitionsBenchmark.self, KafkaBenchmark.self, EarlierReleaseBenchmark.self,
     ColdReadBenchmark.self,
-    IOThreadsBenchmark.self, MergeBenchmark.self, ScrapeBenchmark.self,
+    IOThreadsBenchmark.self, MergeBenchmark.self, ScrapeBenchmark.self, LargeStateBenchmark.self,
   ]
 
   static func main() async throws {

@@ -21,6 +21,7 @@ struct ResultTable {
     let goal =
       switch measurement.goal {
       case .ratioAtLeast(let least): "≥ \(Self.text(least)) of the peer"
+      case .ratioAtMost(let most): "≤ \(Self.text(most)) of the peer"
       case .atLeast(let least): "≥ \(Self.text(least)) \(measurement.unit)"
       case .atMost(let most): "≤ \(Self.text(most)) \(measurement.unit)"
       case .none: ""
