@@ -27,6 +27,7 @@ final class FetchCall {
   private var waiters: [(partition: Partition, waiter: ReadWaiter)] = []
   /// Until the first of the waiters runs. One entry may wake several, and only one of them may go on.
   private var isWaiting = false
+  /// For records, for the leader or for the disk: entries may have been committed since the caller's rights were checked.
   private var hasWaited = false
   /// What is sent instead of the stored batches of some partitions.
   private var converted: [Int: ByteBuffer] = [:]
@@ -76,6 +77,7 @@ final class FetchCall {
       refuseWrongOffsets()
       return next()
     }
+    hasWaited = true
     partition.confirmEnd { result in
       switch result {
       case .success: self.refuseWrongOffsets()
@@ -128,6 +130,7 @@ final class FetchCall {
           add(batches)
           continue
         }
+        hasWaited = true
         return partition.read(from: next, maximumBytes: maximumBytes).assumeIsolated().whenComplete { result in
           switch result {
           case .success(let batches): self.add(batches)
@@ -198,7 +201,7 @@ final class FetchCall {
     }
   }
 
-  /// The caller may have lost a right while the request waited for records.
+  /// The caller may have lost a right while the request waited.
   private func refuseWithdrawnRights() {
     guard hasWaited, handlers.broker.gate.hasAccessRules else { return }
     var first = 0
