@@ -13,10 +13,11 @@ struct NodeSimulationTests {
 
   /// Seeds that find each fault. A change of the server changes every run, so the search goes on from there.
   private static let plantedFaults: [(fault: PlantedNodeFault, seed: UInt64)] = [
-    (.retryOfAbortedBatch, 1), (.producerNotRemembered, 2), (.staleSettings, 1), (.epochWithoutLeader, 0),
-    (.offsetsOfCommittedRecords, 0), (.writesToDeletedTopics, 2), (.retriesOfCommittedBatchesOnly, 0),
-    (.leaderKnowsCommittedOnly, 1), (.startWithoutState, 0), (.archiveHistoryUnchecked, 10), (.fullDiskFreesNothing, 2),
-    (.assignedBeforeRelease, 0), (.newLeaderReassigns, 0), (.rightsOfLogin, 0), (.conditionOnCommitted, 0),
+    (.retryOfAbortedBatch, 2), (.producerNotRemembered, 9), (.staleSettings, 3), (.epochWithoutLeader, 1),
+    (.offsetsOfCommittedRecords, 0), (.writesToDeletedTopics, 20), (.retriesOfCommittedBatchesOnly, 0),
+    (.leaderKnowsCommittedOnly, 1), (.startWithoutState, 0), (.archiveHistoryUnchecked, 10),
+    (.fullDiskFreesNothing, 20),
+    (.assignedBeforeRelease, 10), (.newLeaderReassigns, 12), (.rightsOfLogin, 12), (.conditionOnCommitted, 1),
   ]
 
   @Test("no promise to a client is broken, and the runs meet the situations that could break one")
