@@ -76,6 +76,11 @@ extension Partition {
       ofTopic: settings.map { RecordRules($0, now: log.environment.time) })
   }
 
+  /// Whether a transaction of the producer has written here, and has not ended.
+  package func hasOpenTransaction(of producer: TopicProducer) -> Bool {
+    log.proposedTransactions?.firstOffset(of: producer.id, in: number) != nil
+  }
+
   /// For a batch that could not be decoded, or broke the ``batchRules``, and so never came to the ``Appender``.
   package func countInvalidBatch() { counters?.countRefusal(.invalid) }
 

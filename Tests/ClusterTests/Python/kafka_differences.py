@@ -139,7 +139,7 @@ KNOWN_AT_VERSION_3 = {
     ],
     **as_before("Synonyms", "Validating a topic"),
     "A member of a group that is gone": [
-        Rule(r"ConsumerGroupHeartbeat \d+: (a member of|leaving) an unknown group", "/error_code", UNKNOWN_MEMBER_ID),
+        Rule(r"ConsumerGroupHeartbeat \d+: a member of an unknown group", "/error_code", UNKNOWN_MEMBER_ID),
         *refused(ILLEGAL_GENERATION, "OffsetCommit", "a member of an (unknown group|empty group ID)"),
     ],
     "The next heartbeat": [
@@ -150,7 +150,6 @@ KNOWN_AT_VERSION_3 = {
         *KNOWN["A group that nobody could join"],
         *refused(GROUP_ID_NOT_FOUND, "DescribeGroups", "a group that has refused all"),
     ],
-    "SyncGroup without a protocol": [Rule(r"SyncGroup 5: no protocol", "/error_code")],
     **as_before("Timeouts", "Malformed batches"),
     "A batch that is sent again": [Rule(r"Produce (\d+: .* again|12: in a transaction)", "*/log_append_time_ms", -1)],
     **as_before("The largest timestamp of a batch", "Fetch sessions", "Leader epochs"),
@@ -158,7 +157,6 @@ KNOWN_AT_VERSION_3 = {
         Rule(r"EndTxn 5: (committing after the timeout|an abort is repeated as a commit)", "/error_code", TRANSACTION_ABORTABLE),
     ],
     "The first sequence": accepted("Produce", "a first batch that does not begin at 0"),
-    "A plain batch in a transaction": accepted("Produce", "a plain batch of a producer in a transaction"),
     "Producers' times": [
         *KNOWN["Producers' times"][:1],
         Rule(r"DescribeTransactions 0: (a committed transaction|(committed|aborted) with a new epoch)", "*/transaction_start_time_ms", -1),

@@ -26,6 +26,9 @@ extension GroupCoordinator {
     let isJoin = request.epoch == Heartbeat.joinEpoch
     if request.member.isEmpty { request.member = "\(log.environment.randomTopicID())" }
     if !assigned.has(name) {
+      if request.epoch < 0, group(named: name) == nil {
+        return answer(.init(.groupNotFound, "there is no such group, so there is nothing to leave"))
+      }
       guard isJoin else {
         return answer(.init(.unknownMemberID, "the group has no such member: its session may have timed out"))
       }

@@ -186,7 +186,7 @@ extension KafkaHandlers {
         throw KafkaFailure(
           .invalidRequiredAcks, "acks is \(request.acks): use all, 1 or 0; here 1 waits for a quorum too")
       }
-      if isStrict { try Self.check(batch, sentIn: progress.call.header.version) }
+      if isStrict { try Self.check(batch, for: write.partition, sentIn: progress.call.header.version) }
       broker.appender.append(
         batch, to: write.partition, write.rules, transactionalID: request.transactionalID, by: progress.call.caller,
         trace: progress.call.trace, receiver: receiver)
@@ -196,7 +196,7 @@ extension KafkaHandlers {
     }
   }
 
-  private static func check(_ batch: TopicBatch, sentIn version: Int16) throws(KafkaFailure) {
+  private static func check(_ batch: TopicBatch, for partition: Partition, sentIn version: Int16) throws(KafkaFailure) {
     guard version >= ProduceRequest.firstVersionWithBatches else { return }
     // A program that copies batches may count on keeping their offsets.
     guard batch.baseOffset.rawValue == 0 else {
@@ -205,6 +205,11 @@ extension KafkaHandlers {
     }
     guard version >= ProduceRequest.firstVersionWithZstd || batch.codec != .zstd else {
       throw KafkaFailure(.unsupportedCompressionType, "this version of Produce has no zstd")
+    }
+    // Its producer may count on an abort to take the batch back.
+    if !batch.isTransactional, let producer = batch.producer, partition.hasOpenTransaction(of: producer) {
+      throw KafkaFailure(
+        .invalidTransactionState, "the producer has a transaction open, and the batch is not part of it")
     }
   }
 }

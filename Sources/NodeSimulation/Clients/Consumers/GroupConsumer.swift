@@ -44,7 +44,9 @@ final class GroupConsumer {
 
   private func sync(_ joined: JoinGroupRequest.Response) {
     var request = SyncGroupRequest.with { ($0.group, $0.member, $0.instance) = (group, member, instance) }
-    request.generation = generation
+    (request.generation, request.protocolType, request.protocolName) = (
+      generation, joined.protocolType, joined.protocolName
+    )
     if joined.leader == member, !joined.skipsAssignment {
       var shares = joined.members.map { _ in [PartitionKey]() }
       for key in context.records.partitions { shares[context.world.random(below: shares.count)].append(key) }
