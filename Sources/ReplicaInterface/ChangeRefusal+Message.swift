@@ -11,7 +11,8 @@ extension ChangeRefusal {
     case .notLeader(let leader?):
       "this node is not the leader; ask \(LeaderHint(id: leader.id.name, address: status.configuration?[leader.id]?.address))"
     case .changeInProgress:
-      "an earlier membership change, or the new leader's first entry, is not committed yet; try again in a moment"
+      "an earlier membership change, the new leader's first entry, or a hold has not reached a quorum yet; try again "
+        + "in a moment"
     case .transferring(let target):
       "leadership is being handed to \(target.id), which takes at most an election timeout; try again in a moment"
     case .unknownMember(let id): "there is no member \(id); the members are \(status.memberNames)"

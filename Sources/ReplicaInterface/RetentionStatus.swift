@@ -1,5 +1,5 @@
 package import CommitLog
-import Raft
+package import Raft
 
 /// What a node knows of holds and erasure, on its event loop.
 package struct RetentionStatus: Sendable {
@@ -10,6 +10,8 @@ package struct RetentionStatus: Sendable {
   package var informedIn: Term?
   /// The last hold that this node, as the leader, has stored on a quorum, and the members that lack it.
   package var shared: (hold: RetentionHold, uninformed: [String])?
+  /// On a leader: the hold that it has last told a quorum of these voters.
+  package var told: (hold: RetentionHold, voters: [Peer])?
   /// On a leader: an administrator wants what was removed before the first entry erased, and that is done up to the second.
   package var requestedIndex = LogIndex(0)
   package var erasedIndex = LogIndex(0)

@@ -79,6 +79,7 @@ struct NoteSharing {
     try await files.replica.eventLoop.submit { [replica = files.replica] in
       replica.adoptQuorumNote(merged, in: term, lacksSpace: lacksSpace)
     }.get()
+    if let hold = note.hold { files.replica.updateFiles { $0.retention.told = (hold, members.voters) } }
     if let hold = note.hold, status.retention.shared?.hold != hold {
       let informed = answers.filter { $0.value.isStored && $0.value.note.hold == hold }.keys
       if members.voters.count(where: { informed.contains($0) }) >= members.quorum {

@@ -104,6 +104,8 @@ extension Replica {
   func refusalForFiles(of change: MembershipChange) -> ChangeRefusal? {
     guard state.isLeader, let members = state.cluster.members else { return nil }
     switch change {
+    case .promote where isHoldUntold(members), .demote where isHoldUntold(members): return .changeInProgress
+    case .remove(let id) where members[id]?.role == .voter && isHoldUntold(members): return .changeInProgress
     case .promote(let id):
       return members[id].map { $0.role == .learner && !isCopy($0.peer) } == true ? .lacksFiles(id) : nil
     case .remove(let id), .demote(let id):
@@ -112,6 +114,13 @@ extension Replica {
         ? nil : others.first.map { .lacksFiles($0.id) }
     case .addLearner, .setAddress: return nil
     }
+  }
+
+  /// A hold is not in the log, so it needs Raft's rule too: a quorum of each set of voters gets it before the next set begins.
+  /// After two changes, a quorum could otherwise have no member that knows it.
+  private func isHoldUntold(_ members: Raft.Configuration) -> Bool {
+    guard let hold = state.files.retention.note.hold else { return false }
+    return state.files.retention.told.map { $0.hold != hold || $0.voters != members.voters } ?? true
   }
 }
 
