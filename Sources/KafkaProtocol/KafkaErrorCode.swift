@@ -10,8 +10,11 @@ package enum KafkaErrorCode: Int16, Error, Sendable {
   case leaderNotAvailable = 5
   case notLeaderOrFollower = 6
   case requestTimedOut = 7
+  case brokerNotAvailable = 8
+  case replicaNotAvailable = 9
   case messageTooLarge = 10
   case offsetMetadataTooLarge = 12
+  case networkException = 13
   case coordinatorLoading = 14
   case coordinatorNotAvailable = 15
   case notCoordinator = 16
@@ -56,8 +59,12 @@ package enum KafkaErrorCode: Int16, Error, Sendable {
   case groupNotFound = 69
   /// Send a Fetch that names all partitions.
   case fetchSessionNotFound = 70
+  case listenerNotFound = 72
   case fencedLeaderEpoch = 74
+  case unknownLeaderEpoch = 75
   case unsupportedCompressionType = 76
+  /// A new leader does not know its high watermark yet: ask again.
+  case offsetNotAvailable = 78
   /// Join again with the ID that comes with it.
   case memberIDRequired = 79
   case groupMaxSizeReached = 81
@@ -74,6 +81,7 @@ package enum KafkaErrorCode: Int16, Error, Sendable {
   case duplicateResource = 92
   case unacceptableCredential = 93
   case unknownTopicID = 100
+  case inconsistentTopicID = 103
   case transactionalIDNotFound = 105
   /// Give up all partitions, and join again.
   case fencedMemberEpoch = 110
@@ -103,7 +111,7 @@ extension KafkaErrorCode: Fields {
   package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
     var number = rawValue
     try coder.code(&number)
-    guard let code = KafkaErrorCode(rawValue: number) else { throw MalformedFields("error \(number) is unknown") }
-    self = code
+    // As Kafka's own clients do: a newer broker's error for one partition must not hide what it says of the others.
+    self = KafkaErrorCode(rawValue: number) ?? .unknownServerError
   }
 }

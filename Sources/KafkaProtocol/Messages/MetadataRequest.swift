@@ -87,7 +87,7 @@ package struct MetadataRequest: KafkaRequest, Hashable {
     package var error = KafkaErrorCode.none
     package var name: String? = ""
     package var id = KafkaID.none
-    private var isInternal = false
+    package var isInternal = false
     package var partitions: [PartitionResult] = []
     package var operations = AuthorizedOperations.omitted
 

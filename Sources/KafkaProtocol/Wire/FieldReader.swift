@@ -9,12 +9,14 @@ package struct FieldReader: FieldCoder {
   package let version: Int16
   package let isFlexible: Bool
   package private(set) var bytes: ByteBuffer
+  private let elementLimit: Int
   private var elements = 0
 
-  package init(_ bytes: ByteBuffer, version: Int16, isFlexible: Bool) {
+  package init(_ bytes: ByteBuffer, version: Int16, isFlexible: Bool, elementLimit: Int = maximumElements) {
     self.bytes = bytes
     self.version = version
     self.isFlexible = isFlexible
+    self.elementLimit = elementLimit
   }
 
   package mutating func code<Value: FixedWidthInteger>(_ value: inout Value) throws(MalformedFields) {
@@ -92,8 +94,8 @@ package struct FieldReader: FieldCoder {
     // Each element takes one byte at least.
     guard count <= bytes.readableBytes else { throw incomplete() }
     elements += count
-    guard elements <= Self.maximumElements else {
-      throw MalformedFields("its lists have more than \(Self.maximumElements) elements")
+    guard elements <= elementLimit else {
+      throw MalformedFields("its lists have more than \(elementLimit) elements")
     }
     var list: [Element] = []
     list.reserveCapacity(count)
