@@ -221,6 +221,11 @@ let allTargets: [Target] =
       dependencies: ["Basics", "CommitLog", "Raft", asyncHTTPClient, crypto, nioCore, nioHTTP1, nioPosix, nioSSL],
       swiftSettings: swiftSettings),
     .target(name: "KafkaProtocol", dependencies: [nioCore], swiftSettings: swiftSettings),
+    // Reads from a Kafka cluster, for mirrors.
+    .target(
+      name: "KafkaClient",
+      dependencies: ["Basics", "KafkaProtocol", nioCore, nioPosix, nioSSL, crypto, cryptoExtras, asn1],
+      swiftSettings: swiftSettings),
     .target(
       name: "Raft", dependencies: ["Basics", "CommitLog", nioCore, collections],
       swiftSettings: swiftSettings + plantedBugs),
@@ -411,6 +416,10 @@ let allTargets: [Target] =
     .testTarget(
       name: "ArchiveTests", dependencies: ["Archive", "CommitLog", "TestSupport", nioCore, nioHTTP1, nioPosix],
       exclude: ["Golden"],
+      swiftSettings: swiftSettings),
+    .testTarget(
+      name: "KafkaClientTests",
+      dependencies: ["Basics", "KafkaClient", "KafkaProtocol", "TestSupport", nioCore, nioPosix, nioSSL, crypto],
       swiftSettings: swiftSettings),
     .testTarget(name: "BasicsTests", dependencies: ["Basics", "TestSupport"], swiftSettings: swiftSettings),
     .testTarget(

@@ -1,0 +1,85 @@
+import Basics
+import TestSupport
+import Testing
+
+@testable import KafkaClient
+
+func settings(_ text: String, bootstrap: String? = "localhost:9092") throws -> KafkaClientSettings {
+  try KafkaClientSettings(bootstrap: bootstrap, properties: Array(text.utf8), file: "client.properties")
+}
+
+@Suite struct SettingsTests {
+  private static let sasl = "security.protocol=sasl_plaintext\nsasl.mechanism=PLAIN\n"
+
+  @Test(arguments: [
+    ("k=v", "v"), (" k : v", "v"), ("k\tv", "v"), ("k", ""), ("k==v", "=v"), ("k=a\\\r\n  b\r\n", "ab"),
+    ("#c\\\nk=v", "v"), ("!k=x\rk=v", "v"), ("k=a\\\\\nb", "a\\"), ("k=a\\\n#b", "a#b"), ("k=a\\", "a"),
+    (#"k=\u00e9\t\:"#, "é\t:"), ("k=1\nk=2", "2"), ("\u{FEFF}k=v", "v"), (#"\k=v"#, "v"),
+  ])
+  func readsJavasSyntax(text: String, value: String) throws {
+    #expect(try JavaProperties(parsing: Array(text.utf8)).entries["k"]?.value == value)
+  }
+
+  @Test(
+    arguments: [[0xFF, 0xFE, 0x6B, 0, 0x3D, 0, 0xE9, 0], [0x6B, 0x3D, 0xE9], [0x6B, 0x3D, 0xC3, 0xA9]] as [[UInt8]])
+  func readsUTF16AndLatin1AndUTF8(bytes: [UInt8]) throws {
+    #expect(try JavaProperties(parsing: bytes).entries["k"]?.value == "é")
+  }
+
+  @Test(arguments: [
+    ("sasl.jaas.config=a.Module required \\\n username=\"ann\" \\\n password=\"p; =w\";", "p; =w"),
+    (#"sasl.jaas.config=a.Module required username = ann password='p"w' ;"#, #"p"w"#),
+    (#"sasl.jaas.config=a.Module required username="ann" password="p\\"w";"#, #"p"w"#),
+    ("sasl.username=ann\nsasl.password=p\\uw ", #"p\uw"#),
+  ])
+  func findsTheLogin(text: String, password: String) throws {
+    let login = try #require(try settings(Self.sasl + text).login)
+    #expect((login.user, login.password) == ("ann", password))
+  }
+
+  @Test(arguments: [
+    ("\nsecurity.protocol=TLS", "client.properties, line 2, security.protocol: 'TLS' is unknown"),
+    ("security.protocol=SSL\\\nsasl.password=sesame", "this value is unknown"),
+    ("security.protocol=SASL_SSL", "set sasl.mechanism"),
+    ("security.protocol=SASL_SSL\nsasl.mechanisms=AWS_MSK_IAM", "'AWS_MSK_IAM' is not supported"),
+    (sasl + "sasl.jaas.config=a.Module required username=\"ann\" password=\"sesame", "line 3, sasl.jaas.config"),
+    (sasl + "sasl.password=sesame", "it needs a user"), ("request.timeout.ms=30s", "milliseconds"),
+    ("security.protocol=SSL\nssl.ca.location=/missing.pem", "/missing.pem: cannot open it"),
+  ])
+  func refusesWithPlaceAndRemedyButNoPassword(text: String, expected: String) throws {
+    let error = try #require(throws: KafkaClientError.self) { try settings(text) }
+    #expect(error.says(expected) && !error.says("sesame") && !error.isTransient, "\(error)")
+  }
+
+  @Test func takesBrokersFromTheArgumentBeforeTheFile() throws {
+    let text = "bootstrap.servers=SSL://a:1, [::1]:2\nacks=all\nsesame"
+    #expect(try settings(text, bootstrap: nil).bootstrap.map(\.description) == ["a:1", "[::1]:2"])
+    #expect(try settings(text, bootstrap: "b:3").bootstrap.map(\.description) == ["b:3"])
+    #expect(try settings(text).ignoredKeys == ["acks", "line 3"])
+    #expect(throws: KafkaClientError.self) { try settings(text, bootstrap: "b") }
+  }
+
+  @Test func readsPKCS12WithAndWithoutAKey() async throws {
+    let (files, directory) = (try await PublicCertificate(names: "DNS:localhost"), try TemporaryDirectory())
+    let script = """
+      openssl pkcs12 -export -passout pass:sesame -nokeys -in "$2" -out "$1/trust"
+      openssl pkcs12 -export -passout pass:sesame -in "$3" -inkey "$4" -out "$1/key"
+      """
+    #expect(
+      try await run("/bin/sh", ["-ec", script, "sh", directory.path, files.root, files.chain, files.key]).status == 0)
+    let text = """
+      security.protocol=SSL
+      ssl.truststore.location=\(directory.file("trust"))
+      ssl.keystore.location=\(directory.file("key"))
+      ssl.keystore.password=sesame
+      ssl.truststore.password=
+      """
+    #expect(try settings(text + "sesame").tls?.hasIdentity == true)
+    let error = try #require(throws: KafkaClientError.self) { try settings(text + "wrong") }
+    #expect(error.says("correct ssl.truststore.password"))
+  }
+}
+
+extension KafkaClientError {
+  func says(_ text: String) -> Bool { description.firstRange(of: text) != nil }
+}
