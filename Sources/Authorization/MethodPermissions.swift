@@ -58,6 +58,12 @@ package struct MethodPermissions: Sendable {
           "ListAcls": .topic, "CreateAcls": .topic, "DeleteAcls": .topic, "ListUsers": .topic, "SetUser": .topic,
           "DeleteUser": .topic,
         ])
+      + methods(
+        of: "proglog.admin.v1.Mirrors",
+        [
+          "DescribeMirror": .admin, "DeclareTopic": .admin, "CopyBatches": .admin, "CopyOffsets": .admin,
+          "PromoteTopics": .admin, "ReportMirror": .admin,
+        ])
       + methods(of: "proglog.admin.v1.Transactions", ["ListOpenTransactions": .topic])
       + methods(
         of: "proglog.admin.v1.Files",

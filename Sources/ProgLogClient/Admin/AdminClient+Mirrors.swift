@@ -1,0 +1,41 @@
+package import GRPCCore
+package import GRPCNIOTransportHTTP2Posix
+package import ProgLogAPI
+import SwiftProtobuf
+
+/// Of topics that are copied from another cluster. Only the leader answers, from cluster version 3 on.
+package typealias MirrorStub = Proglog_Admin_V1_Mirrors.Client<HTTP2ClientTransport.Posix>
+
+extension CallOptions {
+  /// Of a request or an answer. The server has its own limit for requests, and a listing of all offsets fits.
+  private static let maximumMirrorMessageBytes = 256 << 20
+
+  fileprivate var forMirrors: CallOptions {
+    var options = self
+    options.maxRequestMessageBytes = Self.maximumMirrorMessageBytes
+    options.maxResponseMessageBytes = Self.maximumMirrorMessageBytes
+    return options
+  }
+}
+
+extension AdminClient {
+  package func describeMirror(
+    _ name: String, at address: NodeAddress
+  ) async throws -> Proglog_Admin_V1_DescribeMirrorResponse {
+    try await self.repeatable {
+      try await self.connect(address, changes: false) { connection, options in
+        try await MirrorStub(wrapping: connection).describeMirror(
+          .with { $0.mirror = name }, options: options.forMirrors)
+      }
+    }
+  }
+}
+
+extension ProgLogClient {
+  /// Calls the leader on a connection that stays open, and again while failures pass.
+  package func callMirrors<Result>(_ call: (MirrorStub, CallOptions) async throws -> Result) async throws -> Result {
+    try await self.routed(.leader) { node, options in
+      try await call(MirrorStub(wrapping: node.connection), options.forMirrors)
+    }
+  }
+}
