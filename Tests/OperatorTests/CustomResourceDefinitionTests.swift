@@ -406,7 +406,7 @@ import Yams
 }
 
 extension JSONValue {
-  fileprivate init(yaml: String) throws {
+  init(yaml: String) throws {
     self = try Self(node: #require(try Yams.compose(yaml: yaml)))
   }
 

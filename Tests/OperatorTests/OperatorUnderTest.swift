@@ -27,9 +27,9 @@ struct OperatorUnderTest {
   init(
     _ cluster: InMemoryCluster, api: (any KubernetesAPI)? = nil, members: (any MemberClient)? = nil,
     installation: Installation? = nil, isElected: Bool = true, defaults: OperatorDefaults = defaults,
-    capabilities: Capabilities = Capabilities()
+    capabilities: Capabilities = Capabilities(), mirrorClient: (any MirrorClient)? = nil
   ) {
-    types = Self.types + ResourceType.ofTeams(capabilities)
+    types = Self.types + ResourceType.ofTeams(capabilities) + (mirrorClient == nil ? [] : [.progLogMirror])
     let time = { @Sendable in cluster.time.withLock { $0 } }
     self.cluster = cluster
     servers = InMemoryServers(cluster)
@@ -44,13 +44,14 @@ struct OperatorUnderTest {
     reconciler = Reconciler(
       observer: observer, planner: Planner(defaults: defaults), events: events, installation: installation,
       isElected: isElected,
-      neighbours: Neighbours { start + .seconds(time() - Self.time) }, now: OperatorClock(seconds: time).text)
+      neighbours: Neighbours { start + .seconds(time() - Self.time) }, mirrorClient: mirrorClient,
+      now: OperatorClock(seconds: time).text)
   }
 
   /// Lets the caches see everything.
   func sync(_ types: [ResourceType]? = nil) {
     for type in types ?? self.types {
-      let isByPeople = [.progLog, .progLogTopic, .progLogUser].contains(type)
+      let isByPeople = [.progLog, .progLogTopic, .progLogUser, .progLogMirror].contains(type)
       let objects = cluster.all(type, labelSelector: isByPeople ? nil : Names.childSelector)
       for change in view.stores[type]?.first?.replace(with: objects) ?? [] { view.expectations.saw(change, of: type) }
     }

@@ -47,6 +47,14 @@ enum Names {
     return labels
   }
 
+  /// On what is made for a ProgLogMirror: its name.
+  static let mirrorLabel = "proglog.io/mirror"
+
+  /// The pods that copy into a log.
+  static func copierSelector(_ instance: String) -> [String: JSONValue] {
+    [nameLabel: "proglog-mirror", "proglog.io/log": .string(instance)]
+  }
+
   /// The selector in the form that `kubectl get -l` and the scale subresource take.
   static func selectorText(_ instance: String) -> String {
     "\(instanceLabel)=\(instance),\(nameLabel)=\(application)"

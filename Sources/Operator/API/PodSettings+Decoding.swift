@@ -20,7 +20,7 @@ extension ProgLogSpec.PodSettings {
 }
 
 extension ProgLogSpec.Resources {
-  fileprivate init(_ reader: SpecReader) throws(InvalidSpec) {
+  init(_ reader: SpecReader) throws(InvalidSpec) {
     requests = try reader.quantities("requests")
     limits = try reader.quantities("limits")
     for name in requests.keys.sorted() {

@@ -20,6 +20,8 @@ struct OperatorConfiguration: Sendable, Hashable {
   var leaseName = Self.defaultLeaseName
   /// Nil: that of the pod or of the kubeconfig's context.
   var leaseNamespace: String?
+  /// Whether ProgLogMirrors are watched, which need a cluster version that is not released.
+  var servesMirrors = false
 
   static let defaultLeaseName = "proglog-operator"
   static let defaultLogdImage = "proglog/logd:\(BuildVersion.current)"
@@ -57,6 +59,7 @@ struct OperatorConfiguration: Sendable, Hashable {
       Bool.init)
     leaseName = try setting("lease-name", flags.leaseName, allowed: Self.nameRule)?.read(Self.name) ?? leaseName
     leaseNamespace = try setting("lease-namespace", flags.leaseNamespace, allowed: Self.nameRule)?.read(Self.name)
+    servesMirrors = flags.unreleasedVersion3
   }
 
   private static func names<Choice: RawRepresentable<String>>(_ choices: [Choice]) -> String {

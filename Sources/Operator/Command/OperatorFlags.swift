@@ -64,4 +64,7 @@ struct OperatorFlags: ParsableArguments {
     help: ArgumentHelp(
       "The Lease's namespace. Default: the pod's; with a kubeconfig, the context's.", valueName: "name"))
   var leaseNamespace: String?
+
+  @Flag(name: .customLong("unreleased-version-3"), help: .private)
+  var unreleasedVersion3 = false
 }

@@ -29,7 +29,7 @@ extension ObjectBuilder {
 
   /// The restricted Pod Security standard, with the spec's fields laid over it; one that is empty there is left out, for clusters that
   /// choose users and groups themselves. `null` says the same, but `kubectl apply` keeps it to itself.
-  private var podSecurityContext: JSONValue {
+  var podSecurityContext: JSONValue {
     var context: JSONValue = [
       "runAsNonRoot": true, "runAsUser": Names.userID, "runAsGroup": Names.userID, "fsGroup": Names.userID,
       "fsGroupChangePolicy": "OnRootMismatch", "seccompProfile": ["type": "RuntimeDefault"],
@@ -95,6 +95,10 @@ extension ObjectBuilder {
 }
 
 extension ObjectBuilder {
+  static let containerSecurityContext: JSONValue = [
+    "allowPrivilegeEscalation": false, "readOnlyRootFilesystem": true, "capabilities": ["drop": ["ALL"]],
+  ]
+
   func container() -> JSONValue {
     var container: JSONValue = [
       "name": .string(Names.container),
@@ -112,9 +116,7 @@ extension ObjectBuilder {
       // A process that answers nothing for a minute is stuck. Liveness never depends on the other servers.
       "livenessProbe": probe("/livez", period: 10, failures: 6),
       "readinessProbe": probe("/readyz", period: 5, failures: 2),
-      "securityContext": [
-        "allowPrivilegeEscalation": false, "readOnlyRootFilesystem": true, "capabilities": ["drop": ["ALL"]],
-      ],
+      "securityContext": Self.containerSecurityContext,
       "volumeMounts": mounts,
     ]
     container["imagePullPolicy"] = spec.imagePullPolicy.map { .string($0.rawValue) }

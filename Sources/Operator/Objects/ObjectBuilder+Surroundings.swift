@@ -21,6 +21,10 @@ extension ObjectBuilder {
     if let externalPeers, !externalPeers.isEmpty {
       rules.append(["from": .array(externalPeers), "ports": [externalPort]])
     }
+    if inputs.hasMirrors {
+      let copiers: JSONValue = ["podSelector": ["matchLabels": .object(Names.copierSelector(name))]]
+      rules.append(["from": [copiers], "ports": [Self.policyPort(.rpc)]])
+    }
     return object(
       .networkPolicy, Names.networkPolicy(name), .server,
       body: [

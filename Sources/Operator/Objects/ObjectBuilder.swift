@@ -79,6 +79,8 @@ extension ObjectBuilder {
     var accessFiles: AccessRules?
     /// ProgLogUsers that name the log.
     var teams = TeamUsers()
+    /// Whether a ProgLogMirror of its namespace names the log.
+    var hasMirrors = false
     /// Which of the users' certificates the servers accept.
     var validity = CertificateValidity()
 

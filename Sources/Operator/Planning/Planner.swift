@@ -105,6 +105,7 @@ struct Planner: Sendable {
     builder.inputs.hasCluster = draft.recordedClusterID != nil || !cluster.clusterIDs.isEmpty
     builder.inputs.restartToken = observation.resource.annotations[Names.restartAnnotation]
     builder.inputs.teams = TeamUsers(observation, grants: builder.spec.grants)
+    builder.inputs.hasMirrors = !observation.all(.progLogMirror).isEmpty
     builder.inputs.validity = CertificateValidity(builder, observation)
     let access = Self.access(builder, observation)
     builder.inputs.accessFiles = access.files

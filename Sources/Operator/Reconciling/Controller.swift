@@ -23,13 +23,15 @@ final class Controller: Service {
 
   /// - Parameters:
   ///   - capabilities: what the API server can do, as far as is known now; what it can do when this is called is watched.
+  ///   - mirrorClient: nil: ProgLogMirrors are not watched.
   ///   - gate: returns when the workers may begin: until then the caches are filled and nothing is done.
   ///   - source: where an informer of a type in a namespace (nil: all) gets its objects.
   init(
     api: any KubernetesAPI, namespaces: [String], defaults: OperatorDefaults, installation: Installation? = nil,
     isElected: Bool = true,
     events: EventRecorder,
-    members: any MemberClient, capabilities: @escaping @Sendable () -> Capabilities,
+    members: any MemberClient, mirrorClient: (any MirrorClient)? = nil,
+    capabilities: @escaping @Sendable () -> Capabilities,
     metricsFactory: any MetricsFactory, logMetrics: LogMetrics = LogMetrics(), logger: Logger, clock: OperatorClock,
     gate: @escaping @Sendable () async throws -> Void = {},
     source: (ResourceType, _ namespace: String?, _ labelSelector: String?) -> any ListWatch
@@ -38,7 +40,8 @@ final class Controller: Service {
     let metrics = ControllerMetrics(controller: "proglog", workers: Self.workers, factory: metricsFactory)
     let expectations = Expectations()
     var informers: [Informer] = []
-    let byPeople = [ResourceType.progLog] + ResourceType.ofTeams(capabilities())
+    let mirrors: [ResourceType] = mirrorClient == nil ? [] : [.progLogMirror]
+    let byPeople = [ResourceType.progLog] + ResourceType.ofTeams(capabilities()) + mirrors
     for type in byPeople + ResourceType.children(capabilities()) {
       for namespace in namespaces.isEmpty ? [nil] : namespaces.map(Optional.some) {
         let selector = byPeople.contains(type) ? nil : Names.childSelector
@@ -66,7 +69,7 @@ final class Controller: Service {
       adminCertificates: AdminCertificates(), capabilities: capabilities, time: clock.seconds)
     reconciler = Reconciler(
       observer: observer, planner: Planner(defaults: defaults), events: events, metrics: logMetrics,
-      installation: installation, isElected: isElected, now: clock.text)
+      installation: installation, isElected: isElected, mirrorClient: mirrorClient, now: clock.text)
   }
 
   /// The collections that have not been listed yet.

@@ -110,7 +110,7 @@ struct AdminMemberClient: MemberClient {
     }
   }
 
-  private func client(_ member: MemberEndpoint, timeout: Duration) throws(MemberError) -> AdminClient {
+  func client(_ member: MemberEndpoint, timeout: Duration) throws(MemberError) -> AdminClient {
     switch member.credentials {
     case .plaintext: AdminClient(timeout: timeout, connectionTimeout: timeout)
     case .tls(let credentials):
@@ -124,7 +124,7 @@ struct AdminMemberClient: MemberClient {
     }
   }
 
-  private func address(_ member: MemberEndpoint) throws -> NodeAddress {
+  func address(_ member: MemberEndpoint) throws -> NodeAddress {
     try NodeAddress(parsing: member.ip.contains(":") ? "[\(member.ip)]:\(port)" : "\(member.ip):\(port)")
   }
 

@@ -18,6 +18,8 @@ struct Reconciler: Sendable {
   var neighbours = Neighbours()
   var rollouts = Rollouts()
   var pendingDeletions = PendingDeletions()
+  /// Nil: ProgLogMirrors are not served.
+  var mirrorClient: (any MirrorClient)?
   /// The time as RFC 3339.
   let now: @Sendable () -> String
 
@@ -44,6 +46,8 @@ struct Reconciler: Sendable {
       rollouts.forget(key, in: view)
       pendingDeletions.forget(key)
       try await refuseTeams(of: key, logger: logger)
+      let missing = MirrorHealth(.logMissing, "there is no ProgLog \(key): create it, or correct spec.log")
+      try await refuseMirrors(of: key, missing, logger: logger)
       return .done
     }
     guard var resource = try await take(seen, logger: logger) else {
@@ -56,6 +60,7 @@ struct Reconciler: Sendable {
       observer.adminCertificates.forget(uid: resource.uid)
       rollouts.forget(key, in: view)
       logger.info("being deleted; the garbage collector removes what it owns")
+      try await refuseMirrors(of: key, MirrorHealth(.logMissing, "the log is being deleted"), logger: logger)
       if !resource.finalizers.isEmpty {
         try await write(planner.statusOfDeletion(resource, now: now()), of: resource, [], logger: logger)
       }
@@ -84,11 +89,13 @@ struct Reconciler: Sendable {
     let status = planner.status(assessment, steps: steps, now: now())
     measure(assessment, steps.filter(\.isOfLog), status)
     try await write(status, of: resource, steps, logger: logger)
+    // Also when a step of the log has failed: a mirror's status must not grow old.
+    let mirrorsPause = try await serveMirrors(assessment, logger: logger)
     if case .kubernetes(let error) = failure { throw error }
     let teamsPause = try await serveTeams(assessment, steps, logger: logger)
     let outcome = outcome(steps, assessment, hasActed: !executable.isEmpty)
       .noLater(than: untilLeaderMoves(status, at: assessment.observation.time))
-      .noLater(than: untilOutsideIsPolled(steps))
+      .noLater(than: untilOutsideIsPolled(steps)).noLater(than: mirrorsPause)
     return outcome.noLater(than: observer.refusals.pause(for: key, at: assessment.observation.time))
       .noLater(than: teamsPause).noLater(than: untilVersionRises(assessment)).noLater(
         than: untilArchiveIsDue(assessment))

@@ -1,0 +1,61 @@
+import Basics
+import KubernetesClient
+
+extension ResourceType {
+  /// Not released: only an operator with `--unreleased-version-3` asks for it.
+  static let progLogMirror = ResourceType(
+    group: "proglog.io", version: "v1alpha1", kind: "ProgLogMirror", plural: "proglogmirrors")
+  static let deployment = ResourceType(group: "apps", version: "v1", kind: "Deployment", plural: "deployments")
+}
+
+/// `spec` of a ProgLogMirror. The resource's name is the mirror's.
+struct MirrorSpec: Sendable, Hashable {
+  var bootstrapServers: [String]
+  /// With `client.properties` and the files that it names; nil: the source needs no login and no TLS.
+  var secret: String?
+  /// Regular expressions, which only the copier reads.
+  var topics: String
+  var groups: String?
+  /// In bytes a second.
+  var rate: Int64?
+  var copiesACLs: Bool
+  var resources: ProgLogSpec.Resources
+
+  /// In bytes: the limit of a mirror's name, and of a label's value.
+  private static let longestName = 63
+  /// In bytes: room for some hundred names with `|` between them.
+  private static let longestPattern = 8192
+
+  init(of resource: KubernetesObject) throws(InvalidSpec) {
+    guard resource.name.utf8.count <= Self.longestName else {
+      throw InvalidSpec(field: "metadata.name", message: "must have at most \(Self.longestName) characters")
+    }
+    let reader = try SpecReader(resource.content["spec"], at: "spec")
+    // The definition has no such field, but the caches would follow it.
+    guard resource.spec[path: "log", "namespace"]?.string ?? resource.namespace == resource.namespace else {
+      throw reader.invalid(
+        "log", "must be in this namespace, because the copier administers the log: move the ProgLogMirror there")
+    }
+    let source = try reader.object("source")
+    bootstrapServers = try source.texts(
+      "bootstrapServers", most: 32, longest: 261, allowed: "one host:port, such as kafka:9092", where: Self.isServer)
+    guard !bootstrapServers.isEmpty else { throw source.invalid("bootstrapServers", "must have at least one entry") }
+    secret = try source.string("secret", allowed: "the name of a Secret", where: Syntax.isObjectName)
+    topics = try reader.required("topics", Self.pattern("topics", reader))
+    groups = try Self.pattern("groups", reader)
+    rate = try reader.byteCount("rate", in: 1...(1 << 40))
+    copiesACLs = try reader.bool("acls") ?? false
+    resources = try ProgLogSpec.Resources(reader.object("resources"))
+  }
+
+  private static func isServer(_ text: String) -> Bool {
+    HostPort(text) != nil && !text.contains { $0 == "," || $0.isWhitespace }
+  }
+
+  private static func pattern(_ name: String, _ reader: SpecReader) throws(InvalidSpec) -> String? {
+    // A block of YAML ends with a line break, with which a pattern would match nothing.
+    try reader.string(
+      name, longest: longestPattern, allowed: "a regular expression on one line, of at most \(longestPattern) bytes"
+    ) { !$0.utf8.contains { $0 < 0x20 } }
+  }
+}

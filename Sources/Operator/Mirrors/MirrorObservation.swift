@@ -1,0 +1,36 @@
+import KubernetesClient
+
+/// What is known of one ProgLogMirror beside its log; all that its plan may depend on.
+struct MirrorObservation: Sendable {
+  var resource: KubernetesObject
+  var sourceSecret: KubernetesObject?
+  var clientSecret: KubernetesObject?
+  var deployment: KubernetesObject?
+  var pods: [KubernetesObject] = []
+  var answer = Answer.silent("the log has no leader")
+
+  /// What the log's leader says of the mirror, or why it says nothing.
+  enum Answer: Sendable, Hashable {
+    case described(MirrorDescription)
+    case silent(String)
+  }
+}
+
+struct MirrorDescription: Sendable, Hashable {
+  /// With those that are promoted.
+  var topics = 0
+  var promotedTopics = 0
+  /// Partitions of the other topics whose copy has stopped for good.
+  var haltedPartitions = 0
+  /// Nil until a copier has reported to this leader.
+  var report: Report?
+
+  struct Report: Sendable, Hashable {
+    var lag: Int64 = 0
+    var stalledPartitions: Int64 = 0
+    var problem = ""
+    var lateOffsets: Int64 = 0
+    /// In seconds.
+    var age: Int64 = 0
+  }
+}

@@ -1,0 +1,60 @@
+import KubernetesClient
+import ProgLogClient
+
+/// What is to be written for a ProgLogMirror, and how it is doing. Pure.
+struct MirrorPlan {
+  /// To be applied in this order; none when all is as the spec asks.
+  private(set) var writes: [DesiredObject] = []
+  private(set) var health = MirrorHealth(.starting, "the copier is being started")
+
+  /// The first version of a cluster that has mirrors.
+  static let clusterVersion: UInt32 = 3
+
+  /// - Parameter credentials: from ``CopierCredentials``, for keys are random.
+  init(_ seen: MirrorObservation, _ log: Situation, credentials: Result<AdminCredentials?, CertificateIssuerError>) {
+    do throws(MirrorHealth) {
+      let (secret, deployment) = try Self.objects(seen, log, credentials)
+      for (desired, found) in [(secret, seen.clientSecret), (deployment, seen.deployment)] {
+        guard let desired, Difference(desired: desired.object.content, observed: found?.content) != nil else {
+          continue
+        }
+        writes.append(desired)
+      }
+      if writes.isEmpty {
+        health = MirrorHealth(seen, time: log.observation.time)
+      } else if seen.resource.isPaused || log.observation.resource.isPaused {
+        throw MirrorHealth(
+          .paused, "the copier is not as the spec asks: remove \(Names.pausedAnnotation) from the mirror and its log")
+      }
+    } catch { (writes, health) = ([], error) }
+  }
+
+  /// - Throws: why nothing is written. A copier that runs is left as it is.
+  private static func objects(
+    _ seen: MirrorObservation, _ log: Situation, _ credentials: Result<AdminCredentials?, CertificateIssuerError>
+  ) throws(MirrorHealth) -> (secret: DesiredObject?, deployment: DesiredObject) {
+    let spec: MirrorSpec
+    do { spec = try MirrorSpec(of: seen.resource) } catch { throw MirrorHealth(.invalidSpec, "\(error)") }
+    if let version = log.cluster.leader?.clusterVersion, version < clusterVersion {
+      throw MirrorHealth(
+        .clusterVersionTooLow, "the log has cluster version \(version), and mirrors need \(clusterVersion)")
+    }
+    if log.cluster.leader == nil, seen.deployment == nil {
+      throw MirrorHealth(.logUnavailable, "the log has no leader")
+    }
+    if let name = spec.secret, !SecretContents(seen.sourceSecret).has(CopierObjects.propertiesKey) {
+      throw MirrorHealth(.secretMissing, "create Secret \(name) with the key \(CopierObjects.propertiesKey)")
+    }
+    for (kind, found) in [("Secret", seen.clientSecret), ("Deployment", seen.deployment)] {
+      guard let found, found.controllerUID != seen.resource.uid else { continue }
+      throw MirrorHealth(
+        .notOwned, "\(kind) \(found.name) is not controlled by this ProgLogMirror; delete it, or choose another name")
+    }
+    let objects = CopierObjects(resource: seen.resource, spec: spec, log: log.builder)
+    switch credentials {
+    case .failure(let error): throw MirrorHealth(.logUnavailable, "\(error)")
+    case .success(let credentials):
+      return (credentials.map(objects.secret), objects.deployment(source: seen.sourceSecret, credentials: credentials))
+    }
+  }
+}
