@@ -21,9 +21,10 @@ import Testing
   func explainsABadAnswerAndConnectsAgain(
     broken: KafkaAPI, bytes: [UInt8], text: String, isTransient: Bool
   ) async throws {
-    try await ScriptedBroker.with({ api, _, _, connection in
+    let script: ScriptedBroker.Script = { api, _, _, connection in
       api == broken && connection == 1 ? .bytesAndClose(bytes) : nil
-    }) { source, broker in
+    }
+    try await ScriptedBroker.with(script) { source, broker in
       let error = try await #require(throws: KafkaClientError.self) { try await source.cluster() }
       #expect(error.says(text) && error.isTransient == isTransient, "\(error)")
       for _ in 0..<2 { _ = try await source.cluster() }
@@ -33,15 +34,16 @@ import Testing
   }
 
   @Test func givesUpOnASilentBroker() async throws {
-    try await ScriptedBroker.with(properties: "request.timeout.ms=300", { _, _, _, _ in .bytes([]) }) { source, _ in
+    let script: ScriptedBroker.Script = { _, _, _, _ in .bytes([]) }
+    try await ScriptedBroker.with(properties: "request.timeout.ms=300", script) { source, _ in
       let error = try await #require(throws: KafkaClientError.self) { try await source.cluster() }
       #expect(error.isTransient)
     }
   }
 
   @Test(.timeLimit(.minutes(1))) func stopsWaitingWhenCancelled() async throws {
-    try await ScriptedBroker.with(properties: "request.timeout.ms=100000", { _, _, _, _ in .bytes([]) }) {
-      source, broker in
+    let script: ScriptedBroker.Script = { _, _, _, _ in .bytes([]) }
+    try await ScriptedBroker.with(properties: "request.timeout.ms=100000", script) { source, broker in
       try await withThrowingTaskGroup(of: Void.self) { tasks in
         tasks.addTask { await #expect(throws: CancellationError.self) { _ = try await source.cluster() } }
         try await eventually("a request") { broker.requests.load(ordering: .relaxed) > 0 ? true : nil }
@@ -52,8 +54,8 @@ import Testing
 
   @Test func refusesABrokerThatIsTooOld() async throws {
     let old = ApiVersionsRequest.Response.with { $0.apis = [.init(.metadata, newest: 2)] }
-    try await ScriptedBroker.with({ _, header, _, _ in .bytes(ApiVersionsRequest.encode(old, to: header)) }) {
-      source, _ in
+    let script: ScriptedBroker.Script = { _, header, _, _ in .bytes(ApiVersionsRequest.encode(old, to: header)) }
+    try await ScriptedBroker.with(script) { source, _ in
       let error = try await #require(throws: KafkaClientError.self) { try await source.cluster() }
       #expect(error.says("versions 0 to 2 of Metadata") && !error.isTransient)
     }

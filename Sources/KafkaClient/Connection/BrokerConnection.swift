@@ -125,10 +125,10 @@ struct BrokerConnection: Sendable {
     let header = RequestHeader(api: api, version: version, correlation: correlation, client: settings.clientID)
     let body = try header.encode(request, for: api)
     let frame = [ByteBuffer(integer: Int32(body.readableBytes)), body].joined()
-    let patience = settings.requestTimeout + wait + throttle
+    let timeout = settings.requestTimeout + wait + throttle
     do {
       var bytes = try await channel.eventLoop.flatSubmit { [handler, channel] in
-        handler.value.exchange(frame, on: channel, limit: limit, patience: patience)
+        handler.value.exchange(frame, on: channel, limit: limit, timeout: timeout)
       }.getUnlessCancelled()
       guard bytes.readInteger(as: Int32.self) == correlation else { throw ExchangeFailure.unasked }
       var reader = FieldReader(

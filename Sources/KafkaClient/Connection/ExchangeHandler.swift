@@ -17,7 +17,7 @@ final class ExchangeHandler: ChannelInboundHandler {
   private struct Pending {
     let promise: EventLoopPromise<ByteBuffer>
     let limit: Int
-    let patience: Duration
+    let timeout: Duration
     var lastHeard = NIODeadline.now()
     var length: Int?
   }
@@ -31,15 +31,15 @@ final class ExchangeHandler: ChannelInboundHandler {
   /// - Parameters:
   ///   - request: with its length.
   ///   - limit: the most bytes of a response.
-  ///   - patience: the longest silence. It is no bound on the whole, or a large response would never get through a slow link.
+  ///   - timeout: the longest silence. It is no bound on the whole, or a large response would never get through a slow link.
   func exchange(
-    _ request: ByteBuffer, on channel: any Channel, limit: Int, patience: Duration
+    _ request: ByteBuffer, on channel: any Channel, limit: Int, timeout: Duration
   ) -> EventLoopFuture<ByteBuffer> {
     if let failure { return channel.eventLoop.makeFailedFuture(failure) }
     guard channel.isActive else { return channel.eventLoop.makeFailedFuture(ExchangeFailure.closed) }
     precondition(pending == nil, "a connection was given to two calls")
     let promise = channel.eventLoop.makePromise(of: ByteBuffer.self)
-    pending = Pending(promise: promise, limit: limit, patience: patience)
+    pending = Pending(promise: promise, limit: limit, timeout: timeout)
     watch(channel)
     channel.writeAndFlush(request, promise: nil)
     return promise.futureResult
@@ -80,8 +80,8 @@ final class ExchangeHandler: ChannelInboundHandler {
 
   private func watch(_ channel: any Channel) {
     guard let current = pending else { return }
-    let deadline = current.lastHeard + TimeAmount(current.patience)
-    guard deadline > .now() else { return fail(ExchangeFailure.silent(current.patience), channel) }
+    let deadline = current.lastHeard + TimeAmount(current.timeout)
+    guard deadline > .now() else { return fail(ExchangeFailure.silent(current.timeout), channel) }
     timer = channel.eventLoop.assumeIsolated().scheduleTask(deadline: deadline) { self.watch(channel) }
   }
 

@@ -1,4 +1,5 @@
 import Basics
+import Glibc
 import KafkaProtocol
 import NIOCore
 import NIOPosix
@@ -48,9 +49,9 @@ extension KafkaClientError {
   }
 
   init(unreachable broker: BrokerAddress, _ error: any Error) {
-    var cause = "\(error)"
+    var cause = Self.cause(of: error)
     if let error = error as? NIOConnectionError {
-      cause = error.connectionErrors.first.map { "\($0.error)" } ?? "the host name is unknown"
+      cause = error.connectionErrors.first.map { Self.cause(of: $0.error) } ?? "the host name is unknown"
     } else if case ChannelError.connectTimeout = error {
       cause = "no answer in time"
     }
@@ -59,6 +60,10 @@ extension KafkaClientError {
       ? "check the address, and that the broker runs"
       : "the cluster advertises this address; if the broker runs, make the address reachable from here, or correct its advertised.listeners"
     self.init(isTransient: true, "cannot connect to \(broker) (\(cause)): \(remedy)")
+  }
+
+  private static func cause(of error: any Error) -> String {
+    (error as? IOError).map { String(cString: strerror($0.errnoCode)).lowercased() } ?? "\(error)"
   }
 
   /// - Parameter isProven: whether the cluster has answered these settings before. Else a closed connection is how Kafka refuses them.
@@ -78,10 +83,10 @@ extension KafkaClientError {
     func has(_ words: String...) -> Bool { words.contains { reason.firstRange(of: $0) != nil } }
     var (isTransient, text) = (false, "")
     switch error {
-    case ExchangeFailure.silent(let patience):
+    case ExchangeFailure.silent(let timeout):
       isTransient = true
       text =
-        "left \(api.name) unanswered for \(patience): check the broker and the network, or raise request.timeout.ms"
+        "left \(api.name) unanswered for \(timeout): check the broker and the network, or raise request.timeout.ms"
       if isFirst, !isProven { text += "; \(otherProtocol)" }
     case ExchangeFailure.cut:
       (isTransient, text) = (true, "closed the connection in the middle of its answer to \(api.name): try again")

@@ -57,6 +57,9 @@ package struct KafkaClientSettings: Sendable {
     ignoredKeys = reader.unreadKeys
   }
 
+  /// The bootstrap servers.
+  package var address: String { bootstrap.map(\.description).joined(separator: ",") }
+
   /// Whom the broker's ACLs take this client for.
   var principal: String {
     "User:" + (login?.user ?? (tls?.hasIdentity == true ? "SUBJECT-OF-THE-CERTIFICATE" : "ANONYMOUS"))
