@@ -88,7 +88,7 @@ let fuzzers: [(folder: String, dependencies: [Target.Dependency])] = [
   ("RPCServer", ["Compression", "RPCServer", nioCore, nioEmbedded, nioHTTP2, nioHPACK, logging]),
   ("Logd", ["Basics", "CommitLog", "Raft", "ProgLogAPI", "Telemetry", nioCore, swiftProtobuf] + serverTargets),
   ("KubernetesClient", ["KubernetesClient", nioCore]),
-  ("Clients", ["ProgLogClient", "Logctl", "ProgLogAPI", grpcCore, swiftProtobuf]),
+  ("Clients", ["KafkaClient", "ProgLogClient", "Logctl", "ProgLogAPI", grpcCore, swiftProtobuf]),
   ("Operator", ["Operator", "KubernetesClient", nioCore]),
   ("Gossip", ["Gossip"]),
   ("Certificates", ["Certificates", asn1, x509]),
@@ -112,7 +112,8 @@ let fuzzTargets: [Target] =
         dependencies: [
           "FuzzSupport", "Archive", "Basics", "Compression", "RecordCompression", "CommitLog", "KafkaProtocol", "Raft",
           "RPCServer",
-          "ProgLogAPI", "KubernetesClient", "ProgLogClient", "Logctl", "Operator", "Gossip", "Certificates",
+          "ProgLogAPI", "KafkaClient", "KubernetesClient", "ProgLogClient", "Logctl", "Operator", "Gossip",
+          "Certificates",
           "Authorization", asn1, x509, nioCore, nioEmbedded, nioHTTP2, nioHPACK, logging, swiftProtobuf, grpcCore,
         ] + serverTargets, path: "Fuzzing",
         exclude: ["Corpus", "Driver", "Support"] + fuzzers.map { "\($0.folder)/Fuzzer.swift" },
@@ -317,8 +318,8 @@ let allTargets: [Target] =
     .target(
       name: "GRPCServices",
       dependencies: [
-        "Archive", "Authorization", "Basics", "BearerTokens", "Broker", "CommitLog", "ConfigFiles", "ProgLogAPI",
-        "ProgLogClient",
+        "Archive", "Authorization", "Basics", "BearerTokens", "Broker", "CommitLog", "ConfigFiles", "MirrorMessages",
+        "ProgLogAPI", "ProgLogClient",
         "RPCServer", "Raft", "ReplicaInterface", "Telemetry", "Transport", nioCore, swiftProtobuf, logging, metrics,
         tracing,
       ], swiftSettings: swiftSettings),
@@ -343,7 +344,8 @@ let allTargets: [Target] =
     .target(
       name: "Logctl",
       dependencies: [
-        "Archive", "CommitLog", "KubernetesClient", "ProgLogAPI", "ProgLogClient", "Certificates", "Authorization",
+        "Archive", "CommitLog", "KafkaClient", "KubernetesClient", "MirrorMessages", "ProgLogAPI",
+        "ProgLogClient", "Certificates", "Authorization",
         "Telemetry",
         "TraceExport", "Basics", nioCore, argumentParser, logging, tracing, hummingbird, yams,
       ],
@@ -356,7 +358,8 @@ let allTargets: [Target] =
     .target(
       name: "Operator",
       dependencies: [
-        "Basics", "KubernetesClient", "ProgLogClient", "Certificates", "Authorization", "Telemetry", "TraceExport",
+        "Basics", "KubernetesClient", "ProgLogAPI", "ProgLogClient", "Certificates", "Authorization", "Telemetry",
+        "TraceExport",
         "KafkaProtocol", x509,
         argumentParser, logging, metrics, tracing, serviceLifecycle, unixSignals, hummingbird, yams,
       ], swiftSettings: swiftSettings),

@@ -17,6 +17,7 @@ package final class Broker: Sendable {
   package let appender: Appender
   package let conditionalAppender: ConditionalAppender
   package let tableLimits: TableLimits
+  package let mirrors: MirrorAdmin
 
   /// - Parameter autoCreation: nil: a topic that a client names first is an error.
   package init(
@@ -36,5 +37,6 @@ package final class Broker: Sendable {
     appender = Appender(catalog: catalog, topicAdmin: topicAdmin)
     conditionalAppender = ConditionalAppender(catalog: catalog, topicAdmin: topicAdmin, groups: groups)
     tableLimits = TableLimits(catalog: catalog)
+    mirrors = MirrorAdmin(catalog: catalog, groups: groups)
   }
 }

@@ -119,7 +119,7 @@ package struct HTTPAnswers: Sendable {
       status(of: cause)
     case .coordinator(.offsetTooLarge): .badRequest
     case .coordinator(.overQuota): .tooManyRequests
-    case .version, .coordinator, .unexpectedEnds, .undelete: .conflict
+    case .version, .coordinator, .unexpectedEnds, .mirror, .undelete: .conflict
     case .unconfirmed, .unreadable(_, nil): .serviceUnavailable
     case .notWritten(let error): status(of: error)
     case .unreadable(_, let cause?), .timeNotFound(let cause):
@@ -137,7 +137,7 @@ package struct HTTPAnswers: Sendable {
     case .partitionDeleted: .notFound
     // Sent to a server that cannot answer for the log at the moment (RFC 9110 §15.5.20).
     case .notLeader, .transferring: .misdirectedRequest
-    case .producerFenced, .sequenceTooOld, .sequenceGap: .conflict
+    case .producerFenced, .sequenceTooOld, .sequenceGap, .mirrored: .conflict
     case .refused(.noSpace): HTTPResponse.Status(code: 507, reasonPhrase: "Insufficient Storage")
     case .refused: .internalServerError
     }

@@ -54,7 +54,7 @@ extension Command {
   package var proposesOpenTurnFirst: Bool {
     switch self {
     // They depend on the records that were accepted before them: markers, for one, come behind those.
-    case .topic, .transaction, .version, .limits, .append, .access: true
+    case .topic, .transaction, .version, .limits, .append, .access, .mirror: true
     // Commits of offsets are as frequent as records.
     case .group: false
     }
@@ -72,6 +72,7 @@ extension Command {
     case .version(let raise): return try Self.plan(raise, state, context, status())
     case .append(let append): return try Self.plan(append, state, context)
     case .access(let changes): return try Self.plan(changes, state, context)
+    case .mirror(let name, let request): return try Self.plan(request, ofMirror: name, state, context)
     case .limits(let limits):
       guard state.clusterVersion >= .version3 else { throw .needsVersion3("changing limits") }
       if let problem = limits.problem { throw .invalid(problem) }
@@ -102,6 +103,7 @@ extension Command {
       if case .undelete = change { throw .needsVersion3("undeleting topics") }
       throw .needsVersion3("these settings of topics")
     }
+    if let refusal = state.mirrors.refusal(of: change, in: state.topics) { throw .notWritten(.mirrored(refusal)) }
     switch state.topics.verdict(on: change) {
     case .refused(.partitionsOfCluster(let wanted)):
       let purges = try Self.purges(freeing: wanted, in: state.topics)
@@ -157,11 +159,30 @@ extension Command {
     if case .endAndAdvance = request, state.clusterVersion < .version3 {
       throw .needsVersion3("transactions of version 2")
     }
+    // Its marker would take an offset that belongs to the source.
+    if case .add(_, let partitions) = request,
+      let refusal = partitions.sorted().lazy.compactMap({ state.mirrors.refusal(toWrite: $0, in: state.topics) }).first
+    {
+      throw .notWritten(.mirrored(refusal))
+    }
     let (entries, answer) = TransactionPlanner(state, now: context.time, maximumEntryBytes: context.maximumEntryBytes)
       .plan(request, of: name)
     return Plan(
       entries: entries, answer: answer.map { .producer($0) }.mapError { .notWritten(.transaction($0)) },
       answerWhen: .committed)
+  }
+
+  private static func plan(
+    _ request: MirrorRequest, ofMirror name: String, _ state: DerivedState, _ context: Context
+  ) throws(Failure) -> Plan {
+    // A commit of a group that is not proposed yet must not be overwritten.
+    guard context.unproposedEntries.isEmpty else { throw .notWritten(.notReady) }
+    guard state.clusterVersion >= .version3 else { throw .needsVersion3(MirrorRequest.feature) }
+    let planner = MirrorPlanner(state, mirror: name, maximumEntryBytes: context.maximumEntryBytes)
+    let entries: [RecordBatch]
+    do { entries = try planner.entries(for: request) } catch { throw .mirror(error) }
+    if case .copy = request { return Plan(entries: entries, answerWhen: .committed) }
+    return Plan(entries: entries, answerWhen: .readable)
   }
 
   private static func plan(

@@ -10,6 +10,8 @@ package enum Command: Sendable {
   case limits(StateLimits)
   case append(ConditionalWrite)
   case access(AccessChanges)
+  /// Of the mirror with this name.
+  case mirror(String, MirrorRequest)
 
   package enum Answer: Hashable, Sendable {
     case done
@@ -24,6 +26,7 @@ package enum Command: Sendable {
   package enum Failure: Error, Sendable {
     case topic(TopicRefusal)
     case access(AccessRefusal)
+    case mirror(MirrorRefusal)
     /// The cluster has this version, which has no topics.
     case unsupported(ClusterVersion)
     /// The cluster's version is older than this feature, which is named in the plural or as a gerund.

@@ -29,6 +29,8 @@ package enum ProduceError: Error, Sendable {
   case noTopics
   /// The partition's topic was deleted.
   case partitionDeleted
+  /// Only a copier may write to the topic; the text says which.
+  case mirrored(String)
   /// The table of consumer groups is full.
   case groupsFull
   case transaction(TransactionRefusal)
@@ -67,7 +69,7 @@ extension ProduceError: CustomStringConvertible {
       "consumer groups have reached the cluster's limit in bytes, or one change of them a batch's: delete some that are "
         + "not used, or give them fewer members, partitions or metadata"
     case .transaction(let refusal): refusal.description
-    case .tooManyProducers(let why): why
+    case .tooManyProducers(let why), .mirrored(let why): why
     }
   }
 }

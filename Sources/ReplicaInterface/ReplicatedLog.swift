@@ -28,6 +28,7 @@ package protocol ReplicatedLog: AnyObject, Sendable {
   var groups: GroupTable? { get }
   var transactions: TransactionTable? { get }
   var producers: TopicProducers? { get }
+  var mirrors: MirrorTable? { get }
   var clusterVersion: ClusterVersion { get }
   /// Also before this node knows what is committed, when it is that of its whole log. For what clients are told to expect.
   var lastKnownVersion: ClusterVersion { get }

@@ -28,6 +28,7 @@ extension PartialLog {
   var leaderStatus: LeaderStatus { LeaderStatus(term: Term(0), knowsMembers: false) }
   var dataDirectory: String { "" }
   var topics: TopicTable? { nil }
+  var mirrors: MirrorTable? { nil }
   var groups: GroupTable? { nil }
   var transactions: TransactionTable? { nil }
   var producers: TopicProducers? { nil }

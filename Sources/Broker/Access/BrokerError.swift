@@ -28,6 +28,7 @@ package enum BrokerError: Error, Sendable {
   case batch(BatchRefusal)
   case unexpectedEnds(UnexpectedEnds)
   case undelete(UndeleteRefusal)
+  case mirror(MirrorRefusal)
   case notWritten(ProduceError)
   case coordinator(CoordinatorError)
   case outOfRange(Offset, LogExtent)
@@ -42,6 +43,7 @@ package enum BrokerError: Error, Sendable {
       switch failure {
       case .topic(let refusal): .topic(refusal)
       case .access(let refusal): .access(refusal)
+      case .mirror(let refusal): .mirror(refusal)
       case .unsupported(let version): .unsupported(version)
       case .needsVersion3(let feature): .needsVersion3(feature)
       case .invalid(let problem): .invalid(problem)
@@ -77,6 +79,7 @@ extension BrokerError: CustomStringConvertible {
     case .batch(let refusal): refusal.description
     case .unexpectedEnds(let refusal): refusal.description
     case .undelete(let refusal): refusal.description
+    case .mirror(let refusal): refusal.description
     case .notWritten(let error): error.description
     case .coordinator(let error): error.description
     case .outOfRange(let offset, let extent):

@@ -27,7 +27,7 @@ package enum RefusalCause: String, CaseIterable, Sendable {
 
   init?(_ error: ProduceError) {
     switch error {
-    case .recordTooLarge, .batchTooLarge, .invalidBatch: self = .invalid
+    case .recordTooLarge, .batchTooLarge, .invalidBatch, .mirrored: self = .invalid
     case .producerFenced, .sequenceTooOld, .sequenceGap, .transaction: self = .producer
     case .overloaded, .refused, .tooManyProducers, .groupsFull: self = .capacity
     case .notLeader, .transferring, .leadershipLost, .notReady, .shuttingDown, .noTopics, .partitionDeleted: return nil

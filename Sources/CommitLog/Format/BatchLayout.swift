@@ -72,6 +72,8 @@ package struct BatchKind: RawRepresentable, Hashable, Sendable {
   package static let mergeChange = BatchKind(rawValue: 8)
   /// Changes of ACLs, users and quotas.
   package static let accessChanges = BatchKind(rawValue: 9)
+  /// Which topics are copies of another cluster's, and how far they are. Only ever behind the batches of an entry.
+  package static let mirrorChange = BatchKind(rawValue: 10)
   /// How large the replicated tables may grow.
   package static let limits = BatchKind(rawValue: 12)
 }
@@ -89,24 +91,30 @@ package struct BatchCodec: RawRepresentable, Hashable, Sendable {
   package static let zstd = BatchCodec(rawValue: 2)
 }
 
-/// The first two bytes of a body: codec in bits 0–2, kind in bits 4–7, the rest reserved and zero.
+/// The first two bytes of a body: codec in bits 0–2, ``isCopied`` in bit 3, kind in bits 4–7, the rest reserved and zero.
 package struct BatchAttributes: Hashable, Sendable {
   package var codec: BatchCodec
   package var kind: BatchKind
+  /// The entry's batches come from another cluster. Cluster version 3.
+  package var isCopied: Bool
 
-  package init(codec: BatchCodec = .none, kind: BatchKind = .records) {
+  private static let copiedBit: UInt16 = 1 << 3
+
+  package init(codec: BatchCodec = .none, kind: BatchKind = .records, isCopied: Bool = false) {
     self.codec = codec
     self.kind = kind
+    self.isCopied = isCopied
   }
 
   init?(rawValue: UInt16) {
-    guard rawValue & ~0b1111_0111 == 0 else { return nil }
+    guard rawValue <= UInt8.max else { return nil }
+    isCopied = rawValue & Self.copiedBit != 0
     codec = BatchCodec(rawValue: UInt8(rawValue & 0b111))
     kind = BatchKind(rawValue: UInt8(rawValue >> 4))
   }
 
   var rawValue: UInt16 {
-    UInt16(codec.rawValue & 0b111) | UInt16(kind.rawValue & 0b1111) << 4
+    UInt16(codec.rawValue & 0b111) | UInt16(kind.rawValue & 0b1111) << 4 | (isCopied ? Self.copiedBit : 0)
   }
 }
 

@@ -8,9 +8,10 @@ extension RecordBatch {
   ///   - baseOffsets: of each batch; nil: those that they have. They are written into the entry, for a batch may share its bytes with
   ///     what came from a socket, and would be copied for it.
   ///   - encodedChanges: of the replicated tables. They need cluster version 3.
+  ///   - isCopied: whether the batches come from another cluster, which needs that version too.
   package init(
     topics batches: [(partition: PartitionNumber, batch: TopicBatch)], baseOffsets: [Offset]? = nil,
-    encodedChanges: ByteBuffer? = nil
+    encodedChanges: ByteBuffer? = nil, isCopied: Bool = false
   ) {
     let bytes = batches.reduce(0) { $0 + BatchLayout.stampBytes + $1.batch.byteCount }
     var buffer = Self.version2(capacity: bytes)
@@ -28,13 +29,13 @@ extension RecordBatch {
       let length = buffer.writeImmutableBuffer(encodedChanges)
       buffer.setInteger(UInt32(length), at: BatchLayout.changesLength, endianness: .little)
     }
-    self.init(completing: &buffer, kind: .records, number: UInt32(batches.count))
+    self.init(completing: &buffer, BatchAttributes(isCopied: isCopied), number: UInt32(batches.count))
   }
 
   /// An entry that begins a version of the cluster; not yet stamped.
   package init(clusterVersion: ClusterVersion) {
     var buffer = Self.version2(capacity: 0)
-    self.init(completing: &buffer, kind: .clusterVersion, number: clusterVersion.rawValue)
+    self.init(completing: &buffer, BatchAttributes(kind: .clusterVersion), number: clusterVersion.rawValue)
   }
 
   private static func version2(capacity: Int) -> ByteBuffer {
@@ -43,13 +44,13 @@ extension RecordBatch {
     return buffer
   }
 
-  private init(completing buffer: inout ByteBuffer, kind: BatchKind, number: UInt32) {
+  private init(completing buffer: inout ByteBuffer, _ attributes: BatchAttributes, number: UInt32) {
     let changesLength = Int(buffer.getInteger(at: BatchLayout.changesLength, endianness: .little, as: UInt32.self) ?? 0)
     buffer.setInteger(
       changesLength > 0 ? BatchLayout.changesMagic : BatchLayout.topicsMagic, at: 0, endianness: .little)
     buffer.setInteger(
       UInt32(buffer.readableBytes - BatchLayout.headerBytes), at: BatchLayout.bodyLength, endianness: .little)
-    buffer.setInteger(BatchAttributes(kind: kind).rawValue, at: BatchLayout.attributes, endianness: .little)
+    buffer.setInteger(attributes.rawValue, at: BatchLayout.attributes, endianness: .little)
     buffer.setInteger(number, at: BatchLayout.number, endianness: .little)
     buffer.setInteger(
       Self.topicsChecksum(of: buffer, changesLength: changesLength), at: BatchLayout.bodyChecksum, endianness: .little)
@@ -136,7 +137,9 @@ extension RecordBatch {
     }
     guard index.rawValue < .max, count == 0 else { throw .malformedTopicEntry }
     guard attributes.kind == .records else {
-      guard attributes.kind == .clusterVersion, payload.readableBytes == 0 else { throw .malformedTopicEntry }
+      guard attributes.kind == .clusterVersion, payload.readableBytes == 0, !attributes.isCopied else {
+        throw .malformedTopicEntry
+      }
       return
     }
     let number: UInt32 = field(at: BatchLayout.number)
@@ -174,7 +177,9 @@ package struct TopicParts: Sequence, Sendable {
       var rest = source
       rest.moveReaderIndex(forwardBy: BatchLayout.stampBytes)
       do throws(TopicBatchError) {
-        self.init(partition: PartitionNumber(number), batch: try TopicBatch(decoding: &rest), position: position)
+        self.init(
+          partition: PartitionNumber(number), batch: try TopicBatch(decoding: &rest, mayHaveHoles: true),
+          position: position)
       } catch {
         throw .topicBatch(position: position, error)
       }

@@ -163,7 +163,9 @@ extension RecordBatch {
     let found = Self.bodyChecksum(of: buffer, length: byteCount - BatchLayout.headerBytes)
     guard bodyChecksum == found else { throw .bodyChecksum(expected: bodyChecksum, found: found) }
     let rawAttributes: UInt16 = field(at: BatchLayout.attributes)
-    guard let attributes = BatchAttributes(rawValue: rawAttributes) else { throw .attributes(rawAttributes) }
+    guard let attributes = BatchAttributes(rawValue: rawAttributes), !attributes.isCopied else {
+      throw .attributes(rawAttributes)
+    }
     let (_, overflow) = baseOffset.rawValue.addingReportingOverflow(UInt64(count))
     guard !overflow, index.rawValue < .max else { throw .counterOverflow }
     guard attributes.kind == .records else {

@@ -58,7 +58,7 @@ extension TopicBatch {
   /// The offset after the last record: the base offset of the next batch.
   package var nextOffset: Offset { baseOffset.advanced(by: span) }
   /// How many offsets it takes: more than it has records where compaction has left holes.
-  private var span: UInt32 { field(at: TopicBatchLayout.lastOffsetDelta, as: UInt32.self) &+ 1 }
+  var span: UInt32 { field(at: TopicBatchLayout.lastOffsetDelta, as: UInt32.self) &+ 1 }
 }
 
 // What the producer made.
@@ -130,7 +130,8 @@ extension TopicBatch {
   ///
   /// Checks everything but records that are compressed; see ``validateRecords(limit:)``.
   ///
-  /// - Parameter mayHaveHoles: whether it may be one that compaction has made.
+  /// - Parameter mayHaveHoles: whether it may be one that compaction or a mirror has made: one that lacks records, but not
+  ///   its last one unless it has none.
   package init(decoding source: inout ByteBuffer, mayHaveHoles: Bool = false) throws(TopicBatchError) {
     let length = try Self.encodedLength(in: source)
     guard source.readableBytes >= length else {
@@ -145,7 +146,7 @@ extension TopicBatch {
     self = batch
   }
 
-  private static func encodedLength(in source: ByteBuffer) throws(TopicBatchError) -> Int {
+  static func encodedLength(in source: ByteBuffer) throws(TopicBatchError) -> Int {
     let magic = source.getInteger(at: source.readerIndex + TopicBatchLayout.magic, as: UInt8.self)
     if let magic, magic != TopicBatchLayout.format { throw .notABatch(magic: magic) }
     guard source.readableBytes >= TopicBatchLayout.payload else {
@@ -168,7 +169,7 @@ extension TopicBatch {
     }
     let count: Int32 = field(at: TopicBatchLayout.count)
     let lastOffsetDelta: Int32 = field(at: TopicBatchLayout.lastOffsetDelta)
-    let hasHoles = mayHaveHoles && codec == .none && count > 0 && lastOffsetDelta >= count
+    let hasHoles = mayHaveHoles && lastOffsetDelta >= count && (count > 0 || codec == .none)
     guard count >= 0, lastOffsetDelta == count - 1 || hasHoles else {
       throw .count(count, lastOffsetDelta: lastOffsetDelta)
     }
@@ -251,12 +252,15 @@ extension TopicBatch {
   /// The bytes of the records, of which there are as many as the batch says.
   func recordPayload(limit: Int = RecordBatch.maximumDecompressedBytes) throws(TopicBatchError) -> ByteBuffer {
     guard codec != .none else { return payload }
-    let records: ByteBuffer
-    do throws(PayloadError) { records = try codec.decompress(payload, limit: limit) } catch {
+    let records = try decompressedPayload(limit: limit)
+    try TopicRecords.validate(records, count: count, holes: span - count)
+    return records
+  }
+
+  func decompressedPayload(limit: Int = RecordBatch.maximumDecompressedBytes) throws(TopicBatchError) -> ByteBuffer {
+    do throws(PayloadError) { return try codec.decompress(payload, limit: limit) } catch {
       throw .compression(codec: codec, error)
     }
-    try TopicRecords.validate(records, count: count)
-    return records
   }
 }
 

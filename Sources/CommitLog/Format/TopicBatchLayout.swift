@@ -28,7 +28,7 @@ enum TopicBatchLayout {
   static let noSequence: Int32 = -1
 }
 
-/// The attributes of a topic batch. Bit 6 marks what a compaction has been through, and the others have no meaning yet.
+/// The attributes of a topic batch. The other bits have no meaning yet.
 struct TopicBatchAttributes: OptionSet, Sendable {
   let rawValue: UInt16
 
@@ -38,6 +38,8 @@ struct TopicBatchAttributes: OptionSet, Sendable {
   static let appendTime = TopicBatchAttributes(rawValue: 1 << 3)
   static let transactional = TopicBatchAttributes(rawValue: 1 << 4)
   static let control = TopicBatchAttributes(rawValue: 1 << 5)
+  /// The first timestamp is the time at which Kafka's cleaner may remove the batch's tombstones. Never stored here.
+  static let deleteHorizon = TopicBatchAttributes(rawValue: 1 << 6)
 
   static let known: TopicBatchAttributes = [.codec, .appendTime, .transactional, .control]
 }

@@ -68,7 +68,7 @@ package struct TopicRecords: Sequence, IteratorProtocol, Sendable {
     }
   }
 
-  private static func frame(in bytes: UnsafeRawBufferPointer, at position: Int) -> TopicRecordFrame {
+  static func frame(in bytes: UnsafeRawBufferPointer, at position: Int) -> TopicRecordFrame {
     do throws(TopicRecordError) {
       return try TopicRecordFrame(in: bytes, at: position)
     } catch {

@@ -75,9 +75,13 @@ struct MergedFileWriter {
     guard first.partition == second.partition, first.offsets.upperBound == second.offsets.lowerBound,
       first.isClean ? second.isClean && first.cleanedThrough >= second.offsets.upperBound : !second.isClean
     else { return false }
-    let last = Int128(second.times.upperBound.microseconds)
-    let span = last - Int128(first.times.lowerBound.microseconds)
-    return first.bytes == 0 || span * Self.ageToSpan <= Int128(point.job.now.microseconds) - last
+    return first.bytes == 0
+      || Self.fitsOneRun(from: first.times.lowerBound, to: second.times.upperBound, now: point.job.now)
+  }
+
+  static func fitsOneRun(from first: Timestamp, to last: Timestamp, now: Timestamp) -> Bool {
+    let last = Int128(last.microseconds)
+    return (last - Int128(first.microseconds)) * ageToSpan <= Int128(now.microseconds) - last
   }
 
   @discardableResult

@@ -116,19 +116,14 @@ struct Survivors {
   private static let minuteMicroseconds: Int64 = 60_000_000
 
   private struct Joined {
-    var offsets: Range<Offset>
-    var leaderEpoch: Int32
+    var records: JoinedRecords
     var appendTime: Timestamp
-    /// Of the first record and the latest one, in milliseconds.
-    var timestamps: (first: Int64, maximum: Int64)
-    var count: UInt32 = 0
     var tombstone: Offset?
   }
 
   private let compactor: Compactor
   private let start: Offset
   private var joined: Joined?
-  private var payload = ByteBuffer()
 
   init(_ compactor: Compactor, from start: Offset) { (self.compactor, self.start) = (compactor, start) }
 
@@ -138,10 +133,10 @@ struct Survivors {
     if batch.isControl {
       return compactor.keepsMarker(at: batch.baseOffset) ? flush() + [(merged, batch.baseOffset)] : []
     }
-    guard !compactor.isAborted(batch) else { return [] }
+    guard batch.count > 0, !compactor.isAborted(batch) else { return [] }
     let records = try batch.recordPayload()
     var kept: [TopicRecordFrame] = []
-    try records.forEachRecord { frame, bytes in
+    records.forEachRecord { frame, bytes in
       let offset = batch.baseOffset.advanced(by: frame.offsetDelta)
       if offset >= start, compactor.keeps(frame, in: bytes, at: offset) { kept.append(frame) }
     }
@@ -157,48 +152,18 @@ struct Survivors {
   }
 
   mutating func flush() -> [Kept] {
-    guard let joined else { return [] }
-    let batch = TopicBatch(
-      offsets: joined.offsets, leaderEpoch: joined.leaderEpoch, timestamps: joined.timestamps, count: joined.count,
-      records: payload)
-    self.joined = nil
-    payload.clear()
-    return [(MergedBatch(contents: .topic(batch), appendTime: joined.appendTime), joined.tombstone)]
+    guard let joined = joined.take() else { return [] }
+    return [(MergedBatch(contents: .topic(joined.records.batch), appendTime: joined.appendTime), joined.tombstone)]
   }
 
   private mutating func join(
     _ frame: TopicRecordFrame, in bytes: UnsafeRawBufferPointer, of batch: TopicBatch, appendTime: Timestamp
   ) -> [Kept] {
     let offset = batch.baseOffset.advanced(by: frame.offsetDelta)
-    let timestamp: Int64 =
-      batch.hasAppendTime
-      ? batch.field(at: TopicBatchLayout.maximumTimestamp)
-      : batch.field(at: TopicBatchLayout.firstTimestamp) &+ frame.timestampDelta
-    let rest = bytes[frame.fields..<frame.end]
-    let complete = canHold(for: rest.count, at: offset, batch.leaderEpoch, appendTime) ? [] : flush()
-    var open =
-      joined
-      ?? Joined(
-        offsets: offset..<offset, leaderEpoch: batch.leaderEpoch, appendTime: appendTime,
-        timestamps: (timestamp, timestamp))
-    let (timeDelta, offsetDelta) = (
-      timestamp &- open.timestamps.first, Int64(offset.rawValue - open.offsets.lowerBound.rawValue)
-    )
-    let length = 1 + Varint.encodedLength(timeDelta) + Varint.encodedLength(offsetDelta) + rest.count
-    payload.writeWithUnsafeMutableBytes(minimumWritableBytes: 1 + 3 * Varint.maximumBytes) { space in
-      var writer = TopicRecordWriter(to: space)
-      writer.writeVarint(Int64(length))
-      writer.write(0)
-      writer.writeVarint(timeDelta)
-      writer.writeVarint(offsetDelta)
-      return writer.position
-    }
-    payload.writeBytes(UnsafeRawBufferPointer(rebasing: rest))
-    open.offsets = open.offsets.lowerBound..<offset.advanced(by: 1)
-    (open.appendTime, open.timestamps.maximum) = (
-      max(open.appendTime, appendTime), max(open.timestamps.maximum, timestamp)
-    )
-    open.count += 1
+    let complete = canHold(for: frame.end - frame.fields, at: offset, batch.leaderEpoch, appendTime) ? [] : flush()
+    var open = joined.take() ?? Joined(records: JoinedRecords(beginningWith: frame, of: batch), appendTime: appendTime)
+    open.records.append(frame, in: bytes, of: batch)
+    open.appendTime = max(open.appendTime, appendTime)
     if frame.isTombstone { open.tombstone = open.tombstone ?? offset }
     joined = open
     return complete
@@ -207,65 +172,13 @@ struct Survivors {
   private func canHold(for bytes: Int, at offset: Offset, _ leaderEpoch: Int32, _ time: Timestamp) -> Bool {
     guard let joined else { return true }
     let isNear =
-      offset.rawValue - joined.offsets.lowerBound.rawValue < Int32.max || PlantedMergeFault.narrowDifference.isPlanted
-    return isNear && payload.readableBytes + bytes <= Self.batchBytes && joined.leaderEpoch == leaderEpoch
+      offset.rawValue - joined.records.offsets.lowerBound.rawValue < Int32.max
+      || PlantedMergeFault.narrowDifference.isPlanted
+    return isNear && joined.records.byteCount + bytes <= Self.batchBytes && joined.records.leaderEpoch == leaderEpoch
       && joined.appendTime.microseconds / Self.minuteMicroseconds == time.microseconds / Self.minuteMicroseconds
-  }
-}
-
-extension TopicBatch {
-  /// Takes up offsets whose records are gone, so that a reader gets to `end`. Kafka's brokers leave such batches, too.
-  init(emptyBefore end: Offset) {
-    self.init(
-      offsets: Offset(end.rawValue - 1)..<end, leaderEpoch: TopicBatchLayout.noLeaderEpoch, timestamps: (-1, -1),
-      count: 0,
-      records: ByteBuffer())
-  }
-
-  /// For a batch without records, a commit marker at its last offset; nil for any other. No producer has the marker's ID, so it
-  /// ends no transaction.
-  ///
-  /// librdkafka moves a consumer's position over a marker, but not over an empty batch. A program that reads until its position is
-  /// the end offset would wait for ever once compaction has removed a partition's last marker or tombstone.
-  package var markerForEmptyBatch: TopicBatch? {
-    guard count == 0 else { return nil }
-    let marker = TransactionMarker(producer: ProducerEpoch(id: 0, epoch: 0), commits: true)
-    var bytes = TopicBatch(marker, timestamp: Timestamp(milliseconds: 0)).buffer.slice()
-    bytes.setInteger(nextOffset.rawValue - 1, at: TopicBatchLayout.baseOffset)
-    bytes.setInteger(leaderEpoch, at: TopicBatchLayout.leaderEpoch)
-    return TopicBatch(wellFormed: bytes)
-  }
-
-  fileprivate init(
-    offsets: Range<Offset>, leaderEpoch: Int32, timestamps: (first: Int64, maximum: Int64), count: UInt32,
-    records: ByteBuffer
-  ) {
-    var bytes = ByteBufferAllocator().buffer(capacity: TopicBatchLayout.payload + records.readableBytes)
-    let lastDelta = Int32(truncatingIfNeeded: offsets.upperBound.rawValue - offsets.lowerBound.rawValue - 1)
-    bytes.writeMultipleIntegers(
-      offsets.lowerBound.rawValue, Int32(0), leaderEpoch, TopicBatchLayout.format, UInt32(0), UInt16(0))
-    bytes.writeMultipleIntegers(
-      lastDelta, timestamps.first, timestamps.maximum, TopicBatchLayout.noProducer, Int16(-1),
-      TopicBatchLayout.noSequence, count)
-    bytes.writeImmutableBuffer(records)
-    Self.seal(&bytes)
-    self.init(wellFormed: bytes)
   }
 }
 
 extension TopicRecordFrame {
   fileprivate var isTombstone: Bool { key != nil && value == nil }
-}
-
-extension ByteBuffer {
-  fileprivate func forEachRecord(_ body: (TopicRecordFrame, UnsafeRawBufferPointer) -> Void) throws {
-    try withUnsafeReadableBytes { bytes in
-      var position = 0
-      while position < bytes.count {
-        let frame = try TopicRecordFrame(in: bytes, at: position)
-        body(frame, bytes)
-        position = frame.end
-      }
-    }
-  }
 }

@@ -8,6 +8,8 @@ package struct LogSurvey: Sendable {
     var shares: [Share]
     /// A topic was deleted within it. Its records here, if any, are in no share.
     var hasDeletedTopic = false
+    /// It has batches from another cluster, which are older than its entries.
+    var hasCopies = false
 
     var recordBytes: UInt64 { shares.reduce(0) { $0 + UInt64($1.bytes) } }
 
@@ -78,7 +80,7 @@ package struct LogSurvey: Sendable {
       var summary = Segment(
         entries: entries, bytes: summaries[number].bytes, times: min(first, last)...last,
         shares: known[entries]?.shares ?? [],
-        hasDeletedTopic: known[entries]?.hasDeletedTopic ?? false)
+        hasDeletedTopic: known[entries]?.hasDeletedTopic ?? false, hasCopies: known[entries]?.hasCopies ?? false)
       if known[entries] == nil {
         summary.addShares(
           from: try log.partialCheckpoint(of: segment), to: try next.map(log.partialCheckpoint) ?? committed,
@@ -104,10 +106,14 @@ extension LogSurvey.Segment {
         ? min(bytes, after.manifest.logBytes &- before.manifest.logBytes) : bytes)
     for partition in after.topics.partitions {
       let earlier = before.topics.partition(partition.number)
+      let first = max(
+        earlier?.nextOffset ?? Offset(0), after.mirrors.firstOffset(of: partition.number, in: after.topics) ?? Offset(0)
+      )
       add(
-        partition.number, (earlier?.nextOffset ?? Offset(0))..<partition.nextOffset,
+        partition.number, min(first, partition.nextOffset)..<partition.nextOffset,
         partition.bytes &- (earlier?.bytes ?? 0))
     }
+    hasCopies = after.mirrors.lastCopy >= entries.lowerBound
     let created = Int(after.topics.nextNumber.rawValue) - Int(before.topics.nextNumber.rawValue)
     hasDeletedTopic = after.topics.partitions.count < before.topics.partitions.count + created
     // Without the spare capacity that appending has left.

@@ -120,7 +120,7 @@ package struct MergePlanner {
       next = MergePlanner(survey, limits, now: now)
       entries.append(.topicChange(starts, timestamp: now))
     }
-    if isTailOverdue || isTailWasteful || next.tallies[.tail]?.needsErasing == true {
+    if isTailOverdue || isTailWasteful || hasPromotedTail || next.tallies[.tail]?.needsErasing == true {
       // First, for any entry before it would make the segment young again.
       entries.insert(.mergeChange(.endSegment, timestamp: now), at: 0)
     }
@@ -262,6 +262,11 @@ package struct MergePlanner {
     return tail.recordBytes > tallies[.tail]?.live ?? 0
   }
 
+  /// Retention begins with a promotion, and only a merge gives copied batches their age.
+  private var hasPromotedTail: Bool {
+    survey.segments.last.map { $0.hasCopies && survey.state.mirrors.lastPromotion >= $0.entries.lowerBound } ?? false
+  }
+
   private static func isWorthMerging(_ waste: UInt64, of all: UInt64, under pressure: DiskSpace.Pressure) -> Bool {
     switch pressure {
     case .ample: waste > 0 && waste * wasteShare >= all
@@ -347,9 +352,9 @@ package struct MergePlanner {
       all += stored
       waste += gain
       if isScattered { scattered += segment.bytes }
-      if gain > 0 || isScattered || tally.isOverdue { lastUseful = index }
+      if gain > 0 || isScattered || tally.isOverdue || segment.hasCopies { lastUseful = index }
       if tally.needsErasing { lastToErase = index }
-      isOverdue = isOverdue || tally.isOverdue
+      isOverdue = isOverdue || tally.isOverdue || segment.hasCopies
     }
     // Several at once give each partition a longer run.
     if scattered > (Self.segmentsAtOnce - 1) * limits.segmentBytes { waste += scattered }

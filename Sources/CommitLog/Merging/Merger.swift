@@ -10,7 +10,12 @@ struct Merger {
     /// nil for a run in the segments.
     var stored: (file: MergedFile, run: StoredRun)?
     var locations: [RawLocation] = []
+    /// Whether its batches come from another cluster.
+    var isCopied = false
   }
+
+  /// Copied batches whose times are this close share a run, however young they are.
+  private static let shortestCopiedRun = Duration.seconds(60)
 
   /// Where a segment has a batch. Sorting these instead of the batches keeps memory small.
   private struct RawLocation {
@@ -120,16 +125,28 @@ struct Merger {
   }
 
   private mutating func rawInputs() throws -> [Input] {
-    var inputs: [PartitionNumber: Input] = [:]
+    var (inputs, complete) = ([PartitionNumber: Input](), [Input]())
     var (next, time) = (point.job.entries.lowerBound, point.job.appendTimes.lowerBound)
-    let partitions = point.partitions
-    func add(_ partition: PartitionNumber, _ offsets: Range<Offset>, _ location: RawLocation) {
+    let (partitions, now) = (point.partitions, point.job.now)
+    func add(_ partition: PartitionNumber, _ offsets: Range<Offset>, _ location: RawLocation, copy: TopicBatch? = nil) {
       guard let start = partitions[partition]?.start, offsets.upperBound > start, !offsets.isEmpty else { return }
+      var location = location
+      let times = inputs[partition]?.run.times
+      if let copy { location.time = Self.time(ofCopy: copy, after: times?.upperBound, appended: location.time) }
+      let time = location.time
+      // One segment may have years of a mirror's history, and retention removes whole runs.
+      if let first = times?.lowerBound, inputs[partition]?.isCopied == true,
+        time > first.advanced(by: Self.shortestCopiedRun),
+        !MergedFileWriter.fitsOneRun(from: first, to: time, now: now),
+        let full = inputs.removeValue(forKey: partition)
+      {
+        complete.append(full)
+      }
       var run =
         inputs[partition]?.run
         ?? Run(partition: partition, offsets: offsets, times: time...time, cleanedThrough: offsets.lowerBound)
       (run.offsets, run.times) = (run.offsets.lowerBound..<offsets.upperBound, run.times.lowerBound...time)
-      inputs[partition, default: Input(run: run)].run = run
+      inputs[partition, default: Input(run: run, isCopied: copy != nil)].run = run
       inputs[partition]?.locations.append(location)
     }
     while next < point.job.entries.upperBound {
@@ -149,12 +166,22 @@ struct Merger {
         for part in entry.topicParts {
           location.position = UInt32(position.advanced(by: part.position).rawValue)
           location.bytes = UInt32(BatchLayout.stampBytes + part.batch.byteCount)
-          add(part.partition, part.batch.baseOffset..<part.batch.nextOffset, location)
+          add(
+            part.partition, part.batch.baseOffset..<part.batch.nextOffset, location,
+            copy: entry.attributes.isCopied ? part.batch : nil)
         }
       }
       guard next > first else { throw store.damaged(at: cursor.position, "entry \(next) cannot be read") }
       stores.append(store)
     }
-    return Array(inputs.values)
+    return complete + inputs.values
+  }
+
+  /// A copied batch counts as appended at its largest timestamp, as at its source: else a week of history would live another week.
+  /// Within a partition the result never falls.
+  private static func time(ofCopy batch: TopicBatch, after previous: Timestamp?, appended: Timestamp) -> Timestamp {
+    let epoch = Timestamp(microseconds: 0)
+    let own = batch.count == 0 ? epoch : batch.maximumTimestamp < epoch ? appended : batch.maximumTimestamp
+    return min(max(own, previous ?? own), appended)
   }
 }

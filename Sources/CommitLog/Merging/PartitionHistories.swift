@@ -15,8 +15,13 @@ struct PartitionHistories: Sequence, IteratorProtocol {
     let logStart = Swift.max(survey.state.retainedFrom, survey.firstLogOffset)
     var all: [PartitionNumber: PartitionHistory] = [.log: PartitionHistory(TopicSettings(), start: logStart)]
     for partition in topics.partitions where partition.startOffset < partition.nextOffset {
-      all[partition.number] = topics.topic(of: partition.number).map {
-        PartitionHistory($0.settings, start: partition.startOffset)
+      all[partition.number] = topics.topic(of: partition.number).map { topic in
+        var settings = topic.settings
+        // A mirror follows the starts of its source.
+        if survey.state.mirrors.owner(of: topic.id) != nil {
+          (settings.retentionMilliseconds, settings.retentionBytes) = (TopicSettings.unlimited, TopicSettings.unlimited)
+        }
+        return PartitionHistory(settings, start: partition.startOffset)
       }
     }
     for (index, file) in survey.files.enumerated() {

@@ -112,7 +112,8 @@ extension RecordBatch {
   /// The oldest format of a store that may hold it.
   var storeFormat: StoreFormat {
     guard hasTopicLayout else { return .log }
-    return holdsChanges ? .sections : clusterVersion.map { max(StoreFormat($0), .topics) } ?? .topics
+    return holdsChanges || attributes.isCopied
+      ? .sections : clusterVersion.map { max(StoreFormat($0), .topics) } ?? .topics
   }
 }
 

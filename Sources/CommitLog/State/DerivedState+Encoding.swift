@@ -10,7 +10,8 @@ extension DerivedState {
   static let maximumEncodedBytes =
     maximumLogBytes + 4 + TopicTable.maximumEncodedBytes + TopicProducers.maximumEncodedBytes
     + GroupTable.maximumEncodedBytes + TransactionTable.maximumEncodedBytes + Manifest.maximumEncodedBytes
-    + AccessTable.maximumEncodedBytes + StateLimits.encodedBytes + Section.allCases.count * Section.headerBytes
+    + AccessTable.maximumEncodedBytes + MirrorTable.maximumEncodedBytes + StateLimits.encodedBytes + Section.allCases
+    .count * Section.headerBytes
 
   /// What follows the topics in a checkpoint of version 3, in this order. Each has its tag and its length before it.
   private enum Section: UInt32, CaseIterable {
@@ -20,11 +21,12 @@ extension DerivedState {
     case groups = 4
     case transactions = 5
     case access = 6
+    case mirrors = 7
 
     static let headerBytes = 8
 
     /// Whether it grows with the number of clients, and may be left to a ``StateFile``.
-    var isLarge: Bool { self != .limits && self != .manifest }
+    var isLarge: Bool { self != .limits && self != .manifest && self != .mirrors }
   }
 
   /// About what the large tables take in a checkpoint.
@@ -67,6 +69,7 @@ extension DerivedState {
     case .groups: groups.encode(into: &buffer)
     case .transactions: transactions.encode(into: &buffer)
     case .access: access.encode(into: &buffer)
+    case .mirrors: mirrors.encode(into: &buffer)
     }
   }
 
@@ -80,6 +83,7 @@ extension DerivedState {
     case .groups: groups = try GroupTable(from: &buffer, limit: limits.groupBytes)
     case .transactions: transactions = try TransactionTable(from: &buffer, limit: limits.transactionBytes)
     case .access: access = try AccessTable(from: &buffer)
+    case .mirrors: mirrors = try MirrorTable(from: &buffer, of: topics)
     }
   }
 

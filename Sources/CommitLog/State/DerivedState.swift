@@ -25,6 +25,7 @@ package struct DerivedState: Hashable, Sendable {
   package internal(set) var groups = GroupTable()
   package internal(set) var transactions = TransactionTable()
   package internal(set) var access = AccessTable()
+  package internal(set) var mirrors = MirrorTable()
   package internal(set) var manifest = Manifest()
   /// Each table has a copy of its own limit.
   package internal(set) var limits = StateLimits.version2 {
@@ -85,6 +86,7 @@ package struct DerivedState: Hashable, Sendable {
       }
     case .access(let changes): if clusterVersion >= .version3 { access.apply(changes) }
     case .limits(let new): if clusterVersion >= .version3 { limits = new }
+    case .mirror(let change): if clusterVersion >= .version3 { mirrors.apply(change, at: entry.index, to: &topics) }
     }
   }
 
@@ -94,11 +96,14 @@ package struct DerivedState: Hashable, Sendable {
       topicProducers.removeDeleted(from: topics)
       groups.removeDeleted(from: topics)
       transactions.removeDeleted(from: topics)
+      mirrors.removeDeleted(from: topics)
     }
     retainedFrom = max(retainedFrom, topics.logStart)
   }
 
   private mutating func applyTopics(of entry: RecordBatch) {
+    let isCopied = entry.attributes.isCopied
+    if isCopied { mirrors.lastCopy = entry.index }
     for (part, row) in zip(entry.topicParts, topics.rowIndices(of: entry.partitions)) {
       topics.append(at: row, nextOffset: part.batch.nextOffset, bytes: part.batch.byteCount)
       if part.batch.isTransactional,
@@ -106,7 +111,8 @@ package struct DerivedState: Hashable, Sendable {
       {
         groups.apply(committed, at: entry.appendTime)
       }
-      guard let producer = part.batch.producer else { continue }
+      // Another cluster's producers never write here, and its history would crowd out those that do.
+      guard !isCopied, let producer = part.batch.producer else { continue }
       topicProducers.apply(
         producer, to: part.partition, count: part.batch.count, baseOffset: part.batch.baseOffset,
         appendTime: entry.appendTime)

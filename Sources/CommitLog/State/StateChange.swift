@@ -7,6 +7,7 @@ package enum StateChange: Hashable, Sendable {
   case transaction(TransactionChange)
   case access(AccessChanges)
   case limits(StateLimits)
+  case mirror(MirrorChange)
 
   package var kind: BatchKind {
     switch self {
@@ -15,6 +16,7 @@ package enum StateChange: Hashable, Sendable {
     case .transaction: .transactionChange
     case .access: .accessChanges
     case .limits: .limits
+    case .mirror: .mirrorChange
     }
   }
 
@@ -25,6 +27,7 @@ package enum StateChange: Hashable, Sendable {
     case .transaction(let change): change.encoded()
     case .access(let changes): changes.encoded()
     case .limits(let limits): limits.encoded()
+    case .mirror(let change): change.encoded()
     }
   }
 
@@ -35,6 +38,7 @@ package enum StateChange: Hashable, Sendable {
     case .transactionChange: self = .transaction(try TransactionChange(decoding: payload))
     case .accessChanges: self = .access(try AccessChanges(decoding: payload))
     case .limits: self = .limits(try StateLimits(decoding: payload))
+    case .mirrorChange: self = .mirror(try MirrorChange(decoding: payload))
     default: throw .unknownChange(kind: kind.rawValue)
     }
   }

@@ -40,6 +40,11 @@ extension RPCStatus {
         status(.aborted, "UNEXPECTED_END", ["end_offsets": refusal.ends.map { "\($0.actual)" }.joined(separator: ",")])
       case .undelete(.notDeleted): status(.notFound, "UNKNOWN_TOPIC")
       case .undelete(.nameTaken): status(.alreadyExists, "TOPIC_EXISTS")
+      case .mirror(.outdated): RPCStatus(.aborted, error.description)
+      case .mirror(.invalid(_, nil)): RPCStatus(.invalidArgument, error.description)
+      case .mirror(.invalid(_, let partition?)):
+        status(
+          .invalidArgument, "INVALID_BATCH", ["topic_id": "\(partition.topic)", "partition": "\(partition.index)"])
       case .notWritten(let error): RPCStatus(error)
       case .coordinator(let error): RPCStatus(error)
       case .outOfRange(let offset, let extent): .outOfRange(offset, extent)

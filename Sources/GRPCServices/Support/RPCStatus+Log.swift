@@ -52,7 +52,7 @@ extension RPCStatus {
       case .shuttingDown: RPCStatus(.unavailable, message, details: [Self.errorInfo("SHUTTING_DOWN")])
       case .noTopics: RPCStatus(.failedPrecondition, message, details: [Self.errorInfo("TOPICS_UNSUPPORTED")])
       case .partitionDeleted: .partitionIsGone
-      case .transaction: RPCStatus(.failedPrecondition, message)
+      case .transaction, .mirrored: RPCStatus(.failedPrecondition, message)
       case .groupsFull: RPCStatus(.resourceExhausted, message, details: [Self.errorInfo("GROUPS_FULL")])
       case .tooManyProducers: RPCStatus(.resourceExhausted, message, details: [Self.errorInfo("TOO_MANY_PRODUCERS")])
       }

@@ -30,7 +30,7 @@ extension KafkaFailure {
       case .overLimit(.rate): .requestTimedOut
       case .overLimit, .version: .policyViolation
       case .needsVersion3: .unsupportedVersion
-      case .invalid, .unexpectedEnds, .undelete: .invalidRequest
+      case .invalid, .unexpectedEnds, .undelete, .mirror: .invalidRequest
       case .access(.invalid): .invalidRequest
       case .access(.full), .access(.entryTooLarge): .policyViolation
       case .access(.noCredential): .resourceNotFound
@@ -73,6 +73,7 @@ extension KafkaFailure {
       case .sequenceTooOld, .sequenceGap: .outOfOrderSequence
       case .noTopics, .partitionDeleted: .unknownTopicOrPartition
       case .transaction(let refusal): KafkaErrorCode(refusal)
+      case .mirrored: .policyViolation
       case .groupsFull: .invalidCommitOffsetSize
       }
     self.init(code, error.description)

@@ -168,6 +168,7 @@ struct NodeService: Service {
           monitor: UsageMonitor(broker: broker, retention: configuration.retention), scrapes: usage,
           limit: configuration.maximumMetricSeries, logger: logger))
     }
+    services.append(MirrorMetricsService(broker: broker))
     services.append(LeadershipService(replica: replica))
     services.append(NodeFilesService(files: nodeFiles, environment: fileEnvironment))
     if let location = try configuration.files.locateArchive() {

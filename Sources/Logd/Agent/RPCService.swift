@@ -22,7 +22,7 @@ struct RPCService: Service {
   private static let soleVoterTimeout = TimeAmount.seconds(30)
   private static let serviceNames = [
     LogService.name, AdminService.name, TopicService.name, TopicAdminService.name, GroupService.name,
-    TransactionService.name, GroupMemberService.name, AccessService.name,
+    TransactionService.name, GroupMemberService.name, AccessService.name, MirrorService.name,
   ]
 
   let configuration: NodeConfiguration
@@ -102,7 +102,7 @@ struct RPCService: Service {
     let groupService = GroupService(groups: broker.groups)
     let transactionService = TransactionService(transactions: broker.transactions)
     return service.methods + admin.methods + groupService.methods + transactionService.methods
-      + AccessService(admin: broker.accessAdmin).methods
+      + AccessService(admin: broker.accessAdmin).methods + MirrorService(admin: broker.mirrors).methods
       + GroupMemberService(groups: broker.groups).methods + FileService(files: files).methods + [kafka.forwardingMethod]
   }
 

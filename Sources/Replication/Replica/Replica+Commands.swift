@@ -14,6 +14,11 @@ extension Replica {
         return completion(.failure(.notWritten(error)))
       }
     }
+    if case .mirror(_, .copy(let copies)) = command, refusalToProduce == nil,
+      let overload = overload(adding: copies.reduce(0) { $0 + $1.byteCount })
+    {
+      return completion(.failure(.notWritten(overload)))
+    }
     let plan: Command.Plan
     do { plan = try self.plan(command) } catch { return completion(.failure(error)) }
     let (answer, stage) = (plan.answer, plan.answerWhen)

@@ -40,6 +40,9 @@ extension Replica {
         proposed.topics.isLive(write.partition)
           || PlantedNodeFault.writesToDeletedTopics.isPlanted && topics?.isLive(write.partition) == true
       else { throw .partitionDeleted }
+      if let refusal = proposed.mirrors.refusal(toWrite: write.partition, in: proposed.topics) {
+        throw .mirrored(refusal)
+      }
       bytes += RecordBatch.topicOverheadBytes
       switch write.contents {
       case .batch(let batch): bytes += batch.byteCount

@@ -13,6 +13,7 @@ extension Replica: ReplicatedLog {
   package var groups: GroupTable? { state.views.committed.groups }
   package var transactions: TransactionTable? { state.views.committed.transactions }
   package var producers: TopicProducers? { state.views.committed.producers }
+  package var mirrors: MirrorTable? { state.views.committed.mirrors }
   package var clusterVersion: ClusterVersion { state.views.committed.clusterVersion ?? .log }
 
   package var lastKnownVersion: ClusterVersion { state.views.committed.lastKnownVersion }

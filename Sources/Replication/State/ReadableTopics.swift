@@ -32,6 +32,7 @@ struct ReadableTopics {
   var groups: GroupTable? { isKnown ? known.groups : nil }
   var transactions: TransactionTable? { isKnown ? known.transactions : nil }
   var producers: TopicProducers? { isKnown ? known.topicProducers : nil }
+  var mirrors: MirrorTable? { isKnown ? known.mirrors : nil }
   var clusterVersion: ClusterVersion? { isKnown ? known.clusterVersion : nil }
 
   /// By what was last known, which a node without a leader has, too.
@@ -105,7 +106,7 @@ struct ReadableTopics {
       if first.kind == .accessChanges || first.kind == .clusterVersion { hasAccessNews = true }
       if first.holdsTopics {
         partitions += first.partitions
-        if first.holdsChanges { isChanged = isChanged || first.changes.contains { $0.kind == .topicChange } }
+        if first.holdsChanges { isChanged = isChanged || first.changes.contains { $0.kind != .groupChanges } }
       } else if first.kind == .topicChange || first.kind == .clusterVersion {
         isChanged = true
       }

@@ -12,4 +12,15 @@ package struct CommittedOffset: Hashable, Sendable {
     self.leaderEpoch = leaderEpoch
     self.metadata = metadata
   }
+
+  /// In place of the epoch, it marks an offset that a mirror has set and may set again. Clients are told -1: they would take an epoch
+  /// of the other cluster for a sign of truncation.
+  static let copiedEpoch = Int32.min
+
+  package var isCopied: Bool { leaderEpoch == Self.copiedEpoch }
+
+  /// Never counts as copied, whatever epoch the client names.
+  package init(ofClient offset: Int64, leaderEpoch: Int32, metadata: String) {
+    self.init(offset: offset, leaderEpoch: leaderEpoch == Self.copiedEpoch ? -1 : leaderEpoch, metadata: metadata)
+  }
 }

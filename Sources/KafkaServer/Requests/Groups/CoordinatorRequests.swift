@@ -64,7 +64,7 @@ extension Array {
       topic.partitions.map {
         (
           PartitionName(topic: topic.name, index: Int($0.index)),
-          CommittedOffset(offset: $0.offset, leaderEpoch: $0.leaderEpoch, metadata: $0.metadata ?? "")
+          CommittedOffset(ofClient: $0.offset, leaderEpoch: $0.leaderEpoch, metadata: $0.metadata ?? "")
         )
       }
     }

@@ -30,7 +30,9 @@ extension KafkaHandlers {
         var result = OffsetFetchRequest.PartitionResult.with { $0.index = index.value }
         do throws(BrokerError) {
           if let found = try offset(PartitionName(topic: topic.name, index: Int(index.value))) {
-            (result.offset, result.leaderEpoch, result.metadata) = (found.offset, found.leaderEpoch, found.metadata)
+            (result.offset, result.leaderEpoch, result.metadata) = (
+              found.offset, found.isCopied ? -1 : found.leaderEpoch, found.metadata
+            )
           }
         } catch { result.error = KafkaErrorCode(ofCoordinator: error) }
         return result

@@ -1,4 +1,4 @@
-import CommitLog
+package import CommitLog
 import KafkaProtocol
 
 /// From cluster version 3 on, a topic keeps its settings as they were written, so that tools find what they have set.
@@ -19,7 +19,7 @@ extension TopicConfigs {
   ]
 
   /// As ``set(_:to:in:)``, and the topic keeps the text.
-  static func keep(_ name: String, as text: String?, in settings: inout TopicSettings) throws(Refusal) {
+  package static func keep(_ name: String, as text: String?, in settings: inout TopicSettings) throws(Refusal) {
     if name != Name.timestampType { try set(name, to: text, in: &settings) }
     settings.written[name] = nil
     if let text { settings.written[name] = try spelling(of: name, text, in: settings) }
@@ -67,7 +67,7 @@ extension TopicConfigs {
   /// Everything that clients are told of a topic.
   ///
   /// - Parameter effective: the values that follow from its fields and from the cluster.
-  static func withKept(of settings: TopicSettings, _ effective: [Entry]) -> [Entry] {
+  package static func withKept(of settings: TopicSettings, _ effective: [Entry]) -> [Entry] {
     var entries = Dictionary(uniqueKeysWithValues: defaults.map { ($0, Entry(name: $0, value: $1)) })
     for name in [Name.timestampBefore, Name.timestampAfter] {
       if let both = settings.written[Name.timestampDifference] { entries[name]?.value = both }
@@ -80,7 +80,7 @@ extension TopicConfigs {
   }
 
   /// What a user of Kafka would not expect of the setting; nil: it works as in Kafka.
-  static func documentation(of name: String, largestBatch: String) -> String? {
+  package static func documentation(of name: String, largestBatch: String) -> String? {
     switch name {
     case Name.largestBatch: "Applies up to the cluster's limit of \(largestBatch) bytes."
     case Name.minimumInSync: "Without effect: every write waits for a quorum of the voters."
@@ -91,14 +91,14 @@ extension TopicConfigs {
 
   // MARK: Lists
 
-  enum ListChange { case with, without }
+  package enum ListChange { case with, without }
 
   /// A setting that is a list, after elements were appended or subtracted. The order stays.
-  static func list(_ name: String, in settings: TopicSettings, _ change: ListChange, _ text: String) -> String {
+  package static func list(_ name: String, in settings: TopicSettings, _ change: ListChange, _ text: String) -> String {
     let present = elements(of: written(name, in: settings) ?? (name == Name.cleanup ? "\(settings.cleanup)" : ""))
     let named = elements(of: text)
-    let subtracted = Set(change == .without ? named : [])
-    return (present + named).distinct(by: \.self).filter { !subtracted.contains($0) }.joined(separator: ",")
+    var excluded = Set(change == .without ? named : [])
+    return (present + named).filter { excluded.insert($0).inserted }.joined(separator: ",")
   }
 
   private static func elements(of list: String) -> [Substring] { list.split { $0 == "," || $0.isWhitespace } }

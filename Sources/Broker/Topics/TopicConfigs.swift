@@ -1,8 +1,8 @@
-import CommitLog
+package import CommitLog
 import KafkaProtocol
 
 /// Kafka's settings of topics (`TopicConfig`), as they change a topic and as clients are told of them. A value.
-enum TopicConfigs {
+package enum TopicConfigs {
   private typealias Name = TopicConfig.Name
 
   /// What holds for all topics, whatever was accepted.
@@ -11,18 +11,22 @@ enum TopicConfigs {
   private static let noLimit = TopicConfig.noLimit
 
   /// A setting as clients are told of it.
-  struct Entry: Hashable {
-    enum Source { case topic, cluster, byDefault }
+  package struct Entry: Hashable {
+    package enum Source { case topic, cluster, byDefault }
 
-    var name: String
-    var value: String
-    var source = Source.byDefault
+    package var name: String
+    package var value: String
+    package var source: Source
+
+    package init(name: String, value: String, source: Source = .byDefault) {
+      (self.name, self.value, self.source) = (name, value, source)
+    }
   }
 
-  struct Refusal: Error, CustomStringConvertible { var description: String }
+  package struct Refusal: Error, CustomStringConvertible { package var description: String }
 
   /// - Parameter text: nil: as if nobody had set it.
-  static func set(_ name: String, to text: String?, in settings: inout TopicSettings) throws(Refusal) {
+  package static func set(_ name: String, to text: String?, in settings: inout TopicSettings) throws(Refusal) {
     let config: TopicConfig
     do throws(TopicConfig.Refusal) { config = try TopicConfig(name, text) } catch {
       throw Refusal(description: error.description)
@@ -39,7 +43,7 @@ enum TopicConfigs {
   }
 
   /// Everything that clients are told of a topic. Where it has no retention of its own, that is the cluster's if it applies.
-  static func all(of settings: TopicSettings, in cluster: RetentionPolicy) -> [Entry] {
+  package static func all(of settings: TopicSettings, in cluster: RetentionPolicy) -> [Entry] {
     func retention(_ name: String, own: UInt64?, inherited: UInt64?) -> Entry {
       guard let own else { return entry(name, inherited: inherited) }
       return Entry(name: name, value: own == TopicSettings.unlimited ? noLimit : "\(own)", source: .topic)
@@ -66,7 +70,7 @@ enum TopicConfigs {
   }
 
   /// The cluster's retention, by the names that it has on Kafka's brokers.
-  static func all(of cluster: RetentionPolicy) -> [Entry] {
+  package static func all(of cluster: RetentionPolicy) -> [Entry] {
     [
       entry("log.\(Name.bytes)", inherited: cluster.maximumBytes),
       entry("log.\(Name.age)", inherited: cluster.milliseconds),

@@ -1,0 +1,201 @@
+package import CommitLog
+import NIOCore
+import ReplicaInterface
+
+/// Serves the copiers of mirrors. The caller checks access first.
+package final class MirrorAdmin: Sendable {
+  package typealias Completion = (Result<Void, BrokerError>) -> Void
+
+  /// A mirror as the leader knows it.
+  package struct Standing: Sendable {
+    /// nil: no copier has reported to this leader.
+    package var report: MirrorReport?
+    /// Of the report, or when this leader first saw the mirror.
+    package var time: Timestamp
+  }
+
+  private static let maximumProblemBytes = 1024
+
+  private let catalog: Catalog
+  private let groups: Groups
+  private let known: NIOLoopBoundBox<[String: Standing]?>
+
+  init(catalog: Catalog, groups: Groups) {
+    (self.catalog, self.groups) = (catalog, groups)
+    known = .makeEmptyBox(eventLoop: catalog.log.environment.eventLoop)
+  }
+
+  private var log: any ReplicatedLog { catalog.log }
+
+  // MARK: Reading
+
+  package func describe(
+    _ mirror: String, withOffsets: Bool, for caller: Caller,
+    _ completion: @escaping (Result<(MirrorView, report: (MirrorReport, age: Duration)?), BrokerError>) -> Void
+  ) {
+    confirm(for: caller) { [self] refusal in
+      guard refusal == nil, let mirrors = log.mirrors, let topics = log.topics else {
+        return completion(.failure(refusal ?? .unconfirmed(.noLeader)))
+      }
+      let (groups, entryBytes) = (withOffsets ? log.groups : nil, log.batchLimits.maximumBatchBytes)
+      let report = known.value?[mirror].flatMap { standing in
+        standing.report.map {
+          ($0, Duration.microseconds(log.environment.time.microseconds - standing.time.microseconds))
+        }
+      }
+      log.environment.runBlocking { MirrorView(of: mirror, mirrors, topics, groups, entryBytes: entryBytes) }
+        .assumeIsolated().whenComplete { view in
+          completion(view.map { ($0, report) }.mapError { _ in .unconfirmed(.shuttingDown) })
+        }
+    }
+  }
+
+  /// Of each mirror that has a topic; none unless this node leads.
+  package func standings() -> [String: Standing] {
+    var standings: [String: Standing] = [:]
+    if log.termAsLeader != nil, let mirrors = log.mirrors, let topics = log.topics {
+      let unknown = Standing(time: log.environment.time)
+      for (id, topic) in mirrors.topics where topics.topic(id) != nil {
+        let standing = known.value?[topic.source.mirror] ?? unknown
+        // A mirror whose topics are all promoted needs no copier, so its silence is no news.
+        if !topic.isPromoted || standing.report != nil && !isStale(standing) {
+          standings[topic.source.mirror] = standing
+        }
+      }
+    }
+    known.value = standings
+    return standings
+  }
+
+  /// Copiers report every few seconds.
+  private func isStale(_ standing: Standing) -> Bool { standing.time.advanced(by: .seconds(60)) < log.environment.time }
+
+  // MARK: Changing
+
+  package func report(_ report: MirrorReport, of mirror: String, for caller: Caller, _ completion: @escaping Completion)
+  {
+    confirm(for: caller) { [self] refusal in
+      if let refusal { return completion(.failure(refusal)) }
+      // Only of mirrors that exist, so that the reports are bounded.
+      if log.mirrors?.topics.values.contains(where: { $0.source.mirror == mirror }) == true {
+        var report = report
+        report.problem = report.problem.map {
+          String(decoding: $0.utf8.prefix(Self.maximumProblemBytes), as: UTF8.self)
+        }
+        known.value = (known.value ?? [:]).merging([mirror: Standing(report: report, time: log.environment.time)]) {
+          $1
+        }
+      }
+      completion(.success(()))
+    }
+  }
+
+  /// - Parameter configs: by Kafka's names.
+  package func declare(
+    _ topic: String, partitions: Int, configs: [String: String], source: MirrorSource, validatesOnly: Bool,
+    for caller: Caller, _ completion: @escaping Completion
+  ) {
+    var settings = TopicSettings()
+    let name: TopicName
+    do {
+      name = try TopicName(topic)
+      for (key, value) in configs.sorted(by: { $0.key < $1.key }) {
+        try TopicConfigs.keep(key, as: value, in: &settings)
+      }
+    } catch { return completion(.failure(.mirror(.invalid("\(error)")))) }
+    let request = MirrorRequest.declare(
+      name, partitions: partitions, settings, source, unusedID: log.environment.randomTopicID())
+    confirm(for: caller) { [self, settings] refusal in
+      if let refusal { return completion(.failure(refusal)) }
+      guard validatesOnly else {
+        let present = log.topics?.topic(named: name)
+        let isNews = present?.partitions.count != partitions || present?.settings != settings
+        let operation = isNews ? "mirror topic \(name) with \(partitions) partitions from \(source.address)" : nil
+        return submit(request, of: source.mirror, auditing: operation, for: caller, completion)
+      }
+      guard let mirrors = log.mirrors, let topics = log.topics else {
+        return completion(.failure(.unconfirmed(.noLeader)))
+      }
+      do throws(MirrorRefusal) {
+        _ = try mirrors.changes(
+          declaring: name, partitions, settings, source, log.environment.randomTopicID(), in: topics)
+      } catch { return completion(.failure(.mirror(error))) }
+      completion(.success(()))
+    }
+  }
+
+  /// - Parameter decode: runs on a thread that may take its time.
+  package func copy(
+    for caller: Caller, decoding decode: @escaping @Sendable () throws -> (mirror: String, copies: [PartitionCopy]),
+    _ completion: @escaping Completion
+  ) {
+    if let refusal = log.refusalToProduce {
+      return completion(.failure(catalog.gate.tailor(.notWritten(refusal), to: caller)))
+    }
+    log.environment.runBlocking {
+      let request = try decode()
+      for copy in request.copies { try copy.validateRecords() }
+      return request
+    }.assumeIsolated().whenComplete { [self] decoded in
+      switch decoded {
+      case .failure(let refusal as MirrorRefusal): completion(.failure(.mirror(refusal)))
+      case .failure: completion(.failure(.notWritten(.shuttingDown)))
+      case .success(let (mirror, copies)):
+        let counts = copies.map { copy in
+          (copy.partition, records: copy.batches.reduce(0) { $0 + Int($1.count) }, bytes: copy.byteCount)
+        }
+        submit(.copy(copies), of: mirror, auditing: nil, for: caller) { [self] result in
+          if case .success = result { count(counts) }
+          completion(result)
+        }
+      }
+    }
+  }
+
+  private func count(_ counts: [(MirroredPartitionID, records: Int, bytes: Int)]) {
+    for (partition, records, bytes) in counts where records > 0 {
+      guard let topic = log.topics?.topic(partition.topic) else { continue }
+      catalog.traffic.counters(of: topic.partitions[0])?.countAppended(records: records, bytes: bytes)
+    }
+  }
+
+  /// - Parameter ends: of the topics that are promoted with these offsets; nil: none is.
+  package func copy(
+    _ offsets: [MirroredOffset], of mirror: String, promoting ends: [TopicID: [Offset]]?, for caller: Caller,
+    _ completion: @escaping Completion
+  ) {
+    groups.confirm(for: caller) { [self] unavailable in
+      if let unavailable { return completion(.failure(unavailable)) }
+      // Members here would jump over records at their next rebalance.
+      let active = Set(offsets.map(\.group)).filter { groups.coordinator.group(named: $0)?.members.isEmpty == false }
+      let offsets = offsets.filter { !active.contains($0.group) }
+      guard let ends else { return submit(.offsets(offsets), of: mirror, auditing: nil, for: caller, completion) }
+      let names = ends.keys.compactMap { log.topics?.topic($0)?.name.rawValue }.sorted().joined(separator: ", ")
+      submit(.promote(ends: ends, offsets), of: mirror, auditing: "promote topics \(names)", for: caller, completion)
+    }
+  }
+
+  private func submit(
+    _ request: MirrorRequest, of mirror: String, auditing operation: String?, for caller: Caller,
+    _ completion: @escaping Completion
+  ) {
+    log.submit(.mirror(mirror, request)) { [gate = catalog.gate] result in
+      let result = result.map { _ in }.mapError { gate.tailor(BrokerError($0), to: caller) }
+      if let operation {
+        let refusal: String? = if case .failure(let error) = result { error.description } else { nil }
+        gate.audit(operation, by: caller, refusal: refusal)
+      }
+      completion(result)
+    }
+  }
+
+  /// Goes on when this node leads a cluster that has mirrors, and has all that was acknowledged before.
+  private func confirm(for caller: Caller, _ next: @escaping (BrokerError?) -> Void) {
+    if log.termAsLeader == nil, let refusal = log.refusalToProduce {
+      return next(catalog.gate.tailor(.notWritten(refusal), to: caller))
+    }
+    catalog.confirmEnd { [log] unconfirmed in
+      next(unconfirmed ?? (log.clusterVersion < .version3 ? .needsVersion3(MirrorRequest.feature) : nil))
+    }
+  }
+}

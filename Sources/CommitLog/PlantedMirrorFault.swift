@@ -1,0 +1,27 @@
+/// Mistakes that other copiers have made, to show that the simulation of mirrors finds them.
+///
+/// Only debug builds can switch one on.
+package enum PlantedMirrorFault: String, CaseIterable, Sendable {
+  /// The start jumps to where copying resumes, and records go (Redpanda #30785).
+  case startJumpsOnResume
+  /// The start moves only with new batches, so an idle partition keeps what the source has deleted (Redpanda #30996).
+  case idleStartStays
+  /// The source's start passes the copy's end, and the copy cannot follow (Redpanda #29358).
+  case cannotSkip
+  /// A group's offset lies beyond the copy's end (KAFKA-12468).
+  case offsetBeyondEnd
+  /// Copying goes on after the source has cut its log.
+  case cutUnnoticed
+  /// Copying goes on though compaction may have removed a tombstone.
+  case tombstoneUnnoticed
+  /// Records of an aborted transaction are copied.
+  case abortIgnored
+
+  #if DEBUG
+  @TaskLocal package static var planted: PlantedMirrorFault?
+
+  package var isPlanted: Bool { Self.planted == self }
+  #else
+  @inline(__always) package var isPlanted: Bool { false }
+  #endif
+}
