@@ -306,6 +306,14 @@ let allTargets: [Target] =
         "Basics", "Certificates", "CommitLog", "Raft", "ReplicaInterface", "Transport", nioCore, nioPosix, logging,
         metrics,
       ], swiftSettings: swiftSettings),
+    // Copies topics from a Kafka cluster with their offsets; no sockets of its own.
+    .target(
+      name: "Mirror", dependencies: ["CommitLog", "KafkaClient", "KafkaProtocol", nioCore], swiftSettings: swiftSettings
+    ),
+    // The values of mirrors as gRPC's messages, for the server and for the copier.
+    .target(
+      name: "MirrorMessages", dependencies: ["CommitLog", "ProgLogAPI", nioCore, swiftProtobuf],
+      swiftSettings: swiftSettings),
     // The three servers of protocols. They decode, call the broker and encode.
     .target(
       name: "KafkaServer",
@@ -344,7 +352,7 @@ let allTargets: [Target] =
     .target(
       name: "Logctl",
       dependencies: [
-        "Archive", "CommitLog", "KafkaClient", "KubernetesClient", "MirrorMessages", "ProgLogAPI",
+        "Archive", "CommitLog", "KafkaClient", "KubernetesClient", "Mirror", "MirrorMessages", "ProgLogAPI",
         "ProgLogClient", "Certificates", "Authorization",
         "Telemetry",
         "TraceExport", "Basics", nioCore, argumentParser, logging, tracing, hummingbird, yams,
@@ -423,6 +431,13 @@ let allTargets: [Target] =
     .testTarget(
       name: "KafkaClientTests",
       dependencies: ["Basics", "KafkaClient", "KafkaProtocol", "TestSupport", nioCore, nioPosix, nioSSL, crypto],
+      swiftSettings: swiftSettings),
+    .testTarget(
+      name: "MirrorTests",
+      dependencies: [
+        "CommitLog", "Compression", "KafkaClient", "KafkaProtocol", "Mirror", "ReplicaInterface", "TestSupport",
+        nioCore,
+      ],
       swiftSettings: swiftSettings),
     .testTarget(name: "BasicsTests", dependencies: ["Basics", "TestSupport"], swiftSettings: swiftSettings),
     .testTarget(

@@ -3,7 +3,7 @@
 #
 # Tests begin all at once. What only computes has a part of its own, for it would keep the threads from the tests that wait for
 # sockets; and so have real processes, which would keep the processors from both, and nodes that watch each other by the clock.
-computing='^(SimulationTests|NodeSimulationTests|FuzzCorpusTests|RaftTests|CommitLogTests|CompressionTests|OperatorTests|AuthorizationTests|GossipTests)'
+computing='^(SimulationTests|NodeSimulationTests|FuzzCorpusTests|RaftTests|CommitLogTests|MirrorTests|CompressionTests|OperatorTests|AuthorizationTests|GossipTests)'
 processes='^ClusterTests'
 # Some sixty of them at once would keep each other waiting for longer than their clients wait, and finish no sooner.
 few_at_a_time=(--experimental-maximum-parallelization-width "$((3 * $(nproc)))")

@@ -1,0 +1,42 @@
+import CommitLog
+import KafkaClient
+import Synchronization
+
+/// What the tasks of one copier share: the bytes that it has written, the partitions that it cannot copy, and its rate.
+final class CopyProgress: Sendable {
+  private struct State {
+    var bytes = 0
+    var problems: [KafkaPartition: String] = [:]
+    /// When all that was read so far is within the rate.
+    var paidUntil = ContinuousClock.now
+  }
+
+  private let bytesPerSecond: Int?
+  private let state = Mutex(State())
+
+  init(bytesPerSecond: Int?) { self.bytesPerSecond = bytesPerSecond }
+
+  var bytes: Int { state.withLock { $0.bytes } }
+  var problems: [KafkaPartition: String] { state.withLock { $0.problems } }
+
+  func count(_ copies: [PartitionCopy]) { state.withLock { $0.bytes = copies.reduce($0.bytes) { $0 + $1.byteCount } } }
+
+  /// - Parameter problem: nil: they are being copied.
+  func set(problem: String?, of partitions: [KafkaPartition]) {
+    state.withLock { state in
+      guard problem != nil || !state.problems.isEmpty else { return }
+      for partition in partitions { state.problems[partition] = problem }
+    }
+  }
+
+  /// Waits until the rate allows that many more bytes.
+  func pace(bytes: Int) async throws {
+    guard let bytesPerSecond, bytes > 0 else { return }
+    let end = state.withLock { state in
+      // A second of credit makes up for the time that fetching took.
+      state.paidUntil = max(state.paidUntil, .now - .seconds(1)) + .seconds(Double(bytes) / Double(bytesPerSecond))
+      return state.paidUntil
+    }
+    try await Task.sleep(until: end)
+  }
+}

@@ -1,0 +1,120 @@
+import CommitLog
+import KafkaClient
+import NIOCore
+
+/// Decides what to write to one partition after a fetch from the source. A value without I/O.
+///
+/// It assumes that each of its copies is written. After a failure, make a new one from the target's view.
+struct Follower: Sendable {
+  enum Step {
+    case wait
+    case write(PartitionCopy)
+    /// Ask the source where this epoch ends, and call ``take(epochEnd:)``.
+    case verify(epoch: Int32)
+    /// Nothing can be copied until somebody acts.
+    case stall(String)
+  }
+
+  /// `completeAt` is written once this share of the tombstones' lifetime has passed, which spares an idle log.
+  private static let completeAtShare = 8
+  /// What a partition takes in a request beside its batches.
+  private static let partBytes = 96
+
+  let name: KafkaPartition
+  let id: MirroredPartitionID
+  private let sourceTopic: [UInt8]
+  private let tombstoneLifetime: Duration?
+  private let maximumBatchBytes: Int
+  private var state: MirrorView.Partition
+  private var isResuming = true
+
+  init(_ index: Int, of topic: MirrorView.Topic, sourceTopic: [UInt8], maximumBatchBytes: Int) {
+    (name, id, state) = (KafkaPartition(topic.name, Int32(index)), .init(topic.id, index), topic.partitions[index])
+    (self.sourceTopic, self.maximumBatchBytes) = (sourceTopic, maximumBatchBytes)
+    tombstoneLifetime = topic.tombstoneMilliseconds.map { .milliseconds($0) }
+  }
+
+  var position: KafkaPosition { KafkaPosition(name, topicID: sourceTopic, offset: Int64(state.end.rawValue)) }
+  var halt: MirrorHalt? { state.progress.halt }
+
+  // MARK: Answers of the source
+
+  /// - Parameters:
+  ///   - times: from the request to its answer.
+  ///   - budget: bytes that may still be written; at least one batch is if there are any.
+  ///   - isVerified: ``take(epochEnd:)`` has found no cut since the fetch.
+  mutating func take(
+    _ fetched: KafkaFetched, during times: ClosedRange<Timestamp>, budget: inout Int, isVerified: Bool = false
+  ) -> Step {
+    var copy = PartitionCopy(id, expectedEnd: state.end)
+    copy.start = Offset(UInt64(clamping: fetched.start))
+    if PlantedMirrorFault.startJumpsOnResume.isPlanted, isResuming { copy.start = max(copy.start, state.end) }
+    let holdsRecords = max(state.start, copy.start) < state.end
+    let read = FetchTranslation(fetched, from: copy.end, budget: budget, maximumBatchBytes: maximumBatchBytes)
+    // Records behind a cut have another epoch than those that the cut has removed.
+    if copy.start <= state.end, state.progress.epoch >= 0, let epoch = read.firstEpoch, epoch != state.progress.epoch,
+      !PlantedMirrorFault.cutUnnoticed.isPlanted
+    {
+      if epoch < state.progress.epoch { return halt(for: .truncated) }
+      if !isVerified { return .verify(epoch: state.progress.epoch) }
+    }
+    if let problem = read.problem, read.batches.isEmpty, copy.start <= state.start { return .stall(problem) }
+    copy.batches = read.batches
+    if let lifetime = tombstoneLifetime {
+      let age = Duration.microseconds(times.upperBound.microseconds - state.progress.completeAt.microseconds)
+      if holdsRecords, read.showsCompaction, age > lifetime, !PlantedMirrorFault.tombstoneUnnoticed.isPlanted {
+        return halt(for: .tombstonesMissed)
+      }
+      let isComplete = Int64(copy.end.rawValue) >= fetched.stableEnd
+      if holdsRecords ? isComplete && age > lifetime / Self.completeAtShare : !copy.batches.isEmpty {
+        copy.completeAt = times.lowerBound
+      }
+    }
+    let movesStart = copy.start > state.start && !PlantedMirrorFault.idleStartStays.isPlanted
+    guard !copy.batches.isEmpty || movesStart || copy.completeAt != nil else { return .wait }
+    budget -= copy.byteCount + Self.partBytes
+    return write(copy)
+  }
+
+  /// The source does not have the offset, and begins at `start`.
+  mutating func takeOutOfRange(start: Int64) -> Step {
+    guard start <= Int64(state.end.rawValue) || PlantedMirrorFault.cannotSkip.isPlanted else {
+      var copy = PartitionCopy(id, expectedEnd: state.end)
+      copy.start = Offset(UInt64(start))
+      return write(copy)
+    }
+    return state.progress.epoch >= 0
+      ? .verify(epoch: state.progress.epoch)
+      : .stall(
+        "the source does not have offset \(state.end), where the copy ends: delete the topic here to copy it again")
+  }
+
+  /// - Returns: nil if the source still has all that was copied.
+  mutating func take(epochEnd: (epoch: Int32, end: Int64)) -> Step? {
+    state.isCut(by: epochEnd) && !PlantedMirrorFault.cutUnnoticed.isPlanted ? halt(for: .truncated) : nil
+  }
+
+  // MARK: Writing
+
+  private mutating func halt(for reason: MirrorHalt) -> Step {
+    var copy = PartitionCopy(id, expectedEnd: state.end)
+    copy.halt = reason
+    return write(copy)
+  }
+
+  private mutating func write(_ copy: PartitionCopy) -> Step {
+    if copy.start > state.end { state.progress.epoch = -1 }
+    state.progress.epoch = copy.batches.last { $0.leaderEpoch >= 0 }?.leaderEpoch ?? state.progress.epoch
+    state.progress.completeAt = copy.completeAt ?? state.progress.completeAt
+    (state.start, state.end, state.progress.halt) = (max(state.start, copy.start), copy.end, copy.halt)
+    isResuming = false
+    return .write(copy)
+  }
+}
+
+extension MirrorView.Partition {
+  /// - Parameter answer: of the source, for the epoch of the last copied batch.
+  func isCut(by answer: (epoch: Int32, end: Int64)) -> Bool {
+    answer.epoch < progress.epoch || answer.end < Int64(end.rawValue)
+  }
+}

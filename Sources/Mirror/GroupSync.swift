@@ -1,0 +1,92 @@
+import CommitLog
+import KafkaClient
+
+/// The offsets of the source's groups in the mirrored topics, beside those here. A value without I/O.
+package struct GroupSync: Sendable {
+  package struct Group: Sendable {
+    package var name: String
+    package var hasMembersAtSource = false
+    /// Whether it has committed an offset here.
+    package var hasMoved = false
+    /// By how many offsets it is further at the source, in the partitions that are still copied for it.
+    package var lag: UInt64 = 0
+    /// Partitions in which a consumer here would not begin at the source's offset.
+    package var differing = 0
+    /// Why its offsets could not be read.
+    package var problem: String?
+    var isProblemLasting = false
+  }
+
+  /// Those with an offset in a mirrored topic or with a problem, by name.
+  package private(set) var groups: [Group] = []
+  /// What brings the offsets here up to date.
+  private(set) var changes: [MirroredOffset] = []
+
+  init(
+    _ listed: [KafkaGroup], _ answers: [String: Result<[KafkaPartition: KafkaCommittedOffset], KafkaClientError>],
+    topics: [MirrorView.Topic], stored: [MirroredOffset]
+  ) {
+    let topics = Dictionary(topics.map { ($0.name, $0) }) { $1 }
+    var here: [String: [MirroredPartitionID: MirroredOffset]] = [:]
+    for offset in stored { here[offset.group, default: [:]][offset.partition] = offset }
+    for listing in listed.sorted(by: { $0.id < $1.id }) {
+      var (group, isMirrored) = (Group(name: listing.id, hasMembersAtSource: listing.hasMembers), false)
+      if case .failure(let error)? = answers[listing.id] {
+        (group.problem, group.isProblemLasting) = (error.description, !error.isTransient)
+      }
+      for (partition, there) in ((try? answers[listing.id]?.get()) ?? [:]).sorted(by: { $0.key < $1.key }) {
+        guard let topic = topics[partition.topic], topic.partitions.indices.contains(Int(partition.index)),
+          let offset = UInt64(exactly: there.offset)
+        else { continue }
+        isMirrored = true
+        let id = MirroredPartitionID(topic.id, Int(partition.index))
+        let present = here[group.name]?[id]
+        if present?.isCommittedHere == true {
+          group.hasMoved = true
+          continue
+        }
+        if present?.offset != Offset(offset) { group.differing += 1 }
+        group.lag += offset - min(offset, (present?.offset ?? topic.partitions[id.index].start).rawValue)
+        // The leader bounds it by the end as it is then.
+        if present?.offset != min(Offset(offset), topic.partitions[id.index].end) || present?.metadata != there.metadata
+        {
+          changes.append(MirroredOffset(group: group.name, id, offset: Offset(offset), metadata: there.metadata))
+        }
+      }
+      if isMirrored || group.problem != nil { groups.append(group) }
+    }
+  }
+}
+
+extension MirrorLink {
+  /// What an offset takes in an entry or a request, without its texts.
+  private static let offsetBytes = 64
+
+  package func groups() async throws -> GroupSync {
+    let view = try await target.view(withOffsets: true)
+    let listed = options.groups.select(try await source.groups(), by: \.id)
+    let answers = listed.isEmpty ? [:] : try await source.committedOffsets(of: listed.map(\.id))
+    // Afterwards, so that no offset of a topic that was created again is taken for one of the old topic.
+    let pairs = try TopicPair.all(in: try await source.cluster(), view, options)
+    return GroupSync(
+      listed, answers, topics: pairs.filter { $0.problem == nil }.compactMap(\.here), stored: view.offsets)
+  }
+
+  /// - Returns: the groups as they were before.
+  @discardableResult
+  func copyOffsets() async throws -> GroupSync {
+    let sync = try await groups()
+    var rest = sync.changes[...]
+    let maximumBytes = rest.isEmpty ? 0 : min(try await target.view(withOffsets: false).maximumBatchBytes, 1 << 20)
+    while !rest.isEmpty {
+      var bytes = 0
+      let count = rest.prefix { offset in
+        bytes += Self.offsetBytes + offset.group.utf8.count + offset.metadata.utf8.count
+        return bytes <= maximumBytes
+      }.count
+      try await target.copy(Array(rest.prefix(max(1, count))))
+      rest = rest.dropFirst(max(1, count))
+    }
+    return sync
+  }
+}

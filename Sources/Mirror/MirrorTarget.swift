@@ -1,0 +1,31 @@
+package import CommitLog
+import KafkaClient
+
+/// The cluster that one mirror copies to. A call throws a ``MirrorRefusal`` or a ``MirrorError``.
+package protocol MirrorTarget: Sendable {
+  func view(withOffsets: Bool) async throws -> MirrorView
+  func declare(_ topic: TopicDeclaration, validatesOnly: Bool) async throws
+  func copy(_ copies: [PartitionCopy]) async throws
+  func copy(_ offsets: [MirroredOffset]) async throws
+  func promote(ends: [TopicID: [Offset]], offsets: [MirroredOffset]) async throws
+  func report(_ report: MirrorReport) async throws
+}
+
+package struct MirrorError: Error, CustomStringConvertible {
+  /// Whether trying again can help without a person.
+  package var isTransient: Bool
+  package var description: String
+  package var cause: (any Error)?
+
+  package init(_ description: String, isTransient: Bool = false, cause: (any Error)? = nil) {
+    (self.description, self.isTransient, self.cause) = (description, isTransient, cause)
+  }
+}
+
+extension Error {
+  /// Of the source or of the target.
+  var mayPass: Bool {
+    (self as? MirrorError)?.isTransient ?? (self as? KafkaClientError)?.isTransient
+      ?? (self as? MirrorRefusal == .outdated)
+  }
+}

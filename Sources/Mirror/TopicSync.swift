@@ -1,0 +1,71 @@
+import CommitLog
+import KafkaClient
+
+/// Keeps the topics here like those of the source: their existence, partitions and settings.
+actor TopicSync {
+  /// Settings change rarely, and a refusal waits for a person.
+  private static let settingsInterval = Duration.seconds(30)
+
+  private let link: MirrorLink
+  private var declared: [String: TopicDeclaration] = [:]
+  private var lastSettings: Timestamp?
+  /// Why topics could not be declared.
+  private(set) var problems: [String: String] = [:]
+
+  init(_ link: MirrorLink) { self.link = link }
+
+  func layout() async throws -> Layout {
+    let cluster = try await link.source.cluster()
+    var pairs = try TopicPair.all(in: cluster, try await link.target.view(withOffsets: false), link.options)
+    let now = link.options.clock()
+    let isDue = lastSettings.map { $0.advanced(by: Self.settingsInterval) <= now } ?? true
+    let wanted = pairs.filter { pair in
+      guard let there = pair.there, pair.problem == nil, pair.here?.isPromoted != true else { return false }
+      return isDue || problems[pair.name] == nil && pair.here?.partitions.count != there.leaders.count
+    }
+    if try await declare(wanted, of: cluster) {
+      pairs = try TopicPair.all(in: cluster, try await link.target.view(withOffsets: false), link.options)
+    }
+    if isDue { lastSettings = now }
+    return Layout(pairs)
+  }
+
+  /// - Returns: whether any was changed.
+  private func declare(_ pairs: [TopicPair], of cluster: KafkaClusterView) async throws -> Bool {
+    var isChanged = false
+    for (pair, found) in zip(pairs, try await link.declarations(of: pairs, in: cluster)) {
+      do {
+        let topic = try found.get()
+        if declared[pair.name] != topic || pair.here?.partitions.count != topic.partitions {
+          try await link.target.declare(topic, validatesOnly: false)
+          isChanged = true
+        }
+        (declared[pair.name], problems[pair.name]) = (topic, nil)
+      } catch MirrorRefusal.invalid(let problem, _) {
+        problems[pair.name] = problem
+      } catch let error as KafkaClientError {
+        if !error.isTransient { problems[pair.name] = error.description }
+      }
+    }
+    return isChanged
+  }
+}
+
+extension MirrorLink {
+  /// For each of these topics, all of which the source has.
+  func declarations(
+    of pairs: [TopicPair], in cluster: KafkaClusterView
+  ) async throws -> [Result<TopicDeclaration, KafkaClientError>] {
+    let settings = pairs.isEmpty ? [:] : try await source.settings(of: pairs.map(\.name))
+    return pairs.map { pair in
+      guard let there = pair.there, let found = settings[pair.name] else {
+        return .failure(KafkaClientError(isTransient: true, "the source has not described the topic's settings"))
+      }
+      let origin = MirrorSource(
+        mirror: options.name, address: options.address, cluster: cluster.id, topic: TopicID(bytes: there.id))
+      return found.map {
+        TopicDeclaration(name: pair.name, partitions: there.leaders.count, settings: $0, source: origin)
+      }
+    }
+  }
+}

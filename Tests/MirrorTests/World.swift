@@ -1,0 +1,190 @@
+import CommitLog
+import KafkaClient
+import Mirror
+import NIOCore
+import ReplicaInterface
+import Synchronization
+import TestSupport
+
+/// A simulated Kafka, and a cluster that plans and applies entries as a leader does. Both fail as the seed says.
+actor World: KafkaReading, MirrorTarget {
+  struct Topic {
+    var id: UInt8
+    var isCompacted = false
+    var partitions: [SourcePartition]
+    var settings: [KafkaSetting] = []
+  }
+
+  static let tombstoneLifetime: Int64 = 60_000
+
+  var dice: SeededGenerator
+  /// One in so many calls fails; 0: none.
+  var failureOdds = 0
+  var topics: [String: Topic] = [:]
+  var clusterID = "kafka"
+  var offsets: [String: [KafkaPartition: Int64]] = [:]
+  var maximumEntryBytes = 700
+  private(set) var state = DerivedState()
+  /// What the entries have, by partition.
+  private(set) var stored: [PartitionNumber: [TopicBatch]] = [:]
+  private var index = LogIndex(0)
+  let clock = SimulatedClock()
+
+  init(seed: UInt64) {
+    dice = SeededGenerator(seed: seed)
+    state.apply(
+      RecordBatch(clusterVersion: .version3).stamped(
+        index: LogIndex(1), term: Term(1), baseOffset: Offset(0), appendTime: clock.now))
+    index = LogIndex(1)
+  }
+
+  func perform<Value: Sendable>(_ body: @Sendable (isolated World) throws -> Value) rethrows -> Value { try body(self) }
+
+  func roll(_ range: ClosedRange<Int>) -> Int { Int.random(in: range, using: &dice) }
+  private var fails: Bool { failureOdds > 0 && roll(1...failureOdds) == 1 }
+
+  nonisolated func link(topics: NameSelection = .all) -> MirrorLink {
+    var options = MirrorOptions(name: "old", address: "kafka:9092", topics: topics)
+    options.clock = { [clock] in clock.now }
+    return MirrorLink(source: self, target: self, options: options)
+  }
+
+  // MARK: The source
+
+  private func answer<Value>(
+    _ names: some Sequence<KafkaPartition>, _ body: (KafkaPartition, SourcePartition) -> Result<Value, KafkaClientError>
+  ) throws -> [KafkaPartition: Result<Value, KafkaClientError>] {
+    let away = KafkaClientError(isTransient: true, "the broker is away")
+    if fails { throw away }
+    var answers: [KafkaPartition: Result<Value, KafkaClientError>] = [:]
+    for name in names {
+      let partition = topics[name.topic]?.partitions.dropFirst(Int(name.index)).first
+      answers[name] = fails ? .failure(away) : partition.map { body(name, $0) } ?? .failure(away)
+    }
+    return answers
+  }
+
+  func cluster() -> KafkaClusterView {
+    KafkaClusterView(
+      id: clusterID,
+      topics: topics.sorted { $0.key < $1.key }.map {
+        .init(name: $0, id: Array(repeating: $1.id, count: 16), leaders: $1.partitions.map(\.leader))
+      })
+  }
+
+  func offsets(
+    _ bound: KafkaBound, of partitions: [KafkaPartition]
+  ) throws -> [KafkaPartition: Result<Int64, KafkaClientError>] {
+    try answer(partitions) { .success(bound == .start ? $1.start : bound == .end ? $1.end : $1.stableEnd) }
+  }
+
+  func fetch(
+    _ positions: [KafkaPosition], from broker: Int32, maximumBytes: Int, maximumPartitionBytes: Int, wait: Duration
+  ) throws -> [KafkaPartition: Result<KafkaFetched, KafkaClientError>] {
+    let wanted = Dictionary(uniqueKeysWithValues: positions.map { ($0.partition, $0) })
+    return try answer(positions.map(\.partition)) { name, partition in
+      guard partition.leader == broker, let position = wanted[name], position.topicID[0] == topics[name.topic]?.id
+      else {
+        return .failure(KafkaClientError(isTransient: true, "not the leader"))
+      }
+      return partition.fetch(from: position.offset, maximumBytes: min(maximumPartitionBytes, roll(1...1500)))
+    }
+  }
+
+  func epochEnds(
+    _ epochs: [KafkaPartition: Int32]
+  ) throws -> [KafkaPartition: Result<(epoch: Int32, end: Int64), KafkaClientError>] {
+    try answer(epochs.keys.sorted()) { .success($1.epochEnd(epochs[$0] ?? -1)) }
+  }
+
+  func settings(of names: [String]) -> [String: Result<[KafkaSetting], KafkaClientError>] {
+    topics.mapValues {
+      .success($0.settings + [KafkaSetting("cleanup.policy", $0.isCompacted ? "compact" : "delete", isOverride: false)])
+    }
+  }
+
+  func groups() -> [KafkaGroup] { offsets.keys.sorted().map { KafkaGroup(id: $0, hasMembers: false) } }
+
+  func committedOffsets(
+    of groups: [String]
+  ) -> [String: Result<[KafkaPartition: KafkaCommittedOffset], KafkaClientError>] {
+    offsets.mapValues { .success($0.mapValues { KafkaCommittedOffset(offset: $0, metadata: "m") }) }
+  }
+
+  func sizes(of partitions: [KafkaPartition]) -> [KafkaPartition: Int64] {
+    Dictionary(uniqueKeysWithValues: partitions.map { ($0, 1000) })
+  }
+
+  func acls() -> [KafkaACL] { [] }
+
+  // MARK: The target
+
+  /// A leader that fails has committed some of the entries.
+  func submit(_ command: Command) throws {
+    let context = Command.Context(
+      state: state, committedVersion: .version3, refusal: nil, unproposedEntries: [], hasUnproposedRecords: false,
+      time: clock.now, maximumEntryBytes: maximumEntryBytes)
+    let entries: [RecordBatch]
+    do { entries = try command.plan(in: context, status: { fatalError("no command here needs it") }()).entries } catch {
+      if case .mirror(let refusal) = error { throw refusal }
+      throw error
+    }
+    let isLost = fails
+    for entry in entries.prefix(isLost ? roll(0...entries.count) : .max) {
+      guard entry.byteCount <= maximumEntryBytes else {
+        throw NeverHappened(description: "an entry of \(entry.byteCount) bytes")
+      }
+      index = index.advanced(by: 1)
+      var bytes = entry.stamped(index: index, term: Term(1), baseOffset: Offset(0), appendTime: clock.now).buffer
+      let read = try RecordBatch(decoding: &bytes)
+      state.apply(read)
+      for part in read.topicParts { stored[part.partition, default: []].append(part.batch) }
+    }
+    if isLost { throw MirrorError("the leader has changed", isTransient: true) }
+  }
+
+  func view(withOffsets: Bool) -> MirrorView {
+    MirrorView(of: "old", state.mirrors, state.topics, withOffsets ? state.groups : nil, entryBytes: maximumEntryBytes)
+  }
+
+  func declare(_ topic: TopicDeclaration, validatesOnly: Bool) throws {
+    var settings = TopicSettings()
+    settings.cleanup = topic.settings["cleanup.policy"] == "compact" ? .compact : .delete
+    settings.tombstoneMilliseconds = UInt64(Self.tombstoneLifetime)
+    let (name, id) = (try TopicName(topic.name), TopicID(high: 1, low: index.rawValue))
+    _ = try state.mirrors.changes(declaring: name, topic.partitions, settings, topic.source, id, in: state.topics)
+    if !validatesOnly {
+      try submit(.mirror("old", .declare(name, partitions: topic.partitions, settings, topic.source, unusedID: id)))
+    }
+  }
+
+  func copy(_ copies: [PartitionCopy]) throws {
+    for copy in copies { try copy.validateRecords() }
+    try submit(.mirror("old", .copy(copies)))
+  }
+
+  func copy(_ offsets: [MirroredOffset]) throws { try submit(.mirror("old", .offsets(offsets))) }
+
+  func promote(ends: [TopicID: [Offset]], offsets: [MirroredOffset]) throws {
+    try submit(.mirror("old", .promote(ends: ends, offsets)))
+  }
+
+  func report(_ report: MirrorReport) {}
+
+  /// From the partition's start on.
+  func records(of number: PartitionNumber) throws -> [Record] {
+    let start = state.topics.partition(number)?.startOffset ?? Offset(0)
+    return try (stored[number] ?? []).flatMap { try $0.records }.filter { $0.offset >= start }.map { offset, record in
+      Record(
+        offset: Int64(offset.rawValue), key: String(buffer: record.key ?? ByteBuffer()),
+        value: record.value.map { String(buffer: $0) }, time: record.timestamp.milliseconds)
+    }
+  }
+}
+
+final class SimulatedClock: Sendable {
+  private let milliseconds = Atomic<Int64>(1_700_000_000_000)
+
+  var now: Timestamp { Timestamp(milliseconds: milliseconds.load(ordering: .relaxed)) }
+  func advance(by step: Int64) { milliseconds.add(step, ordering: .relaxed) }
+}
