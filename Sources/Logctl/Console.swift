@@ -1,4 +1,5 @@
 import Glibc
+import Mirror
 import ProgLogClient
 
 /// The reader of standard output went away.
@@ -102,6 +103,10 @@ enum FailureCode: Int32, CaseIterable {
   init(_ error: any Error) {
     if let wrapper = error as? any WrappingError {
       self.init(wrapper.cause)
+      return
+    }
+    if let cause = (error as? MirrorError)?.cause {
+      self.init(cause)
       return
     }
     if error is UnexpectedEndError {

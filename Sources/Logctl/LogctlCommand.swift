@@ -37,7 +37,8 @@ struct LogctlCommand: AsyncParsableCommand {
       TopicsCommand.self, ProduceCommand.self, AppendCommand.self, ConsumeCommand.self, TailCommand.self,
       GroupsCommand.self,
       OffsetsCommand.self, ConsoleCommand.self, ServersCommand.self, MembersCommand.self, ClusterCommand.self,
-      BackupCommand.self, RestoreCommand.self, LogCommand.self, ImportCommand.self, BenchCommand.self,
+      BackupCommand.self, RestoreCommand.self, LogCommand.self, ImportCommand.self, MirrorCommand.self,
+      BenchCommand.self,
       CertsCommand.self, ACLCommand.self, UsersCommand.self, ContextCommand.self, CompletionCommand.self,
       VersionCommand.self,
     ])

@@ -25,7 +25,7 @@ struct RestoreCommand: AsyncParsableCommand {
   @OptionGroup var backup: BackupOptions
 
   @Option(help: ArgumentHelp("The directory to restore into; it must be empty or not exist.", valueName: "path"))
-  var dataDir: String
+  var dataDir: String?
 
   @Option(
     help: ArgumentHelp(
@@ -33,29 +33,57 @@ struct RestoreCommand: AsyncParsableCommand {
       valueName: "name"))
   var onlyOn: String?
 
+  // These need cluster version 3: docs/unreleased/mirror.md.
+  @Option(help: ArgumentHelp("Bring only this topic into a running cluster.", valueName: "name", visibility: .hidden))
+  var topic: String?
+
+  @Option(
+    name: .customLong("as"), help: ArgumentHelp("The name that it gets there.", valueName: "name", visibility: .hidden))
+  var newName: String?
+
+  @OptionGroup(visibility: .hidden) var connection: ConnectionOptions
+
+  func validate() throws {
+    guard self.topic != nil || self.dataDir != nil else {
+      throw ValidationError("Missing expected argument '--data-dir <path>'")
+    }
+    guard self.topic == nil ? self.newName == nil : self.dataDir == nil && self.onlyOn == nil else {
+      throw ValidationError(
+        "--topic and --as restore into a running cluster, and --data-dir into a directory: give one kind")
+    }
+  }
+
   func run() async throws {
-    let marker = "\(self.dataDir)/\(Restore.markerName)"
-    let names = ((try? SmallFile.names(in: self.dataDir)) ?? []).filter { $0 != "lost+found" }
+    if let dataDir { return try await self.restore(into: dataDir) }
+    guard let topic else { return }
+    try await TopicRestore(
+      backup: self.backup, connection: self.connection, topic: topic, newName: self.newName ?? topic
+    ).run()
+  }
+
+  private func restore(into dataDir: String) async throws {
+    let marker = "\(dataDir)/\(Restore.markerName)"
+    let names = ((try? SmallFile.names(in: dataDir)) ?? []).filter { $0 != "lost+found" }
     let isTaken = !names.isEmpty && !names.contains(Restore.markerName)
     if let onlyOn, isTaken || onlyOn != Environment.process.value("LOGD_NODE_NAME") {
       return try Console.say("nothing to restore here")
     }
-    guard !isTaken else { throw ValidationError("--data-dir: \(self.dataDir) is not empty, and was left unchanged") }
+    guard !isTaken else { throw ValidationError("--data-dir: \(dataDir) is not empty, and was left unchanged") }
     try await self.backup.withRestore { restore in
       try FileManager.default.createDirectory(
-        atPath: self.dataDir, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o750])
+        atPath: dataDir, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o750])
       let claim = try DiskFile(marker, .kept)
       defer { withExtendedLifetime(claim) {} }
-      guard try claim.lock() else { throw ArchiveError("another restore into \(self.dataDir) is running") }
-      try DiskFileSystem().syncDirectory(self.dataDir)
-      for name in names where name != Restore.markerName { try SmallFile.remove("\(self.dataDir)/\(name)") }
-      let (log, id) = (try Log(directory: self.dataDir), UUID().uuidString.lowercased().filter { $0 != "-" })
+      guard try claim.lock() else { throw ArchiveError("another restore into \(dataDir) is running") }
+      try DiskFileSystem().syncDirectory(dataDir)
+      for name in names where name != Restore.markerName { try SmallFile.remove("\(dataDir)/\(name)") }
+      let (log, id) = (try Log(directory: dataDir), UUID().uuidString.lowercased().filter { $0 != "-" })
       let contents = try await restore.run(showingProgressInto: log).contents
       try Restore.beginCluster(id, in: log)
       try log.close()
-      try SmallFile.replace("\(self.dataDir)/\(RetentionNote.fileName)", with: RetentionNote.restored.encoded)
+      try SmallFile.replace("\(dataDir)/\(RetentionNote.fileName)", with: RetentionNote.restored.encoded)
       try SmallFile.remove(marker)
-      try Console.say("restored \(contents); 'logd --data-dir \(self.dataDir)' starts cluster \(id)")
+      try Console.say("restored \(contents); 'logd --data-dir \(dataDir)' starts cluster \(id)")
     }
   }
 }

@@ -217,7 +217,7 @@ extension ConnectionOptions {
     try await self.withServers { servers in try await body(self.leader(among: servers)) }
   }
 
-  fileprivate func leader(among servers: ServerAccess) -> LeaderCall {
+  func leader(among servers: ServerAccess) -> LeaderCall {
     LeaderCall(seeds: servers.seeds, timeout: .seconds(self.timeout), security: servers.security)
   }
 }

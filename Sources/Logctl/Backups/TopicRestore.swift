@@ -1,0 +1,64 @@
+import Archive
+import Basics
+import CommitLog
+import FoundationEssentials
+import Mirror
+import ProgLogClient
+import Synchronization
+
+/// Brings one topic from a backup into a running cluster, with its offsets.
+struct TopicRestore {
+  /// The mirror that restored topics belong to.
+  private static let mirror = "restore"
+
+  let backup: BackupOptions
+  let connection: ConnectionOptions
+  let topic: String
+  let newName: String
+
+  func run() async throws {
+    try await self.connection.withClient { client in
+      let target = MirrorConnection(client: client, name: Self.mirror)
+      try await self.checkName(at: target)
+      try await self.backup.withRestore { restore in
+        let isDone = Atomic(false)
+        try await Interruption.stopping {
+          try await self.copy(restore, to: target)
+          isDone.store(true, ordering: .relaxed)
+        }
+        guard isDone.load(ordering: .relaxed) else {
+          throw ArchiveError("interrupted: to go on, repeat the command with --to \(restore.until.rfc3339)")
+        }
+      }
+    }
+  }
+
+  /// Before the backup is read, which may take hours.
+  private func checkName(at target: MirrorConnection) async throws {
+    let earlier = try await target.view(withOffsets: false).topics.first { $0.name == self.newName }
+    guard earlier?.isPromoted != false else { return }
+    _ = try TopicName(self.newName)
+    guard try await !target.client.topics().contains(where: { $0.name == self.newName }) else {
+      throw ArchiveError("the cluster has a topic \"\(self.newName)\": give the restored one another name with --as")
+    }
+  }
+
+  private func copy(_ restore: Restore, to target: MirrorConnection) async throws {
+    let directory = "\(Environment.process.value("TMPDIR") ?? "/var/tmp")/proglog-restore-\(UUID())"
+    defer { try? FileManager.default.removeItem(atPath: directory) }
+    try SmallFile.makeDirectory(directory)
+    let log = try Log(directory: directory)
+    _ = try await restore.run(showingProgressInto: log)
+    let time = restore.until.rfc3339
+    let found: Topic
+    do { found = try log.derivedState.topics.existingTopic(named: TopicName(self.topic)) } catch {
+      throw ArchiveError("in the backup of \(time), \(error)")
+    }
+    var options = MirrorOptions(name: Self.mirror, address: self.backup.archive.url, topics: .names([self.newName]))
+    options.note = { Console.complain($0) }
+    let source = StoredTopic(found, in: log, as: self.newName, clusterID: "backup of \(time)")
+    _ = try await Copier(MirrorLink(source: source, target: target, options: options)).promote(
+      quiet: .zero, timeout: nil)
+    try Console.say("restored \(self.topic) as of \(time) into topic \(self.newName), which has no retention")
+  }
+}

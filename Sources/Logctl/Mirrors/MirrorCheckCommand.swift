@@ -1,0 +1,62 @@
+import ArgumentParser
+import Mirror
+import ProgLogAPI
+import ProgLogClient
+
+struct MirrorCheckCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "check", abstract: "Says what would not fit, and how much disk space is needed. Changes nothing.",
+    discussion: """
+      It reads the settings and the oldest batch of each partition. It exits with 1 if something cannot be copied.
+
+      Example:
+        logctl mirror check old --from kafka:9092 --topics 'shop.*'
+      """)
+
+  @OptionGroup var mirror: MirrorArguments
+
+  @Option(help: "table: for people; json: one object per line.")
+  var format = ListFormat.table
+
+  private struct Row: Encodable {
+    let topic: String
+    let partitions: Int
+    let bytes: Int64?
+    let problems: [String]
+    let notes: [String]
+  }
+
+  func run() async throws {
+    try await self.mirror.withLink(tellsIgnoredKeys: true) { link, _, servers in
+      let check = try await link.check()
+      guard !check.topics.isEmpty else { throw MirrorError.noTopics }
+      let rows = check.topics.map {
+        Row(topic: $0.name, partitions: $0.partitions, bytes: $0.bytes, problems: $0.problems, notes: $0.notes)
+      }
+      let leader = self.mirror.connection.leader(among: servers)
+      let free = try await leader { try await $0.files(at: $1).freeBytes }
+      let problems = check.problems(withFreeBytes: free)
+      try self.format.print(rows, Self.text(check, freeBytes: free))
+      for problem in problems { Console.complain(problem) }
+      guard problems.isEmpty else { throw ExitCode(FailureCode.other.rawValue) }
+    }
+  }
+
+  private static func text(_ check: MirrorCheck, freeBytes: UInt64) -> String {
+    func size(_ bytes: some BinaryInteger) -> String { ProduceProgress.size(Int(clamping: bytes)) }
+    let rows = check.topics.map {
+      [$0.name, "\($0.partitions)", $0.bytes.map(size) ?? "?", $0.problems.isEmpty ? "yes" : "no"]
+    }
+    var lines = [
+      "\(check.topics.count.counting("topic")), \(check.partitions.counting("partition")), and "
+        + "\(check.offsets.counting("offset")) of \(check.groups.counting("group"))",
+      "each member needs \(size(check.neededBytes)) more disk space, merges included; \(size(freeBytes)) are free",
+    ]
+    if check.topics.contains(where: { $0.bytes == nil }) {
+      lines.append("that leaves out the topics whose size is not known: allow Describe on the source's cluster")
+    }
+    lines.append("Kafka hides the topics and groups that the user may not describe: see that these numbers are yours")
+    lines += check.topics.flatMap { topic in topic.notes.map { "note: \(topic.name): \($0)" } }
+    return TextTable.text([["TOPIC", "PARTITIONS", "SIZE", "FITS"]] + rows) + "\n" + lines.map { $0 + "\n" }.joined()
+  }
+}

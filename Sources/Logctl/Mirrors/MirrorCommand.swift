@@ -1,0 +1,109 @@
+import ArgumentParser
+import CommitLog
+import KafkaClient
+import Mirror
+import ProgLogAPI
+import ProgLogClient
+import SwiftProtobuf
+import Synchronization
+
+/// Moving in from Kafka.
+struct MirrorCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "mirror", abstract: "Copies topics and groups from a running Kafka, with the same offsets.",
+    discussion: """
+      The source is Kafka 2.8 or later, Redpanda or another ProgLog, and is only read. A copied topic can be read here at \
+      once, and written after 'promote'. Needs version 3 of the cluster, and an administrator's rights.
+
+      Examples:
+        logctl mirror check old --from kafka:9092 --topics 'shop.*'
+        logctl mirror run old --from kafka:9092 --topics 'shop.*'
+        logctl mirror status old
+        logctl mirror promote old
+      """, shouldDisplay: false,
+    subcommands: [MirrorCheckCommand.self, MirrorRunCommand.self, MirrorStatusCommand.self, MirrorPromoteCommand.self])
+}
+
+struct MirrorRunCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "run", abstract: "Copies until it is stopped.",
+    discussion: """
+      It follows new topics, partitions, settings, deleted records and the groups' offsets. It keeps nothing of its own: \
+      after any interruption, repeat the command. It waits for brokers and servers that are away, and ends only for a \
+      failure such as a wrong password.
+
+      Examples:
+        logctl mirror run old --from kafka:9092 --topics 'shop.*'
+        logctl mirror run old --command-config client.properties --topics '.*' \\
+          --rate 20MiB --acls
+      """)
+
+  @OptionGroup var mirror: MirrorArguments
+
+  @Option(
+    help: ArgumentHelp("Copy at most this much a second, such as 20MiB.", valueName: "size"),
+    transform: { try ByteCount.bytes(argument: $0) })
+  var rate: UInt64?
+
+  @Flag(help: "First add all of the source's ACLs to those here. Users are not copied: Kafka gives no passwords out.")
+  var acls = false
+
+  func run() async throws {
+    try await self.mirror.withLink(bytesPerSecond: self.rate.map { Int(clamping: $0) }) { link, _, servers in
+      try await Interruption.stopping {
+        let copier = try await Copier(link)
+        guard !(try await copier.status()).partitions.isEmpty else { throw MirrorError.noTopics }
+        if self.acls { try await self.copyACLs(from: link.source, to: servers) }
+        let last = Mutex("")
+        try await copier.run { progress in
+          let line = Self.line(progress)
+          if last.withLock({ exchange(&$0, with: line) }) != line { try? Console.say(line) }
+        }
+      }
+    }
+  }
+
+  static func line(_ progress: Copier.Progress) -> String {
+    let report = progress.report
+    var parts = ["copied \(ProduceProgress.size(progress.copiedBytes))"]
+    if progress.bytesPerSecond > 0 { parts.append("\(ProduceProgress.size(progress.bytesPerSecond))/s") }
+    if report.lag > 0 { parts.append("\(Int(clamping: report.lag).counting("offset")) behind") }
+    if let seconds = progress.timeLeft?.components.seconds, report.lag > 0 {
+      parts.append(seconds < 120 ? "about \(seconds + 1) s left" : "about \(seconds / 60) min left")
+    }
+    if report.stalledPartitions > 0 { parts.append("\(report.stalledPartitions.counting("partition")) stalled") }
+    if report.lateOffsets > 0 {
+      parts.append("\(Int(clamping: report.lateOffsets).counting("late offset")) at the source")
+    }
+    if report.lag == 0, report.lateOffsets == 0, report.problem == nil { parts.append("up to date") }
+    return parts.joined(separator: ", ")
+  }
+
+  /// Far below what one entry holds.
+  private static let aclsAtOnce = 500
+
+  private func copyACLs(from source: any KafkaReading, to servers: ServerAccess) async throws {
+    let acls = try await source.acls().map { acl in
+      Proglog_Admin_V1_Acl.with {
+        ($0.name, $0.principal, $0.host) = (acl.name, acl.principal, acl.host)
+        $0.resourceType = .init(rawValue: Int(acl.resourceType)) ?? .unspecified
+        $0.patternType = .init(rawValue: Int(acl.patternType)) ?? .unspecified
+        $0.operation = .init(rawValue: Int(acl.operation)) ?? .unspecified
+        $0.permission = .init(rawValue: Int(acl.permission)) ?? .unspecified
+      }
+    }
+    // Denials first, so that an interruption leaves nobody with more rights than at the source.
+    let ordered = acls.filter { $0.permission == .deny } + acls.filter { $0.permission != .deny }
+    let leader = self.mirror.connection.leader(among: servers)
+    for first in stride(from: 0, to: ordered.count, by: Self.aclsAtOnce) {
+      try await leader { try await $0.createACLs(Array(ordered[first...].prefix(Self.aclsAtOnce)), at: $1) }
+    }
+    try Console.say("copied \(acls.count.counting("ACL"))")
+  }
+}
+
+extension MirrorError {
+  static let noTopics = MirrorError(
+    "the source shows no topic that --topics matches: the pattern must match a whole name, and the user needs Describe on the topics"
+  )
+}

@@ -1,0 +1,88 @@
+import ArgumentParser
+import CommitLog
+import Mirror
+import ProgLogAPI
+
+struct MirrorPromoteCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "promote", abstract: "Opens copied topics to producers, once nothing is left at the source.",
+    discussion: """
+      Stop the topics' producers first. It copies what is left, waits until no transaction is open and the source's ends \
+      stand still, and then opens all topics and sets the groups' offsets in one step. That cannot be undone. Promote the \
+      topics of a Streams program together, its internal ones too.
+
+      Examples:
+        logctl mirror promote old
+        logctl mirror promote old --topics 'shop.orders'
+        logctl mirror promote old --force --yes
+      """)
+
+  @OptionGroup var mirror: MirrorArguments
+
+  @Option(help: ArgumentHelp("How long the source's ends must stand still.", valueName: "seconds"))
+  var quietPeriod: Double = 2
+
+  @Option(help: ArgumentHelp("How long to wait for that before giving up.", valueName: "seconds"))
+  var wait: Double = 120
+
+  @Flag(
+    help: "Do not ask the source: for one that is gone, or a partition that has halted. What is not here stays behind.")
+  var force = false
+
+  @Flag(help: "With --force, do not ask for confirmation.")
+  var yes = false
+
+  func validate() throws {
+    guard 0...86_400 ~= self.wait, 0...self.wait ~= self.quietPeriod else {
+      throw ValidationError("--wait is 0 to 86400 seconds, and --quiet-period is at most that")
+    }
+  }
+
+  func run() async throws {
+    guard !self.force else { return try await self.mirror.withTarget { target, _ in try await self.force(target) } }
+    try await self.mirror.withLink { link, target, _ in
+      _ = try self.selected(in: try await target.view(withOffsets: false))
+      let (count, groups) = try await Copier(link).promote(
+        quiet: .seconds(self.quietPeriod), timeout: .seconds(self.wait))
+      try Console.say(
+        count == 0
+          ? "the topics are promoted already" : "promoted \(count.counting("topic")): start their producers here")
+      for group in groups where group.hasMembersAtSource && !group.hasMoved {
+        Console.complain(
+          "group \(group.name) still has members at the source: see that they have stopped before you start it here")
+      }
+      let late = try await link.status().problems
+      for problem in late { Console.complain(problem) }
+      guard late.isEmpty else { throw ExitCode(FailureCode.other.rawValue) }
+    }
+  }
+
+  private func selected(in view: MirrorView) throws -> [MirrorView.Topic] {
+    let topics = (self.mirror.topics ?? .all).select(view.topics, by: \.name)
+    guard !topics.isEmpty else {
+      throw MirrorError(
+        "mirror \(self.mirror.name) has no such topic: 'logctl mirror status \(self.mirror.name)' lists them")
+    }
+    return topics
+  }
+
+  private func force(_ target: MirrorConnection) async throws {
+    let answer = try await target.describe()
+    Console.complain(
+      answer.hasReport
+        ? "\(answer.report.ageMilliseconds / 1000) s ago, the mirror was \(answer.report.lag) offsets behind its source"
+        : "the lag is not known: no copier has reported to this leader")
+    let count = try self.selected(in: try await target.view(withOffsets: false)).count { !$0.isPromoted }
+    guard count > 0 else { return try Console.say("the topics are promoted already") }
+    if !self.yes {
+      try await Confirmation().ask(before: "promote \(count.counting("topic")) without the rest", word: "yes")
+    }
+    let topics = try self.selected(in: try await target.view(withOffsets: false))
+    do {
+      try await target.promote(ends: Dictionary(topics.map { ($0.id, $0.partitions.map(\.end)) }) { $1 }, offsets: [])
+    } catch MirrorRefusal.outdated {
+      throw MirrorError("nothing was promoted: records are still arriving, so stop the copier or leave out --force")
+    }
+    try Console.say("promoted \(count.counting("topic")): start their producers here")
+  }
+}
