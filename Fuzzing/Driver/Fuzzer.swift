@@ -12,10 +12,13 @@ package typealias Arguments = UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>
 ///     PROGRAM TARGET [LIBFUZZER OPTION or CORPUS]...
 package enum Fuzzer {
   private static let chosen = Mutex<FuzzTarget?>(nil)
+  /// To merge a corpus, libFuzzer starts this program again with only the arguments that it knows.
+  private static let targetVariable = "PROGLOG_FUZZ_TARGET"
 
   /// Chooses the target and leaves to libFuzzer the rest of the arguments; or does what else was asked for, and exits.
   package static func start(with targets: [FuzzTarget], _ count: inout Int32, _ arguments: inout Arguments) {
-    let words = CommandLine.arguments
+    var words = CommandLine.arguments
+    if let inherited = getenv(targetVariable) { words.insert(String(cString: inherited), at: 1) }
     if words.dropFirst() == ["--list"] {
       for target in targets { print(target.name) }
       exit(0)
@@ -30,6 +33,7 @@ package enum Fuzzer {
       exit(0)
     }
     chosen.withLock { $0 = target }
+    setenv(targetVariable, target.name, 1)
     // libFuzzer keeps the pointers until the process ends. Of options that are given twice, the last counts.
     let rest = [words[0], "-max_len=\(target.maximumBytes)"] + words.dropFirst(2)
     let strings = UnsafeMutableBufferPointer<UnsafeMutablePointer<CChar>?>.allocate(capacity: rest.count + 1)
