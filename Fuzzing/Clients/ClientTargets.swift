@@ -1,3 +1,5 @@
 import FuzzSupport
 
-let clientTargets: [FuzzTarget] = [.errorDetails, .nodeAddress, .inputLines, .contextFile, .recordLine]
+let clientTargets: [FuzzTarget] = [
+  .errorDetails, .nodeAddress, .inputLines, .contextFile, .recordLine, .clientProperties,
+]

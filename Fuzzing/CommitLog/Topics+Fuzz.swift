@@ -195,12 +195,15 @@ extension FuzzTarget {
 
   /// Some of each kind that version 3 adds to.
   static var stateChanges: [StateChange] {
-    let producer = ProducerEpoch(id: 1, epoch: 2)
+    let (producer, mirrored) = (ProducerEpoch(id: 1, epoch: 2), TopicID(high: 1, low: 2))
     return changes.dropLast().map { .topic($0) } + [
       .limits(.largest),
       .groups(GroupChanges([("g", .records(generation: ByteBuffer(string: "x"), ["a": ByteBuffer(), "b": nil]))])),
       .transaction(.start(name: "a", producer, previous: nil, timeoutMilliseconds: 1)),
       .transaction(.advance(name: "a", producer, previous: producer, committed: true)),
+      .mirror(.declare(mirrored, MirrorSource(mirror: "old", address: "a:1", cluster: "c", topic: mirrored))),
+      .mirror(.advance(mirrored, index: 1, start: Offset(7), MirroredPartition(epoch: 2, halt: .truncated))),
+      .mirror(.promote(mirrored)),
     ]
   }
 
@@ -221,6 +224,8 @@ extension FuzzTarget {
       state.groups.encode(into: &groups)
       try require(
         groups.readableBytes == 4 + state.groups.byteCount, "the groups do not have the bytes that were counted")
+      let restored = DerivedState(decodingForReplica: state.encodedForReplica())
+      try require(restored?.mirrors == state.mirrors, "the mirrors do not survive a checkpoint")
       return true
     })
 
