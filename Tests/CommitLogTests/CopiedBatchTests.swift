@@ -107,6 +107,26 @@ import Testing
     #expect(["6543210", "76543210"].contains(try ages()))
   }
 
+  /// A group whose offset is in the hole would otherwise be out of range, and skip to the end.
+  @Test(arguments: [true, false])
+  func `A hole at the start does not expire before the records behind it`(hasRecord: Bool) throws {
+    let (id, source) = (
+      TopicID(high: 0, low: 2), MirrorSource(mirror: "old", address: "", cluster: "", topic: Self.topic)
+    )
+    try submit(
+      .declare("u", partitions: 1, TopicSettings(retentionMilliseconds: UInt64(Self.day)), source, unusedID: id))
+    var builder = TopicBatch.Builder()
+    builder.append(key: nil, value: nil, timestamp: Timestamp(milliseconds: now.milliseconds - Self.day / 2))
+    var (record, copy) = (builder.finish(), PartitionCopy(.init(id, 0), expectedEnd: Offset(0)))
+    record.stamp(baseOffset: Offset(5), term: Term(1))
+    copy.batches = [TopicBatch(covering: Offset(0)..<Offset(5))] + (hasRecord ? [record] : [])
+    try submit(.copy([copy]))
+    try submit(.promote(ends: [id: [copy.end]], []))
+    try settle()
+    #expect(!log.derivedState.manifest.files.isEmpty)
+    #expect(log.derivedState.topics.partition(PartitionNumber(2))?.startOffset == Offset(0))
+  }
+
   @Test func `A mirror's state survives a restart`() throws {
     try append([.mergeChange(.endSegment, timestamp: now)])
     let before = log.derivedState

@@ -12,6 +12,13 @@ struct Merger {
     var locations: [RawLocation] = []
     /// Whether its batches come from another cluster.
     var isCopied = false
+    /// Whether those are all empty so far, and so have no time of their own.
+    var isUndated = false
+
+    mutating func date(_ time: Timestamp) {
+      for index in locations.indices { locations[index].time = time }
+      (run.times, isUndated) = (time...time, false)
+    }
   }
 
   /// Copied batches whose times are this close share a run, however young they are.
@@ -131,6 +138,11 @@ struct Merger {
     func add(_ partition: PartitionNumber, _ offsets: Range<Offset>, _ location: RawLocation, copy: TopicBatch? = nil) {
       guard let start = partitions[partition]?.start, offsets.upperBound > start, !offsets.isEmpty else { return }
       var location = location
+      // Empty batches stay as long as the records behind them: a group's offset may lie among them.
+      if inputs[partition]?.isUndated == true, copy?.count != 0 {
+        inputs[partition]?.date(
+          copy.map { Self.time(ofCopy: $0, after: nil, appended: location.time) } ?? location.time)
+      }
       let times = inputs[partition]?.run.times
       if let copy { location.time = Self.time(ofCopy: copy, after: times?.upperBound, appended: location.time) }
       let time = location.time
@@ -146,7 +158,7 @@ struct Merger {
         inputs[partition]?.run
         ?? Run(partition: partition, offsets: offsets, times: time...time, cleanedThrough: offsets.lowerBound)
       (run.offsets, run.times) = (run.offsets.lowerBound..<offsets.upperBound, run.times.lowerBound...time)
-      inputs[partition, default: Input(run: run, isCopied: copy != nil)].run = run
+      inputs[partition, default: Input(run: run, isCopied: copy != nil, isUndated: copy?.count == 0)].run = run
       inputs[partition]?.locations.append(location)
     }
     while next < point.job.entries.upperBound {
@@ -180,8 +192,8 @@ struct Merger {
   /// A copied batch counts as appended at its largest timestamp, as at its source: else a week of history would live another week.
   /// Within a partition the result never falls.
   private static func time(ofCopy batch: TopicBatch, after previous: Timestamp?, appended: Timestamp) -> Timestamp {
-    let epoch = Timestamp(microseconds: 0)
-    let own = batch.count == 0 ? epoch : batch.maximumTimestamp < epoch ? appended : batch.maximumTimestamp
+    guard batch.count > 0 else { return previous ?? appended }
+    let own = batch.maximumTimestamp < Timestamp(microseconds: 0) ? appended : batch.maximumTimestamp
     return min(max(own, previous ?? own), appended)
   }
 }
