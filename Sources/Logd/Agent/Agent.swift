@@ -24,8 +24,8 @@ struct Agent {
   func run() async throws {
     try checkHost()
     var limits = PrometheusRegistry.Limits.defaults
-    // grpc_server_handled_total has a series for each of some 40 methods and 17 status codes.
-    limits.seriesPerFamily = 1_000
+    // grpc_server_handled_total has a series for each of some 65 methods and 17 status codes.
+    limits.seriesPerFamily = 2_000
     let metrics = PrometheusRegistry(MetricDescriptions.all + SpanExport.descriptions, limits: limits)
     ProcessMetrics.register(with: metrics)
     MetricsSystem.bootstrap(metrics)
