@@ -251,8 +251,11 @@ final class FetchCall {
   }
 
   /// Saves a client that has missed an election a request for metadata (KIP-951).
+  ///
+  /// Not for a client with a rack, which may be reading from a follower: librdkafka would get the leader's name in the very moment
+  /// that ``MetadataDelay`` keeps metadata out of.
   private func nameLeader(in response: inout FetchRequest.Response) {
-    guard call.header.version >= FetchRequest.firstVersionWithEndpoints else { return }
+    guard call.header.version >= FetchRequest.firstVersionWithEndpoints, request.rack.isEmpty else { return }
     let cluster = handlers.cluster(for: call)
     guard let leader = cluster.brokers.first(where: { $0.id == cluster.leader }) else { return }
     for (topic, wanted) in request.topics.enumerated() {
