@@ -69,7 +69,7 @@ struct LargeStateBenchmark: Benchmark {
       row("  the leader's memory", \.memory, "MiB"), row("  a follower's start after a kill", \.restart, "ms"),
       Measurement("partitions that move when member 201 joins", ours: join[0], unit: "of 400"),
       Measurement(
-        "  the longest pause of another", ours: [join[2]], peer: "before", values: [join[1]], unit: "ms", goal: .none),
+        "  the longest pause of others", ours: [join[2]], peer: "before", values: [join[1]], unit: "ms", goal: .none),
     ]
   }
 }

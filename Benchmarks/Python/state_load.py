@@ -108,20 +108,28 @@ class Group:
         self.producer = Producer({"bootstrap.servers": BROKER})
         self.members: list[Consumer] = []
         self.moved: set[int] = set()
+        # All partitions of the members that gave one up.
+        self.affected: set[int] = set()
         self.last_read: dict[int, float] = {}
         self.pauses: dict[int, float] = {}
 
     def add_member(self) -> None:
-        def revoked(_: Consumer, partitions: list[TopicPartition]) -> None:
+        def revoked(consumer: Consumer, partitions: list[TopicPartition]) -> None:
             self.moved.update(partition.partition for partition in partitions)
+            self.affected.update(partition.partition for partition in consumer.assignment())
 
         member = Consumer({"bootstrap.servers": BROKER, "group.id": "large", "group.protocol": "consumer"})
         member.subscribe(["shared"], on_revoke=revoked)
         self.members.append(member)
 
+    def note_read(self, partition: int) -> None:
+        now = time.monotonic()
+        self.pauses[partition] = max(self.pauses.get(partition, 0), now - self.last_read.get(partition, now))
+        self.last_read[partition] = now
+
     def run_until(self, is_over: Callable[[], bool]) -> float:
-        """Returns the longest time between two records of a partition that did not move."""
-        self.moved, self.pauses = set(), {}
+        """Returns the longest time between two records of a partition whose owner gave nothing up."""
+        self.moved, self.affected, self.pauses = set(), set(), {}
         deadline = time.monotonic() + TIMEOUT
         while not is_over():
             assert time.monotonic() < deadline, "the group does not settle"
@@ -132,10 +140,11 @@ class Group:
             for member in self.members:
                 for record in member.consume(100, 0):
                     assert not record.error(), record.error()
-                    self.last_read[record.partition() or 0] = time.monotonic()
-            for partition, read in self.last_read.items():
-                self.pauses[partition] = max(self.pauses.get(partition, 0), time.monotonic() - read)
-        return max((pause for partition, pause in self.pauses.items() if partition not in self.moved), default=0) * 1000
+                    self.note_read(record.partition() or 0)
+        # A partition that has stopped for good has no second record.
+        for partition in list(self.last_read):
+            self.note_read(partition)
+        return max((pause for partition, pause in self.pauses.items() if partition not in self.affected), default=0) * 1000
 
 
 def join() -> None:
