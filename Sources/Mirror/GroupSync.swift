@@ -3,6 +3,8 @@ import KafkaClient
 
 /// The offsets of the source's groups in the mirrored topics, beside those here. A value without I/O.
 package struct GroupSync: Sendable {
+  typealias Answers = [String: Result<[KafkaPartition: KafkaCommittedOffset], KafkaClientError>]
+
   package struct Group: Sendable {
     package var name: String
     package var hasMembersAtSource = false
@@ -23,7 +25,7 @@ package struct GroupSync: Sendable {
   private(set) var changes: [MirroredOffset] = []
 
   init(
-    _ listed: [KafkaGroup], _ answers: [String: Result<[KafkaPartition: KafkaCommittedOffset], KafkaClientError>],
+    _ listed: [KafkaGroup], _ answers: Answers,
     topics: [MirrorView.Topic], stored: [MirroredOffset]
   ) {
     let topics = Dictionary(topics.map { ($0.name, $0) }) { $1 }
@@ -62,10 +64,16 @@ extension MirrorLink {
   /// What an offset takes in an entry or a request, without its texts.
   private static let offsetBytes = 64
 
-  package func groups() async throws -> GroupSync {
-    let view = try await target.view(withOffsets: true)
+  /// The selected groups of the source, and their offsets there.
+  func sourceGroups() async throws -> (listed: [KafkaGroup], offsets: GroupSync.Answers) {
     let listed = options.groups.select(try await source.groups(), by: \.id)
-    let answers = listed.isEmpty ? [:] : try await source.committedOffsets(of: listed.map(\.id))
+    return (listed, listed.isEmpty ? [:] : try await source.committedOffsets(of: listed.map(\.id)))
+  }
+
+  package func groups() async throws -> GroupSync { try await groups(beside: target.view(withOffsets: true)) }
+
+  private func groups(beside view: MirrorView) async throws -> GroupSync {
+    let (listed, answers) = try await sourceGroups()
     // Afterwards, so that no offset of a topic that was created again is taken for one of the old topic.
     let pairs = try TopicPair.all(in: try await source.cluster(), view, options)
     return GroupSync(
@@ -75,9 +83,10 @@ extension MirrorLink {
   /// - Returns: the groups as they were before.
   @discardableResult
   func copyOffsets() async throws -> GroupSync {
-    let sync = try await groups()
+    let view = try await target.view(withOffsets: true)
+    let sync = try await groups(beside: view)
     var rest = sync.changes[...]
-    let maximumBytes = rest.isEmpty ? 0 : min(try await target.view(withOffsets: false).maximumBatchBytes, 1 << 20)
+    let maximumBytes = min(view.maximumBatchBytes, 1 << 20)
     while !rest.isEmpty {
       var bytes = 0
       let count = rest.prefix { offset in

@@ -81,10 +81,7 @@ extension MirrorLink {
   }
 
   private func checkGroups(of topics: Set<String>, _ check: inout MirrorCheck) async throws {
-    let listed = options.groups.select(try await source.groups(), by: \.id).map(\.id)
-    for (name, answer) in (listed.isEmpty ? [:] : try await source.committedOffsets(of: listed)).sorted(by: {
-      $0.key < $1.key
-    }) {
+    for (name, answer) in try await sourceGroups().offsets.sorted(by: { $0.key < $1.key }) {
       switch answer {
       case .failure(let error): if !error.isTransient { check.groupProblems.append("group \(name): \(error)") }
       case .success(let offsets):
