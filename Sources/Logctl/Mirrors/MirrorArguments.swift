@@ -86,8 +86,3 @@ struct MirrorArguments: ParsableArguments {
     }
   }
 }
-
-extension Int {
-  /// "1 topic", "2 topics".
-  func counting(_ noun: String) -> String { "\(self) \(noun)\(self == 1 ? "" : "s")" }
-}

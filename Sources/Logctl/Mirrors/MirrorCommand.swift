@@ -67,13 +67,13 @@ struct MirrorRunCommand: AsyncParsableCommand {
     let report = progress.report
     var parts = ["copied \(ProduceProgress.size(progress.copiedBytes))"]
     if progress.bytesPerSecond > 0 { parts.append("\(ProduceProgress.size(progress.bytesPerSecond))/s") }
-    if report.lag > 0 { parts.append("\(Int(clamping: report.lag).counting("offset")) behind") }
+    if report.lag > 0 { parts.append("\(report.lag.counting("offset")) behind") }
     if let seconds = progress.timeLeft?.components.seconds, report.lag > 0 {
       parts.append(seconds < 120 ? "about \(seconds + 1) s left" : "about \(seconds / 60) min left")
     }
     if report.stalledPartitions > 0 { parts.append("\(report.stalledPartitions.counting("partition")) stalled") }
     if report.lateOffsets > 0 {
-      parts.append("\(Int(clamping: report.lateOffsets).counting("late offset")) at the source")
+      parts.append("\(report.lateOffsets.counting("late offset")) at the source")
     }
     if report.lag == 0, report.lateOffsets == 0, report.problem == nil { parts.append("up to date") }
     return parts.joined(separator: ", ")

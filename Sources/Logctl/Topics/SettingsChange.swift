@@ -36,7 +36,7 @@ struct SettingsChange {
   func losses(youngFrom: [UInt64]?) -> [String] {
     let all = self.topic.recordCount
     guard all > 0 else { return [] }
-    let share = "of the \(all) record\(all == 1 ? "" : "s") of topic \(self.topic.name)"
+    let share = "of the \(all.counting("record")) of topic \(self.topic.name)"
     var losses: [String] = []
     if let age = self.shorterAge {
       if let youngFrom {
