@@ -8,7 +8,7 @@ package struct JavaProperties: Sendable {
     /// With its escapes as they were typed, which is how librdkafka takes a value.
     package var literal: String
 
-    /// nil: it has a malformed `\uXXXX`.
+    /// nil: it has a `\u` that is not followed by four hexadecimal digits.
     package var value: String? { JavaProperties.unescape(literal) }
   }
 
