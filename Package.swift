@@ -214,7 +214,7 @@ let allTargets: [Target] =
     // Subscriptions by pattern are in RE2's syntax, and Swift's own Regex backtracks.
     .target(name: "CRE2", linkerSettings: [.linkedLibrary("re2")]),
     .target(
-      name: "CommitLog", dependencies: ["CCommitLog", "Compression", "RecordCompression", nioCore],
+      name: "CommitLog", dependencies: ["CCommitLog", "Compression", "RecordCompression", nioCore, collections],
       swiftSettings: swiftSettings),
     // Backups in object storage, and the way back from them.
     .target(

@@ -7,7 +7,7 @@ extension Log {
     guard state.clusterVersion >= .topics else { return }
     var files = state.manifest.files
     if PlantedMergeFault.oldAndNewFilesLoaded.isPlanted { files += merged.files.filter { !files.contains($0) } }
-    merged.serve(files, end: state.topics.neededFrom)
+    merged.serve(files, stored: state.manifest.stored, end: state.topics.neededFrom)
     forgetCached(before: state.topics.neededFrom)
   }
 
@@ -51,39 +51,43 @@ extension Log {
   ) throws(LogError) -> (batches: [MergedBatch.Contents], end: Offset)? {
     var (found, bytes, next) = ([MergedBatch.Contents](), 0, offset)
     prefetch(partition, from: offset, maximumBytes: maximumBytes, in: catalog)
-    for location in catalog.locations(of: partition, from: offset) {
-      let (file, stored) = catalog[location]
-      guard stored.run.offsets.lowerBound <= next else { break }
-      let wantsMore: Bool
-      do throws(LogError) {
-        wantsMore = try merged.reading(file) { (reader) throws(LogError) in
-          try reader.forEachBatch(of: stored, from: offset) { batch in
-            bytes += batch.buffer.readableBytes
-            if found.isEmpty || bytes <= maximumBytes { found.append(batch.contents) }
-            return bytes < maximumBytes
-          }
+    var cursor = RunCursor(partition, from: offset, in: catalog, of: merged)
+    do throws(LogError) {
+      while let run = try cursor.next() {
+        let wantsMore = try forEachBatch(of: run, from: offset) { batch in
+          bytes += batch.buffer.readableBytes
+          if found.isEmpty || bytes <= maximumBytes { found.append(batch.contents) }
+          return bytes < maximumBytes
         }
-      } catch {
-        // What comes before the damage is given out; the next read reports it.
-        guard found.isEmpty else { break }
-        throw .elsewhere(why: "its copy of \(file.name) cannot be read")
+        next = run.stored.run.offsets.upperBound
+        guard wantsMore else { break }
       }
-      next = stored.run.offsets.upperBound
-      guard wantsMore else { break }
+    } catch {
+      // What comes before the damage, or is in the cache, is given out; the next read reports the rest.
+      guard !found.isEmpty else { throw error }
     }
     return found.isEmpty && next == offset ? nil : (found, next)
+  }
+
+  private func forEachBatch(
+    of run: LocatedRun, from offset: Offset, _ body: (MergedBatch) -> Bool
+  ) throws(LogError) -> Bool {
+    do throws(LogError) {
+      return try merged.reading(run) { (reader) throws(LogError) in
+        try reader.forEachBatch(of: run.stored, from: offset, body)
+      }
+    } catch { throw error.isTemporary ? error : .elsewhere(why: "its copy of \(run.file.name) cannot be read") }
   }
 
   /// A small partition has a little in many files. The disk gets all those reads at once, instead of two for each file in turn.
   private func prefetch(_ partition: PartitionNumber, from offset: Offset, maximumBytes: Int, in catalog: MergedCatalog)
   {
-    var budget = maximumBytes
-    for location in catalog.locations(of: partition, from: offset) {
-      let (file, stored) = catalog[location]
-      budget -= Int(stored.run.bytes)
-      guard budget >= 0 else { return }
-      // The read reports what fails.
-      try? merged.reading(file) { $0.prefetch(stored) }
+    var (cursor, budget) = (RunCursor(partition, from: offset, in: catalog, of: merged), maximumBytes)
+    // The read reports what fails.
+    while let run = try? cursor.next() {
+      budget -= Int(run.stored.run.bytes)
+      guard budget >= 0, !run.isIndexed || merged.hasCopy(of: run.file) else { return }
+      try? merged.reading(run.file) { $0.prefetch(run.stored) }
     }
   }
 
@@ -94,15 +98,28 @@ extension Log {
     guard catalog.missing.isEmpty, isContiguous(with: catalog) else { throw .notFetchedYet }
     var found: Offset?
     for location in catalog.locations(of: partition, from: Offset(0)) where found == nil {
-      let (file, stored) = catalog[location]
-      guard stored.run.times.upperBound >= time else { continue }
-      _ = try merged.reading(file) { (reader) throws(LogError) in
-        try reader.forEachBatch(of: stored, from: Offset(0)) { batch in
+      let run = catalog[location]
+      guard run.stored.run.times.upperBound >= time else { continue }
+      _ = try merged.reading(run.file) { (reader) throws(LogError) in
+        try reader.forEachBatch(of: run.stored, from: Offset(0)) { batch in
           if batch.appendTime >= time { found = batch.offsets.lowerBound }
           return found == nil
         }
       }
     }
+    for (index, span) in catalog.spans(of: partition, from: Offset(0)) where span.times.upperBound >= time {
+      guard span.offsets.lowerBound < found ?? Offset(.max) else { break }
+      let runs = try merged.runs(of: span, in: index, catalog)
+      guard let run = runs.first(where: { $0.stored.run.bytes > 0 && $0.stored.run.times.upperBound >= time }) else {
+        continue
+      }
+      found = [found, try firstOffset(of: run, at: time)].compactMap(\.self).min()
+    }
     return found
+  }
+
+  private func firstOffset(of run: LocatedRun, at time: Timestamp) throws(LogError) -> Offset? {
+    guard run.stored.run.times.lowerBound < time else { return run.stored.run.offsets.lowerBound }
+    return try merged.reading(run) { (reader) throws(LogError) in try reader.firstOffset(of: run.stored, at: time) }
   }
 }

@@ -65,7 +65,7 @@ package final class Log: Sendable {
     cache = opened.state.cache
     writer = Mutex(opened.state)
     voteFile = Mutex(opened.vote)
-    merged = MergedFiles(in: directory)
+    merged = try MergedFiles(in: directory, cache: configuration.remoteCache)
     for error in opened.report.damagedSegments { noteDamage(error) }
     // A merge that turns out not to be committed has made files that are as good as those before.
     serveMergedFiles(of: derivedState)
@@ -100,6 +100,11 @@ package final class Log: Sendable {
     }
   }
   package var segmentCount: Int { published.withLock { $0.segments.count } }
+  /// Of all segments, and of the merged files that are on the disk.
+  package var localBytes: UInt64 {
+    let segments = published.withLock { $0.segments }
+    return segments.reduce(0) { $0 + $1.readableEnd.rawValue } + merged.localFiles.reduce(0) { $0 + $1.bytes }
+  }
   /// Indexes of sealed segments that were missing or wrong, and were made anew from their stores.
   package var rebuiltIndexes: Int { cache.rebuilds.count }
 

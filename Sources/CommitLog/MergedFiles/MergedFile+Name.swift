@@ -6,3 +6,11 @@ extension MergedFile {
     name.hasSuffix(suffix) ? UInt64(name.prefix { $0 != "-" }).map { LogIndex($0) } : nil
   }
 }
+
+extension [MergedFile] {
+  /// Those with one of these names. Few of many files are on a disk, so only likely ones get their names spelled.
+  func named(in names: [String]) -> [MergedFile] {
+    let (points, names) = (Set(names.compactMap { MergedFile.point(inName: $0) }), Set(names))
+    return filter { points.contains($0.point) && names.contains($0.name) }
+  }
+}

@@ -41,6 +41,8 @@ struct StoredRun: Hashable, Sendable {
   var tableChecksum: UInt32
 
   var tableBytes: Int { Int(blockCount) * Block.encodedBytes }
+  /// Behind its table.
+  var end: UInt64 { position + run.bytes + UInt64(tableBytes) }
 
   func encode(into buffer: inout ByteBuffer) {
     buffer.writeMultipleIntegers(
@@ -149,6 +151,18 @@ struct MergedFileReader {
       }
     }
     return true
+  }
+
+  /// The first batch of the run that was appended at `time` or later, found with few reads.
+  func firstOffset(of stored: StoredRun, at time: Timestamp) throws(LogError) -> Offset? {
+    var (rest, found) = (try blocks(of: stored)[...], Offset?.none)
+    while !rest.isEmpty {
+      let middle = (rest.startIndex + rest.endIndex) / 2
+      let late = try batches(in: rest[middle], of: stored.run.partition).first { $0.appendTime >= time }
+      found = late?.offsets.lowerBound ?? found
+      rest = late == nil ? rest[(middle + 1)...] : rest[..<middle]
+    }
+    return found
   }
 
   func prefetch(_ stored: StoredRun) {

@@ -5,39 +5,58 @@ import Synchronization
 ///
 /// Any thread may read. One at a time changes it.
 package final class MergedFiles: Sendable {
-  private struct State {
-    /// The directories of the files that were found.
+  struct State {
+    /// The directories of the files that were found, unless they are read through an index.
     var runs: [MergedFile: [StoredRun]] = [:]
     /// Their sound blocks are served until they are replaced.
     var damaged: Set<MergedFile> = []
-    var catalog: MergedCatalog
+    var indexes = RunIndexes()
+    /// The indexed files that are on the disk too.
+    var copies: Set<MergedFile> = []
+    var catalog = MergedCatalog([], runs: [:], stored: [:], indexes: RunIndexes(), end: nil)
   }
 
-  private let directory: Directory
-  private let state: Mutex<State>
+  let directory: Directory
+  let state = Mutex(State())
+  let chunks: Mutex<ChunkCache>
 
-  init(in directory: Directory) {
+  init(in directory: Directory, cache: ChunkCache.Limits) throws(LogError) {
     self.directory = directory
-    state = Mutex(State(catalog: MergedCatalog([], runs: [:], end: nil)))
+    chunks = Mutex(ChunkCache(cache))
+    try openIndexes()
   }
 
   var catalog: MergedCatalog { state.withLock { $0.catalog } }
 
-  /// Readers get these files from now on, as far as they are here.
+  /// Readers get these files from now on, as far as they are here or indexed.
   ///
   /// - Parameter end: the first entry that is needed beside them.
-  func serve(_ files: [MergedFile], end: LogIndex) {
-    let catalog = catalog(of: files, end: end)
-    state.withLock { $0.catalog = catalog }
+  func serve(_ files: [MergedFile], stored: [MergedFile: RemoteFolder], end: LogIndex?) {
+    let catalog = catalog(of: files, stored: stored, end: end)
+    state.withLock { state in
+      state.catalog = catalog
+      for file in state.runs.keys.filter(catalog.isIndexed) {
+        state.runs[file] = nil
+        state.damaged.remove(file)
+      }
+    }
   }
 
-  func catalog(of files: [MergedFile], end: LogIndex) -> MergedCatalog {
+  func catalog(of files: [MergedFile], stored: [MergedFile: RemoteFolder], end: LogIndex?) -> MergedCatalog {
+    let indexes = state.withLock { $0.indexes }
     var runs: [MergedFile: [StoredRun]] = [:]
-    for file in files { runs[file] = try? self.runs(of: file) }
-    return MergedCatalog(files, runs: runs, end: end)
+    for file in files where stored[file] == nil || indexes[file] == nil { runs[file] = try? localRuns(of: file) }
+    return MergedCatalog(files, runs: runs, stored: stored, indexes: indexes, end: end)
   }
 
   func runs(of file: MergedFile) throws(LogError) -> [StoredRun] {
+    guard let index = state.withLock({ $0.runs[file] == nil ? $0.indexes[file] : nil }) else {
+      return try localRuns(of: file)
+    }
+    return try directories(in: index) { $0 == file }[0].runs
+  }
+
+  func localRuns(of file: MergedFile) throws(LogError) -> [StoredRun] {
     if let known = state.withLock({ $0.runs[file] }) { return known }
     let runs = try MergedFileReader(file.name, in: directory).runs(of: file)
     state.withLock { $0.runs[file] = runs }
@@ -53,12 +72,18 @@ package final class MergedFiles: Sendable {
   /// The files that readers should get.
   package var files: [MergedFile] { catalog.files }
 
+  /// Those of ``files`` that should be on the disk: all but the evicted ones.
+  package var localFiles: [MergedFile] {
+    let (catalog, copies) = state.withLock { ($0.catalog, $0.copies) }
+    return catalog.unindexed + copies.filter(catalog.isIndexed).sorted { ($0.point, $0.number) < ($1.point, $1.number) }
+  }
+
   /// Whatever goes wrong in `body` is a reason to fetch the file again.
   func reading<Result>(
     _ file: MergedFile, _ body: (MergedFileReader) throws(LogError) -> Result
   ) throws(LogError) -> Result {
     do throws(LogError) { return try body(try MergedFileReader(file.name, in: directory)) } catch {
-      suspect(file)
+      suspect(file, error)
       throw error
     }
   }
@@ -71,16 +96,21 @@ package final class MergedFiles: Sendable {
   /// The same for one that was opened earlier, and may have lost its name.
   package func verify(_ file: MergedFile, opened: any File) throws(LogError) {
     do throws(LogError) { _ = try MergedFileReader(opened).verify(as: file) } catch {
-      suspect(file)
+      suspect(file, error)
       throw error
     }
   }
 
-  private func suspect(_ file: MergedFile) { state.withLock { if $0.runs[file] != nil { $0.damaged.insert(file) } } }
+  /// The copy of an indexed file is only a cache, so it goes.
+  private func suspect(_ file: MergedFile, _ error: LogError) {
+    state.withLock { if $0.runs[file] != nil { $0.damaged.insert(file) } }
+    if error.damagedFile != nil { try? evict(file) }
+  }
 
   private func accept(_ file: MergedFile, _ runs: [StoredRun]) {
     state.withLock {
-      $0.runs[file] = runs
+      if $0.indexes[file] != nil { $0.copies.insert(file) }
+      if !$0.catalog.isIndexed(file) { $0.runs[file] = runs }
       $0.damaged.remove(file)
     }
   }
@@ -107,8 +137,9 @@ package final class MergedFiles: Sendable {
 
   /// Removes the files that the manifest has no use for, and that no later one can name.
   func removeObsolete(by manifest: Manifest) throws(LogError) {
-    let needed = Set(manifest.files.map(\.name))
-    let obsolete = try directory.names().filter { name in
+    let names = try directory.names()
+    let needed = Set(manifest.files.named(in: names).map(\.name))
+    let obsolete = names.filter { name in
       guard let point = MergedFile.point(inName: name) else { return false }
       return !needed.contains(name) && point <= manifest.revision && point != manifest.pending?.index
     }
@@ -118,51 +149,9 @@ package final class MergedFiles: Sendable {
     state.withLock { state in
       state.runs = state.runs.filter { !gone.contains($0.key.name) }
       state.damaged = state.damaged.filter { !gone.contains($0.name) }
+      state.copies = state.copies.filter { !gone.contains($0.name) }
     }
     for name in obsolete { try directory.remove(name) }
-  }
-}
-
-/// Where one set of merged files has the records of each partition.
-final class MergedCatalog: Sendable {
-  /// A row in the directory of a file.
-  struct Location {
-    var file: UInt32
-    var row: UInt32
-  }
-
-  let files: [MergedFile]
-  let missing: [MergedFile]
-  /// The first entry that is needed beside the files; nil in a cluster without topics.
-  let end: LogIndex?
-  /// Of each file; empty for one that is missing.
-  let directories: [[StoredRun]]
-  /// In the order of their offsets.
-  private let locations: [PartitionNumber: [Location]]
-
-  init(_ files: [MergedFile], runs: [MergedFile: [StoredRun]], end: LogIndex?) {
-    let directories = files.map { runs[$0] ?? [] }
-    var locations: [PartitionNumber: [Location]] = [:]
-    for (file, rows) in directories.enumerated() {
-      for (row, stored) in rows.enumerated() {
-        locations[stored.run.partition, default: []].append(Location(file: UInt32(file), row: UInt32(row)))
-      }
-    }
-    func start(_ location: Location) -> Offset {
-      directories[Int(location.file)][Int(location.row)].run.offsets.lowerBound
-    }
-    self.locations = locations.mapValues { $0.sorted { start($0) < start($1) } }
-    (self.files, self.directories, self.end) = (files, directories, end)
-    missing = files.filter { runs[$0] == nil }
-  }
-
-  subscript(location: Location) -> (file: MergedFile, stored: StoredRun) {
-    (files[Int(location.file)], directories[Int(location.file)][Int(location.row)])
-  }
-
-  /// The runs of a partition that end behind `offset`.
-  func locations(of partition: PartitionNumber, from offset: Offset) -> ArraySlice<Location> {
-    let all = locations[partition] ?? []
-    return all[all.sortedIndex { self[$0].stored.run.offsets.upperBound <= offset }...]
+    try tidyIndexes(by: manifest, names: names)
   }
 }

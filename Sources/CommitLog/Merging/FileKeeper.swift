@@ -7,8 +7,10 @@ import Synchronization
 package final class FileKeeper: Sendable {
   /// What is left to the caller.
   package enum Chore: Hashable, Sendable {
-    /// Copy these from another member.
+    /// Copy these from another member; of a stored one, only its directory.
     case fetch([MergedFile])
+    /// The pending merge reads these evicted files: copy them from object storage, or call ``FileKeeper/fail(_:why:)``.
+    case download([MergedFile])
     /// Segments that end here or before can go.
     case removeEntries(before: LogIndex)
   }
@@ -17,6 +19,8 @@ package final class FileKeeper: Sendable {
     var report = FileReport()
     /// The revision of the manifest by which obsolete files were last removed.
     var tidied: LogIndex?
+    /// The revision of the manifest of which the stored files were last indexed.
+    var indexed: LogIndex?
   }
 
   private let log: Log
@@ -45,6 +49,8 @@ package final class FileKeeper: Sendable {
     if let point = manifest.point, report.point != point.index,
       manifest.pending != nil || log.merged.lacking.contains(where: { $0.point == point.index })
     {
+      let evicted = manifest.pending == nil ? [] : point.job.files.filter { isToDownload($0, for: point) }
+      guard evicted.isEmpty else { return .download(evicted) }
       merge(point, manifest, pace)
       if PlantedMergeFault.inputsGoBeforeSwitch.isPlanted {
         return .removeEntries(before: point.job.entries.upperBound)
@@ -53,6 +59,20 @@ package final class FileKeeper: Sendable {
     }
     let lacking = log.merged.lacking
     return lacking.isEmpty ? .removeEntries(before: committed.topics.neededFrom) : .fetch(lacking)
+  }
+
+  /// This replica cannot carry the merge out.
+  package func fail(_ point: MergePoint, why: String) {
+    state.withLock { ($0.report.point, $0.report.outcome) = (point.index, .failed(why)) }
+  }
+
+  /// A file without live records is dropped by its directory alone.
+  private func isToDownload(_ file: MergedFile, for point: MergePoint) -> Bool {
+    guard log.merged.isEvicted(file), !PlantedTierFault.mergeSkipsRemoteInput.isPlanted else { return false }
+    return ((try? log.merged.runs(of: file)) ?? []).contains { stored in
+      stored.run.bytes > 0
+        && point.partitions[stored.run.partition].flatMap { stored.run.suffix(from: $0.start) } != nil
+    }
   }
 
   /// Lets go of what the manifest has replaced although files are lacking: when there is no room for both, or when what is lacking
@@ -67,9 +87,15 @@ package final class FileKeeper: Sendable {
   package func forgetKeys() { keys.withLock { $0 = KeyCache() } }
 
   private func follow(_ committed: DerivedState) throws(LogError) {
+    let manifest = committed.manifest
+    if !manifest.stored.isEmpty, state.withLock({ $0.indexed }) != manifest.revision || log.merged.hasNewIndexes {
+      // Without disk space the files stay as they are, and the next call tries again.
+      let isIndexed = (try? log.merged.indexLocalFiles(of: manifest)) != nil
+      state.withLock { ($0.indexed, $0.tidied) = (isIndexed ? manifest.revision : nil, nil) }
+    }
     let catalog = log.merged.catalog
-    if catalog.files != committed.manifest.files || catalog.end != committed.topics.neededFrom
-      || !catalog.missing.isEmpty
+    if catalog.files != manifest.files || catalog.end != committed.topics.neededFrom || !catalog.missing.isEmpty
+      || catalog.stored != manifest.stored || log.merged.hasNewIndexes
     {
       log.serveMergedFiles(of: committed)
     }
@@ -79,7 +105,7 @@ package final class FileKeeper: Sendable {
   }
 
   private func merge(_ point: MergePoint, _ manifest: Manifest, _ pace: @escaping (Int) throws -> Void) {
-    var merger = Merger(point, files: manifest.filesAtPoint, in: log, pace: pace)
+    var merger = Merger(point, files: manifest.filesAtPoint, stored: manifest.stored, in: log, pace: pace)
     let outcome: FileReport.Outcome
     // Moved out: held twice, a table would be copied when it grows. A failure drops it.
     var cache = keys.withLock { keys in
@@ -93,7 +119,7 @@ package final class FileKeeper: Sendable {
       log.noteDamage(error)
       outcome = .failed("\(error)")
     }
-    state.withLock { ($0.report.point, $0.report.outcome, $0.tidied) = (point.index, outcome, nil) }
+    state.withLock { ($0.report.point, $0.report.outcome, $0.tidied, $0.indexed) = (point.index, outcome, nil, nil) }
   }
 }
 

@@ -12,7 +12,7 @@ extension LogSurvey {
     guard state.topics.topicsByName.contains(where: { $0.settings.keptBytes != nil }) else { return starts }
     for (number, history) in PartitionHistories(self) where read < Self.budgetBytes && history.isWhole {
       guard let limit = history.settings.keptBytes, let (run, later) = history.oldestRun(within: limit),
-        run.bytes + later > limit + limit / Self.surplusShare
+        run.bytes + later > limit + limit / Self.surplusShare, history.storedEnd ?? Offset(0) <= run.offsets.lowerBound
       else { continue }
       read += run.bytes
       // Damage is noted by the read, and repaired elsewhere.

@@ -33,7 +33,10 @@ extension LogSurvey {
         var ratio = history.settings.keptBytes.map { Double(own) / Double(max($0, 1)) } ?? 0
         if history.settings.followsCluster, let limit = cluster.maximumBytes {
           // The segment that is being written is never deleted for its size, so the other records in it push nothing out yet.
-          ratio = Double(source == .tail ? own : sharedBytes[run.times.upperBound] ?? own) / Double(max(limit, 1))
+          ratio =
+            Double(
+              source == .tail ? own : sharedBytes[source == .span ? run.times.lowerBound : run.times.upperBound] ?? own)
+            / Double(max(limit, 1))
         }
         outlooks[number, default: [:]][offset] = RecordOutlook(appended: run.times, maximumAge: age, sizeRatio: ratio)
       }
@@ -45,7 +48,10 @@ extension LogSurvey {
   var sharedBytesFromEachEnd: [Timestamp: UInt64] {
     var bytesByEnd: [Timestamp: UInt64] = [:]
     for (_, history) in PartitionHistories(self) where history.settings.followsCluster {
-      for (run, _) in history.runs { bytesByEnd[run.times.upperBound, default: 0] += run.bytes }
+      for (run, source) in history.runs {
+        // At its start, a span can only make a limit delete too little for now, and never too much.
+        bytesByEnd[source == .span ? run.times.lowerBound : run.times.upperBound, default: 0] += run.bytes
+      }
     }
     var sum: UInt64 = 0
     for (end, bytes) in bytesByEnd.sorted(by: { $0.key > $1.key }) {

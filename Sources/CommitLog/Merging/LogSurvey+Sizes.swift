@@ -8,6 +8,7 @@ extension LogSurvey {
       if let start, run.offsets.upperBound > start { bytes[run.partition, default: 0] += run.bytes }
     }
     for file in files { for run in file.runs { add(run) } }
+    for span in spans.values.joined() { add(span.run) }
     for segment in segments { for share in segment.shares { add(segment.run(of: share)) } }
     return bytes
   }

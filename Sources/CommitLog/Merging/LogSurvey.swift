@@ -32,12 +32,24 @@ package struct LogSurvey: Sendable {
     var runs: [Run]
     /// Its directory can be read, but not all the rest.
     var isDamaged = false
+    /// Whether it is in object storage. Then `runs` may be only those that retention is near.
+    var isStored = false
+    /// Its other runs: those that are in ``LogSurvey/spans``, and those before the starts.
+    var summarized = RunIndex.Totals()
+    var dead = RunIndex.Totals()
+
+    var recordBytes: UInt64 { runs.reduce(summarized.bytes + dead.bytes) { $0 + $1.bytes } }
+    var storedOffsets: UInt64 { runs.reduce(summarized.storedOffsets + dead.storedOffsets) { $0 + $1.storedOffsets } }
   }
 
   /// Committed. All else is as of its last entry.
   var state = DerivedState()
   /// Those whose directory can be read here.
   var files: [File] = []
+  /// Live runs of stored files, many as one: the survey would otherwise grow with all that object storage has.
+  var spans: [PartitionNumber: [RunIndex.Span]] = [:]
+  /// By the number of the index, so that a span before the starts is read only once.
+  var deadSpans: [UInt64: DeadSpans] = [:]
   /// From the one with the first needed entry on. The last one is still being written.
   var segments: [Segment] = []
   /// Up to where this node has removed records of `log` without a plan: before the first one, or with a full disk.
@@ -88,11 +100,17 @@ package struct LogSurvey: Sendable {
       }
       found.append(summary)
     }
+    (state, segments, firstLogOffset) = (committed, found, beginsLate ? all[0].base.nextOffset : Offset(0))
+    let indexed = try log.withCatalog { (catalog) throws(LogError) in try surveyIndexes(catalog.indexes, log.merged) }
     let lacking = Set(log.merged.lacking)
     files = committed.manifest.files.compactMap { file in
-      (try? log.merged.runs(of: file)).map { File(file: file, runs: $0.map(\.run), isDamaged: lacking.contains(file)) }
+      indexed[file]
+        ?? (try? log.merged.runs(of: file)).map {
+          File(
+            file: file, runs: $0.map(\.run), isDamaged: lacking.contains(file),
+            isStored: committed.manifest.stored[file] != nil)
+        }
     }
-    (state, segments, firstLogOffset) = (committed, found, beginsLate ? all[0].base.nextOffset : Offset(0))
     startsBySize = committed.clusterVersion >= .version3 ? findStartsBySize(in: log) : [:]
   }
 }

@@ -16,6 +16,12 @@ package struct MergePlanner {
     package var erasure: Erasure.Target?
     /// How long a deleted topic can come back.
     package var undeleteWindow = ErasureSchedule.longestUndeleteWindow
+    /// With it, all segments become files, so that they can be stored.
+    package var tiering: TierPolicy?
+    /// The first entry that the archive lacks. Merging for tiering waits for it, since no file could be stored meanwhile.
+    package var archivedBefore = LogIndex(.max)
+    /// Stored files that a merge has lately failed to write again.
+    package var skippedFiles: Set<MergedFile> = []
 
     package init(retention: RetentionPolicy, segmentBytes: UInt64) {
       (self.retention, self.segmentBytes) = (retention, segmentBytes)
@@ -63,7 +69,13 @@ package struct MergePlanner {
   /// Each takes the event loop time that grows with all tables.
   private static let purgesAtOnce = 16
   /// This many files of about one size are joined, if they are small.
-  private static let smallFiles = 8
+  static let smallFiles = 8
+  /// Beyond ``segmentsAtOnce``, a merge takes no more offsets: 100 MB to sort if each is a batch.
+  private static let offsetsAtOnce: UInt64 = 4 << 20
+  /// Dropping one reads its whole index.
+  private static let storedFilesAtOnce = 64
+  /// Every member downloads a stored file to write it again, so only a quarter of it may be left.
+  private static let liveShareOfStored: UInt64 = 4
 
   /// What a file or segment has, in bytes.
   private struct Tally {
@@ -77,6 +89,12 @@ package struct MergePlanner {
     var liveOffsets: UInt64 = 0
     /// It has removed or superseded records that the erasure asks for.
     var needsErasing = false
+    /// It has live runs beside those of `partitions`.
+    var hasSpans = false
+    /// It is stored, and a topic in it has become compacted since.
+    var mustReturn = false
+
+    var isDead: Bool { partitions.isEmpty && !hasSpans }
   }
 
   private let survey: LogSurvey
@@ -99,6 +117,10 @@ package struct MergePlanner {
   package init(_ survey: LogSurvey, _ limits: Limits, now: Timestamp) {
     (self.survey, self.limits, self.now) = (survey, limits, now)
     let crowdedOut = crowdedOut
+    for (index, file) in survey.files.enumerated() where file.summarized.count > 0 {
+      tallies[.file(index)] = Tally(
+        live: file.summarized.bytes, liveOffsets: file.summarized.storedOffsets, hasSpans: true)
+    }
     for (number, history) in PartitionHistories(survey) {
       tally(history, of: number)
       retain(history, of: number, crowdedOut: crowdedOut)
@@ -144,17 +166,20 @@ package struct MergePlanner {
 
   private mutating func tally(_ history: PartitionHistory, of number: PartitionNumber) {
     liveBytes += history.bytes
-    if history.settings.needsKeys, history.isWhole, let partition = topics.partition(number) {
+    if history.settings.needsKeys, history.isWhole, history.storedEnd == nil, let partition = topics.partition(number) {
       compactions[number] = MergeJob.Compaction(
         end: history.cleanableEnd(stableEnd: survey.state.transactions.stableEnd(of: partition), now: now),
         tombstoneEnd: history.tombstoneEnd(by: manifest.marks[number], now: now))
       marks[number] = history.nextMark(after: manifest.marks[number], now: now)
     }
     let supersededBefore = limits.erasure?.topics.partition(number)?.nextOffset ?? Offset(0)
-    for (run, source) in history.runs {
+    for (run, source) in history.runs where source != .span {
       tallies[source, default: Tally()].live += run.bytes
       tallies[source]?.partitions.append(number)
       tallies[source]?.liveOffsets += run.storedOffsets
+      if history.settings.needsKeys, case .file(let index) = source, survey.files[index].isStored {
+        tallies[source]?.mustReturn = true
+      }
       guard let compaction = compactions[number] else { continue }
       let isUncompacted = run.cleanedThrough < supersededBefore
       if isUncompacted, source == .tail { tallies[source]?.needsErasing = true }
@@ -185,7 +210,7 @@ package struct MergePlanner {
       tallies[source, default: Tally()].needsErasing = true
     }
     for (index, file) in survey.files.enumerated() where file.file.point < target.index {
-      check(.file(index), storedOffsets: file.runs.reduce(0) { $0 + $1.storedOffsets })
+      check(.file(index), storedOffsets: file.storedOffsets)
     }
     for (index, segment) in survey.segments.enumerated() {
       let (source, first) = (survey.source(ofSegment: index), segment.entries.lowerBound)
@@ -281,14 +306,41 @@ package struct MergePlanner {
   private func job(_ waitsForSpace: inout Bool) -> MergeJob? {
     guard manifest.pending == nil else { return nil }
     if let job = job(under: .ample, &waitsForSpace) { return job }
-    return pressure == .ample ? nil : job(under: pressure, &waitsForSpace)
+    if pressure != .ample, let job = job(under: pressure, &waitsForSpace) { return job }
+    return jobOfStoredFiles(&waitsForSpace)
+  }
+
+  private var budget: UInt64 {
+    min(max(liveBytes / Self.jobShare, limits.segmentBytes), Self.largestJobSegments * limits.segmentBytes)
+  }
+
+  private var emptyJob: MergeJob {
+    MergeJob(
+      entries: topics.neededFrom..<topics.neededFrom, appendTimes: now...now, now: now,
+      fileBytes: limits.tiering?.fileBytes ?? min(budget, Self.segmentsAtOnce * limits.segmentBytes),
+      maximumKeys: limits.maximumKeys)
+  }
+
+  /// By themselves and last, because they need the store and free no disk space.
+  private func jobOfStoredFiles(_ waitsForSpace: inout Bool) -> MergeJob? {
+    var (job, needed) = (emptyJob, UInt64(0))
+    for (index, file) in survey.files.enumerated() where file.isStored && !limits.skippedFiles.contains(file.file) {
+      guard let tally = tallies[.file(index)], needed < job.fileBytes,
+        tally.needsErasing || tally.mustReturn
+          || (tally.live < file.recordBytes && tally.live * Self.liveShareOfStored <= file.recordBytes)
+      else { continue }
+      guard needed + file.file.bytes + tally.live <= limits.roomBytes else {
+        waitsForSpace = true
+        continue
+      }
+      needed += file.file.bytes + tally.live
+      job.files.append(file.file)
+    }
+    return job.files.isEmpty ? nil : job
   }
 
   private func job(under pressure: DiskSpace.Pressure, _ waitsForSpace: inout Bool) -> MergeJob? {
-    let budget = min(max(liveBytes / Self.jobShare, limits.segmentBytes), Self.largestJobSegments * limits.segmentBytes)
-    var job = MergeJob(
-      entries: topics.neededFrom..<topics.neededFrom, appendTimes: now...now, now: now,
-      fileBytes: min(budget, Self.segmentsAtOnce * limits.segmentBytes), maximumKeys: limits.maximumKeys)
+    var job = emptyJob
     var written: UInt64 = 0
     func take(_ sources: [PartitionHistory.Source], within limit: UInt64) -> Bool {
       let taken = sources.compactMap { tallies[$0] }
@@ -306,10 +358,14 @@ package struct MergePlanner {
     where take(indices.map { .file($0) }, within: budget) {
       job.files += indices.map { survey.files[$0].file }
     }
-    var read: UInt64 = 0
-    for index in segmentsToMerge(under: pressure) {
-      guard read < Self.segmentsAtOnce * limits.segmentBytes, take([.segment(index)], within: .max) else { break }
+    var (read, offsets): (UInt64, UInt64) = (0, 0)
+    let (useful, tiered) = (segmentsToMerge(under: pressure), segmentsToTier)
+    for index in useful.count >= tiered.count ? useful : tiered {
       let segment = survey.segments[index]
+      offsets = segment.shares.reduce(offsets) { $0 &+ segment.run(of: $1).storedOffsets }
+      let isFew = read < Self.segmentsAtOnce * limits.segmentBytes
+      let fits = limits.tiering.map { read < $0.jobBytes && (isFew || offsets <= Self.offsetsAtOnce) } ?? isFew
+      guard fits, take([.segment(index)], within: .max) else { break }
       let earliest = job.entries.isEmpty ? segment.times.lowerBound : job.appendTimes.lowerBound
       job.appendTimes = earliest...max(earliest, segment.times.upperBound)
       job.entries = job.entries.lowerBound..<segment.entries.upperBound
@@ -320,16 +376,19 @@ package struct MergePlanner {
 
   /// Indices of files, in groups that are merged together or not at all. The oldest come first, so that each gets its turn.
   private func filesToMerge(smallBelow smallBytes: UInt64, under pressure: DiskSpace.Pressure) -> [[Int]] {
-    var groups: [[Int]] = []
+    var (groups, storedCount) = ([[Int]](), 0)
     var small: [[Int]: [Int]] = [:]
     for (index, file) in survey.files.enumerated() {
       let tally = tallies[.file(index)] ?? Tally()
-      guard tally.partitions.isEmpty || !file.isDamaged else { continue }
-      let all = file.runs.reduce(0) { $0 + $1.bytes }
+      guard tally.isDead || !(file.isDamaged || file.isStored), !limits.skippedFiles.contains(file.file) else {
+        continue
+      }
+      let all = file.recordBytes
       let waste = all - min(all, tally.live) + tally.dirty
-      let isRequired = tally.partitions.isEmpty || tally.isOverdue || tally.needsErasing
+      let isRequired = tally.isDead || tally.isOverdue || tally.needsErasing
       if isRequired || Self.isWorthMerging(waste, of: all, under: pressure) {
-        groups.append([index])
+        storedCount += file.isStored ? 1 : 0
+        if !file.isStored || storedCount <= Self.storedFilesAtOnce { groups.append([index]) }
       } else if file.file.bytes < smallBytes {
         // Sizes within a factor of eight: a byte is then written again only a few times.
         small[[Int(file.file.retentionClass.rawValue), file.file.bytes.leadingZeroBitCount / 3], default: []].append(
@@ -360,6 +419,14 @@ package struct MergePlanner {
     if scattered > (Self.segmentsAtOnce - 1) * limits.segmentBytes { waste += scattered }
     let shouldMerge = isOverdue || Self.isWorthMerging(waste, of: all, under: pressure)
     return availableSegments.filter { $0 <= max(shouldMerge ? lastUseful : -1, lastToErase) }
+  }
+
+  /// They wait until they fill a file, unless disk space is low.
+  private var segmentsToTier: [Int] {
+    guard let policy = limits.tiering, TierPolicy.allowsMore(thanFileCount: manifest.files.count) else { return [] }
+    let archived = availableSegments.filter { survey.segments[$0].entries.upperBound <= limits.archivedBefore }
+    let bytes = archived.reduce(0) { $0 + survey.segments[$1].bytes }
+    return bytes >= policy.jobBytes || limits.pressure != .ample ? archived : []
   }
 
   /// The partitions of a single topic are mostly read together.

@@ -39,9 +39,12 @@ struct Merger {
   private var stores: [Store] = []
 
   /// - Parameter files: all that the manifest had at the point.
-  init(_ point: MergePoint, files: [MergedFile], in log: Log, pace: @escaping Pace) {
+  init(
+    _ point: MergePoint, files: [MergedFile], stored: [MergedFile: RemoteFolder] = [:], in log: Log,
+    pace: @escaping Pace
+  ) {
     (self.log, self.point, self.pace) = (log, point, pace)
-    catalog = log.merged.catalog(of: files, end: point.job.entries.lowerBound)
+    catalog = log.merged.catalog(of: files, stored: stored, end: point.job.entries.lowerBound)
   }
 
   mutating func run(keys: inout KeyCache) throws -> [MergedFile] {
@@ -106,7 +109,7 @@ struct Merger {
       if batch.offsets.overlaps(offsets) { try body(batch) }
     }
     for location in input.locations { try pass(read(location, of: input.run.partition)) }
-    guard let (file, stored) = input.stored else { return }
+    guard let (file, stored) = input.stored, stored.run.bytes > 0 else { return }
     let blocks = try log.merged.reading(file) { (reader) throws(LogError) in try reader.blocks(of: stored) }
     for block in blocks where block.nextOffset > offsets.lowerBound {
       try log.merged.reading(file) { (reader) throws(LogError) in
@@ -127,6 +130,7 @@ struct Merger {
   private func fileInputs() throws -> [Input] {
     try point.job.files.flatMap { file -> [Input] in
       if PlantedMergeFault.unreadableMeansEmpty.isPlanted, catalog.missing.contains(file) { return [] }
+      if PlantedTierFault.mergeSkipsRemoteInput.isPlanted, log.merged.isEvicted(file) { return [] }
       return try log.merged.runs(of: file).map { Input(run: $0.run, stored: (file, $0)) }
     }
   }

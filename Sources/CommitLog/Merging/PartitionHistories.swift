@@ -12,7 +12,7 @@ struct PartitionHistories: Sequence, IteratorProtocol {
 
   init(_ survey: LogSurvey) {
     let topics = survey.state.topics
-    let logStart = Swift.max(survey.state.retainedFrom, survey.firstLogOffset)
+    let logStart = survey.start(of: .log) ?? Offset(0)
     var all: [PartitionNumber: PartitionHistory] = [.log: PartitionHistory(TopicSettings(), start: logStart)]
     for partition in topics.partitions where partition.startOffset < partition.nextOffset {
       all[partition.number] = topics.topic(of: partition.number).map { topic in
@@ -38,9 +38,13 @@ struct PartitionHistories: Sequence, IteratorProtocol {
   mutating func next() -> (number: PartitionNumber, history: PartitionHistory)? {
     guard let (number, empty) = rest.popFirst() else { return nil }
     var history = empty
-    let runs = (merged[number] ?? []).map { (run: survey.files[$0.file].runs[$0.row], index: $0.file) }
-    for (run, index) in runs.sorted(by: { $0.run.offsets.lowerBound < $1.run.offsets.lowerBound }) {
-      history.append(run, in: .file(index), isSound: !survey.files[index].isDamaged)
+    var runs: [(run: Run, source: PartitionHistory.Source)] = (merged[number] ?? []).map {
+      (survey.files[$0.file].runs[$0.row], .file($0.file))
+    }
+    for span in survey.spans[number] ?? [] { runs.append((span.run, .span)) }
+    for (run, source) in runs.sorted(by: { $0.run.offsets.lowerBound < $1.run.offsets.lowerBound }) {
+      let file: LogSurvey.File? = if case .file(let index) = source { survey.files[index] } else { nil }
+      history.append(run, in: source, isSound: file?.isDamaged != true, isStored: file?.isStored ?? true)
     }
     for (index, segment) in survey.segments.enumerated() {
       while cursors[index] < segment.shares.count, segment.shares[cursors[index]].partition <= number {

@@ -4,6 +4,8 @@ struct PartitionHistory {
     /// Indices in the survey.
     case file(Int)
     case segment(Int)
+    /// Several runs of stored files.
+    case span
     /// The segment that is being written.
     case tail
   }
@@ -16,16 +18,19 @@ struct PartitionHistory {
   private var bytesBefore: [UInt64] = [0]
   /// Whether no file between the runs is missing or damaged.
   private(set) var isWhole = true
+  /// Behind the last run in object storage; nil: there is none.
+  private(set) var storedEnd: Offset?
 
   init(_ settings: TopicSettings, start: Offset) { (self.settings, self.start) = (settings, start) }
 
   var bytes: UInt64 { bytesBefore[runs.count] }
 
   /// Takes what is new of the run: the first segment may still have what is in merged files.
-  mutating func append(_ run: Run, in source: Source, isSound: Bool) {
+  mutating func append(_ run: Run, in source: Source, isSound: Bool, isStored: Bool = false) {
     let end = runs.last?.run.offsets.upperBound ?? start
     guard let live = run.suffix(from: end) else { return }
     isWhole = isWhole && isSound && live.offsets.lowerBound == end
+    if isStored { storedEnd = live.offsets.upperBound }
     bytesBefore.append(bytes + live.bytes)
     runs.append((live, source))
   }

@@ -33,10 +33,16 @@ extension Log {
   package enum DataFile: Hashable, Sendable {
     case segment(LogIndex)
     case merged(MergedFile)
+    /// Of stored files, by its number.
+    case runIndex(UInt64)
   }
 
   package var dataFiles: [DataFile] {
-    get throws(LogError) { try merged.files.map { .merged($0) } + view().segments.map { .segment($0.base.nextIndex) } }
+    get throws(LogError) {
+      let files: [DataFile] =
+        merged.localFiles.map { .merged($0) } + merged.catalog.indexes.all.map { .runIndex($0.number) }
+      return try files + view().segments.map { .segment($0.base.nextIndex) }
+    }
   }
 
   /// Reads every byte of a file from the disk, and notes whether it is sound.
@@ -45,7 +51,14 @@ extension Log {
   package func verify(_ file: DataFile, pace: @escaping ReadPace = { _ in }) throws(LogError) -> LogError? {
     switch file {
     case .segment(let base): return try verifySegment(at: base, pace)
+    case .runIndex(let number):
+      do throws(LogError) { try merged.verifyIndex(number, pace) } catch {
+        guard error.isTemporary else { throw error }
+        return directory.has(RunIndex.name(number)) ? error : nil
+      }
+      return nil
     case .merged(let file):
+      guard !merged.isEvicted(file) else { return nil }
       do throws(LogError) {
         _ = try merged.reading(file) { (reader) throws(LogError) in
           try MergedFileReader(PacedFile(reader.file, pace)).verify(as: file)

@@ -10,8 +10,8 @@ extension DerivedState {
   static let maximumEncodedBytes =
     maximumLogBytes + 4 + TopicTable.maximumEncodedBytes + TopicProducers.maximumEncodedBytes
     + GroupTable.maximumEncodedBytes + TransactionTable.maximumEncodedBytes + Manifest.maximumEncodedBytes
-    + AccessTable.maximumEncodedBytes + MirrorTable.maximumEncodedBytes + StateLimits.encodedBytes + Section.allCases
-    .count * Section.headerBytes
+    + AccessTable.maximumEncodedBytes + MirrorTable.maximumEncodedBytes + StateLimits.encodedBytes
+    + Manifest.maximumStoredBytes + Section.allCases.count * Section.headerBytes
 
   /// What follows the topics in a checkpoint of version 3, in this order. Each has its tag and its length before it.
   private enum Section: UInt32, CaseIterable {
@@ -22,11 +22,13 @@ extension DerivedState {
     case transactions = 5
     case access = 6
     case mirrors = 7
+    /// Left out while no file is stored.
+    case storedFiles = 8
 
     static let headerBytes = 8
 
     /// Whether it grows with the number of clients, and may be left to a ``StateFile``.
-    var isLarge: Bool { self != .limits && self != .manifest && self != .mirrors }
+    var isLarge: Bool { ![.limits, .manifest, .mirrors, .storedFiles].contains(self) }
   }
 
   /// About what the large tables take in a checkpoint.
@@ -50,6 +52,7 @@ extension DerivedState {
       return (buffer, rows)
     }
     for section in Section.allCases where !(omitsLargeTables && section.isLarge) {
+      if section == .storedFiles, manifest.stored.isEmpty { continue }
       buffer.writeMultipleIntegers(section.rawValue, UInt32(0), endianness: .little)
       let start = buffer.writerIndex
       encode(section, into: &buffer)
@@ -70,6 +73,7 @@ extension DerivedState {
     case .transactions: transactions.encode(into: &buffer)
     case .access: access.encode(into: &buffer)
     case .mirrors: mirrors.encode(into: &buffer)
+    case .storedFiles: buffer.writeStored(manifest.stored, of: manifest.files)
     }
   }
 
@@ -84,6 +88,7 @@ extension DerivedState {
     case .transactions: transactions = try TransactionTable(from: &buffer, limit: limits.transactionBytes)
     case .access: access = try AccessTable(from: &buffer)
     case .mirrors: mirrors = try MirrorTable(from: &buffer, of: topics)
+    case .storedFiles: manifest.stored = try buffer.readStored(of: manifest.files)
     }
   }
 
@@ -94,6 +99,7 @@ extension DerivedState {
       return
     }
     for section in Section.allCases where !(omitsLargeTables && section.isLarge) {
+      if section == .storedFiles, buffer.readableBytes == 0 { continue }
       let (tag, length): (UInt32, UInt32) = (try buffer.readNumber(), try buffer.readNumber())
       guard tag == section.rawValue else { throw .invalid("section \(tag) is unknown, or out of order") }
       guard var bytes = buffer.readSlice(length: Int(length)) else { throw .incomplete }

@@ -57,7 +57,9 @@ package struct DerivedState: Hashable, Sendable {
     case .retention: retainedFrom = max(retainedFrom, batch.retainedFrom ?? retainedFrom)
     case .clusterVersion: begin(batch.clusterVersion ?? clusterVersion)
     case .mergeChange:
-      if let change = batch.mergeChange { manifest.apply(change, at: batch.index, to: &topics) }
+      guard let change = batch.mergeChange else { break }
+      if case .stored = change, clusterVersion < .version3 { break }
+      manifest.apply(change, at: batch.index, to: &topics)
     case .noOperation: break
     default:
       // A leader proposes only what the cluster's version has, and every member can read that.

@@ -3,6 +3,8 @@ package import NIOCore
 extension Manifest {
   /// The files twice, as inputs too; and for each partition a start, a compaction and a mark.
   static let maximumEncodedBytes = 128 + 2 * 25 * maximumFiles + (13 + 20 + 20) * (TopicTable.maximumPartitions + 1)
+  /// A number for each file, and room for a thousand folders. A cluster has one, and one more for each restore that it borrows from.
+  static let maximumStoredBytes = 4 * maximumFiles + (1 << 20)
 
   func encode(into buffer: inout ByteBuffer) {
     buffer.writeMultipleIntegers(generation.rawValue, revision.rawValue, logBytes, endianness: .little)
@@ -65,7 +67,7 @@ extension MergeChange {
 
   private enum Kind: UInt8 {
     case endSegment = 1
-    case begin, finish, abandon, mark
+    case begin, finish, abandon, mark, stored
   }
 
   func encoded() -> ByteBuffer {
@@ -84,6 +86,10 @@ extension MergeChange {
     case .mark(let marks):
       begin(.mark)
       buffer.writeMarks(marks)
+    case .stored(let folder, let files):
+      begin(.stored)
+      buffer.writeList(folder.map { [$0] } ?? []) { $0.writeFolder($1) }
+      buffer.writeFiles(files)
     }
     return buffer
   }
@@ -98,6 +104,10 @@ extension MergeChange {
     case .begin: self = .begin(try MergeJob(from: &buffer))
     case .finish: self = try .finish(point: buffer.readOrdinal(), buffer.readFiles())
     case .mark: self = .mark(try buffer.readMarks())
+    case .stored:
+      let folders = try buffer.readFolders()
+      guard folders.count <= 1 else { throw .invalid("files are stored in several folders at once") }
+      self = .stored(folders.first, try buffer.readFiles())
     case nil: throw .unknownChange(kind: kind)
     }
     guard buffer.readableBytes == 0 else { throw .trailingBytes(buffer.readableBytes) }
@@ -119,6 +129,44 @@ extension ByteBuffer {
   package mutating func readOrdinal<Value: Ordinal>() throws(TopicFormatError) -> Value { Value(try readNumber()) }
 
   package mutating func readTime() throws(TopicFormatError) -> Timestamp { Timestamp(microseconds: try readNumber()) }
+
+  /// The folders in the order of their first use, then for each of `files` the number of its folder from 1 on, or 0.
+  package mutating func writeStored(_ stored: [MergedFile: RemoteFolder], of files: [MergedFile]) {
+    var (folders, numbers) = ([RemoteFolder](), ByteBuffer())
+    for file in files {
+      if let folder = stored[file], !folders.contains(folder) { folders.append(folder) }
+      let number = stored[file].flatMap(folders.firstIndex).map { $0 + 1 } ?? 0
+      numbers.writeInteger(UInt32(number), endianness: .little)
+    }
+    writeList(folders) { $0.writeFolder($1) }
+    writeImmutableBuffer(numbers)
+  }
+
+  package mutating func readStored(of files: [MergedFile]) throws(TopicFormatError) -> [MergedFile: RemoteFolder] {
+    let folders = try readFolders()
+    var stored: [MergedFile: RemoteFolder] = [:]
+    for file in files {
+      let number = Int(try readNumber() as UInt32)
+      guard number <= folders.count else { throw .invalid("a file is stored in an unknown folder") }
+      if number > 0 { stored[file] = folders[number - 1] }
+    }
+    return stored
+  }
+
+  fileprivate mutating func writeFolder(_ folder: RemoteFolder) {
+    writeText(folder.url)
+    writeText(folder.name)
+  }
+
+  fileprivate mutating func readFolders() throws(TopicFormatError) -> [RemoteFolder] {
+    var folders: [RemoteFolder] = []
+    for _ in try readCount() {
+      let url = try readText()
+      folders.append(RemoteFolder(url: url, name: try readText()))
+      guard folders.last?.url == url else { throw .invalid("the URL of a folder is malformed") }
+    }
+    return folders
+  }
 
   package mutating func writeFiles(_ files: [MergedFile]) {
     writeList(files) {

@@ -7,6 +7,8 @@ package struct Manifest: Hashable, Sendable {
 
   /// In the order in which they were made.
   package internal(set) var files: [MergedFile] = []
+  /// The files that may leave the disks, and where object storage has them. No part of ``MergedFile``, whose equality decides merges.
+  package internal(set) var stored: [MergedFile: RemoteFolder] = [:]
   /// The point of the last merge that was finished.
   package internal(set) var generation = LogIndex(0)
   /// The newest merge. It stays when it is finished, for replicas that have yet to carry it out.
@@ -41,12 +43,29 @@ package struct Manifest: Hashable, Sendable {
       let inputs = Set(point.job.files)
       guard files.count - inputs.count + outputs.count <= Self.maximumFiles else { return self.point = nil }
       files = files.filter { !inputs.contains($0) } + outputs
+      for file in inputs where stored[file] != nil { stored[file] = nil }
       generation = finished
       topics.neededFrom = max(topics.neededFrom, point.job.entries.upperBound)
     case .abandon: if pending != nil { point = nil }
     case .mark(let new): marks = marks.merging(new) { $1 }.filter { topics.partition($0.key) != nil }
+    case .stored(let folder, let named):
+      for file in Set(named).intersection(files) { stored[file] = folder }
     }
   }
+}
+
+/// One cluster's folder in an archive.
+package struct RemoteFolder: Hashable, Sendable, CustomStringConvertible {
+  /// `s3://BUCKET/FOLDER`, without a slash at its end.
+  package let url: String
+  package let name: String
+
+  package init(url: String, name: String) {
+    self.url = "s3://" + url.trimmingPrefix("s3://").split(separator: "/").joined(separator: "/")
+    self.name = name
+  }
+
+  package var description: String { "\(url)/\(name)" }
 }
 
 /// Names the content of a merged file, for ever.
@@ -141,4 +160,6 @@ package enum MergeChange: Hashable, Sendable {
   case finish(point: LogIndex, [MergedFile])
   case abandon
   case mark([PartitionNumber: CleanMark])
+  /// These files are in that folder, so members may evict them; nil: members keep them again. Needs cluster version 3.
+  case stored(RemoteFolder?, [MergedFile])
 }

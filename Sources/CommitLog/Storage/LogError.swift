@@ -24,6 +24,18 @@ package enum LogError: Error, Hashable, Sendable {
   case notALog(directory: String)
   /// This replica cannot read records that the cluster has.
   case elsewhere(why: String)
+  /// The records are in object storage. The read succeeds once the ``ChunkCache`` has these.
+  case needsChunks([RemoteChunk])
+  /// Object storage is slow or out of reach, or its object is missing or damaged.
+  case remoteUnavailable(why: String)
+
+  /// Whether the records exist, and a reader should try again.
+  package var isTemporary: Bool {
+    switch self {
+    case .elsewhere, .needsChunks, .remoteUnavailable: true
+    default: false
+    }
+  }
 
   /// The file whose bytes are wrong or cannot be read; nil for any other error.
   package var damagedFile: String? {
@@ -65,6 +77,8 @@ extension LogError: CustomStringConvertible {
     case .locked(let directory, let pid):
       "\(directory) is in use by \(pid.map { "process \($0)" } ?? "another process"): stop it or use another directory"
     case .elsewhere(let why): "this node cannot read the records because \(why); ask another member"
+    case .needsChunks: "the records are in object storage, and not loaded yet; try again"
+    case .remoteUnavailable(let why): "the records are in object storage, and cannot be read now: \(why); try again"
     case .closed: "the log is closed"
     case .notALog(let directory): "\(directory) is not a log directory: it has no file \(LogMetadata.name)"
     }

@@ -117,6 +117,7 @@ extension MergeSimulation {
       }
     }
     switch chore {
+    case .download: throw BrokenPromise("a file is evicted, though none is stored")
     case .removeEntries(let end):
       guard replica.log.hasSegment(before: end),
         !PlantedMergeFault.onlyLeaderCollects.isPlanted || replica === replicas[leader]

@@ -1,0 +1,108 @@
+/// Where one set of merged files has the records of each partition.
+final class MergedCatalog: Sendable {
+  /// A row in the directory of a file.
+  struct Location {
+    var file: UInt32
+    var row: UInt32
+  }
+
+  let files: [MergedFile]
+  let missing: [MergedFile]
+  /// The first entry that is needed beside the files; nil in a cluster without topics.
+  let end: LogIndex?
+  let stored: [MergedFile: RemoteFolder]
+  /// They may have runs of other files too, which do not count.
+  let indexes: RunIndexes
+  /// The files whose runs are in memory, or missing.
+  let unindexed: [MergedFile]
+  /// Of each unindexed file; empty for one that is missing.
+  private let directories: [[StoredRun]]
+  /// In the order of their offsets.
+  private let locations: [PartitionNumber: [Location]]
+
+  init(
+    _ files: [MergedFile], runs: [MergedFile: [StoredRun]], stored: [MergedFile: RemoteFolder], indexes: RunIndexes,
+    end: LogIndex?
+  ) {
+    let unindexed = files.filter { stored[$0] == nil || indexes[$0] == nil }
+    let directories = unindexed.map { runs[$0] ?? [] }
+    var locations: [PartitionNumber: [Location]] = [:]
+    for (file, rows) in directories.enumerated() {
+      for (row, stored) in rows.enumerated() {
+        locations[stored.run.partition, default: []].append(Location(file: UInt32(file), row: UInt32(row)))
+      }
+    }
+    func start(_ location: Location) -> Offset {
+      directories[Int(location.file)][Int(location.row)].run.offsets.lowerBound
+    }
+    self.locations = locations.mapValues { $0.sorted { start($0) < start($1) } }
+    (self.files, self.directories, self.end) = (files, directories, end)
+    (self.stored, self.indexes, self.unindexed) = (stored, indexes, unindexed)
+    missing = unindexed.filter { runs[$0] == nil }
+  }
+
+  func isIndexed(_ file: MergedFile) -> Bool { stored[file] != nil && indexes[file] != nil }
+
+  subscript(location: Location) -> LocatedRun {
+    LocatedRun(file: unindexed[Int(location.file)], stored: directories[Int(location.file)][Int(location.row)])
+  }
+
+  /// The runs of a partition in unindexed files that end behind `offset`.
+  func locations(of partition: PartitionNumber, from offset: Offset) -> ArraySlice<Location> {
+    let all = locations[partition] ?? []
+    return all[all.sortedIndex { self[$0].stored.run.offsets.upperBound <= offset }...]
+  }
+
+  /// The same in indexes, in the order of their offsets.
+  func spans(of partition: PartitionNumber, from offset: Offset) -> [(index: RunIndex, span: RunIndex.Span)] {
+    indexes.all.flatMap { index in index.spans(of: partition, from: offset).map { (index, $0) } }
+      .sorted { $0.1.offsets.lowerBound < $1.1.offsets.lowerBound }
+  }
+
+  func spans(of partition: PartitionNumber, holding offset: Offset) -> [(index: RunIndex, span: RunIndex.Span)] {
+    indexes.all.compactMap { index in
+      index.spans(of: partition, from: offset).first.flatMap { $0.offsets.lowerBound <= offset ? (index, $0) : nil }
+    }
+  }
+}
+
+struct LocatedRun {
+  var file: MergedFile
+  var stored: StoredRun
+  /// Then the file may have been evicted.
+  var isIndexed = false
+}
+
+/// The runs of a partition from an offset on, as far as they follow each other without a gap.
+struct RunCursor {
+  private let merged: MergedFiles
+  private let catalog: MergedCatalog
+  private let partition: PartitionNumber
+  private var offset: Offset
+  private var locations: ArraySlice<MergedCatalog.Location>
+  /// The rest of the span that was read last.
+  private var indexed: ArraySlice<LocatedRun> = []
+
+  init(_ partition: PartitionNumber, from offset: Offset, in catalog: MergedCatalog, of merged: MergedFiles) {
+    (self.merged, self.catalog, self.partition, self.offset) = (merged, catalog, partition, offset)
+    locations = catalog.locations(of: partition, from: offset)
+  }
+
+  mutating func next() throws(LogError) -> LocatedRun? {
+    var found = locations.first.map { catalog[$0] }.flatMap { $0.stored.run.offsets.lowerBound <= offset ? $0 : nil }
+    if found == nil { found = try nextIndexed() } else { locations.removeFirst() }
+    offset = found?.stored.run.offsets.upperBound ?? offset
+    return found
+  }
+
+  private mutating func nextIndexed() throws(LogError) -> LocatedRun? {
+    if indexed.first?.stored.run.offsets.contains(offset) == true { return indexed.popFirst() }
+    for (index, span) in catalog.spans(of: partition, holding: offset) {
+      indexed = try merged.runs(of: span, in: index, catalog).drop { [offset] in
+        $0.stored.run.offsets.upperBound <= offset
+      }
+      if indexed.first?.stored.run.offsets.contains(offset) == true { return indexed.popFirst() }
+    }
+    return nil
+  }
+}

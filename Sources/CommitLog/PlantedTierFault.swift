@@ -1,0 +1,25 @@
+/// Mistakes in keeping records in object storage, to show that the simulation of whole nodes finds them.
+///
+/// Only debug builds can switch one on.
+package enum PlantedTierFault: String, CaseIterable, Sendable {
+  /// A file is evicted once it is uploaded, before the log says so.
+  case evictedBeforeCommit
+  /// A base names only the files on the leader's disk, so the others look replaced.
+  case baseWithoutRemoteFiles
+  /// A chunk that cannot be loaded is taken for offsets without records.
+  case missingObjectIsAHole
+  /// A borrowed object is deleted once it is copied.
+  case deletesBorrowedObject
+  /// A merge leaves out an input that is not on the disk.
+  case mergeSkipsRemoteInput
+  /// Redpanda #7042.
+  case cacheWithoutBound
+
+  #if DEBUG
+  @TaskLocal package static var planted: PlantedTierFault?
+
+  package var isPlanted: Bool { Self.planted == self }
+  #else
+  @inline(__always) package var isPlanted: Bool { false }
+  #endif
+}
