@@ -2,7 +2,7 @@
 ///
 /// It goes by what has been finished and not by what has failed, so a store that is slow or hangs shows as soon as one that refuses.
 package struct ArchiveHealth: Sendable {
-  package enum Work: Comparable, Sendable { case listing, entries, bases, checks, collection }
+  package enum Work: Comparable, Sendable { case listing, entries, bases, checks, collection, tiering }
 
   package struct Problem: Equatable, Sendable {
     package enum Kind: Sendable { case failing, behind, incomplete, found }

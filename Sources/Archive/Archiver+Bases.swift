@@ -17,10 +17,13 @@ extension Archiver {
     let (start, checkpoint) = try await threads.run { [log] in try log.checkpoint(before: needed) }
     guard start.nextIndex <= (needed.rawValue == 0 ? committed.end.nextIndex : needed) else { return }
     let stored = state.withLock { $0.index.files }
-    guard try await upload(manifest.files.filter { stored[$0.name] != $0.bytes }, to: folder) else { return }
+    let lacking = manifest.files.filter { manifest.stored[$0] == nil && stored[$0.name] != $0.bytes }
+    guard try await upload(lacking, to: folder) else { return }
     let base = ArchiveIndex.Base(
       entries: start.nextIndex..<committed.end.nextIndex, generation: manifest.generation, time: now)
-    update(folder) { $0.pendingBase = (base, BaseContents(start: start, files: manifest.files, state: checkpoint)) }
+    var contents = BaseContents(start: start, files: manifest.files, state: checkpoint, stored: manifest.stored)
+    if PlantedTierFault.baseWithoutRemoteFiles.isPlanted { contents.files.removeAll(where: log.merged.isEvicted) }
+    update(folder) { $0.pendingBase = (base, contents) }
     try await uploadPendingBase(to: folder)
   }
 
@@ -37,16 +40,33 @@ extension Archiver {
       // Each gives its disk space back when it is uploaded.
       var opened = held.removeValue(forKey: file)
       if opened == nil { opened = try await open(file) }
-      if let opened { try await put(file, opened, to: folder) } else { isComplete = false }
+      if let opened { try await putOnce(file, opened, to: folder) } else { isComplete = false }
     }
     return isComplete
   }
 
-  /// nil if a merge has replaced the file.
+  /// nil if a merge has replaced the file, or it was evicted.
   func open(_ file: MergedFile) async throws -> (any File)? {
     do { return try await threads.run { [log] in try log.merged.open(file) } } catch is LogError
-      where !log.merged.files.contains(file)
+      where !log.merged.localFiles.contains(file)
     { return nil }
+  }
+
+  /// A new file is often wanted for a base and for tiering at the same moment.
+  func putOnce(_ file: MergedFile, _ opened: any File, to folder: ArchiveFolder) async throws {
+    while !uploads.withLock({ $0[file] == nil && $0.updateValue([], forKey: file) == nil }) {
+      // The other upload is cancelled with this one.
+      await withCheckedContinuation { waiter in
+        if uploads.withLock({ $0[file]?.append(waiter) }) == nil { waiter.resume() }
+      }
+    }
+    defer { for waiter in uploads.withLock({ $0.removeValue(forKey: file) }) ?? [] { waiter.resume() } }
+    guard !has(file, in: folder) else { return }
+    try await put(file, opened, to: folder)
+  }
+
+  func has(_ file: MergedFile, in folder: ArchiveFolder) -> Bool {
+    state.withLock { $0.index.folder == folder && $0.index.files[file.name] == file.bytes }
   }
 
   func put(_ file: MergedFile, _ opened: any File, to folder: ArchiveFolder) async throws {
@@ -67,12 +87,12 @@ extension Archiver {
     }
     guard var base = ready?.base, let contents = ready?.contents else { return }
     let key = folder.key(base.name)
-    let content = ArchiveObject.encoded(key, contents.encode)
+    let content = ArchiveObject.encoded(key, hasStoredFiles: !contents.stored.isEmpty, contents.encode)
     try await store.put(key, content)
     base.bytes = UInt64(content.readableBytes)
     update(folder) {
       $0.index.add(base)
-      ($0.newestBase, $0.needsBase) = ((base.name, contents.files), false)
+      ($0.newestBase, $0.needsBase) = ((base.name, contents.unstoredFiles), false)
     }
   }
 
@@ -86,8 +106,12 @@ extension Archiver {
     guard start > base.entries.lowerBound || manifest.generation > base.generation else { return false }
     // The archive reaches back to the last base before its retention, so by a quarter further at most.
     if base.time.advanced(by: min(retention / 4, limits.erasure?.baseInterval ?? retention)) <= now { return true }
+    // A restore downloads no stored file, unless it has to repeat a merge that reads one.
+    let newer = manifest.stored.keys.count { $0.point > base.generation }
+    if newer >= Self.segmentsAfterBase { return true }
+    let unstoredBytes = manifest.stored.keys.reduce(manifest.bytes) { $0 &- $1.bytes }
     let since = index.pieces.reversed().prefix { $0.entries.upperBound > base.entries.upperBound }
     return since.reduce(0) { $0 + $1.bytes }
-      >= max(manifest.bytes, UInt64(Self.segmentsAfterBase * log.configuration.maximumStoreBytes))
+      >= max(unstoredBytes, UInt64(Self.segmentsAfterBase * log.configuration.maximumStoreBytes))
   }
 }

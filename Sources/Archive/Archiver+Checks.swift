@@ -8,7 +8,7 @@ extension Archiver {
   /// S3 lists this many in one request.
   private static let objectsPerListing = 1000
   /// Up to this many objects that a listing lacks are asked for, in case it is late. If it lacks more, they are gone.
-  private static let maximumProbes = 64
+  static let maximumProbes = 64
   /// One check stops reading after this many objects or bytes, so that its cost does not grow with the archive.
   private static let (scrubObjects, scrubBytes): (Int, UInt64) = (8, 1 << 20)
 
@@ -80,7 +80,7 @@ extension Archiver {
     return listing
   }
 
-  private func exists(_ key: String, bytes: UInt64) async throws -> Bool {
+  func exists(_ key: String, bytes: UInt64) async throws -> Bool {
     do { _ = try await store.read(key, 0..<1, of: bytes) } catch is ObjectFault { return false }
     return true
   }
@@ -90,7 +90,7 @@ extension Archiver {
     let folder = folder
     while let base = state.withLock({ $0.index.bases.last }) {
       var files = state.withLock { $0.newestBase?.name == base.name ? $0.newestBase?.files : nil }
-      if files == nil { files = try await readOrDiscard(base, from: folder)?.files }
+      if files == nil { files = try await readOrDiscard(base, from: folder)?.unstoredFiles }
       guard let files else { continue }
       update(folder) { $0.newestBase = (base.name, files) }
       let stored = state.withLock { $0.index.files }
@@ -111,7 +111,7 @@ extension Archiver {
   // MARK: Reading
 
   private func scrub(before end: LogIndex, now: Timestamp) async throws {
-    let (index, files) = (index, log.merged.files)
+    let (index, files) = (index, log.merged.localFiles)
     let (folder, count) = (index.folder, index.bases.count + index.pieces.count + files.count)
     // Leaders that change often would never get past the first objects.
     var cursor = state.withLock { $0.scrub } ?? ScrubCursor(objectNumber: Int(now.microseconds.magnitude % (1 << 31)))

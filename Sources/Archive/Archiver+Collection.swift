@@ -33,7 +33,9 @@ extension Archiver {
       guard unusable.contains(key) || key.hasPrefix(folder.key("damaged/")) else { return false }
       return key.split(separator: "-").last.flatMap { Int64($0) }.map { $0 <= horizon.microseconds } == true
     }
-    let garbage = listed.garbage(before: horizon, oldestFiles: files) + expired.sorted()
+    // The base names them too. But theirs may be the only copies, so one mistake must not be enough to delete them.
+    let kept = Array(log.merged.storedFiles.keys)
+    let garbage = listed.garbage(before: horizon, oldestFiles: files + kept) + expired.sorted()
     let overhanging = listed.overhanging(before: horizon)
     update(folder) { $0.index.remove(Set(garbage)) }
     listed.remove(Set(garbage))

@@ -5,7 +5,7 @@ import Synchronization
 
 /// Copies a log into its cluster's archive, continuing what earlier leaders have left there if that is this log's history.
 ///
-/// One task may upload entries while another does all the rest, since a base may take hours.
+/// One task may upload entries and one may store files while another does all the rest, since a base may take hours.
 package final class Archiver: Sendable {
   package struct Limits: Sendable {
     /// Of the new entries in a piece: S3 takes this much in one request.
@@ -37,7 +37,7 @@ package final class Archiver: Sendable {
     var link: RecordBatch?
     /// Its files are uploaded. It waits for its entries, so that comparing the pieces with a log also vouches for the bases.
     var pendingBase: (base: ArchiveIndex.Base, contents: BaseContents)?
-    /// The newest base that was read or written, and its files.
+    /// The newest base that was read or written, and those of its files that are not stored.
     var newestBase: (name: String, files: [MergedFile])?
     var needsBase = false
     var checksSinceListing = 0
@@ -52,6 +52,8 @@ package final class Archiver: Sendable {
   let limits: Limits
   let report: @Sendable (ArchiveFinding) -> Void
   let state: Mutex<State>
+  /// The files that are being uploaded, and the tasks that need the same ones.
+  let uploads = Mutex<[MergedFile: [CheckedContinuation<Void, Never>]]>([:])
 
   /// Lists the archive and compares it with the log.
   ///

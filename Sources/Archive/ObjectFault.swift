@@ -1,12 +1,13 @@
 import NIOCore
 
 /// The store works, but one object is missing or damaged. Asking again does not help.
-struct ObjectFault: Error, Equatable, CustomStringConvertible {
+package struct ObjectFault: Error, Equatable, CustomStringConvertible {
   var key: String
   /// nil: the object is missing.
   var damage: String?
 
-  var description: String { damage.map { "\(key) is damaged: \($0)" } ?? "\(key) is missing" }
+  package var isMissing: Bool { damage == nil }
+  package var description: String { damage.map { "\(key) is damaged: \($0)" } ?? "\(key) is missing" }
 }
 
 extension ObjectStore {

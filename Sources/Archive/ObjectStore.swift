@@ -13,9 +13,20 @@ package protocol ObjectStore: Sendable {
   func list(_ prefix: String) async throws -> [String: UInt64]
   /// Succeeds if there is none.
   func delete(_ key: String) async throws
+  /// Another folder of the same service, reached with the same credentials, for as long as this one is open.
+  func store(at url: String) throws -> any ObjectStore
+  /// - Parameter source: from ``store(at:)``.
+  func copy(_ sourceKey: String, from source: any ObjectStore, to key: String, bytes: UInt64) async throws
 }
 
 extension ObjectStore {
+  /// For a service with one folder.
+  package func store(at url: String) throws -> any ObjectStore { self }
+
+  package func copy(_ sourceKey: String, from source: any ObjectStore, to key: String, bytes: UInt64) async throws {
+    try await put(key, bytes: bytes) { try await source.read(sourceKey, $0, of: bytes) }
+  }
+
   func put(_ key: String, _ content: ByteBuffer) async throws {
     try await put(key, bytes: UInt64(content.readableBytes)) {
       content.getSlice(at: content.readerIndex + Int($0.lowerBound), length: $0.count) ?? ByteBuffer()

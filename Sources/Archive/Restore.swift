@@ -5,7 +5,8 @@ import Raft
 /// Makes a log what a backup says. It blocks on the disk.
 ///
 /// Merges since the base are carried out again and must come to the checksums that the cluster committed. So the archive needs no
-/// file that lived between two bases, and a restore no more room than the cluster had.
+/// file that lived between two bases, and a restore no more room than the cluster had. Of stored files it takes only the
+/// directories: the new cluster borrows their objects.
 package struct Restore: Sendable {
   package struct Timeouts: Sendable {
     /// How long the store may be out of reach at a time. Beginning again can cost hours.
@@ -26,26 +27,41 @@ package struct Restore: Sendable {
   /// A file of this name in a data directory says that a restore into it has not finished.
   package static let markerName = "restoring"
 
-  private static let partBytes: UInt64 = 8 << 20
+  /// Of one entry that says where files are: 100 KB.
+  private static let filesInEntry = 4096
   /// Pieces that are fetched at a time, and their bytes together.
   private static let (width, windowBytes): (Int, UInt64) = (16, 32 << 20)
   /// More elections than the old cluster will have had since. Kafka's clients ignore a leader whose epoch they have seen passed.
   private static let termLeap = 1_000_000
 
+  /// Whether stored files stay in object storage. Otherwise the disk must hold them all.
+  package var borrows = true
+
+  private let url: String
   private let index: ArchiveIndex
   private let store: WaitingStore
   private let time: Timestamp?
   private let backup: ArchiveIndex.Backup
 
   /// - Parameters:
+  ///   - url: of the archive.
   ///   - time: what was appended later is left out; nil: nothing is.
   ///   - note: told why the restore waits or takes another way.
   package init(
-    _ index: ArchiveIndex, in store: any ObjectStore, to time: Timestamp?, timeouts: Timeouts = Timeouts(),
+    _ index: ArchiveIndex, in store: any ObjectStore, at url: String = "s3://archive", to time: Timestamp?,
+    timeouts: Timeouts = Timeouts(),
     note: @escaping @Sendable (String) -> Void = { _ in }
   ) throws(ArchiveError) {
     (self.index, self.store, self.time) = (index, WaitingStore(store: store, timeouts: timeouts, note: note), time)
-    backup = try index.backup(at: time)
+    (self.url, backup) = (url, try index.backup(at: time))
+  }
+
+  package var remoteFiles: RemoteFiles { RemoteFiles(store) }
+
+  /// The archive's own copy if it has one, since the archive may have been copied elsewhere, or have stopped borrowing since.
+  private func folder(of file: MergedFile, named: RemoteFolder?) -> RemoteFolder {
+    let own = RemoteFolder(url: url, name: index.cluster)
+    return index.files[file.name] == file.bytes ? own : named ?? own
   }
 
   /// All that was acknowledged before it will be there.
@@ -82,19 +98,21 @@ package struct Restore: Sendable {
     _ backup: ArchiveIndex.Backup, in log: Log, _ progress: (UInt64, UInt64) -> Void
   ) async throws -> UInt64 {
     let base = try await BaseContents(backup.base, from: index.folder, in: store)
-    let all = (base.files.map(\.bytes) + backup.pieces.map(\.bytes)).reduce(0, &+)
+    let located = base.files.map { (file: $0, folder: folder(of: $0, named: base.stored[$0])) }
+    let borrowed = located.filter { borrows && base.stored[$0.file] != nil }
+    let copied = located.filter { !borrows || base.stored[$0.file] == nil }
+    let all = (copied.map(\.file.bytes) + backup.pieces.map(\.bytes)).reduce(0, &+)
     var done: UInt64 = 0
-    for file in base.files {
-      let (key, copy) = (index.folder.key(file), try log.merged.beginCopy(of: file))
-      for position in stride(from: 0, to: file.bytes, by: Int(Self.partBytes)) {
-        try Task.checkCancellation()
-        let part = position..<min(file.bytes, position + Self.partBytes)
-        try copy.write(await store.read(key, part, of: file.bytes), at: position)
-        progress(done + position, all)
-      }
-      do throws(LogError) { try log.merged.finish(copy, as: file) } catch {
-        guard case .damaged(_, _, let what) = error else { throw error }
-        throw ObjectFault(key: key, damage: what)
+    for first in stride(from: 0, to: borrowed.count, by: MergedFiles.filesInIndex) {
+      let some = Array(borrowed[first...].prefix(MergedFiles.filesInIndex))
+      try log.merged.index(await remoteFiles.directories(of: some))
+      progress(done, all)
+    }
+    for (file, folder) in copied {
+      do {
+        try await remoteFiles.download(file, in: folder, to: log.merged) { progress(done + $0, all) }
+      } catch let fault as ObjectFault where base.stored[file] == nil {
+        throw ObjectFault(key: index.folder.key(file), damage: fault.damage)
       }
       done += file.bytes
     }
@@ -134,12 +152,12 @@ package struct Restore: Sendable {
           break
         }
         let entries = try chain.accept(result.get(), of: index.key(piece.name))
-        try append(entries[...], to: log, keeper, from: backup.base)
+        try await append(entries[...], to: log, keeper, from: backup.base)
         done += piece.bytes
         progress(done, all)
       }
     }
-    try settle(log, keeper)
+    try await settle(log, keeper)
     outcome.faults += faults.filter { $0.damage != nil }.map(\.description)
     outcome.unchained = chain.unchained
   }
@@ -152,6 +170,47 @@ package struct Restore: Sendable {
     }
   }
 
+  /// Appends to a restored log where its stored files are to be read, if that is not where the old cluster had them.
+  package func relocateStoredFiles(of log: Log) throws(LogError) {
+    let manifest = log.derivedState.manifest
+    let moved = manifest.files.compactMap { file -> (file: MergedFile, folder: RemoteFolder?)? in
+      guard let named = manifest.stored[file] else { return nil }
+      let found = borrows ? folder(of: file, named: named) : nil
+      return found == named ? nil : (file, found)
+    }
+    // All go to the same place: the archive's own folder, or the disk.
+    for first in stride(from: 0, to: moved.count, by: Self.filesInEntry) {
+      let (end, time) = (log.acceptedEnd, log.derivedState.maximumAppendTime)
+      let change = MergeChange.stored(moved[0].folder, moved[first...].prefix(Self.filesInEntry).map(\.file))
+      try log.append([
+        RecordBatch.mergeChange(change, timestamp: time).stamped(
+          index: end.nextIndex, term: end.lastTerm, baseOffset: end.nextOffset, appendTime: time)
+      ])
+    }
+    try log.flush()
+    log.serveMergedFiles(of: log.derivedState)
+  }
+
+  /// Downloads each borrowed file of a restored log in turn, checks every byte, and evicts it again.
+  ///
+  /// - Parameter progress: told of the bytes so far, and of all.
+  /// - Returns: the objects that are missing or damaged.
+  package func verifyStoredFiles(of log: Log, progress: (UInt64, UInt64) -> Void) async throws -> [String] {
+    let manifest = log.derivedState.manifest
+    let files = manifest.files.filter(log.merged.isEvicted)
+    let all = files.reduce(0) { $0 + $1.bytes }
+    var (faults, done) = ([String](), UInt64(0))
+    for file in files {
+      do {
+        let folder = folder(of: file, named: manifest.stored[file])
+        try await remoteFiles.download(file, in: folder, to: log.merged) { progress(done + $0, all) }
+        try log.merged.evict(file)
+      } catch let fault as ObjectFault { faults.append(fault.description) }
+      done += file.bytes
+    }
+    return faults
+  }
+
   /// Makes a restored log the start of another cluster, whose only member will be the node that opens it.
   package static func beginCluster(_ id: String, in log: Log) throws(LogError) {
     try log.saveVote(HardState(term: log.flushedEnd.lastTerm.advanced(by: termLeap)).encoded())
@@ -160,22 +219,35 @@ package struct Restore: Sendable {
 
   private func append(
     _ entries: ArraySlice<RecordBatch>, to log: Log, _ keeper: FileKeeper, from base: ArchiveIndex.Base
-  ) throws {
+  ) async throws {
     var rest = entries
     while !rest.isEmpty {
       try Task.checkCancellation()
       let last = rest.firstIndex { $0.kind == .mergeChange } ?? rest.endIndex - 1
       try log.append(Array(rest[...last]))
       rest = rest[(last + 1)...]
-      if log.acceptedEnd.nextIndex >= base.entries.upperBound { try settle(log, keeper) }
+      if log.acceptedEnd.nextIndex >= base.entries.upperBound { try await settle(log, keeper) }
     }
   }
 
   /// Does what a replica does with the entries so far.
-  private func settle(_ log: Log, _ keeper: FileKeeper) throws {
+  private func settle(_ log: Log, _ keeper: FileKeeper) async throws {
     try log.flush()
     let state = log.derivedState
-    switch try keeper.keep(state) {
+    let chore = try keeper.keep(state)
+    if borrows, state.manifest.pending == nil { for file in log.merged.evictableFiles { try log.merged.evict(file) } }
+    switch chore {
+    case .download(let files):
+      do {
+        for file in files {
+          let folder = folder(of: file, named: state.manifest.stored[file])
+          try await remoteFiles.download(file, in: folder, to: log.merged) { _ in }
+        }
+      } catch let fault as ObjectFault {
+        // The cluster may have abandoned the merge for the same reason.
+        if let point = state.manifest.pending { keeper.fail(point, why: fault.description) }
+      }
+      try await settle(log, keeper)
     case .removeEntries(let end) where end.rawValue > 0:
       try log.removeSegments(before: Offset(.max), committed: LogIndex(end.rawValue - 1))
     case .removeEntries:

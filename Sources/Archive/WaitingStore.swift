@@ -44,6 +44,10 @@ struct WaitingStore: ObjectStore {
     try await store.put(key, bytes: bytes, read: read)
   }
 
+  func store(at url: String) throws -> any ObjectStore {
+    WaitingStore(store: try store.store(at: url), timeouts: timeouts, note: note)
+  }
+
   func delete(_ key: String) async throws { try await store.delete(key) }
 }
 

@@ -58,7 +58,9 @@ final class HTTPTransport: Sendable {
 
     func didReceiveHead(task: HTTPClient.Task<HTTPAnswer>, _ head: HTTPResponseHead) -> EventLoopFuture<Void> {
       watchdog.moved(0)
-      answer.withLock { $0 = HTTPAnswer(status: head.status.code, headers: head.headers, body: ByteBuffer()) }
+      var body = ByteBuffer()
+      body.reserveCapacity(min(maximumBytes, head.headers.first(name: "content-length").flatMap { Int($0) } ?? 0))
+      answer.withLock { [body] in $0 = HTTPAnswer(status: head.status.code, headers: head.headers, body: body) }
       return task.eventLoop.makeSucceededVoidFuture()
     }
 

@@ -11,10 +11,11 @@ package struct S3Location: Hashable, Sendable {
 
   let region: String
   let endpoint: Endpoint
+  let bucket: String
   /// Of the bucket at the endpoint: empty, or a slash and its name.
   let bucketPath: String
   /// Empty, or with a slash at its end.
-  let prefix: String
+  private(set) var prefix: String
   /// Nil: as the bucket is set up.
   let encryption: Encryption?
 
@@ -34,6 +35,15 @@ package struct S3Location: Hashable, Sendable {
     // Amazon's certificates do not cover a bucket with a dot as a host, and other services seldom have such hosts at all.
     let isInPath = own != nil || bucket.contains(".")
     if let own { endpoint = own } else { endpoint = try .amazon(isInPath ? "s3" : "\(bucket).s3", region: region) }
-    bucketPath = isInPath ? "/\(bucket)" : ""
+    (self.bucket, bucketPath) = (String(bucket), isInPath ? "/\(bucket)" : "")
+  }
+
+  /// Within the bucket, without reading the settings again.
+  func moved(to url: String, _ environment: @escaping Environment) throws(ArchiveError) -> S3Location {
+    let parts = url.trimmingPrefix("s3://").split(separator: "/")
+    guard parts.first.map(String.init) == bucket else { return try S3Location(url, environment) }
+    var moved = self
+    moved.prefix = parts.dropFirst().map { $0 + "/" }.joined()
+    return moved
   }
 }

@@ -31,6 +31,15 @@ package final class S3Store: ObjectStore {
     (transport, cache) = (HTTPTransport(environment), CredentialCache(now: now))
   }
 
+  private init(_ location: S3Location, beside other: S3Store) {
+    (self.location, environment, policy) = (location, other.environment, other.policy)
+    (transport, cache) = (other.transport, other.cache)
+  }
+
+  package func store(at url: String) throws -> any ObjectStore {
+    S3Store(try location.moved(to: url, environment), beside: self)
+  }
+
   package static func with<Result>(
     _ location: S3Location, environment: @escaping S3Location.Environment, _ body: (S3Store) async throws -> Result
   ) async throws -> Result {
@@ -109,6 +118,21 @@ package final class S3Store: ObjectStore {
         "\(key) gave \(body.readableBytes) bytes from \(range.lowerBound) on, instead of \(range.count)")
     }
     return body
+  }
+
+  /// Within the service where it can, and otherwise through this process.
+  package func copy(_ sourceKey: String, from source: any ObjectStore, to key: String, bytes: UInt64) async throws {
+    if let origin = (source as? S3Store)?.location {
+      var request = S3Request(method: "PUT", path: path(key), headers: location.encryption?.headers ?? [:])
+      request.headers["x-amz-copy-source"] =
+        S3Request(method: "GET", path: "/\(origin.bucket)/\(origin.prefix)\(sourceKey)").encodedPath
+      var longer = policy
+      (longer.workingTime, longer.attempts) = (Self.completionTime, 2)
+      let answer = try? await send(request, "a copy", policy: longer) { XMLText($0.body)["ETag"] == nil ? nil : $0 }
+      if let answer, (try? requireEncryption(of: key, in: [answer])) != nil { return }
+      try Task.checkCancellation()
+    }
+    try await put(key, bytes: bytes) { try await source.read(sourceKey, $0, of: bytes) }
   }
 
   package func list(_ prefix: String) async throws -> [String: UInt64] {

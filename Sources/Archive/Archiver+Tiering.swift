@@ -1,0 +1,69 @@
+package import CommitLog
+import NIOPosix
+import Synchronization
+
+/// Making the archive's `files/` the home of files that are to leave the disks.
+extension Archiver {
+  /// The folder that this log is archived in, as a manifest names it.
+  package func remoteFolder(at url: String) -> RemoteFolder { RemoteFolder(url: url, name: folder.name) }
+
+  /// Puts files into the folder from the disk, or from the folder that they are borrowed from, and reads their directories back.
+  ///
+  /// - Returns: those that are there now, and why others are not. One bad file holds up no other.
+  package func store(
+    _ files: [MergedFile], in target: RemoteFolder
+  ) async throws -> (stored: [MergedFile], failures: [(file: MergedFile, error: any Error)]) {
+    let results: [Result<Bool, any Error>] = try await files.map(width: limits.width) { file in
+      do { return .success(try await self.store(file, in: target)) } catch {
+        try Task.checkCancellation()
+        return .failure(error)
+      }
+    }
+    var (stored, failures) = ([MergedFile](), [(file: MergedFile, error: any Error)]())
+    for (file, result) in zip(files, results) {
+      do { if try result.get() { stored.append(file) } } catch { failures.append((file, error)) }
+    }
+    return (stored, failures)
+  }
+
+  /// - Returns: false if a merge has replaced the file.
+  private func store(_ file: MergedFile, in target: RemoteFolder) async throws -> Bool {
+    let folder = ArchiveFolder(name: target.name)
+    if !has(file, in: folder) {
+      if let opened = try await open(file) {
+        try await putOnce(file, opened, to: folder)
+      } else if let lender = log.merged.folder(of: file), lender != target {
+        let source = try store.store(at: lender.url)
+        try await store.copy(lender.key(file), from: source, to: folder.key(file), bytes: file.bytes)
+        update(folder) { $0.index.files[file.name] = file.bytes }
+        if PlantedTierFault.deletesBorrowedObject.isPlanted { try await source.delete(lender.key(file)) }
+      } else {
+        return false
+      }
+    }
+    do { _ = try await RemoteFiles(store).directory(of: file, in: target) } catch let fault as ObjectFault {
+      update(folder) { $0.index.files[file.name] = nil }
+      throw fault
+    }
+    return true
+  }
+
+  /// Uploads the stored files again that the folder lacks, if they are on the disk.
+  ///
+  /// - Returns: those that are not.
+  package func replaceLostFiles(of manifest: Manifest, in target: RemoteFolder) async throws -> [MergedFile] {
+    let (folder, listed) = (ArchiveFolder(name: target.name), index.files)
+    var lost: [MergedFile] = []
+    for file in manifest.files where manifest.stored[file] == target && listed[file.name] != file.bytes {
+      // The listing may be late.
+      if lost.count < Self.maximumProbes, try await exists(folder.key(file), bytes: file.bytes) {
+        update(folder) { $0.index.files[file.name] = file.bytes }
+      } else if let opened = try await open(file) {
+        try await putOnce(file, opened, to: folder)
+      } else {
+        lost.append(file)
+      }
+    }
+    return lost
+  }
+}
