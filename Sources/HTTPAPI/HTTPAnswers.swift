@@ -123,7 +123,7 @@ package struct HTTPAnswers: Sendable {
     case .unconfirmed, .unreadable(_, nil): .serviceUnavailable
     case .notWritten(let error): status(of: error)
     case .unreadable(_, let cause?), .timeNotFound(let cause):
-      if case LogError.elsewhere = cause { .serviceUnavailable } else { .internalServerError }
+      if (cause as? LogError)?.isTemporary == true { .serviceUnavailable } else { .internalServerError }
     }
   }
 

@@ -51,6 +51,8 @@ package struct NodeStatus: Sendable {
   package var supportedVersion = ClusterVersion.log
   /// Of a leader that has an archive.
   package var archive: ArchiveStatus?
+  /// nil: no file is stored.
+  package var remote: RemoteStatus?
   package var retention = RetentionStatus()
   /// Where this node is connected to other members.
   package var reached: [Peer: String] = [:]

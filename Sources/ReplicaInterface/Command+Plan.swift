@@ -16,6 +16,8 @@ extension Command {
     package var hasUnproposedRecords: Bool
     package var time: Timestamp
     package var maximumEntryBytes: Int
+    /// Whether a partition has records in object storage from an offset on.
+    package var hasStoredRecords: (PartitionNumber, Offset) -> Bool = { _, _ in false }
     /// Only for ``PlantedNodeFault/conditionOnCommitted``.
     package var committedTopics: TopicTable?
 
@@ -104,6 +106,7 @@ extension Command {
       throw .needsVersion3("these settings of topics")
     }
     if let refusal = state.mirrors.refusal(of: change, in: state.topics) { throw .notWritten(.mirrored(refusal)) }
+    try checkCompaction(of: change, state, context)
     switch state.topics.verdict(on: change) {
     case .refused(.partitionsOfCluster(let wanted)):
       let purges = try Self.purges(freeing: wanted, in: state.topics)
@@ -112,6 +115,20 @@ extension Command {
     // The change that it repeats may not be committed yet. Once this one is, which changes nothing, that is too.
     case .next, .done: return Plan(entries: [.topicChange(change, timestamp: context.time)], answerWhen: .readable)
     }
+  }
+
+  /// Compacted topics stay on the disks, so all of the topic would have to come back.
+  private static func checkCompaction(of change: TopicChange, _ state: DerivedState, _ context: Context) throws(Failure)
+  {
+    guard case .alter(let id, _, let settings?) = change, settings.needsKeys, let topic = state.topics.topic(id),
+      !topic.settings.needsKeys,
+      topic.partitions.compactMap(state.topics.partition).contains(where: {
+        context.hasStoredRecords($0.number, $0.startOffset)
+      })
+    else { return }
+    throw .invalid(
+      "topic \"\(topic.name)\" has records in object storage, which cannot be compacted: delete its old records first, "
+        + "or copy it into a compacted topic")
   }
 
   /// Deleted topics count against the limit on partitions, and give way to new ones, the oldest first.

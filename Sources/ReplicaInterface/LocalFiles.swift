@@ -7,7 +7,7 @@ package import NIOCore
 package protocol LocalFiles: Sendable {
   func report(withNames: Bool) -> EventLoopFuture<MemberReport>
 
-  /// At most 1 MiB of a merged file; nothing at its end.
+  /// At most 1 MiB of a ``MemberFile``; nothing at its end.
   func readFile(named name: String, at position: UInt64) -> EventLoopFuture<ByteBuffer>
 
   /// Only what is committed.

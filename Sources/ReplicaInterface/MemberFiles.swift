@@ -9,7 +9,7 @@ package protocol MemberFiles: Sendable {
   ///
   /// - Parameter timeout: of one part.
   func read(
-    _ file: MergedFile, from address: String, timeout: Duration,
+    _ file: MemberFile, from address: String, timeout: Duration,
     write: @escaping @Sendable (ByteBuffer, UInt64) async throws -> Void) async throws
 
   func read(_ request: LogPart.Request, from address: String, timeout: Duration) async throws -> LogPart
@@ -18,6 +18,26 @@ package protocol MemberFiles: Sendable {
   func exchange(
     _ note: RetentionNote, of cluster: String, with address: String, timeout: Duration
   ) async throws -> NoteReceipt?
+}
+
+/// What one member asks another for.
+package enum MemberFile: Sendable {
+  case merged(MergedFile)
+  /// The index that has the directory of a stored file, and of others.
+  case index(of: MergedFile)
+
+  package static let indexSuffix = ".index"
+
+  package var name: String {
+    switch self {
+    case .merged(let file): file.name
+    case .index(let file): file.name + Self.indexSuffix
+    }
+  }
+
+  package var maximumBytes: UInt64 {
+    if case .merged(let file) = self { file.bytes } else { UInt64(MergedFiles.maximumIndexBytes) }
+  }
 }
 
 /// What a member says of its files and its disk.
@@ -29,6 +49,7 @@ package struct MemberReport: Sendable {
   package var freeBytes: UInt64
   package var diskBytes: UInt64
   package var files = FileReport()
+  /// Of the merged files on its disk.
   package var fileCount = 0
   package var fileBytes: UInt64 = 0
   /// Of the merged files; empty unless they were asked for.

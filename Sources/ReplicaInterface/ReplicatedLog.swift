@@ -86,6 +86,14 @@ package protocol ReplicatedLog: AnyObject, Sendable {
     of partition: PartitionNumber, from offset: Offset, maximumBytes: Int
   ) -> EventLoopFuture<[StoredRecords]>
 
+  /// The same, but fails with ``RemoteMiss`` instead of waiting for object storage.
+  func loadedBatches(
+    of partition: PartitionNumber, from offset: Offset, maximumBytes: Int
+  ) -> EventLoopFuture<[StoredRecords]>
+
+  /// Whether reading there may need object storage.
+  func isStored(_ offset: Offset, of partition: PartitionNumber) -> Bool
+
   /// The first offset that was appended at `time` or later; the partition's end if none was.
   func offset(in partition: PartitionNumber, at time: Timestamp) -> EventLoopFuture<Offset>
 

@@ -31,7 +31,7 @@ import Testing
     case .heartbeatInterval: "50ms"
     case .maximumStoreBytes: "9MiB"
     case .maximumIndexBytes, .maximumRecordBytes, .maximumBatchBytes, .preallocationBytes, .tailCacheBytes: "8KiB"
-    case .retentionBytes: "1GiB"
+    case .retentionBytes, .localBytes: "1GiB"
     case .retentionAge: "7d"
     case .shutdownTimeout, .retentionInterval: "3s"
     case .kafkaPort: "9192"

@@ -64,6 +64,12 @@ extension PartialLog {
 
   func proposeTurn() {}
 
+  func loadedBatches(
+    of partition: PartitionNumber, from offset: Offset, maximumBytes: Int
+  ) -> EventLoopFuture<[StoredRecords]> { batches(of: partition, from: offset, maximumBytes: maximumBytes) }
+
+  func isStored(_ offset: Offset, of partition: PartitionNumber) -> Bool { false }
+
   func whenLed(_ action: @escaping () -> Void) {}
 
   func surveyDisk(updating previous: DiskSurvey) -> EventLoopFuture<DiskSurvey>? { nil }

@@ -35,8 +35,19 @@ package struct Partition: Sendable {
   /// Batches from the one that holds `offset` on: about `maximumBytes` of them, at least one. Empty when retention has removed
   /// the offset meanwhile, or the topic was deleted.
   package func read(from offset: Offset, maximumBytes: Int) -> EventLoopFuture<[StoredRecords]> {
-    let read = log.batches(of: number, from: offset, maximumBytes: maximumBytes)
-    return hidesAborted ? read.flatMap { finish(search(in: $0)) } : read
+    markingAborted(log.batches(of: number, from: offset, maximumBytes: maximumBytes))
+  }
+
+  /// The same, but fails with ``RemoteMiss`` if the batches have to come from object storage first.
+  package func readLoaded(from offset: Offset, maximumBytes: Int) -> EventLoopFuture<[StoredRecords]> {
+    markingAborted(log.loadedBatches(of: number, from: offset, maximumBytes: maximumBytes))
+  }
+
+  /// Whether reading there may need object storage.
+  package func isStored(_ offset: Offset) -> Bool { log.isStored(offset, of: number) }
+
+  private func markingAborted(_ read: EventLoopFuture<[StoredRecords]>) -> EventLoopFuture<[StoredRecords]> {
+    hidesAborted ? read.flatMap { finish(search(in: $0)) } : read
   }
 
   /// nil: the topic was deleted.

@@ -160,6 +160,10 @@ extension Proglog_Admin_V1_GetStatusResponse {
       archive.restorableUntil = (archived.until?.microseconds ?? 0) / 1_000_000
       archive.problem = archived.problem ?? ""
     }
+    if let stored = status.remote {
+      (remote.files, remote.bytes, remote.borrowedBytes) = (UInt32(stored.files), stored.bytes, stored.borrowedBytes)
+      (remote.localBytes, remote.problem) = (stored.localBytes, stored.problem ?? "")
+    }
     retention = Proglog_Admin_V1_RetentionStatus(status.retention)
     if let security { tls = Proglog_Admin_V1_TLSStatus(security) }
     settings["kafka-external-certificate"] = security?.isExternalKafkaLoaded.map { $0 ? "loaded" : "missing" }

@@ -18,10 +18,10 @@ package struct MemberFilesClient: MemberFiles {
   }
 
   package func read(
-    _ file: MergedFile, from address: String, timeout: Duration,
+    _ file: MemberFile, from address: String, timeout: Duration,
     write: @escaping @Sendable (ByteBuffer, UInt64) async throws -> Void
   ) async throws {
-    try await client(timeout).readFile(file.name, bytes: file.bytes, at: NodeAddress(parsing: address)) {
+    try await client(timeout).readFile(file.name, bytes: file.maximumBytes, at: NodeAddress(parsing: address)) {
       try await write(ByteBuffer(bytes: $0), $1)
     }
   }

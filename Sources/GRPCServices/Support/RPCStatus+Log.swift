@@ -65,7 +65,7 @@ extension RPCStatus {
     guard let error = error as? LogError else {
       return RPCStatus(.unavailable, "the record at \(offset) could not be read: \(error)")
     }
-    if case .elsewhere = error { return RPCStatus(.unavailable, error.description) }
+    if error.isTemporary { return RPCStatus(.unavailable, error.description) }
     if case .outOfRange(_, let start, let end) = error {
       return .outOfRange(offset, LogExtent(start: start, end: end))
     }

@@ -17,8 +17,8 @@ struct NodeFilesService: Service {
 
 /// Archives to S3 until the group stops: after the APIs and before the replica, so that its last upload has all that was acknowledged.
 struct ArchiveService: Service {
-  /// One for entries and one for bases.
-  private static let threadCount = 2
+  /// For entries, for bases, and for stored files.
+  private static let threadCount = 3
 
   let files: NodeFiles
   let location: S3Location

@@ -255,6 +255,11 @@ struct NodeService: Service {
       guard version <= newest else {
         throw UnsupportedClusterVersion(version: version, supported: newest, directory: configuration.dataDirectory)
       }
+      if let folder = log.derivedState.manifest.stored.values.first, configuration.files.archiveURL == nil {
+        throw ArchiveError(
+          "the log in \(configuration.dataDirectory) has records that are only in \(folder): start the node with "
+            + "--archive-url, or restore with --full")
+      }
       if newest > .released {
         logger.warning(
           "this node supports a cluster version that is not released: keep no data here that you need",

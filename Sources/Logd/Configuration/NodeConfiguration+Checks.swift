@@ -20,6 +20,7 @@ extension NodeConfiguration {
     try checkPorts(settings)
     try checkKafka(settings)
     try checkErasure(settings)
+    try checkTiering(settings)
     guard !bootstrap || startJoinAddresses.isEmpty else {
       throw ConfigurationError(
         origin: settings.origin(of: .startJoinAddresses), problem: "a node that starts a cluster cannot join another",
@@ -74,6 +75,25 @@ extension NodeConfiguration {
       origin: settings.origin(of: .eraseWithin), problem: "\(Quantity.text(duration: deadline)) is too short\(why)",
       allowed: "use \(Quantity.text(duration: least)) or more"
         + (files.archiveURL == nil ? "" : ", or lower \(SettingKey.archiveRetention.rawValue)"))
+  }
+
+  private func checkTiering(_ settings: RawSettings) throws(ConfigurationError) {
+    guard files.localBytes > 0 else { return }
+    func refusal(_ problem: String, _ allowed: String) -> ConfigurationError {
+      ConfigurationError(origin: settings.origin(of: .localBytes), problem: problem, allowed: allowed)
+    }
+    guard newestClusterVersion >= .version3 else {
+      throw refusal("it needs cluster version 3, which is not released", "leave it out")
+    }
+    guard files.archiveURL != nil else {
+      throw refusal("old records need an archive to go to", "set \(SettingKey.archiveURL.rawValue) too")
+    }
+    let least = Int(TierPolicy.localShare) * maximumStoreBytes
+    guard files.localBytes >= least else {
+      throw refusal(
+        "\(Quantity.text(bytes: files.localBytes)) is less than \(TierPolicy.localShare) segments",
+        "use \(Quantity.text(bytes: least)) or more, or lower \(SettingKey.maximumStoreBytes.rawValue)")
+    }
   }
 
   /// One half of TLS would leave the other open on the same port, and rules are worth nothing without names.

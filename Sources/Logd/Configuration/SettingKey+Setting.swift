@@ -168,6 +168,10 @@ extension SettingKey {
       Setting(.duration(atLeast: .seconds(1)), \.files.archiveInterval, "How often new records are uploaded.")
     case .archiveRetention:
       Setting(.duration(atLeast: .seconds(60)), \.files.archiveRetention, "How far back a restore can go.")
+    case .localBytes:
+      Setting(
+        .size(0...(1 << 50)), \.files.localBytes,
+        "Beyond this, the oldest records leave the disk and are read from the archive; 0 keeps all on the disk.")
     case .ioThreads:
       Setting(
         .count(0...64), \.ioThreads,

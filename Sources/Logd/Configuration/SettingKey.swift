@@ -69,6 +69,7 @@ package enum SettingKey: String, CaseIterable, Sendable {
   case tokenKeysRefresh = "token-jwks-refresh"
   case tokenSubjectClaim = "token-subject-claim"
   case tokenClockSkew = "token-clock-skew"
+  case localBytes = "local-bytes"
 
   package static let environmentPrefix = "LOGD_"
 
@@ -116,6 +117,6 @@ package enum SettingKey: String, CaseIterable, Sendable {
 }
 
 extension SettingKey {
-  /// Those that help and messages name. The others are for the project's own tests.
-  package static let listed = allCases.filter { $0 != .unreleasedVersion3 }
+  /// Those that help and messages name. The others need a cluster version that is not released.
+  package static let listed = allCases.filter { $0 != .unreleasedVersion3 && $0 != .localBytes }
 }

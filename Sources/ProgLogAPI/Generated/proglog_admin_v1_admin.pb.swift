@@ -390,11 +390,44 @@ package nonisolated struct Proglog_Admin_V1_GetStatusResponse: @unchecked Sendab
   /// Clears the value of `retention`. Subsequent reads from it will return its default value.
   package mutating func clearRetention() {_uniqueStorage()._retention = nil}
 
+  /// Set while merged files are in object storage.
+  package var remote: Proglog_Admin_V1_RemoteStatus {
+    get {_storage._remote ?? Proglog_Admin_V1_RemoteStatus()}
+    set {_uniqueStorage()._remote = newValue}
+  }
+  /// Returns true if `remote` has been explicitly set.
+  package var hasRemote: Bool {_storage._remote != nil}
+  /// Clears the value of `remote`. Subsequent reads from it will return its default value.
+  package mutating func clearRemote() {_uniqueStorage()._remote = nil}
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
   fileprivate var _storage = _StorageClass.defaultInstance
+}
+
+package nonisolated struct Proglog_Admin_V1_RemoteStatus: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var files: UInt32 = 0
+
+  package var bytes: UInt64 = 0
+
+  /// Of `bytes`, those that are still in the folder of the cluster that this one was restored from.
+  package var borrowedBytes: UInt64 = 0
+
+  /// Of the segments and merged files on this node's disk.
+  package var localBytes: UInt64 = 0
+
+  /// Why this node cannot read some of the files; empty if it can.
+  package var problem: String = String()
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
 }
 
 package nonisolated struct Proglog_Admin_V1_RetentionStatus: Sendable {
@@ -1276,7 +1309,7 @@ nonisolated extension Proglog_Admin_V1_GetStatusRequest: SwiftProtobuf.Message, 
 
 nonisolated extension Proglog_Admin_V1_GetStatusResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GetStatusResponse"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{3}rpc_addr\0\u{3}cluster_id\0\u{1}state\0\u{1}term\0\u{3}leader_id\0\u{3}leader_rpc_addr\0\u{3}first_index\0\u{3}last_index\0\u{3}flushed_index\0\u{3}commit_index\0\u{3}start_offset\0\u{3}end_offset\0\u{1}members\0\u{3}configuration_index\0\u{3}configuration_is_committed\0\u{3}transfer_target\0\u{3}uncommitted_bytes\0\u{3}has_room\0\u{1}version\0\u{1}tls\0\u{3}last_term\0\u{1}problem\0\u{1}settings\0\u{3}log_end_offset\0\u{3}cluster_version\0\u{3}supported_version\0\u{1}archive\0\u{1}retention\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{3}rpc_addr\0\u{3}cluster_id\0\u{1}state\0\u{1}term\0\u{3}leader_id\0\u{3}leader_rpc_addr\0\u{3}first_index\0\u{3}last_index\0\u{3}flushed_index\0\u{3}commit_index\0\u{3}start_offset\0\u{3}end_offset\0\u{1}members\0\u{3}configuration_index\0\u{3}configuration_is_committed\0\u{3}transfer_target\0\u{3}uncommitted_bytes\0\u{3}has_room\0\u{1}version\0\u{1}tls\0\u{3}last_term\0\u{1}problem\0\u{1}settings\0\u{3}log_end_offset\0\u{3}cluster_version\0\u{3}supported_version\0\u{1}archive\0\u{1}retention\0\u{1}remote\0")
 
   fileprivate class _StorageClass {
     var _node: Proglog_Admin_V1_Node? = nil
@@ -1308,6 +1341,7 @@ nonisolated extension Proglog_Admin_V1_GetStatusResponse: SwiftProtobuf.Message,
     var _supportedVersion: UInt32 = 0
     var _archive: Proglog_Admin_V1_ArchiveStatus? = nil
     var _retention: Proglog_Admin_V1_RetentionStatus? = nil
+    var _remote: Proglog_Admin_V1_RemoteStatus? = nil
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -1347,6 +1381,7 @@ nonisolated extension Proglog_Admin_V1_GetStatusResponse: SwiftProtobuf.Message,
       _supportedVersion = source._supportedVersion
       _archive = source._archive
       _retention = source._retention
+      _remote = source._remote
     }
   }
 
@@ -1394,6 +1429,7 @@ nonisolated extension Proglog_Admin_V1_GetStatusResponse: SwiftProtobuf.Message,
         case 27: try { try decoder.decodeSingularUInt32Field(value: &_storage._supportedVersion) }()
         case 28: try { try decoder.decodeSingularMessageField(value: &_storage._archive) }()
         case 29: try { try decoder.decodeSingularMessageField(value: &_storage._retention) }()
+        case 30: try { try decoder.decodeSingularMessageField(value: &_storage._remote) }()
         default: break
         }
       }
@@ -1493,6 +1529,9 @@ nonisolated extension Proglog_Admin_V1_GetStatusResponse: SwiftProtobuf.Message,
       try { if let v = _storage._retention {
         try visitor.visitSingularMessageField(value: v, fieldNumber: 29)
       } }()
+      try { if let v = _storage._remote {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 30)
+      } }()
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -1531,10 +1570,61 @@ nonisolated extension Proglog_Admin_V1_GetStatusResponse: SwiftProtobuf.Message,
         if _storage._supportedVersion != rhs_storage._supportedVersion {return false}
         if _storage._archive != rhs_storage._archive {return false}
         if _storage._retention != rhs_storage._retention {return false}
+        if _storage._remote != rhs_storage._remote {return false}
         return true
       }
       if !storagesAreEqual {return false}
     }
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Proglog_Admin_V1_RemoteStatus: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".RemoteStatus"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}files\0\u{1}bytes\0\u{3}borrowed_bytes\0\u{3}local_bytes\0\u{1}problem\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt32Field(value: &self.files) }()
+      case 2: try { try decoder.decodeSingularUInt64Field(value: &self.bytes) }()
+      case 3: try { try decoder.decodeSingularUInt64Field(value: &self.borrowedBytes) }()
+      case 4: try { try decoder.decodeSingularUInt64Field(value: &self.localBytes) }()
+      case 5: try { try decoder.decodeSingularStringField(value: &self.problem) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.files != 0 {
+      try visitor.visitSingularUInt32Field(value: self.files, fieldNumber: 1)
+    }
+    if self.bytes != 0 {
+      try visitor.visitSingularUInt64Field(value: self.bytes, fieldNumber: 2)
+    }
+    if self.borrowedBytes != 0 {
+      try visitor.visitSingularUInt64Field(value: self.borrowedBytes, fieldNumber: 3)
+    }
+    if self.localBytes != 0 {
+      try visitor.visitSingularUInt64Field(value: self.localBytes, fieldNumber: 4)
+    }
+    if !self.problem.isEmpty {
+      try visitor.visitSingularStringField(value: self.problem, fieldNumber: 5)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: Proglog_Admin_V1_RemoteStatus, rhs: Proglog_Admin_V1_RemoteStatus) -> Bool {
+    if lhs.files != rhs.files {return false}
+    if lhs.bytes != rhs.bytes {return false}
+    if lhs.borrowedBytes != rhs.borrowedBytes {return false}
+    if lhs.localBytes != rhs.localBytes {return false}
+    if lhs.problem != rhs.problem {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

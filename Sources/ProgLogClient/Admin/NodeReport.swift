@@ -136,6 +136,8 @@ package struct NodeReport: Sendable, Hashable {
   /// Of a leader that has an archive: the newest moment that can be restored, in seconds since 1970, and why uploads fail.
   package var restorableUntil: Int64?
   package var archiveProblem: String?
+  /// `nil`: no records are in object storage only.
+  package var remote: RemoteReport?
   /// `nil`: its release has no holds.
   package var retention: RetentionReport?
 
@@ -239,6 +241,11 @@ extension NodeReport {
     self.problem = status.problem.nonEmpty
     self.restorableUntil = status.archive.restorableUntil == 0 ? nil : status.archive.restorableUntil
     self.archiveProblem = status.archive.problem.nonEmpty
+    if status.hasRemote {
+      self.remote = RemoteReport(
+        files: Int(status.remote.files), bytes: status.remote.bytes, borrowedBytes: status.remote.borrowedBytes,
+        localBytes: status.remote.localBytes, problem: status.remote.problem.nonEmpty)
+    }
     self.retention = status.hasRetention ? RetentionReport(status.retention) : nil
     self.settings = status.settings
     self.tls = status.hasTls ? NodeTLSReport(status.tls) : nil

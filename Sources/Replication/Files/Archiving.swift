@@ -8,7 +8,7 @@ import Raft
 import ReplicaInterface
 import Synchronization
 
-/// The shell of ``Archiver`` and ``ArchiveHealth``, for as long as this node leads.
+/// The shell of ``Archiver`` and ``ArchiveHealth``, for as long as this node leads. It also opens the store for stored files.
 package final class Archiving: Sendable {
   /// Calls `body` with a store, which may be closed afterwards.
   package typealias StoreFactory = @Sendable (_ body: (any ObjectStore) async throws -> Void) async throws -> Void
@@ -59,9 +59,30 @@ package final class Archiving: Sendable {
     hasProblem.record(0)
     await withTaskGroup { tasks in
       tasks.addTask { await self.files.repeating("reach the archive") { try await self.lead() } }
+      tasks.addTask { await self.files.repeating("reach object storage") { try await self.serveStoredFiles() } }
       await stop()
       await awaitLastUpload()
       tasks.cancelAll()
+    }
+  }
+
+  /// On every member.
+  private func serveStoredFiles() async throws {
+    try await withStore { store in
+      let remote = RemoteFiles(store)
+      files.remoteFiles.withLock { $0 = remote }
+      defer { files.remoteFiles.withLock { $0 = nil } }
+      await withTaskGroup { tasks in
+        tasks.addTask { await self.files.replica.remote.run(with: remote) }
+        tasks.addTask {
+          var reporting = RemoteReporting(files: self.files)
+          repeat {
+            try? await reporting.publish()
+          } while (try? await self.environment.sleep(for: Self.statusInterval)) != nil
+        }
+        var evicting = Evicting(files: files, remote: remote)
+        await files.repeating("evict stored files") { try await evicting.evictOldest() }
+      }
     }
   }
 
@@ -119,6 +140,7 @@ package final class Archiving: Sendable {
     await withTaskGroup { tasks in
       tasks.addTask { await self.uploadEntries(archiver) }
       tasks.addTask { await self.uploadBases(archiver) }
+      tasks.addTask { await self.storeFiles(archiver) }
     }
   }
 
@@ -160,8 +182,16 @@ package final class Archiving: Sendable {
     }
   }
 
+  private var checkInterval: TimeAmount { TimeAmount(files.settings.archiveInterval * Self.intervalsPerCheck) }
+
+  private func storeFiles(_ archiver: Archiver) async {
+    guard let url = files.settings.archiveURL, files.tierPolicy != nil || !files.log.merged.storedFiles.isEmpty
+    else { return }
+    var storing = Storing(files: files, archiver: archiver, url: url, checkInterval: checkInterval)
+    await files.repeating("store files") { try await reporting(.tiering) { try await storing.storeFiles() } }
+  }
+
   private func uploadBases(_ archiver: Archiver) async {
-    let checkInterval = TimeAmount(files.settings.archiveInterval * Self.intervalsPerCheck)
     var (check, collection) = (now + checkInterval, now + TimeAmount(archiver.collectionInterval))
     await files.repeating("archive merged files") {
       guard let view = try await view(of: archiver.cluster) else { return }

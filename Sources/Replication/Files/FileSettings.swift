@@ -12,6 +12,8 @@ package struct FileSettings: Hashable, Sendable {
   package var archiveURL: String?
   package var archiveInterval = Duration.seconds(10)
   package var archiveRetention = Duration.seconds(7 * 86_400)
+  /// What segments and merged files should take on the disk; 0: no file is stored or evicted.
+  package var localBytes = 0
   /// nil: the default of ``ErasureSchedule``; zero: there is no deadline.
   package var eraseWithin: Duration?
 

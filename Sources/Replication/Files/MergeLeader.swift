@@ -14,8 +14,13 @@ package struct MergeLeader: Sendable {
     package var interval: Duration
     package var segmentBytes: UInt64
     package var erasure: ErasureSchedule?
+    package var tiering: TierPolicy?
 
-    package init(retention: RetentionPolicy, interval: Duration, segmentBytes: UInt64, erasure: ErasureSchedule?) {
+    package init(
+      retention: RetentionPolicy, interval: Duration, segmentBytes: UInt64, erasure: ErasureSchedule?,
+      tiering: TierPolicy? = nil
+    ) {
+      self.tiering = tiering
       (self.retention, self.interval, self.segmentBytes, self.erasure) = (retention, interval, segmentBytes, erasure)
     }
   }
@@ -41,6 +46,7 @@ package struct MergeLeader: Sendable {
     package var reports: [Peer: MemberReport]
     /// The first entry that each active follower, and the archive, has yet to get.
     package var wantedFrom: [LogIndex] = []
+    package var archivedBefore = LogIndex(.max)
     /// nil: a member may have acknowledged a hold that the leader does not know.
     package var retention: RetentionStatus?
     /// The leader's own: the last merge that it has carried out, and the merged files that it lacks.
@@ -83,6 +89,8 @@ package struct MergeLeader: Sendable {
   private static let busyInterval = TimeAmount.seconds(1)
   /// How long a finished merge waits for slower members.
   private static let slowMemberTimeout = TimeAmount.seconds(10)
+  /// Stored files wait this many intervals after a merge of them has failed: their objects may be lost.
+  private static let intervalsAfterFailure: Int64 = 10
 
   private let settings: Settings
   private var survey = LogSurvey()
@@ -97,6 +105,7 @@ package struct MergeLeader: Sendable {
   private var done: (point: LogIndex, since: NIODeadline)?
   /// After a merge was abandoned only whole files go for a while, so that it cannot hold them up again and again.
   private var cautiousUntil = NIODeadline.distantPast
+  private var skippedUntil: [MergedFile: NIODeadline] = [:]
 
   package init(_ settings: Settings) { self.settings = settings }
 
@@ -127,7 +136,9 @@ package struct MergeLeader: Sendable {
     let space = DiskSpace(
       freeBytes: fullest.freeBytes, totalBytes: fullest.diskBytes, segmentBytes: settings.segmentBytes)
     let isShort = space.pressure == .short
-    let shortage: [Action] = [.setShortage(isShort && !state.topics.isUnused ? space : nil)]
+    let needsMerges = !state.topics.isUnused || tiering(in: state) != nil
+    let shortage: [Action] = [.setShortage(isShort && needsMerges ? space : nil)]
+    skippedUntil = skippedUntil.filter { $0.value > now }
 
     let copies = members.members.filter { observation.reports[$0.peer]?.files.isCopy(of: state.manifest) == true }
     // What a full disk made this node remove early is in no file: the next plan moves the start past it.
@@ -180,7 +191,14 @@ package struct MergeLeader: Sendable {
       on: reports, quorum: observation.members.quorum, waitsForAll: waited < Self.slowMemberTimeout)
     guard let verdict else { return [] }
     guard verdict == .abandon else { return [.conclude(verdict)] }
-    cautiousUntil = now + TimeAmount(settings.interval)
+    let stored = point.job.files.filter { observation.committed.state.manifest.stored[$0] != nil }
+    // One at a time, so that a lost object does not keep the others from being written again.
+    for (number, file) in zip(Int64(1)..., stored) {
+      skippedUntil[file] = now + TimeAmount(settings.interval * (Self.intervalsAfterFailure * number))
+    }
+    if stored.count < point.job.files.count || !point.job.entries.isEmpty {
+      cautiousUntil = now + TimeAmount(settings.interval)
+    }
     return [.reportDisagreement(point.index), .conclude(verdict)]
   }
 
@@ -191,7 +209,13 @@ package struct MergeLeader: Sendable {
     limits.pressure = PlantedNodeFault.fullDiskFreesNothing.isPlanted ? .ample : space.pressure
     if space.canHoldSegments, let first = observation.wantedFrom.min() { limits.wantedFrom = first }
     (limits.isHeld, limits.erasure) = (observation.retention?.isHeld == true, erasure?.target)
+    (limits.tiering, limits.skippedFiles) = (tiering(in: observation.committed.state), Set(skippedUntil.keys))
+    if limits.tiering != nil { limits.archivedBefore = observation.archivedBefore }
     return limits
+  }
+
+  private func tiering(in state: DerivedState) -> TierPolicy? {
+    state.clusterVersion >= .version3 ? settings.tiering : nil
   }
 
   private mutating func endRound(
@@ -201,11 +225,13 @@ package struct MergeLeader: Sendable {
     let actions = confirmErasure(request.observation, time: request.time)
     let isSweeping = erasure?.isSweeping == true
     // Segments wait for a follower or the archive.
-    let isHeldBack = survey.isSealed(request.limits.wantedFrom)
+    let isHeldBack = survey.isSealed(min(request.limits.wantedFrom, request.limits.archivedBefore))
     var pause = settings.interval
     // Deleted topics are purged a few at a time, and what that frees is planned next.
     if plan.entries.contains(where: { if case .delete? = $0.topicChange { true } else { false } }) { pause = .zero }
-    if isHeldBack || request.isUnsettled || (isSweeping && !request.limits.isHeld) {
+    // A survey has only the oldest stored runs, and knows what new starts free of them only afterwards.
+    let movesStoredStarts = !plan.entries.isEmpty && !request.observation.committed.state.manifest.stored.isEmpty
+    if isHeldBack || movesStoredStarts || request.isUnsettled || (isSweeping && !request.limits.isHeld) {
       pause = min(pause, Duration(Self.busyInterval))
     } else if !isSweeping, let next = erasure?.nextStart {
       pause = min(pause, .microseconds(next.microseconds) - .microseconds(request.time.microseconds))

@@ -18,7 +18,7 @@ struct MergeLeading {
     leader = MergeLeader(
       MergeLeader.Settings(
         retention: files.retention, interval: files.retentionInterval, segmentBytes: files.segmentBytes,
-        erasure: files.settings.erasure))
+        erasure: files.settings.erasure, tiering: files.tierPolicy))
   }
 
   mutating func advanceMerges() async throws {
@@ -70,7 +70,10 @@ struct MergeLeading {
       $0.match.advanced(by: 1)
     }
     // A new leader has yet to learn how far the archive is.
-    if files.archiveRetention != nil { observation.wantedFrom.append((status.archive ?? ArchiveStatus()).wantedFrom) }
+    if files.archiveRetention != nil {
+      observation.archivedBefore = (status.archive ?? ArchiveStatus()).wantedFrom
+      observation.wantedFrom.append(observation.archivedBefore)
+    }
     observation.retention = status.knowsHold ? status.retention : nil
     (observation.lastMerge, observation.lackingFiles) = (files.keeper.report.point, log.merged.lacking)
     observation.startAfterGap = log.isContiguous ? nil : log.start.nextIndex

@@ -1,3 +1,4 @@
+import Archive
 import CommitLog
 import CoreMetrics
 import Logging
@@ -45,6 +46,7 @@ struct MergeWorker {
         report(lacking: lacking.count)
         // Another one after each failure, so that one that is lost does not hold up the rest.
         try await fetch(lacking[failures % lacking.count], view)
+      case .download(let inputs): try await download(inputs, for: view.committed.state.manifest)
       }
     }
   }
@@ -87,15 +89,14 @@ struct MergeWorker {
 
   /// Takes the reserve once there is something to merge, and again when a shortage is over.
   private func keepReserve(_ state: DerivedState) async throws {
-    let disk = files.disk
-    let space = DiskSpace(freeBytes: disk.free, totalBytes: disk.all, segmentBytes: files.segmentBytes)
+    let space = files.space
     freeBytes.record(space.freeBytes)
     requiredBytes.record(space.requiredBytes)
     guard space.pressure != .short, state.manifest.pending == nil, !state.topics.isUnused,
       files.log.segmentCount > 1 || !state.manifest.files.isEmpty
     else { return }
     let wanted = space.reserveBytes(
-      largestFileBytes: state.manifest.files.lazy.map(\.bytes).max() ?? 0,
+      largestFileBytes: files.log.merged.localFiles.lazy.map(\.bytes).max() ?? 0,
       preallocationBytes: UInt64(files.log.configuration.preallocationBytes))
     guard files.reserve.withBytes({ $0 != wanted }) else { return }
     try await files.runBlocking { [files] in try files.reserve.resize(to: wanted) }
@@ -110,29 +111,88 @@ struct MergeWorker {
   private mutating func fetch(_ file: MergedFile, _ view: Replica.FileView) async throws {
     let isHopeless =
       view.status.leader != nil && failingSince.map { files.now - $0 > Self.unavailableFileTimeout } ?? false
-    if isHopeless || files.disk.free < file.bytes + files.segmentBytes {
+    let manifest = view.committed.state.manifest
+    let isStored = manifest.stored[file] != nil
+    let bytes = isStored ? 0 : file.bytes
+    if isHopeless || files.disk.free < bytes + files.segmentBytes {
       try await files.runBlocking { [files] in try files.keeper.removeObsolete(by: view.committed.state) }
       try? await removeEntries(before: view.committed.state.topics.neededFrom)
     }
-    try await files.runBlocking { [files] in try files.makeSpace(for: file.bytes) }
+    try await files.runBlocking { [files] in try files.makeSpace(for: bytes) }
     var reasons: [String] = []
     for (peer, address) in view.status.sources {
       do {
-        try await copy(file, from: address)
+        if isStored { try await copyIndex(of: file, from: address) } else { try await copy(file, from: address) }
         failingSince = nil
-        return files.logger.info("fetched a merged file", metadata: ["file": "\(file.name)", "from": "\(peer)"])
+        return files.logger.info(
+          isStored ? "fetched an index of stored files" : "fetched a merged file",
+          metadata: ["file": "\(file.name)", "from": "\(peer)"])
       } catch { reasons.append("\(peer): \(error)") }
     }
+    do {
+      if isStored { return try await indexFromStore(beginningWith: file, manifest) }
+    } catch { reasons.append("object storage: \(error)") }
     (failingSince, failures) = (failingSince ?? files.now, failures + 1)
     throw Unfetched(
       description: (["\(file.name) is missing or damaged, and no other member could supply it"] + reasons).joined(
         separator: "; "))
   }
 
+  private func copyIndex(of file: MergedFile, from address: String) async throws {
+    let merged = files.log.merged
+    let index = Mutex(ByteBuffer())
+    try await files.members.read(.index(of: file), from: address, timeout: Self.fetchTimeout) { part, _ in
+      index.withLock { _ = $0.writeImmutableBuffer(part) }
+    }
+    try await files.runBlocking { [bytes = index.withLock { $0 }] in try merged.importIndex(bytes) }
+    guard !merged.lacking.contains(file) else { throw Unfetched(description: "its index lacks the file") }
+  }
+
+  private func remoteFiles() throws -> RemoteFiles {
+    guard let remote = files.remoteFiles.withLock({ $0 }) else { throw Unfetched(description: "no archive is open") }
+    return remote
+  }
+
+  /// With the other lacking ones unless that has failed before: one of them may be lost.
+  private mutating func indexFromStore(beginningWith file: MergedFile, _ manifest: Manifest) async throws {
+    let merged = files.log.merged
+    let others = failingSince == nil ? merged.lacking.filter { $0 != file } : []
+    let wanted = ([file] + others).compactMap { file in manifest.stored[file].map { (file: file, folder: $0) } }
+    let directories = try await remoteFiles().directories(of: Array(wanted.prefix(MergedFiles.filesInIndex)))
+    try await files.runBlocking { try merged.index(directories) }
+    failingSince = nil
+  }
+
+  /// A failure ends this node's part in the merge, so that the leader can go on with others.
+  private func download(_ inputs: [MergedFile], for manifest: Manifest) async throws {
+    guard let point = manifest.pending else { return }
+    let files = files
+    for file in inputs {
+      guard let folder = manifest.stored[file] else { continue }
+      do {
+        try await files.runBlocking { try files.makeSpace(for: file.bytes) }
+        guard files.disk.free > file.bytes else { throw LogError.noSpace(file: files.log.path) }
+        try await remoteFiles().download(
+          file, in: folder, to: files.log.merged, blocking: { try await files.runBlocking($0) }
+        ) { done in
+          files.activity.withLock { $0 = "downloading for a merge: \(done >> 20) of \(file.bytes >> 20) MiB" }
+        }
+      } catch {
+        try Task.checkCancellation()
+        if error is ObjectFault {
+          files.replica.remote.withFaults { $0.note(.failure(error), of: file, at: files.now) }
+        }
+        failed.increment()
+        files.keeper.fail(point, why: "\(error)")
+        throw error
+      }
+    }
+  }
+
   private func copy(_ file: MergedFile, from address: String) async throws {
     let (files, fetched, start) = (files, fetched, files.now)
     let copy = try await files.runBlocking { try files.log.merged.beginCopy(of: file) }
-    try await files.members.read(file, from: address, timeout: Self.fetchTimeout) { part, position in
+    try await files.members.read(.merged(file), from: address, timeout: Self.fetchTimeout) { part, position in
       files.activity.withLock { $0 = "fetching from \(address): \(position >> 20) of \(file.bytes >> 20) MiB" }
       try await files.runBlocking { try copy.write(part, at: position) }
       fetched.increment(by: part.readableBytes)
@@ -170,7 +230,9 @@ private struct MergePace {
     let least = leastFreeBytes ?? min(DiskSpace.leastFreeBytes, free / Self.leastFreeShare)
     leastFreeBytes = least
     guard free >= least else { throw LogError.noSpace(file: files.log.path) }
-    guard files.pause(until: stepStart + TimeAmount(.seconds(inStep) / files.settings.rate)) else {
+    // With tiering every byte is merged, and a disk that fills would stop producers altogether.
+    let isBehind = files.tierPolicy?.isBehind(segmentCount: files.log.segmentCount, space: files.space) == true
+    guard files.pause(until: stepStart + TimeAmount(.seconds(isBehind ? 0 : inStep) / files.settings.rate)) else {
       throw CancellationError()
     }
     (stepStart, inStep) = (files.now, 0)

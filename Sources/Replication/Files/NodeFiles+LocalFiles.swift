@@ -10,7 +10,7 @@ extension NodeFiles: LocalFiles {
   private static let verifiedBytes = 64 << 20
 
   func report(at time: Timestamp) -> MemberReport {
-    let (files, disk) = (log.merged.files, disk)
+    let (files, disk) = (log.merged.localFiles, disk)
     var report = MemberReport(
       incarnation: replica.peer.incarnation.hexadecimal, time: time, freeBytes: disk.free, diskBytes: disk.all)
     report.files = keeper.report
@@ -25,13 +25,18 @@ extension NodeFiles: LocalFiles {
     let time = retentionTime
     return environment.runBlocking { [self] in
       var report = report(at: time)
-      if withNames { report.fileNames = log.merged.files.map(\.name) }
+      if withNames { report.fileNames = log.merged.localFiles.map(\.name) }
       return report
     }
   }
 
   package func readFile(named name: String, at position: UInt64) -> EventLoopFuture<ByteBuffer> {
-    withFile(named: name) { [log] in try log.merged.read($0, at: position, count: Self.partBytes) }
+    guard name.hasSuffix(MemberFile.indexSuffix) else {
+      return withFile(named: name) { [log] in try log.merged.read($0, at: position, count: Self.partBytes) }
+    }
+    return withFile(named: String(name.dropLast(MemberFile.indexSuffix.count))) { [log] in
+      try log.merged.readIndex(of: $0, at: position, count: Self.partBytes)
+    }
   }
 
   package func read(_ request: LogPart.Request) -> EventLoopFuture<LogPart> {
@@ -41,6 +46,7 @@ extension NodeFiles: LocalFiles {
 
   package func verifyFile(named name: String) -> EventLoopFuture<String?> {
     withFile(named: name) { [log] file in
+      guard !log.merged.isEvicted(file) else { return nil }
       do throws(LogError) { try log.merged.verify(file) } catch {
         let damage =
           if case .damaged(_, let position, let what) = error { "at byte \(position), \(what)" } else { "\(error)" }

@@ -1,3 +1,4 @@
+import Archive
 package import CommitLog
 package import Logging
 import NIOCore
@@ -25,6 +26,8 @@ package final class NodeFiles: Sendable {
   let logger: Logger
   /// What ``MergeWorker`` or ``SegmentRepairing`` is doing, for people.
   let activity = Mutex("")
+  /// Set while ``Archiving`` runs.
+  let remoteFiles = Mutex<RemoteFiles?>(nil)
   let isStopping = Atomic(false)
 
   /// Reads the hold from the disk, which blocks, and tells the replica. Call it before the replica's retention starts.
@@ -52,6 +55,15 @@ package final class NodeFiles: Sendable {
     }
   }
 
+  var space: DiskSpace {
+    let disk = disk
+    return DiskSpace(freeBytes: disk.free, totalBytes: disk.all, segmentBytes: segmentBytes)
+  }
+
+  var tierPolicy: TierPolicy? {
+    settings.localBytes > 0 ? TierPolicy(localBytes: UInt64(settings.localBytes), segmentBytes: segmentBytes) : nil
+  }
+
   /// Gives the reserve up unless the disk has space for that many bytes beside it. Blocks on the disk.
   func makeSpace(for bytes: UInt64) throws(LogError) {
     if fileSystem.free < bytes + segmentBytes + DiskSpace.leastFreeBytes { try reserve.resize(to: 0) }
@@ -59,11 +71,7 @@ package final class NodeFiles: Sendable {
 
   private var fileSystem: (free: UInt64, all: UInt64) { environment.volume ?? (0, 0) }
 
-  func lacksSpace(_ status: NodeStatus) -> Bool {
-    let disk = disk
-    return !status.raft.hasRoom
-      || DiskSpace(freeBytes: disk.free, totalBytes: disk.all, segmentBytes: segmentBytes).pressure == .short
-  }
+  func lacksSpace(_ status: NodeStatus) -> Bool { !status.raft.hasRoom || space.pressure == .short }
 
   func runBlocking<Value: Sendable>(_ work: @escaping @Sendable () throws -> Value) async throws -> Value {
     try Task.checkCancellation()

@@ -15,6 +15,7 @@ extension Replica: ClusterControl {
       loss(status.raft) ?? problem ?? producerRefusal?.description ?? state.files.damage ?? state.files.lack
     if state.files.shortage != nil { status.raft.hasRoom = false }
     status.archive = state.isLeader ? state.files.archive : nil
+    status.remote = state.files.remote
     status.retention = retentionStatus
     // Operators of every release wait for a member that is not replicating.
     for (index, follower) in status.raft.followers.enumerated() where !isCopy(follower.peer) {

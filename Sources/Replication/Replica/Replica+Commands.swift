@@ -40,6 +40,7 @@ extension Replica {
       state: state.views.proposed.state, committedVersion: clusterVersion, refusal: refusalToProduce,
       unproposedEntries: state.proposals.unproposedEntries, hasUnproposedRecords: state.proposals.hasOpenTopics,
       time: environment.time, maximumEntryBytes: batchLimits.maximumBatchBytes)
+    context.hasStoredRecords = log.merged.hasStoredRecords
     if PlantedNodeFault.conditionOnCommitted.isPlanted { context.committedTopics = topics }
     return try command.plan(in: context, status: nodeStatus)
   }

@@ -14,6 +14,7 @@ struct FileState {
   /// The first damaged segment of this node, as a sentence; nil: none.
   var damage: String?
   var archive: ArchiveStatus?
+  var remote: RemoteStatus?
   var retention = RetentionStatus()
   /// How far this node's clock is ahead of the time that retention goes by.
   var clockError = Duration.zero
@@ -66,12 +67,22 @@ extension Replica {
   /// Commits what was planned by a view, unless a setting, the manifest or the hold has changed since. A cancelled task stops
   /// waiting, for a node that is to stop may have no quorum.
   func commit(_ entries: [RecordBatch], plannedBy view: FileView) async throws {
+    try await commit(entries) { [self] in
+      state.files.retention.note.hold == view.status.retention.note.hold
+        && state.views.proposed.state?.manifest.revision == view.committed.state.manifest.revision
+    }
+  }
+
+  /// The same for a change that is true whatever has happened since.
+  func commit(_ change: MergeChange) async throws {
+    try await commit([.mergeChange(change, timestamp: environment.time)]) { true }
+  }
+
+  private func commit(_ entries: [RecordBatch], if isCurrent: @escaping @Sendable () -> Bool) async throws {
     let done = eventLoop.makePromise(of: Void.self)
     eventLoop.execute { [self] in
       proposeTurn()
-      guard !entries.isEmpty, decidesRetention, state.files.retention.note.hold == view.status.retention.note.hold,
-        state.views.proposed.state?.manifest.revision == view.committed.state.manifest.revision
-      else { return done.succeed() }
+      guard !entries.isEmpty, decidesRetention, isCurrent() else { return done.succeed() }
       propose(entries) { _ in done.succeed() }
     }
     try await withTaskCancellationHandler {

@@ -47,19 +47,45 @@ extension Replica: ReplicatedLog {
   package func batches(
     of partition: PartitionNumber, from offset: Offset, maximumBytes: Int
   ) -> EventLoopFuture<[StoredRecords]> {
+    batches(of: partition, from: offset, maximumBytes: maximumBytes, waitsForStore: true)
+  }
+
+  package func loadedBatches(
+    of partition: PartitionNumber, from offset: Offset, maximumBytes: Int
+  ) -> EventLoopFuture<[StoredRecords]> {
+    batches(of: partition, from: offset, maximumBytes: maximumBytes, waitsForStore: false)
+  }
+
+  package func isStored(_ offset: Offset, of partition: PartitionNumber) -> Bool {
+    log.merged.isStored(offset, of: partition)
+  }
+
+  private func batches(
+    of partition: PartitionNumber, from offset: Offset, maximumBytes: Int, waitsForStore: Bool
+  ) -> EventLoopFuture<[StoredRecords]> {
     guard let extent = extent(of: partition, .readUncommitted), partition != .log || extent.contains(offset) else {
       return eventLoop.makeSucceededFuture([])
     }
     // The disk may make a read wait: never on the loop.
-    return environment.runBlocking { [log] in
-      partition == .log
+    return remote.read(waits: waitsForStore) { [log, remote] in
+      var batches: [StoredRecords] = []
+      defer { remote.readAhead(partition, from: batches.last?.nextOffset ?? offset, readBytes: maximumBytes) }
+      batches =
+        partition == .log
         ? try log.read(from: offset, maximumBytes: maximumBytes).readable(before: extent.end)
         : try log.read(partition, from: offset, maximumBytes: maximumBytes).readable(before: extent.end)
+      return batches
     }.flatMapErrorThrowing { error in
+      if PlantedTierFault.missingObjectIsAHole.isPlanted, case LogError.remoteUnavailable = error, partition != .log {
+        return [.topic(TopicBatch(covering: offset..<offset.advanced(by: 1), leaderEpoch: 0))]
+      }
       // Retention may have removed it meanwhile.
       let isKept = self.extent(of: partition, .readUncommitted)?.contains(offset) == true
       if partition == .log {
-        guard case LogError.outOfRange = error else { throw self.readError(error) }
+        guard case LogError.outOfRange = error else {
+          guard isKept || (error as? LogError)?.isTemporary != true else { return [] }
+          throw self.readError(error)
+        }
         if isKept { throw LogError.notFetchedYet }
       } else if isKept {
         throw self.readError(error)
@@ -70,7 +96,7 @@ extension Replica: ReplicatedLog {
 
   package func offset(in partition: PartitionNumber, at time: Timestamp) -> EventLoopFuture<Offset> {
     guard let extent = extent(of: partition, .readUncommitted) else { return eventLoop.makeSucceededFuture(Offset(0)) }
-    return environment.runBlocking { [log, environment] in
+    return remote.read(waits: true) { [log, environment] in
       let now = environment.time
       let found =
         partition == .log

@@ -56,6 +56,7 @@ package final class Replica: Sendable {
   let health: ClusterHealth
   let storage = StorageQueue()
   let housekeeping: Housekeeping
+  let remote: RemoteReads
   private let boundState: NIOLoopBound<ReplicaState>
 
   var state: ReplicaState { boundState.value }
@@ -74,6 +75,7 @@ package final class Replica: Sendable {
     self.metrics = metrics
     self.health = health
     housekeeping = Housekeeping(log: log, storage: storage, environment: environment, logger: logger)
+    remote = RemoteReads(log.merged, environment: environment)
     boundState = NIOLoopBound(state, eventLoop: environment.eventLoop)
     let largest = max(
       configuration.maximumProducerBatchBytes,

@@ -9,6 +9,8 @@ import ReplicaInterface
 final class FetchCall {
   /// What one answer has at most, whatever its client would take: it is held until the client has read it.
   static let maximumBytes = 4 << 20
+  /// The partitions of one request that wait for object storage. Many more would push each other out of the cache before they are read.
+  private static let maximumLoads = 32
 
   struct Source {
     var offset: Offset
@@ -31,6 +33,9 @@ final class FetchCall {
   private var hasWaited = false
   /// What is sent instead of the stored batches of some partitions.
   private var converted: [Int: ByteBuffer] = [:]
+  private var loadCount = 0
+  /// The partitions that are postponed until one of the loads ends.
+  private var queued: [Int] = []
   private var timer: Scheduled<Void>?
 
   init(
@@ -130,10 +135,16 @@ final class FetchCall {
           add(batches)
           continue
         }
+        if loadCount >= Self.maximumLoads, partition.isStored(next) {
+          plan.postpone(index)
+          queued.append(index)
+          continue
+        }
         hasWaited = true
-        return partition.read(from: next, maximumBytes: maximumBytes).assumeIsolated().whenComplete { result in
+        return partition.readLoaded(from: next, maximumBytes: maximumBytes).assumeIsolated().whenComplete { result in
           switch result {
           case .success(let batches): self.add(batches)
+          case .failure(let miss as RemoteMiss): self.postpone(index, until: miss.finished)
           case .failure(let error):
             self.refuse(index, KafkaFailure(.storageError, "\(error)"))
           }
@@ -148,6 +159,19 @@ final class FetchCall {
   }
 
   // MARK: Waiting
+
+  /// A load that outlasts the request still fills the cache for the next one.
+  private func postpone(_ index: Int, until finished: EventLoopFuture<Void>) {
+    plan.postpone(index)
+    loadCount += 1
+    finished.assumeIsolated().whenComplete { [weak self] _ in
+      guard let self else { return }
+      loadCount -= 1
+      for index in queued + [index] { plan.resume(index) }
+      queued = []
+      wake()
+    }
+  }
 
   private func wait(for indexes: [Int]) {
     (isWaiting, hasWaited) = (true, true)

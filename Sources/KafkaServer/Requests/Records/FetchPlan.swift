@@ -16,6 +16,8 @@ struct FetchPlan<Batch> {
     var maximumBytes: Int
     /// Nothing more is read of it: it has an error, or is full.
     var isDone = false
+    /// Its records are on their way from object storage. The others are served meanwhile.
+    var isPostponed = false
     var batches: [Batch] = []
     var bytes = 0
 
@@ -27,7 +29,7 @@ struct FetchPlan<Batch> {
 
   enum Step: Hashable {
     case read(partition: Int, maximumBytes: Int)
-    /// Until one of these partitions has its next offset, or the time is over.
+    /// Until one of these partitions has its next offset, a postponed one is resumed, or the time is over.
     case wait([Int])
     case answer
   }
@@ -50,7 +52,7 @@ struct FetchPlan<Batch> {
   mutating func next(hasMore: (Int, Offset) -> Bool) -> Step {
     while turn < partitions.count, bytes < limits.maximumBytes {
       let partition = partitions[turn]
-      if !partition.isDone, hasMore(turn, partition.next) {
+      if !partition.isDone, !partition.isPostponed, hasMore(turn, partition.next) {
         return .read(
           partition: turn,
           maximumBytes: max(1, min(partition.maximumBytes - partition.bytes, limits.maximumBytes - bytes)))
@@ -62,7 +64,7 @@ struct FetchPlan<Batch> {
       return .answer
     }
     turn = 0
-    return .wait(open)
+    return .wait(open.filter { !partitions[$0].isPostponed })
   }
 
   /// Takes what was read for the last step, as far as the limits allow.
@@ -90,6 +92,10 @@ struct FetchPlan<Batch> {
     partitions[partition].isDone = true
     answersAtOnce = true
   }
+
+  mutating func postpone(_ partition: Int) { partitions[partition].isPostponed = true }
+
+  mutating func resume(_ partition: Int) { partitions[partition].isPostponed = false }
 
   /// The time is over.
   mutating func expire() { answersAtOnce = true }

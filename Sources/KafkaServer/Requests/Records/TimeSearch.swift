@@ -10,6 +10,8 @@ final class TimeSearch {
   typealias Found = Result<(offset: Offset, time: Int64)?, KafkaFailure>
 
   private static let readBytes = 1 << 20
+  /// Of records in object storage, where the largest timestamp of a year would take hours to find.
+  private static let maximumStoredBytes = 256 << 20
   /// How far a producer's clock may be ahead of the leader's for its records to be found.
   private static let clockSkew = Duration.seconds(60)
 
@@ -18,6 +20,7 @@ final class TimeSearch {
   private let time: Timestamp?
   private let call: KafkaCall
   private let completion: (Found) -> Void
+  private var storedBytes = 0
   private var best: (offset: Offset, time: Timestamp)?
 
   /// - Parameter time: the first record of then or later is wanted; nil: the one with the largest time.
@@ -50,7 +53,12 @@ final class TimeSearch {
 
   private func search(from offset: Offset) {
     guard offset < extent.end else { return finish() }
+    guard storedBytes <= Self.maximumStoredBytes else {
+      let why = "the search would read more than \(Self.maximumStoredBytes >> 20) MiB from object storage"
+      return completion(.failure(KafkaFailure(.policyViolation, why)))
+    }
     after(partition.read(from: offset, maximumBytes: Self.readBytes)) { batches in
+      if self.partition.isStored(offset) { self.storedBytes += batches.reduce(0) { $0 + $1.byteCount } }
       guard let next = batches.last?.nextOffset else {
         return self.completion(.failure(KafkaFailure(.storageError, "the records were removed during the search")))
       }
