@@ -5,6 +5,13 @@ import NIOCore
 
 /// One topic of a log on this disk, as the source of a mirror. That is how a topic comes back from a backup. It blocks on the disk.
 package struct StoredTopic: KafkaReading {
+  /// Brings records of stored files into the log's cache.
+  package typealias Load = @Sendable ([RemoteChunk]) async throws -> Void
+
+  /// With a miss, so that a topic of many small runs does not take a round trip for each.
+  private static let readAheadBytes = 4 << 20
+
+  private let load: Load
   private let log: Log
   private let topic: Topic
   private let name: String
@@ -16,7 +23,8 @@ package struct StoredTopic: KafkaReading {
   /// - Parameters:
   ///   - name: that the copy gets.
   ///   - clusterID: differs for logs that differ, so that no copy is continued from another one.
-  package init(_ topic: Topic, in log: Log, as name: String, clusterID: String) {
+  package init(_ topic: Topic, in log: Log, as name: String, clusterID: String, load: @escaping Load) {
+    self.load = load
     let state = log.derivedState
     log.serveMergedFiles(of: state)
     (self.log, self.topic, self.name, self.clusterID) = (log, topic, name, clusterID)
@@ -39,14 +47,15 @@ package struct StoredTopic: KafkaReading {
 
   package func fetch(
     _ positions: [KafkaPosition], from broker: Int32, maximumBytes: Int, maximumPartitionBytes: Int, wait: Duration
-  ) throws -> [KafkaPartition: Result<KafkaFetched, KafkaClientError>] {
+  ) async throws -> [KafkaPartition: Result<KafkaFetched, KafkaClientError>] {
     var (answers, budget) = ([KafkaPartition: Result<KafkaFetched, KafkaClientError>](), maximumBytes)
     for position in positions where budget > 0 {
       let index = Int(position.partition.index)
       let (start, end) = (extents[index].lowerBound, extents[index].upperBound)
       let offset = max(start, Offset(UInt64(position.offset)))
       let bytes =
-        offset < end ? try read(index, from: offset, maximumBytes: min(budget, maximumPartitionBytes)) : ByteBuffer()
+        offset < end
+        ? try await read(index, from: offset, maximumBytes: min(budget, maximumPartitionBytes)) : ByteBuffer()
       budget -= bytes.readableBytes
       answers[position.partition] = .success(
         KafkaFetched(
@@ -57,13 +66,15 @@ package struct StoredTopic: KafkaReading {
   }
 
   /// Aborted batches are empty ones.
-  private func read(_ index: Int, from offset: Offset, maximumBytes: Int) throws -> ByteBuffer {
+  private func read(_ index: Int, from offset: Offset, maximumBytes: Int) async throws -> ByteBuffer {
     let (number, end) = (topic.partitions[index], extents[index].upperBound)
-    let batches = try log.read(number, from: offset, maximumBytes: maximumBytes).prefix { $0.nextOffset <= end }
+    let batches = try await self.batches(of: number, from: offset, maximumBytes: maximumBytes).prefix {
+      $0.nextOffset <= end
+    }
     guard !batches.isEmpty else { throw MirrorError("the backup lacks offset \(offset) of partition \(index)") }
     var search = AbortSearch(batches, aborts[index])
     while let next = search.next {
-      let more = try log.read(number, from: next, maximumBytes: maximumBytes)
+      let more = try await self.batches(of: number, from: next, maximumBytes: maximumBytes)
       guard !more.isEmpty else { throw MirrorError("the backup lacks offset \(next) of partition \(index)") }
       for batch in more { search.pass(batch) }
     }
@@ -74,6 +85,16 @@ package struct StoredTopic: KafkaReading {
         (isAborted ? TopicBatch(covering: offsets, leaderEpoch: batch.leaderEpoch) : batch).buffer)
     }
     return bytes
+  }
+
+  private func batches(of number: PartitionNumber, from offset: Offset, maximumBytes: Int) async throws -> [TopicBatch]
+  {
+    while true {
+      do { return try log.read(number, from: offset, maximumBytes: maximumBytes) } catch {
+        guard case .needsChunks(let chunks) = error else { throw error }
+        try await load(chunks + log.merged.chunks(of: number, from: offset, bytes: Self.readAheadBytes))
+      }
+    }
   }
 
   /// A backup is never cut.

@@ -82,8 +82,10 @@ struct BackupVerifyCommand: AsyncParsableCommand {
       try await Interruption.stopping {
         defer { try? FileManager.default.removeItem(atPath: directory) }
         try SmallFile.makeDirectory(directory)
-        let restored = try await restore.run(showingProgressInto: Log(directory: directory))
-        result.withLock { $0 = restored }
+        let log = try Log(directory: directory)
+        var restored = try await restore.run(showingProgressInto: log)
+        restored.outcome.faults += try await restore.verifyStoredFiles(of: log, progress: Restore.showing("checked"))
+        result.withLock { [restored] in $0 = restored }
       }
       guard let (contents, outcome) = result.withLock({ $0 }) else {
         throw ArchiveError("interrupted: the backup was not verified")
@@ -157,7 +159,7 @@ struct BackupOptions: ParsableArguments {
       if clusters.count > 1 {
         Console.complain("the cluster has \(clusters.count) histories; reading \(index.folder.label)")
       }
-      try await body(Restore(index, in: store, to: time, note: { Console.complain($0) }))
+      try await body(Restore(index, in: store, at: self.archive.url, to: time, note: { Console.complain($0) }))
     }
   }
 }
@@ -165,15 +167,19 @@ struct BackupOptions: ParsableArguments {
 extension Restore {
   private static let progressInterval = Duration.seconds(5)
 
-  /// - Returns: what the log has, for people, and what the restore met.
-  func run(showingProgressInto log: Log) async throws -> (contents: String, outcome: Outcome) {
+  static func showing(_ verb: String) -> (UInt64, UInt64) -> Void {
     var shown = ContinuousClock.now
-    let outcome = try await self.run(into: log) { done, all in
+    return { done, all in
       guard .now - shown > Self.progressInterval else { return }
       shown = .now
       Console.complain(
-        "restored \(ProduceProgress.size(Int(clamping: done))) of \(ProduceProgress.size(Int(clamping: all)))")
+        "\(verb) \(ProduceProgress.size(Int(clamping: done))) of \(ProduceProgress.size(Int(clamping: all)))")
     }
+  }
+
+  /// - Returns: what the log has, for people, and what the restore met.
+  func run(showingProgressInto log: Log) async throws -> (contents: String, outcome: Outcome) {
+    let outcome = try await self.run(into: log, progress: Self.showing("restored"))
     let topics = log.derivedState.topics.topicsByName.count
     return ("log and \(topics) other \(topics == 1 ? "topic" : "topics") as of \(self.until.rfc3339)", outcome)
   }

@@ -33,7 +33,10 @@ struct RestoreCommand: AsyncParsableCommand {
       valueName: "name"))
   var onlyOn: String?
 
-  // These need cluster version 3: docs/unreleased/mirror.md.
+  // These need cluster version 3: docs/unreleased.
+  @Flag(help: ArgumentHelp("Copy the records that were only in object storage too.", visibility: .hidden))
+  var full = false
+
   @Option(help: ArgumentHelp("Bring only this topic into a running cluster.", valueName: "name", visibility: .hidden))
   var topic: String?
 
@@ -61,6 +64,11 @@ struct RestoreCommand: AsyncParsableCommand {
     ).run()
   }
 
+  /// Before the start of a node, the environment is that node's.
+  private static var isTiered: Bool {
+    ["LOGD_LOCAL_BYTES", "PROGLOG_LOCAL_BYTES"].contains { Environment.process.value($0).map { $0 != "0" } ?? false }
+  }
+
   private func restore(into dataDir: String) async throws {
     let marker = "\(dataDir)/\(Restore.markerName)"
     let names = ((try? SmallFile.names(in: dataDir)) ?? []).filter { $0 != "lost+found" }
@@ -69,7 +77,9 @@ struct RestoreCommand: AsyncParsableCommand {
       return try Console.say("nothing to restore here")
     }
     guard !isTaken else { throw ValidationError("--data-dir: \(dataDir) is not empty, and was left unchanged") }
-    try await self.backup.withRestore { restore in
+    try await self.backup.withRestore { borrowing in
+      var restore = borrowing
+      restore.borrows = !self.full && (self.onlyOn == nil || Self.isTiered)
       try FileManager.default.createDirectory(
         atPath: dataDir, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o750])
       let claim = try DiskFile(marker, .kept)
@@ -79,11 +89,17 @@ struct RestoreCommand: AsyncParsableCommand {
       for name in names where name != Restore.markerName { try SmallFile.remove("\(dataDir)/\(name)") }
       let (log, id) = (try Log(directory: dataDir), UUID().uuidString.lowercased().filter { $0 != "-" })
       let contents = try await restore.run(showingProgressInto: log).contents
+      try restore.relocateStoredFiles(of: log)
+      let borrowed = log.derivedState.manifest.stored.keys.reduce(0) { $0 + $1.bytes }
       try Restore.beginCluster(id, in: log)
       try log.close()
       try SmallFile.replace("\(dataDir)/\(RetentionNote.fileName)", with: RetentionNote.restored.encoded)
       try SmallFile.remove(marker)
       try Console.say("restored \(contents); 'logd --data-dir \(dataDir)' starts cluster \(id)")
+      guard borrowed > 0 else { return }
+      try Console.say(
+        "\(ProduceProgress.size(Int(clamping: borrowed))) stay in the old cluster's folder: start logd with --archive-url, "
+          + "and keep that folder until 'logctl log status' shows nothing borrowed")
     }
   }
 }

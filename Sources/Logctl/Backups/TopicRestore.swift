@@ -49,6 +49,7 @@ struct TopicRestore {
     try SmallFile.makeDirectory(directory)
     let log = try Log(directory: directory)
     _ = try await restore.run(showingProgressInto: log)
+    try restore.relocateStoredFiles(of: log)
     let time = restore.until.rfc3339
     let found: Topic
     do { found = try log.derivedState.topics.existingTopic(named: TopicName(self.topic)) } catch {
@@ -56,7 +57,9 @@ struct TopicRestore {
     }
     var options = MirrorOptions(name: Self.mirror, address: self.backup.archive.url, topics: .names([self.newName]))
     options.note = { Console.complain($0) }
-    let source = StoredTopic(found, in: log, as: self.newName, clusterID: "backup of \(time)")
+    let source = StoredTopic(found, in: log, as: self.newName, clusterID: "backup of \(time)") { chunks in
+      try await restore.remoteFiles.load(chunks, into: log.merged)
+    }
     _ = try await Copier(MirrorLink(source: source, target: target, options: options)).promote(
       quiet: .zero, timeout: nil)
     try Console.say("restored \(self.topic) as of \(time) into topic \(self.newName), which has no retention")

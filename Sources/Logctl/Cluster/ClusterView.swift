@@ -54,6 +54,7 @@ struct ClusterView {
     self.problems =
       ofCluster
       + (best?.members ?? []).flatMap { MemberProblems(member: $0, best: best, answers: answers).list }
+      + reports.compactMap { report in report.remote?.problem.map { "\(report.identity.name): \($0)" } }
       + strangers.map { Self.problem(ofStranger: $0, best: best) }
       + SettingDifferences(members: best?.members ?? [], reports: reports).list
   }

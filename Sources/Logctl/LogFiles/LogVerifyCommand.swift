@@ -42,7 +42,7 @@ struct LogVerifyCommand: AsyncParsableCommand {
       try output.write(line: "log \(inspector.metadata.incarnation)")
       var batches = 0
       var last: LogEnd?
-      var files: [MergedFile] = []
+      var manifest: Manifest?
       try inspector.verify { report in
         try output.write(line: Self.summary(of: report))
         for finding in report.findings {
@@ -51,9 +51,14 @@ struct LogVerifyCommand: AsyncParsableCommand {
         }
         batches += report.batches
         last = report.end ?? last
-        files = report.derived?.manifest.files ?? files
+        manifest = report.derived?.manifest ?? manifest
       }
-      for file in files {
+      let evicted = Set((manifest?.stored ?? [:]).keys.filter { !SmallFile.exists("\(directory)/\($0.name)") })
+      if !evicted.isEmpty {
+        try output.write(
+          line: "\(evicted.count) merged files are in object storage only; 'logctl backup verify' reads them")
+      }
+      for file in manifest?.files ?? [] where !evicted.contains(file) {
         try output.write(line: "\(directory)/\(file.name): \(file.bytes) bytes")
         guard let finding = inspector.verify(file) else { continue }
         try output.write(line: "  \(finding.kind.label): \(finding)")

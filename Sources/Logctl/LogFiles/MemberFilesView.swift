@@ -21,6 +21,24 @@ struct MemberFilesView: Encodable {
     }
   }
 
+  /// The merged files in object storage.
+  struct Remote: Encodable {
+    let files: UInt64
+    let bytes: UInt64
+    let borrowedBytes: UInt64
+
+    private enum CodingKeys: String, CodingKey {
+      case files, bytes
+      case borrowedBytes = "borrowed_bytes"
+    }
+
+    var text: String {
+      let borrowed = ProduceProgress.size(Int(clamping: self.borrowedBytes))
+      return "\(ProduceProgress.size(Int(clamping: self.bytes))) in \(self.files) merged files"
+        + (self.borrowedBytes == 0 ? "" : "; \(borrowed) are borrowed from another cluster's folder, and being copied")
+    }
+  }
+
   let name: String
   /// Why the member gave no answer. It then has nothing else.
   var error: String?
@@ -30,9 +48,12 @@ struct MemberFilesView: Encodable {
   /// RFC 3339.
   var archiveReaches: String?
   var archiveProblem: String?
+  var remote: Remote?
+  var remoteProblem: String?
 
   private enum CodingKeys: String, CodingKey {
-    case name, error, disk, damage
+    case name, error, disk, damage, remote
+    case remoteProblem = "remote_problem"
     case mergeProblem = "merge_problem"
     case archiveReaches = "archive_reaches"
     case archiveProblem = "archive_problem"
@@ -48,6 +69,7 @@ struct MemberFilesView: Encodable {
       }
     }
     return TextTable.text([["NAME", "SEGMENTS", "FILES", "MERGED", "LACKING", "FREE", "DOING"]] + rows)
+      + (members.lazy.compactMap(\.remote).first.map { "object storage has \($0.text)\n" } ?? "")
       + members.flatMap(\.notes).map { "\($0)\n" }.joined()
   }
 
@@ -56,6 +78,7 @@ struct MemberFilesView: Encodable {
       ("\(self.name) does not answer: ", self.error),
       ("\(self.name) could not carry out its last merge: ", self.mergeProblem), ("\(self.name): ", self.damage),
       ("the archive reaches ", self.archiveReaches), ("the backup has a problem: ", self.archiveProblem),
+      ("\(self.name): ", self.remoteProblem),
     ]
     return notes.compactMap { introduction, text in text.map { introduction + $0 } }
   }
@@ -71,6 +94,10 @@ extension MemberFilesView {
     if !files.failure.isEmpty { self.mergeProblem = files.failure }
     if files.damagedSegments > 0 { self.damage = report.problem ?? "it has a damaged segment" }
     self.archiveReaches = report.restorableUntil.map { Timestamp(milliseconds: $0 &* 1000).rfc3339 }
+    self.remote = report.remote.map {
+      Remote(files: UInt64($0.files), bytes: $0.bytes, borrowedBytes: $0.borrowedBytes)
+    }
+    self.remoteProblem = report.remote?.problem
     self.archiveProblem = report.archiveProblem
   }
 }

@@ -17,6 +17,10 @@ actor ClusterMonitor {
     /// The newest moment that the archive can restore, in seconds since 1970.
     var restorableUntil: Int64?
     var archiveProblem: String?
+    /// Of merged files in object storage, of those that are borrowed, and of all on the node's disk.
+    var remoteBytes: UInt64?
+    var borrowedBytes: UInt64?
+    var localBytes: UInt64?
     /// Steps of the operator.
     var plan: [String] = []
     /// Why something is not shown.
@@ -78,6 +82,8 @@ actor ClusterMonitor {
     if let report = reports.first(where: { $0.state == .leader }) ?? reports.first {
       (state.cluster, state.settings) = (ClusterView(answers).json, report.settings)
       (state.restorableUntil, state.archiveProblem) = (report.restorableUntil, report.archiveProblem)
+      (state.remoteBytes, state.borrowedBytes) = (report.remote?.bytes, report.remote?.borrowedBytes)
+      state.localBytes = report.remote?.localBytes
       self.seen = reports.flatMap(\.members).compactMap { try? NodeAddress(parsing: $0.address) }
         .reduce(into: []) { if !$0.contains($1) { $0.append($1) } }
       return

@@ -5,7 +5,7 @@ import { badge, empty, h, notice, section, stats } from "./dom.js";
 import * as format from "./format.js";
 import { table } from "./table.js";
 
-function leaderStatus({ cluster, denial, restorableUntil, archiveProblem }) {
+function leaderStatus({ cluster, denial, restorableUntil, archiveProblem, remoteBytes, borrowedBytes, localBytes }) {
   if (denial) return empty("The state of backups is for administrators", format.sentence(denial));
   if (!cluster?.members.some((member) => member.state === "leader")) return notice("bad", "The state of backups is unknown, because no leader answers.");
   if (!restorableUntil && !archiveProblem) {
@@ -18,6 +18,10 @@ function leaderStatus({ cluster, denial, restorableUntil, archiveProblem }) {
       ["Uploads", archiveProblem ? badge("Failing", "bad") : badge("Working", "good")],
       ["Restorable until", format.time(until), format.zone],
       ["Age of the backup", format.age(until)]),
+    remoteBytes > 0 && stats(
+      ["Records in object storage", format.size(remoteBytes)],
+      ["Borrowed from another cluster", format.size(borrowedBytes)],
+      ["On the leader's disk", format.size(localBytes)]),
   ];
 }
 
