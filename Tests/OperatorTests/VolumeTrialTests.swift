@@ -114,6 +114,29 @@ import Testing
     #expect(conditions.condition("Ready")?["reason"] == "ArchiveFailing")
     #expect(conditions.condition("Degraded")?["message"]?.string?.hasSuffix("the bucket does not exist") == true)
   }
+
+  @Test func `A log keeps the service that has its only copy of old records`() async throws {
+    let archive: JSONValue = ["url": "s3://backups/log", "endpoint": "http://store"]
+    cluster.apply(spec: ["replicas": 3, "archive": archive])
+    #expect(try await subject.settle())
+    var observation = try await subject.assessment.observation
+    for (pod, answer) in observation.answers {
+      var report = try #require(answer.report)
+      report.remote = RemoteReport(files: 1, bytes: 5000, borrowedBytes: 0, localBytes: 70, problem: nil)
+      observation.answers[pod] = .report(report)
+    }
+    let status = subject.reconciler.planner.status(subject.reconciler.planner.assess(observation), steps: [], now: "")
+    #expect(status[path: "archive", "remote", "bytes"] == 5000)
+    func refusal(of spec: JSONValue) throws -> String? {
+      let spec = try ProgLogSpec(of: KubernetesObject(["metadata": ["name": "log"], "spec": spec]))
+      do { try Planner.checkRemoteRecords(spec, status: status) } catch { return error.description }
+      return nil
+    }
+    #expect(try refusal(of: ["archive": archive]) == nil)
+    #expect(try refusal(of: ["archive": ["url": "s3://other", "endpoint": "http://store"]]) == nil)
+    #expect(try refusal(of: ["archive": ["url": "s3://backups/log"]])?.contains("http://store") == true)
+    #expect(try refusal(of: [:])?.contains("old records are only there") == true)
+  }
 }
 
 extension InMemoryCluster {

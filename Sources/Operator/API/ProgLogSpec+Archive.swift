@@ -7,6 +7,9 @@ extension ProgLogSpec {
     var region: String?
     /// Nil: the pods' own identity.
     var credentialsSecret: String?
+
+    /// Folders of one service can be read with one set of settings.
+    var service: String { "\(endpoint ?? "Amazon S3") in \(region ?? "the default region")" }
   }
 
   /// Times are as logd reads them; nil leaves them to logd.

@@ -77,6 +77,7 @@ struct Planner: Sendable {
     let cluster = ClusterState(observation.answers)
     var builder = ObjectBuilder(
       identity: observation.identity, spec: try ProgLogSpec(of: observation.resource), defaults: defaults)
+    try Self.checkRemoteRecords(builder.spec, status: observation.resource.status)
     builder.inputs.capabilities = observation.capabilities
     builder.inputs.tlsMode = Self.tlsMode(builder.spec, observation)
     builder.inputs.settingsVersion = Self.settingsVersion(builder.spec, observation)

@@ -1597,6 +1597,28 @@ spec:
                     problem:
                       description: Why uploads fail.
                       type: string
+                    remote:
+                      description: Present once records are only in the archive. Sizes are renewed when they have changed by a tenth.
+                      type: object
+                      properties:
+                        bytes:
+                          description: Of the records in object storage.
+                          type: integer
+                          format: int64
+                        borrowedBytes:
+                          description: Of those, the records that are still in the folder of the log that this one was restored from.
+                          type: integer
+                          format: int64
+                        localBytes:
+                          description: Of the records on the leader's volume.
+                          type: integer
+                          format: int64
+                        service:
+                          description: The endpoint and the region, which `spec.archive` must keep.
+                          type: string
+                        problem:
+                          description: Why the leader cannot read some of the records.
+                          type: string
                 kafka:
                   description: What clients of Kafka take for `bootstrap.servers`.
                   type: object
