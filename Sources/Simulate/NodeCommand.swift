@@ -33,6 +33,9 @@ struct NodeCommand: AsyncParsableCommand {
   @Flag(help: "Go on after a failure, and list all.")
   var keepGoing = false
 
+  @Flag(help: "Old records go to object storage in every run, instead of in one of five.")
+  var tiered = false
+
   @Option(help: "In a debug build, plant this fault in the nodes.")
   var plant: PlantedNodeFault?
 
@@ -60,10 +63,12 @@ struct NodeCommand: AsyncParsableCommand {
     let tally = try await runWorkers()
     print(tally.report)
     for (seed, text) in tally.failures.sorted(by: { $0.seed < $1.seed }) {
-      print("FAILED: \(text)\nreplay with: simulate node --seed \(seed) \(debugArguments.joined(separator: " "))")
+      print("FAILED: \(text)\nreplay with: simulate node --seed \(seed) \(runArguments.joined(separator: " "))")
     }
     if !tally.failures.isEmpty { throw ExitCode.failure }
   }
+
+  private var runArguments: [String] { (tiered ? ["--tiered"] : []) + debugArguments }
 
   private var debugArguments: [String] {
     (plant.map { ["--plant", $0.rawValue] } ?? []) + (producerPairs.map { ["--producer-pairs", "\($0)"] } ?? [])
@@ -71,9 +76,9 @@ struct NodeCommand: AsyncParsableCommand {
 
   private func run(seed: UInt64, transcript: Transcript? = nil) throws -> World.Outcome {
     #if DEBUG
-    try World.run(seed: seed, planting: plant, producerPairs: producerPairs, transcript: transcript)
+    try World.run(seed: seed, isTiered: tiered, planting: plant, producerPairs: producerPairs, transcript: transcript)
     #else
-    try World.run(seed: seed, transcript: transcript)
+    try World.run(seed: seed, isTiered: tiered, transcript: transcript)
     #endif
   }
 
@@ -128,7 +133,7 @@ struct NodeCommand: AsyncParsableCommand {
   private func output(of seeds: Range<UInt64>) async throws -> String {
     let arguments = ["node", "--worker", "--first", "\(seeds.lowerBound)", "--seeds", "\(seeds.count)"]
     let (status, output, errors) = try await TestSupport.run(
-      "/proc/self/exe", arguments + debugArguments + (keepGoing ? ["--keep-going"] : []),
+      "/proc/self/exe", arguments + runArguments + (keepGoing ? ["--keep-going"] : []),
       environment: ["SWIFT_BACKTRACE": "enable=no"], within: Self.workerTimeLimit)
     guard status != 0 else { return output }
     var tally = NodeTally()

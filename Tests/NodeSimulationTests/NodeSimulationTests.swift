@@ -79,6 +79,33 @@ struct NodeSimulationTests {
     _ = try World.run(seed: seed, planting: nil, producerPairs: Self.producerPairs(toFind: fault))
   }
 
+  @Test("no promise is broken while old records leave the disks")
+  func tiering() throws {
+    var missing: Set = [
+      "records are read from object storage", "index of stored files fetched", "a stored file is written again",
+      "producers go on without the store", "a stored object is lost", "a stored object is damaged",
+      "a restore borrows stored files",
+    ]
+    let least: UInt64 = TestLength.isFull ? 100 : 4
+    for seed in 0..<least + 100 where seed < least || !missing.isEmpty {
+      missing.subtract(try World.run(seed: seed, isTiered: true).coverage.keys)
+    }
+    #expect(missing.isEmpty)
+  }
+
+  @Test("a fault planted in tiering is found", arguments: PlantedTierFault.allCases)
+  func planted(fault: PlantedTierFault) throws {
+    for seed in 0..<200 as Range<UInt64> {
+      do { _ = try World.run(seed: seed, plantingInTiers: fault) } catch {
+        print("\(fault) is found by \(error)")
+        // Otherwise the failure says nothing about the fault.
+        _ = try World.run(seed: seed, isTiered: true)
+        return
+      }
+    }
+    Issue.record("no seed finds it")
+  }
+
   private static func producerPairs(toFind fault: PlantedNodeFault?) -> Int? {
     fault == .producerNotRemembered ? fewProducerPairs : nil
   }

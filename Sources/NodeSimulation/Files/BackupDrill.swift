@@ -41,7 +41,8 @@ struct BackupDrill {
     timeouts.outage = .zero
     let problem: String?
     do {
-      let outcome = try await Restore(index, in: store.snapshot, to: nil, timeouts: timeouts).run(into: log)
+      let (bucket, url) = (store.snapshot, FilesScenario.archiveURL)
+      let outcome = try await Restore(index, in: bucket, at: url, to: nil, timeouts: timeouts).run(into: log)
       problem =
         if let fault = outcome.faults.first {
           fault
@@ -52,11 +53,28 @@ struct BackupDrill {
         } else if try entries(of: log, from: first) != expected {
           "it has other entries"
         } else {
-          nil
+          try await self.problem(borrowing: bucket, into: log)
         }
     } catch { problem = "\(error)" }
     if let problem { cluster.recorder.fail(Self.check, problem) }
     cluster.recorder.cover("archive restored")
+  }
+
+  /// The restored cluster copies the stored files into its own folder, and leaves the old one as it is.
+  private func problem(borrowing bucket: SimulatedStore, into log: Log) async throws -> String? {
+    let (before, manifest) = (bucket.objects, log.derivedState.manifest)
+    let borrowed = manifest.files.filter { manifest.stored[$0] != nil }
+    guard !borrowed.isEmpty else { return nil }
+    let archiver = try await Archiver(
+      log, cluster: "restored", store: bucket, retention: .seconds(1), threads: nil,
+      committedEnd: { log.flushedEnd.nextIndex }, report: { _ in })
+    let folder = archiver.remoteFolder(at: FilesScenario.archiveURL)
+    let (stored, failures) = try await archiver.store(borrowed, in: folder)
+    guard stored == borrowed else { return "it cannot copy what it has borrowed: \(failures)" }
+    guard before.allSatisfy({ bucket.objects[$0.key] == $0.value }) else { return "it has changed the old folder" }
+    for file in borrowed { try await RemoteFiles(bucket).download(file, in: folder, to: log.merged) { _ in } }
+    cluster.recorder.cover("a restore borrows stored files")
+    return nil
   }
 
   private var newestFolder: ArchiveIndex? {

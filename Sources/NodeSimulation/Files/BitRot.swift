@@ -34,7 +34,8 @@ final class BitRot {
     let scheduler = cluster.scheduler
     let isMerged = scheduler.chance(percent: 40)
     guard let node = scheduler.dice.pick(Array(victims)), let names = try? node.disk.names(inDirectory: Node.directory),
-      let name = scheduler.dice.pick(names.filter { $0.hasSuffix(isMerged ? ".merged" : ".store") })
+      let name = scheduler.dice.pick(
+        names.filter { name in (isMerged ? [".merged", ".runs"] : [".store"]).contains(where: name.hasSuffix) })
     else { return }
     let path = "\(Node.directory)/\(name)"
     guard var content = node.disk.content(of: path), let last = content.lastIndex(where: { $0 != 0 }) else { return }
@@ -50,6 +51,7 @@ final class BitRot {
     let range = (position - Self.contextBytes..<position + Self.contextBytes).clamped(to: 0..<last + 1)
     flips.append(Flip(node: node, path: path, range: range, bytes: Array(content[range])))
     cluster.recorder.note("a bit flips at \(node.name): byte \(position) of \(last + 1) in \(name)")
+    if name.hasSuffix(".runs") { return cluster.recorder.cover("bit flipped in an index of stored files") }
     cluster.recorder.cover(isMerged ? "bit flipped in a merged file" : "bit flipped in a segment")
   }
 

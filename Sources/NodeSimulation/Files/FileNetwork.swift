@@ -71,15 +71,18 @@ final class FileNetwork: @unchecked Sendable {  // Nodes call it only on the sch
     }
 
     func read(
-      _ file: MergedFile, from address: String, timeout: Duration,
+      _ file: MemberFile, from address: String, timeout: Duration,
       write: @escaping @Sendable (ByteBuffer, UInt64) async throws -> Void
     ) async throws {
       var position: UInt64 = 0
-      while position < file.bytes {
+      while position < file.maximumBytes {
         let part = try await network.call(address, from: self, timeout: timeout) { [position] in
           $0.readFile(named: file.name, at: position)
         }
-        guard part.readableBytes > 0 else { return }
+        guard part.readableBytes > 0 else {
+          if case .index = file { network.cover("index of stored files fetched") }
+          return
+        }
         try await write(part, position)
         position += UInt64(part.readableBytes)
       }

@@ -9,8 +9,9 @@ import Simulation
 ///
 /// What loses records on purpose, or needs the disks to hold still, happens after the clients have left.
 final class FilesScenario: Scenario, @unchecked Sendable {  // Its tasks run on the scheduler's one thread.
-  private enum Fault: CaseIterable { case flippedBit, fullDisk, failingStore, hold, erasureRequest }
+  private enum Fault: CaseIterable { case flippedBit, fullDisk, failingStore, storeOutage, hold, erasureRequest }
 
+  static let archiveURL = "s3://simulated"
   private static let observationInterval = TimeAmount.milliseconds(50)
 
   private let cluster: Cluster
@@ -28,9 +29,11 @@ final class FilesScenario: Scenario, @unchecked Sendable {  // Its tasks run on 
   init(_ cluster: Cluster) {
     let scheduler = cluster.scheduler
     self.cluster = cluster
-    (network, technician) = (FileNetwork(cluster), Technician(cluster))
+    network = FileNetwork(cluster)
+    technician = Technician(cluster, network: network)
     (rot, holds) = (BitRot(cluster), HoldChecker(cluster))
-    store = scheduler.chance(percent: 50) ? SimulatedStore(seed: scheduler.dice.next()) : nil
+    let isTiered = cluster.settings.localBytes > 0
+    store = scheduler.chance(percent: 40) || isTiered ? SimulatedStore(seed: scheduler.dice.next()) : nil
     store?.isReliable = true
     // Undoing a refused append traps on offsets that go back, before a client could report them.
     let repeatsOffsets = [PlantedNodeFault.leaderKnowsCommittedOnly, .offsetsOfCommittedRecords].contains(
@@ -39,9 +42,10 @@ final class FilesScenario: Scenario, @unchecked Sendable {  // Its tasks run on 
       $0 == .flippedBit
         ? cluster.settings.hasBitRot : scheduler.chance(percent: 40) && !($0 == .fullDisk && repeatsOffsets)
     }
-    fillsDisks = scheduler.chance(percent: 10)
+    fillsDisks = scheduler.chance(percent: 12) && !isTiered
+    settings.localBytes = cluster.settings.localBytes
     settings.scrubInterval = .seconds(3)
-    settings.archiveURL = store.map { _ in "s3://simulated" }
+    settings.archiveURL = store.map { _ in Self.archiveURL }
     settings.archiveInterval = .milliseconds(scheduler.dice.within(100...600))
     settings.archiveRetention = .seconds(scheduler.chance(percent: 50) ? 2 : 60)
     // A sweep frees what a deleted topic has held whether or not the disks are full.
@@ -58,6 +62,7 @@ final class FilesScenario: Scenario, @unchecked Sendable {  // Its tasks run on 
 
   private func observe() {
     holds.observe()
+    if settings.localBytes > 0 { TierChecker(cluster: cluster).observe() }
     cluster.scheduler.schedule(in: Self.observationInterval, observe)
   }
 
@@ -75,6 +80,8 @@ final class FilesScenario: Scenario, @unchecked Sendable {  // Its tasks run on 
     guard let store else { return }
     let connection = StoreConnection(store: store, process: process) { [self] in
       cluster.recorder.fail("an object never changes", $0)
+    } onDelete: { [self] in
+      TierChecker(cluster: cluster).deletes($0)
     }
     let archiving = Archiving(files: files, threads: nil) { try await $0(connection) }
     run(on: server, until: .beforeLogCloses) { await archiving.run(until: $0) }
@@ -125,6 +132,13 @@ final class FilesScenario: Scenario, @unchecked Sendable {  // Its tasks run on 
       guard let store else { return }
       cluster.recorder.cover("fault: failing store")
       store.isReliable.toggle()
+    case .storeOutage:
+      guard let store else { return }
+      cluster.recorder.cover("fault: the store is away")
+      store.isDown = true
+      scheduler.schedule(in: scheduler.duration(milliseconds: 100...1500)) { [self] in
+        if !isHealed { store.isDown = false }
+      }
     case .hold:
       guard let leader = cluster.leader, let server = leader.server, let files = network.files(at: leader.host) else {
         return
@@ -145,6 +159,7 @@ final class FilesScenario: Scenario, @unchecked Sendable {  // Its tasks run on 
   func heal() {
     isHealed = true
     store?.isReliable = true
+    store?.isDown = false
     for node in cluster.nodes { node.disk.capacityBytes = nil }
   }
 
@@ -156,8 +171,14 @@ final class FilesScenario: Scenario, @unchecked Sendable {  // Its tasks run on 
       if fillsDisks { try await RunawayDrill(technician: technician).run() }
       guard let store else { return }
       let drill = BackupDrill(technician: technician, store: store)
-      if cluster.nodes.count == 1 { try await drill.rollBack(cluster.nodes[0]) }
+      guard settings.localBytes > 0 else {
+        if cluster.nodes.count == 1 { try await drill.rollBack(cluster.nodes[0]) }
+        return try await drill.restore()
+      }
+      let tiers = TierDrill(technician: technician, store: store)
+      if cluster.scheduler.chance(percent: 50) { try await tiers.run() }
       try await drill.restore()
+      if settings.archiveRetention < .seconds(10) { try await tiers.awaitCollection() }
     }
   }
 
@@ -172,7 +193,7 @@ final class FilesScenario: Scenario, @unchecked Sendable {  // Its tasks run on 
     let names = ((try? node.disk.names(inDirectory: Node.directory)) ?? []).filter {
       MergedFile.point(inName: $0) != nil
     }
-    guard names == state.manifest.files.map(\.name).sorted(), log.merged.files == state.manifest.files,
+    guard names == log.merged.localFiles.map(\.name).sorted(), log.merged.files == state.manifest.files,
       log.merged.lacking.isEmpty, log.isContiguous
     else { return "\(node.name) has \(names) instead of \(state.manifest.files.map(\.name))" }
     return log.hasSegment(before: state.topics.neededFrom) ? "\(node.name) keeps segments that were merged" : nil

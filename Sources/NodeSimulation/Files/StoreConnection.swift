@@ -11,6 +11,7 @@ struct StoreConnection: ObjectStore {
   let process: SimulatedProcess
   /// Runs when an object was to get another content.
   let onOverwrite: @Sendable (String) -> Void
+  let onDelete: @Sendable (String) -> Void
 
   func put(_ key: String, bytes: UInt64, read: (Range<UInt64>) async throws -> ByteBuffer) async throws {
     let content = try await read(0..<bytes)
@@ -28,7 +29,12 @@ struct StoreConnection: ObjectStore {
 
   func list(_ prefix: String) async throws -> [String: UInt64] { try await call { try store.list(prefix) } }
 
-  func delete(_ key: String) async throws { try await call { try store.delete(key) } }
+  func delete(_ key: String) async throws {
+    try await call {
+      onDelete(key)
+      try store.delete(key)
+    }
+  }
 
   private func call<Value>(_ request: () async throws -> Value) async throws -> Value {
     try await travel()

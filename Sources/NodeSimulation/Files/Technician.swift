@@ -8,13 +8,14 @@ final class Technician: @unchecked Sendable {  // Its steps run on the scheduler
   private static let pollInterval = Duration.milliseconds(20)
 
   let cluster: Cluster
+  let network: FileNetwork
   /// A machine of its own, which no fault touches.
   private let process: SimulatedProcess
   /// What it waits for; nil: it has finished.
   private(set) var activity: String? = "the work on the files has not begun"
 
-  init(_ cluster: Cluster) {
-    self.cluster = cluster
+  init(_ cluster: Cluster, network: FileNetwork) {
+    (self.cluster, self.network) = (cluster, network)
     process = SimulatedProcess(
       cluster.scheduler, cluster.recorder, disk: SimulatedDisk(seed: 0), diskMicroseconds: 0...0, wallClockOffset: .zero
     )

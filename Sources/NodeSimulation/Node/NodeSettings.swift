@@ -23,6 +23,8 @@ struct NodeSettings {
   var checksAccess: Bool
   /// Bits flip on some disks.
   var hasBitRot: Bool
+  /// What segments and merged files should take on a disk; 0: no tiering.
+  var localBytes = 0
   var raft = Raft.Settings()
   var log: Log.Configuration
   /// Of topics that have none of their own.
@@ -33,7 +35,8 @@ struct NodeSettings {
   /// A wall clock is so far ahead or behind at most.
   var clockErrorMilliseconds: Int
 
-  init(_ dice: inout Dice) {
+  /// - Parameter isTiered: true in every run, instead of in one of five.
+  init(_ dice: inout Dice, isTiered: Bool = false) {
     nodes = [1, 3, 3, 3, 3, 3, 3, 5][dice.below(8)]
     raft.electionTimeout = .milliseconds(dice.within(150...300))
     raft.heartbeatInterval = raft.electionTimeout / 3
@@ -49,5 +52,10 @@ struct NodeSettings {
     hasBitRot = dice.below(2) == 0
     // Such a file is part of a checkpoint, whose damage only an administrator can mend.
     if !hasBitRot, dice.below(2) == 0 { log.maximumInlineTableBytes = 0 }
+    guard dice.below(5) == 0 || isTiered else { return }
+    if versions == .two { versions = .three }
+    localBytes = [1, 4, 8][dice.below(3)] * log.maximumStoreBytes
+    (log.remoteCache.chunkBytes, log.remoteCache.width) = [(1024, 4), (4096, 2), (1024, 8)][dice.below(3)]
+    log.remoteCache.capacityBytes = [128 << 10, 1 << 20][dice.below(2)]
   }
 }

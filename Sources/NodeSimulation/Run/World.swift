@@ -47,18 +47,21 @@ package final class World {
   private var unfinished: () -> String? = { "the cluster has not formed" }
   private var isComplete = false
 
-  private init(seed: UInt64, transcript: Transcript?) {
+  private init(seed: UInt64, isTiered: Bool, transcript: Transcript?) {
     scheduler = Scheduler(seed: seed)
     recorder = Recorder(scheduler, transcript: transcript)
-    cluster = Cluster(NodeSettings(&scheduler.dice), scheduler, recorder)
+    cluster = Cluster(NodeSettings(&scheduler.dice, isTiered: isTiered), scheduler, recorder)
     files = FilesScenario(cluster)
     scenarios = [files]
     members = MemberAdministrator(cluster)
     nemesis = Nemesis(cluster, members: members, scenarios: scenarios)
   }
 
-  package static func run(seed: UInt64, transcript: Transcript? = nil) throws(Failure) -> Outcome {
-    let world = World(seed: seed, transcript: transcript)
+  /// - Parameter isTiered: old records go to object storage, whatever the seed says.
+  package static func run(
+    seed: UInt64, isTiered: Bool = false, transcript: Transcript? = nil
+  ) throws(Failure) -> Outcome {
+    let world = World(seed: seed, isTiered: isTiered, transcript: transcript)
     defer { world.takeApart() }
     let outcome = world.run()
     guard let found = world.recorder.violation else { return outcome }
@@ -68,13 +71,20 @@ package final class World {
   #if DEBUG
   /// - Parameter producerPairs: lowers the bound of the table of producers, so that a few clients fill it.
   package static func run(
-    seed: UInt64, planting fault: PlantedNodeFault?, producerPairs: Int? = nil, transcript: Transcript? = nil
+    seed: UInt64, isTiered: Bool = false, planting fault: PlantedNodeFault?, producerPairs: Int? = nil,
+    transcript: Transcript? = nil
   ) throws -> Outcome {
     try PlantedNodeFault.$planted.withValue(fault) {
       try TopicProducers.$simulatedLimit.withValue(producerPairs) {
-        try run(seed: seed, transcript: transcript)
+        try run(seed: seed, isTiered: isTiered, transcript: transcript)
       }
     }
+  }
+
+  package static func run(
+    seed: UInt64, plantingInTiers fault: PlantedTierFault, transcript: Transcript? = nil
+  ) throws -> Outcome {
+    try PlantedTierFault.$planted.withValue(fault) { try run(seed: seed, isTiered: true, transcript: transcript) }
   }
   #endif
 

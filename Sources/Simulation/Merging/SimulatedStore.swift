@@ -12,6 +12,7 @@ package final class SimulatedStore: ObjectStore {
     var objects: [String: ByteBuffer] = [:]
     var unlisted: [String] = []
     var isReliable = false
+    var isDown = false
   }
 
   private let state: Mutex<State>
@@ -21,6 +22,18 @@ package final class SimulatedStore: ObjectStore {
   package var isReliable: Bool {
     get { state.withLock { $0.isReliable } }
     set { state.withLock { ($0.isReliable, $0.unlisted) = (newValue, []) } }
+  }
+
+  /// Every call fails.
+  package var isDown: Bool {
+    get { state.withLock { $0.isDown } }
+    set { state.withLock { $0.isDown = newValue } }
+  }
+
+  /// As somebody with the bucket's console sees and changes them.
+  package var objects: [String: ByteBuffer] {
+    get { state.withLock { $0.objects } }
+    set { state.withLock { $0.objects = newValue } }
   }
 
   /// A reliable store with the objects that this one has now.
@@ -64,6 +77,7 @@ package final class SimulatedStore: ObjectStore {
   /// One call in ten fails, before its effect or after.
   private func call<Result: Sendable>(_ effect: (inout State) throws -> Result) throws -> Result {
     try state.withLock { state in
+      guard !state.isDown else { throw Unavailable() }
       let fault = state.isReliable ? nil : Int.random(in: 0..<20, using: &state.random)
       guard fault != 0 else { throw Unavailable() }
       let result = try effect(&state)

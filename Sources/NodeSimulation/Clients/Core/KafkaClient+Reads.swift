@@ -52,19 +52,22 @@ extension KafkaClient {
     let unfinished = scans.filter { $0.position < $0.offsets.upperBound }
     guard !unfinished.isEmpty else { return completion(scans) }
     var request = FetchRequest.with { $0.readsCommitted = true }
+    // For records in object storage.
+    (request.maximumWaitMilliseconds, request.minimumBytes) = (200, 1)
     request.topics = unfinished.map(\.partition).listing { key in
       .with { ($0.index, $0.offset) = (key.index, unfinished.first { $0.partition == key }?.position ?? 0) }
     }.map(FetchRequest.Topic.init)
     send(request, to: route) { [self] response in
       guard let response, FetchRequest.error(in: response) == .none else { return completion(nil) }
       var scans = scans
+      let before = scans.map(\.position)
       for (key, result) in response.results {
         guard let index = scans.firstIndex(where: { $0.partition == key }),
-          let fetched = decode(result, of: key, from: scans[index].position, readsCommitted: true),
-          !fetched.offsets.isEmpty
+          let fetched = decode(result, of: key, from: scans[index].position, readsCommitted: true)
         else { return completion(nil) }
-        scans[index].reads.append(fetched)
+        if !fetched.offsets.isEmpty { scans[index].reads.append(fetched) }
       }
+      guard scans.map(\.position) != before else { return completion(nil) }
       proceed(with: scans, at: route, completion)
     }
   }

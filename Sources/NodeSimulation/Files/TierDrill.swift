@@ -1,0 +1,155 @@
+import Archive
+import CommitLog
+import NIOCore
+import Raft
+import ReplicaInterface
+import Replication
+import Simulation
+
+/// Two topics leave the disks together. Then the store goes away, an object is lost or damaged, and the larger topic is deleted.
+struct TierDrill {
+  private static let recordBytes = 900
+  /// Records of the larger topic for each of the smaller one: enough for their files to be written again without it.
+  private static let ratio = 5
+
+  let technician: Technician
+  let store: SimulatedStore
+
+  private var cluster: Cluster { technician.cluster }
+
+  func run() async throws {
+    try await technician.wait {
+      cluster.leader?.server?.log.derivedState.clusterVersion == .version3 ? nil : "version 2"
+    }
+    try await endHold()
+    let (small, large) = try await (technician.createTopic("small"), technician.createTopic("large"))
+    while !cluster.nodes.allSatisfy({ isEvicted(small.partition, at: $0) }) {
+      try await technician.produce(records: 1, bytes: Self.recordBytes, to: small.partition)
+      try await technician.produce(records: Self.ratio, bytes: Self.recordBytes, to: large.partition)
+      try await technician.sleep(for: .milliseconds(100))
+    }
+    try await technician.wait { Agreement(cluster: cluster).unfinished }
+    guard let node = cluster.scheduler.dice.pick(cluster.nodes) else { return }
+    if cluster.scheduler.chance(percent: 50) {
+      try await outlastOutage(reading: small.partition, at: node, writing: large.partition)
+    } else {
+      try await spoilObject(of: small.partition, at: node)
+    }
+    let expected = try await records(of: small.partition, at: node)
+    guard let file = firstFile(of: small.partition, at: node) else { return }
+    try await technician.change(.delete(id: large.id), "deleting a topic in object storage")
+    if let leader = cluster.leader, let files = technician.network.files(at: leader.host), let server = leader.server {
+      server.process.loop.enter { files.requestErasure(before: server.status.commitIndex.advanced(by: 1)) }
+    }
+    try await technician.wait {
+      cluster.leader?.server?.log.merged.hasStoredRecords(of: large.partition, from: Offset(0)) != false
+        ? "the deleted topic stays in object storage" : nil
+    }
+    if cluster.leader?.server?.log.merged.files.contains(file) == false {
+      cluster.recorder.cover("a stored file is written again")
+    }
+    for node in cluster.nodes where try await records(of: small.partition, at: node) != expected {
+      cluster.recorder.fail("eviction changes no record", "\(node.name) has other records")
+    }
+  }
+
+  /// Every object that nothing names goes in the end.
+  func awaitCollection() async throws {
+    try await endHold()
+    try await technician.wait {
+      guard let manifest = cluster.leader?.server?.log.derivedState.manifest else { return "no node leads" }
+      let names = Set(manifest.files.map(\.name))
+      let left = store.objects.keys.filter {
+        $0.contains("/files/") && !names.contains(String($0.split(separator: "/")[2]))
+      }
+      return left.min().map { "nothing deletes \($0)" }
+    }
+  }
+
+  private func endHold() async throws {
+    try await technician.wait {
+      guard let leader = cluster.leader, let server = leader.server,
+        let files = technician.network.files(at: leader.host)
+      else { return "no node leads" }
+      return server.process.loop.enter {
+        let status = server.replica.nodeStatus
+        guard status.knowsHold else { return "the leader does not know the hold" }
+        if status.retention.isHeld { _ = files.changeHold(to: .resumed, until: 0) }
+        return nil
+      }
+    }
+  }
+
+  // MARK: Faults
+
+  private func outlastOutage(reading old: PartitionNumber, at node: Node, writing new: PartitionNumber) async throws {
+    store.isDown = true
+    try await expectRefusal(of: old, at: node)
+    try await technician.produce(records: 2 * Self.ratio, bytes: Self.recordBytes, to: new)
+    try await technician.wait { Agreement(cluster: cluster).unfinished }
+    let end = node.server?.log.derivedState.topics.partition(new)?.nextOffset.rawValue ?? 1
+    if (try? await read(new, from: Offset(end - 1), at: node))?.isEmpty != false {
+      cluster.recorder.fail("local records need no store", "\(node.name) cannot read the newest record")
+    }
+    cluster.recorder.cover("producers go on without the store")
+    store.isDown = false
+  }
+
+  private func spoilObject(of partition: PartitionNumber, at node: Node) async throws {
+    guard let file = firstFile(of: partition, at: node),
+      let (key, sound) = store.objects.first(where: { $0.key.hasSuffix(file.name) })
+    else { return }
+    let isLost = cluster.scheduler.chance(percent: 50)
+    store.objects[key] = isLost ? nil : ByteBuffer(bytes: sound.readableBytesView.map { ~$0 })
+    try await expectRefusal(of: partition, at: node, naming: file.name)
+    cluster.recorder.cover(isLost ? "a stored object is lost" : "a stored object is damaged")
+    store.objects[key] = sound
+  }
+
+  private func expectRefusal(of partition: PartitionNumber, at node: Node, naming name: String = "") async throws {
+    do {
+      let found = try await read(partition, from: Offset(0), at: node)
+      // The cache may have had them.
+      if found.first?.isHidden != false {
+        cluster.recorder.fail("a faulty store means trying again", "offset 0 is a hole")
+      }
+    } catch LogError.remoteUnavailable {
+      try await technician.wait {
+        let problem = node.server.flatMap { server in
+          server.process.loop.enter { server.replica.nodeStatus.remote?.problem }
+        }
+        return problem.map { name.isEmpty || $0.contains(name) } == true
+          ? nil : "the status of \(node.name) hides a faulty store"
+      }
+    }
+  }
+
+  // MARK: Reading
+
+  /// The file of the partition's first offset, if it is evicted.
+  private func firstFile(of partition: PartitionNumber, at node: Node) -> MergedFile? {
+    node.server?.log.merged.chunks(of: partition, from: Offset(0), bytes: 1).first?.file
+  }
+
+  private func isEvicted(_ partition: PartitionNumber, at node: Node) -> Bool {
+    firstFile(of: partition, at: node) != nil
+  }
+
+  private func read(_ partition: PartitionNumber, from offset: Offset, at node: Node) async throws -> [StoredRecords] {
+    guard let server = node.server, !cluster.scheduler.hasEnded else { throw CancellationError() }
+    return try await server.process.loop.enter {
+      server.replica.batches(of: partition, from: offset, maximumBytes: 2048)
+    }.get()
+  }
+
+  private func records(of partition: PartitionNumber, at node: Node) async throws -> [TopicBatch] {
+    var batches: [TopicBatch] = []
+    while true {
+      do {
+        let found = try await read(partition, from: batches.last?.nextOffset ?? Offset(0), at: node)
+        guard !found.isEmpty else { return batches }
+        for case .topic(let batch) in found { batches.append(batch) }
+      } catch let error as LogError where error.isTemporary { try await technician.sleep(for: .milliseconds(200)) }
+    }
+  }
+}
