@@ -12,7 +12,7 @@ enum Benchmarks {
     ReplicatedStreamBenchmark.self, WrittenBytesBenchmark.self, AllocationBenchmark.self, LaggingFollowerBenchmark.self,
     AuthorizationBenchmark.self, SecureBenchmark.self, TracesBenchmark.self, IdleClusterBenchmark.self,
     TopicsBenchmark.self, PartitionsBenchmark.self, KafkaBenchmark.self, EarlierReleaseBenchmark.self,
-    ColdReadBenchmark.self,
+    ColdReadBenchmark.self, ManifestBenchmark.self,
     IOThreadsBenchmark.self, MergeBenchmark.self, ScrapeBenchmark.self, LargeStateBenchmark.self,
   ]
 

@@ -1,0 +1,194 @@
+"""What tier_load.py runs on: SeaweedFS behind a proxy that adds a delay, and nodes on small disks."""
+
+import collections
+import contextlib
+import json
+import os
+import shutil
+import socket
+import subprocess
+import threading
+import time
+import urllib.request
+from collections.abc import Callable, Iterator
+from typing import Any, TypeVar
+
+Value = TypeVar("Value")
+PROGRAMS = os.environ.get("PROGLOG_PROGRAMS", ".build/release")
+ARCHIVE = "s3://tiers/log"
+KEYS = {"AWS_ACCESS_KEY_ID": "tester", "AWS_SECRET_ACCESS_KEY": "sesame"}
+SEAWEED_PARTS = ["master", "volume", "filer", "s3"]
+
+
+def free_port() -> int:
+    with socket.socket() as probe:
+        probe.bind(("127.0.0.1", 0))
+        return int(probe.getsockname()[1])
+
+
+def eventually(what: str, attempt: Callable[[], Value | None], seconds: float = 120, every: float = 0.05) -> Value:
+    deadline, last = time.monotonic() + seconds, ""
+    while time.monotonic() < deadline:
+        try:
+            if found := attempt():
+                return found
+        except (OSError, RuntimeError) as error:
+            last = f": {error}"
+        time.sleep(every)
+    raise TimeoutError(f"never happened: {what}{last}")
+
+
+class Store:
+    """SeaweedFS as the nodes reach it. The proxy delays each request, counts it, and can be away."""
+
+    def __init__(self, folder: str) -> None:
+        self.delay, self.is_away = 0.0, False
+        self.requests: collections.Counter[str] = collections.Counter()
+        ports = {part: free_port() for part in SEAWEED_PARTS}
+        self.port, self.filer = ports["s3"], f"http://127.0.0.1:{ports['filer']}/buckets"
+        os.makedirs(folder)
+        identity = {"name": "tester", "actions": ["Admin", "Read", "Write", "List"],
+                    "credentials": [{"accessKey": KEYS["AWS_ACCESS_KEY_ID"], "secretKey": KEYS["AWS_SECRET_ACCESS_KEY"]}]}
+        with open(f"{folder}/s3.json", "w") as file:
+            json.dump({"identities": [identity]}, file)
+        flags = [flag for part, port in ports.items() for flag in (f"-{part}.port={port}", f"-{part}.port.grpc={free_port()}")]
+        with open(f"{folder}/log", "w") as log:
+            self.process = subprocess.Popen(
+                [os.environ.get("WEED", "weed"), "server", f"-dir={folder}", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-filer", "-s3",
+                 f"-s3.config={folder}/s3.json", "-master.telemetry=false", "-s3.port.iceberg=0",
+                 "-master.volumeSizeLimitMB=2000", "-volume.max=100", *flags],
+                stdout=log, stderr=log, cwd=folder)
+        self.listener = socket.create_server(("127.0.0.1", 0), backlog=256)
+        self.environment = {**os.environ, **KEYS, "AWS_ENDPOINT_URL": f"http://127.0.0.1:{self.listener.getsockname()[1]}"}
+        threading.Thread(target=self.accept, daemon=True).start()
+
+    def create_bucket(self) -> None:
+        eventually("SeaweedFS has a bucket", lambda: self.ask_filer("POST", "tiers/") is not None, every=0.5)
+        eventually("SeaweedFS serves S3", lambda: socket.create_connection(("127.0.0.1", self.port)).close() is None, every=0.5)
+
+    def ask_filer(self, method: str, path: str, body: bytes | None = None) -> bytes:
+        """Past S3, as a mistake or a fault of the store would go."""
+        with urllib.request.urlopen(urllib.request.Request(f"{self.filer}/{path}", body, {"Accept": "application/json"}, method=method)) as answer:
+            return bytes(answer.read())
+
+    def accept(self) -> None:
+        while True:
+            client = self.listener.accept()[0]
+            if self.is_away:
+                client.close()
+                continue
+            server, is_answered = socket.create_connection(("127.0.0.1", self.port)), [True]
+            for source, sink in (client, server), (server, client):
+                sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                threading.Thread(target=self.forward, args=(source, sink, source is client, is_answered), daemon=True).start()
+
+    def forward(self, source: socket.socket, sink: socket.socket, is_request: bool, is_answered: list[bool]) -> None:
+        buffer = memoryview(bytearray(1 << 20))
+        with contextlib.suppress(OSError):
+            while (count := source.recv_into(buffer)) and not self.is_away:
+                if is_request and is_answered[0]:
+                    line = bytes(buffer[:min(count, 300)]).split(b"\r")[0].decode(errors="replace")
+                    self.requests["LIST" if "list-type" in line else line.split(" ")[0]] += 1
+                    time.sleep(self.delay)
+                is_answered[0] = not is_request
+                sink.sendall(buffer[:count])
+        with contextlib.suppress(OSError):
+            sink.shutdown(socket.SHUT_RDWR)
+        source.close()
+
+
+class Node:
+    def __init__(self, name: str, folder: str, store: Store, flags: list[str]) -> None:
+        self.name, self.folder, self.store, self.flags = name, folder, store, flags
+        self.ports = {kind: free_port() for kind in ["gossip", "rpc", "http", "ops", "kafka"]}
+        self.address, self.broker = (f"127.0.0.1:{self.ports[kind]}" for kind in ["rpc", "kafka"])
+        self.process: subprocess.Popen[bytes] | None = None
+
+    def start(self, *flags: str) -> None:
+        ports = [f"--{kind}-port={port}" for kind, port in self.ports.items() if kind != "gossip"]
+        with open(f"{self.folder}.log", "a") as log:
+            self.process = subprocess.Popen(
+                [f"{PROGRAMS}/logd", f"--node-name={self.name}", f"--data-dir={self.folder}/data", "--unreleased-version-3",
+                 f"--bind-addr=127.0.0.1:{self.ports['gossip']}", *ports, *self.flags, *flags],
+                stdout=log, stderr=log, env=self.store.environment)
+
+    def kill(self) -> None:
+        if self.process:
+            self.process.kill()
+            self.process.wait()
+
+    def metric(self, name: str) -> float:
+        with urllib.request.urlopen(f"http://127.0.0.1:{self.ports['ops']}/metrics", timeout=10) as answer:
+            return sum(float(line.split()[-1]) for line in answer.read().decode().splitlines() if line.split(" ")[0] == name)
+
+    def resident_bytes(self) -> int:
+        assert self.process
+        with open(f"/proc/{self.process.pid}/status") as status:
+            return next(int(line.split()[1]) << 10 for line in status if line.startswith("VmRSS"))
+
+
+class Cluster:
+    def __init__(self, nodes: list[Node]) -> None:
+        self.nodes = nodes
+        self.addresses, self.brokers = ",".join(node.address for node in nodes), ",".join(node.broker for node in nodes)
+
+    def logctl(self, *words: str) -> str:
+        result = subprocess.run([f"{PROGRAMS}/logctl", *words, "--addr", self.addresses], capture_output=True, text=True)
+        if result.returncode != 0 and not result.stdout:
+            raise RuntimeError(result.stderr)
+        return result.stdout
+
+    def members(self) -> list[dict[str, Any]]:
+        return list(json.loads(self.logctl("cluster", "status", "--format", "json"))["members"])
+
+    def leader(self) -> Node:
+        name = eventually("a node leads", lambda: next((m["name"] for m in self.members() if m.get("state") == "leader"), None))
+        return next(node for node in self.nodes if node.name == name)
+
+    def join(self, node: Node) -> None:
+        node.start("--start-join-addrs=" + ",".join(f"127.0.0.1:{other.ports['gossip']}" for other in self.nodes if other is not node))
+
+    def await_voters(self) -> None:
+        def are_voters() -> bool:
+            return sum(m["role"] == "voter" and m.get("state") in ("leader", "follower") for m in self.members()) == len(self.nodes)
+
+        eventually("all are voters", are_voters, seconds=300)
+
+    def replace(self, node: Node) -> float:
+        """Gives a node an empty disk. Returns the seconds until it votes again."""
+        node.kill()
+        shutil.rmtree(f"{node.folder}/data")
+        eventually("it is removed", lambda: self.logctl("cluster", "remove", node.name), every=0.5)
+        start = time.monotonic()
+        self.join(node)
+        self.await_voters()
+        return time.monotonic() - start
+
+
+@contextlib.contextmanager
+def disk(folder: str, size: int | None) -> Iterator[str]:
+    """A tmpfs of that size; None: a folder of the machine's disk."""
+    os.makedirs(folder)
+    if size:
+        subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size}", "proglog-tiers", folder], check=True)
+    try:
+        yield folder
+    finally:
+        if size:
+            subprocess.run(["umount", "--lazy", folder], check=True)
+        shutil.rmtree(folder)
+
+
+@contextlib.contextmanager
+def cluster(folder: str, store: Store, disk_bytes: int, flags: list[str]) -> Iterator[Cluster]:
+    with contextlib.ExitStack() as stack:
+        nodes = [Node(f"n{number}", stack.enter_context(disk(f"{folder}-{number}", disk_bytes)), store, flags) for number in range(3)]
+        made = Cluster(nodes)
+        for node in nodes:
+            stack.callback(node.kill)
+        nodes[0].start("--bootstrap")
+        for node in nodes[1:]:
+            made.join(node)
+        made.await_voters()
+        eventually("the cluster has version 3", lambda: made.logctl("cluster", "upgrade", "--yes"), every=0.5)
+        yield made
