@@ -12,8 +12,6 @@ package enum PlantedTierFault: String, CaseIterable, Sendable {
   case deletesBorrowedObject
   /// A merge leaves out an input that is not on the disk.
   case mergeSkipsRemoteInput
-  /// Redpanda #7042.
-  case cacheWithoutBound
 
   #if DEBUG
   @TaskLocal package static var planted: PlantedTierFault?

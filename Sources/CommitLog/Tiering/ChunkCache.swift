@@ -143,7 +143,7 @@ package struct ChunkCache: Sendable {
       let mayReadAhead = loadCount < limits.width - limits.width / 4
       guard let chunk = demanded.popFirst() ?? (mayReadAhead ? ahead.popFirst() : nil) else { return nil }
       guard case .queued = slots[chunk] else { continue }
-      let bound = PlantedTierFault.cacheWithoutBound.isPlanted ? .max : limits.capacityBytes - cost(chunk)
+      let bound = limits.capacityBytes - cost(chunk)
       while heldBytes > bound, let oldest = read.popFirst() ?? unread.popFirst()?.chunk { drop(oldest) }
       (slots[chunk], loadCount, heldBytes) = (.loading, loadCount + 1, heldBytes + cost(chunk))
       return chunk

@@ -62,7 +62,7 @@ final class FilesScenario: Scenario, @unchecked Sendable {  // Its tasks run on 
 
   private func observe() {
     holds.observe()
-    if settings.localBytes > 0 { TierChecker(cluster: cluster).observe() }
+    if settings.localBytes > 0 { TierChecker(cluster: cluster).observe(isHealed: isHealed) }
     cluster.scheduler.schedule(in: Self.observationInterval, observe)
   }
 

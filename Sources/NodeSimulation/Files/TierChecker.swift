@@ -6,7 +6,7 @@ import Simulation
 struct TierChecker {
   let cluster: Cluster
 
-  func observe() {
+  func observe(isHealed: Bool) {
     for node in cluster.nodes {
       guard let log = node.server?.log, let names = try? node.disk.names(inDirectory: Node.directory) else { continue }
       let lacking = log.merged.lacking
@@ -16,6 +16,8 @@ struct TierChecker {
       let (held, capacity) = log.merged.withChunks { ($0.heldBytes, $0.limits.capacityBytes) }
       if held > capacity { cluster.recorder.fail("the cache has a bound", "\(node.name) holds \(held) bytes") }
       if held > 0 { cluster.recorder.cover("records are read from object storage") }
+      if !isHealed, !log.merged.storedFiles.isEmpty { cluster.recorder.cover("files are stored during the faults") }
+      if !isHealed, held > 0 { cluster.recorder.cover("object storage is read during the faults") }
     }
   }
 

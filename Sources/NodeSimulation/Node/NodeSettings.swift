@@ -54,7 +54,8 @@ struct NodeSettings {
     if !hasBitRot, dice.below(2) == 0 { log.maximumInlineTableBytes = 0 }
     guard dice.below(5) == 0 || isTiered else { return }
     if versions == .two { versions = .three }
-    localBytes = [1, 4, 8][dice.below(3)] * log.maximumStoreBytes
+    (log.maximumStoreBytes, retentionInterval) = (4096, .milliseconds(200))
+    localBytes = [1, 1, 4, 8][dice.below(4)] * log.maximumStoreBytes
     (log.remoteCache.chunkBytes, log.remoteCache.width) = [(1024, 4), (4096, 2), (1024, 8)][dice.below(3)]
     log.remoteCache.capacityBytes = [128 << 10, 1 << 20][dice.below(2)]
   }

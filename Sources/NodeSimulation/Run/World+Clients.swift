@@ -11,6 +11,7 @@ extension World: ClientWorld {
   var bootstrapServers: [String] { cluster.nodes.map { Server.kafkaAddress(of: $0.host) } }
 
   var checksAccess: Bool { cluster.settings.checksAccess }
+  var isTiered: Bool { cluster.settings.localBytes > 0 }
 
   var purgesEarly: Bool { files.purgesEarly }
 

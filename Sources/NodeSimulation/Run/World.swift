@@ -29,6 +29,8 @@ package final class World {
   }
 
   private static let faultMilliseconds = 2000...4000
+  /// A record takes seconds to be merged, uploaded and evicted.
+  private static let tieredFaultMilliseconds = 5000...7000
   /// From the end of the faults. Longer than the server's own timeouts for members, transactions and repairs.
   private static let progressTimeout = TimeAmount.seconds(90)
   /// Far more than a run needs: it ends one in which virtual time stands still.
@@ -88,6 +90,8 @@ package final class World {
   }
   #endif
 
+  private var faultMilliseconds: ClosedRange<Int> { isTiered ? Self.tieredFaultMilliseconds : Self.faultMilliseconds }
+
   private func run() -> Outcome {
     recorder.note("\(cluster.settings)")
     cluster.onStart = { [scenarios] node, server in for scenario in scenarios { scenario.nodeStarted(node, server) } }
@@ -95,7 +99,7 @@ package final class World {
     cluster.onUnusableVolume = members.wipe
     for node in cluster.nodes { cluster.start(node) }
     members.formCluster(then: beginFaults)
-    let faultsEnd = TimeAmount.milliseconds(Int64(Self.faultMilliseconds.upperBound))
+    let faultsEnd = TimeAmount.milliseconds(Int64(faultMilliseconds.upperBound))
     scheduler.schedule(in: faultsEnd + Self.progressTimeout) { [self] in
       recorder.fail("progress after the faults", unfinished() ?? "")
     }
@@ -120,7 +124,7 @@ package final class World {
     case .three: workload.version3Began()
     case .raised: members.raiseVersion(in: scheduler.duration(milliseconds: 0...1500), then: workload.version3Began)
     }
-    scheduler.schedule(in: scheduler.duration(milliseconds: Self.faultMilliseconds)) { [self] in
+    scheduler.schedule(in: scheduler.duration(milliseconds: faultMilliseconds)) { [self] in
       recorder.note("the faults are over")
       nemesis.heal()
       workload.finish { [self] in

@@ -11,6 +11,8 @@ protocol ClientWorld: AnyObject {
   var bootstrapServers: [String] { get }
   /// Whether the nodes have rules of access.
   var checksAccess: Bool { get }
+  /// Old records go to object storage.
+  var isTiered: Bool { get }
   /// Whether a full disk or an erasure may purge a deleted topic before its day is over.
   var purgesEarly: Bool { get }
   /// By then, everything that clients have sent so far has arrived.
