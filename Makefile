@@ -2,7 +2,7 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help deps build run stop check test test-release test-long test-package test-upgrade test-openapi crash cluster-faults kafka-faults test-monitoring scale simulate fuzz sanitize bench proto manifests format lint image build-docker kube-up kube-down clean
+.PHONY: help deps build run stop check test test-release test-long test-package test-upgrade test-openapi crash cluster-faults kafka-faults mirror-test test-monitoring scale simulate fuzz sanitize bench proto manifests format lint image build-docker kube-up kube-down clean
 
 # The parts of `make test`, in order.
 PARTS ?= unit scripts kube
@@ -74,6 +74,12 @@ kafka-faults: ## Run Kafka's clients through ROUNDS faults (default 300); Java t
 	@hack/deps --librdkafka
 	PROGLOG_KAFKA_FAULTS=$(or $(ROUNDS),300) $(if $(SEED),PROGLOG_CLUSTER_SEED=$(SEED)) \
 		$(if $(LOGS),PROGLOG_KAFKA_LOGS=$(LOGS)) hack/quick test --filter 'ClusterTests.*UnderFaults'
+
+mirror-test: deps ## Move from the Apache Kafka in KAFKA_HOME through ROUNDS of kills (default 20); FILTER=NAME; LOGS=FOLDER
+	@: $(or $(KAFKA_HOME),$(error KAFKA_HOME=FOLDER names an Apache Kafka 4.3))
+	hack/build
+	LOGD=.build/release/logd LOGCTL=.build/release/logctl \
+		.venv/bin/python3 -B Tests/ClusterTests/Python/mirror_from_kafka.py $(if $(FILTER),-k $(FILTER))
 
 test-monitoring: deps ## Run Prometheus on a cluster until each alert about groups has fired (17 minutes); Kafka's tool too with KAFKA_HOME
 	PROGLOG_MONITORING=$(CURDIR)/manifests/monitoring hack/quick test --filter ClusterTests.ReplicationTests/MetricsTests

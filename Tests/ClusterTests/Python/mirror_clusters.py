@@ -1,0 +1,250 @@
+"""Apache Kafka, MirrorMaker 2 and ProgLog as processes on loopback, for mirror_from_kafka.py and the benchmark `mirror`.
+
+KAFKA_HOME, LOGD and LOGCTL name the programs."""
+
+import contextlib
+import json
+import os
+import pathlib
+import socket
+import subprocess
+import time
+from collections.abc import Callable, Iterable, Mapping
+from typing import Any, TypeVar
+
+from confluent_kafka import IsolationLevel, KafkaException, TopicPartition
+from confluent_kafka.admin import AdminClient, NewTopic, OffsetSpec
+
+KAFKA_HOME, LOGD, LOGCTL = pathlib.Path(os.environ["KAFKA_HOME"]), os.environ["LOGD"], os.environ["LOGCTL"]
+# Seconds. Only a failing test waits that long.
+PATIENCE = 120
+# Seconds for one question to a cluster in which a broker may be down. It is asked again.
+ATTEMPT = 2
+# Several JVMs start at once, often on few cores.
+QUICK_JVM = {"KAFKA_HEAP_OPTS": "-Xmx500m", "KAFKA_JVM_PERFORMANCE_OPTS": "-XX:+UseSerialGC -XX:TieredStopAtLevel=1"}
+Result = TypeVar("Result")
+Partition = tuple[str, int]
+
+
+def eventually(what: str, attempt: Callable[[], Result | None], pause: float = 0.2) -> Result:
+    """The first true result of `attempt`. An error of a Kafka client counts as "not yet"."""
+    deadline, failure = time.monotonic() + PATIENCE, None
+    while time.monotonic() < deadline:
+        try:
+            if result := attempt():
+                return result
+        except KafkaException as error:
+            failure = error
+        time.sleep(pause)
+    raise AssertionError(f"never happened: {what}") from failure
+
+
+def free_ports(count: int) -> list[int]:
+    with contextlib.ExitStack() as stack:
+        return [stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(count)]
+
+
+def loopback(ports: Iterable[int]) -> str:
+    return ",".join(f"127.0.0.1:{port}" for port in ports)
+
+
+def results(futures: Mapping[Any, Any]) -> dict[Any, Any]:
+    return {key: future.result(PATIENCE) for key, future in futures.items()}
+
+
+class Program:
+    """A process that can be killed and started again. The output of all its runs is in one file."""
+
+    def __init__(self, log: pathlib.Path, *command: object, environment: Mapping[str, str] = {}) -> None:
+        self.log, self.command, self.environment = log, [str(word) for word in command], {**os.environ, **environment}
+        self.start()
+
+    def start(self) -> None:
+        with self.log.open("a") as output:
+            self.output_start = output.tell()
+            # It ends with this script, even if the script is killed.
+            self.process = subprocess.Popen(["setpriv", "--pdeathsig", "KILL", *self.command], stdout=output, stderr=output, env=self.environment)
+
+    def output(self) -> str:
+        """Of the latest run."""
+        return self.log.read_bytes()[self.output_start:].decode(errors="replace")
+
+    def check(self) -> None:
+        assert self.process.poll() is None, f"{self.log.stem} has ended: {self.output()[-4000:]}"
+
+    def await_output(self, text: str) -> None:
+        def has_printed() -> bool:
+            self.check()
+            return text in self.output()
+
+        eventually(f"{self.log.stem} prints '{text}'", has_printed)
+
+    def stop(self) -> None:
+        self.check()
+        self.process.terminate()
+        self.process.wait(PATIENCE)
+
+    def kill(self) -> None:
+        self.process.kill()
+        self.process.wait()
+
+
+class Site(contextlib.ExitStack):
+    """A folder, and programs that are killed at the end of the `with` block."""
+
+    def __init__(self, folder: str) -> None:
+        super().__init__()
+        self.folder = pathlib.Path(folder).resolve()
+
+    def start(self, name: str, *command: object, environment: Mapping[str, str] = {}) -> Program:
+        program = Program(self.folder / f"{name}.log", *command, environment=environment)
+        self.callback(program.kill)
+        return program
+
+    def start_script(self, name: str, script: str, *arguments: object, jvm: Mapping[str, str] = QUICK_JVM) -> Program:
+        # Without KAFKA_JMX_OPTS, Kafka's scripts start a JMX agent, which listens on all interfaces.
+        environment = {"KAFKA_JMX_OPTS": "-Dno.jmx", "LOG_DIR": str(self.folder / f"{name}-logs"), **jvm}
+        return self.start(name, KAFKA_HOME / "bin" / script, *arguments, environment=environment)
+
+    def file(self, name: str, text: str) -> pathlib.Path:
+        (self.folder / name).write_text(text)
+        return self.folder / name
+
+    def mirror_maker(self, properties: str, jvm: Mapping[str, str] = QUICK_JVM) -> Program:
+        return self.start_script("mirror-maker", "connect-mirror-maker.sh", self.file("mm2.properties", properties), jvm=jvm)
+
+
+class Cluster:
+    """What a client does in the same way on both sides."""
+
+    def __init__(self, brokers: str, security: Mapping[str, str] = {}) -> None:
+        self.brokers, self.security = brokers, security
+        self.admin = AdminClient(self.settings())
+
+    def settings(self, **more: Any) -> dict[str, Any]:
+        # A broker that was killed is back soon.
+        chosen = {"bootstrap_servers": self.brokers, "reconnect_backoff_max_ms": 500, **self.security, **more}
+        return {"log_level": 0, **{name.replace("_", "."): value for name, value in chosen.items()}}
+
+    def await_brokers(self, count: int) -> None:
+        eventually(f"{count} brokers serve", lambda: len(self.admin.list_topics(timeout=ATTEMPT).brokers) == count)
+
+    def create(self, topics: list[NewTopic]) -> None:
+        results(self.admin.create_topics(topics, operation_timeout=PATIENCE, request_timeout=PATIENCE))
+
+    def offsets(self, partitions: Iterable[Partition], which: Any) -> dict[Partition, int] | None:
+        asked = {TopicPartition(*partition): which for partition in partitions}
+        with contextlib.suppress(KafkaException):
+            answers = results(self.admin.list_offsets(asked, isolation_level=IsolationLevel.READ_UNCOMMITTED, request_timeout=ATTEMPT))
+            # For a broker that is down, librdkafka gives a negative offset and no error.
+            if all(answer.offset >= 0 for answer in answers.values()):
+                return {(partition.topic, partition.partition): answer.offset for partition, answer in answers.items()}
+        # It also remembers for minutes who led a partition, or that its topic did not exist.
+        self.admin = AdminClient(self.settings())
+        return None
+
+    def starts(self, partitions: Iterable[Partition]) -> dict[Partition, int]:
+        return eventually("the starts are known", lambda: self.offsets(partitions, OffsetSpec.earliest()))
+
+    def ends(self, partitions: Iterable[Partition]) -> dict[Partition, int]:
+        return eventually("the ends are known", lambda: self.offsets(partitions, OffsetSpec.latest()))
+
+
+class Kafka(Cluster):
+    """Brokers that are their own controllers."""
+
+    CLUSTER_ID = "c291cmNlLW9mLW1pcnJvcg"
+    # Kafka's defaults, but for what makes elections and the cleaner quick, and its files small.
+    SETTINGS = """
+        process.roles=broker,controller
+        node.id={number}
+        listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller}
+        controller.listener.names=CONTROLLER
+        controller.quorum.voters={voters}
+        log.dirs={data}
+        auto.create.topics.enable=false
+        default.replication.factor={size}
+        min.insync.replicas={quorum}
+        offsets.topic.replication.factor={size}
+        offsets.topic.num.partitions=2
+        transaction.state.log.replication.factor={size}
+        transaction.state.log.min.isr={quorum}
+        transaction.state.log.num.partitions=2
+        group.initial.rebalance.delay.ms=0
+        broker.heartbeat.interval.ms=500
+        broker.session.timeout.ms=4000
+        log.cleaner.backoff.ms=1000
+        log.cleaner.dedupe.buffer.size=4000000
+        log.index.size.max.bytes=1000000
+        """
+
+    def __init__(self, site: Site, size: int, settings: str = "", jvm: Mapping[str, str] = QUICK_JVM) -> None:
+        ports = free_ports(2 * size)
+        voters = ",".join(f"{number}@127.0.0.1:{port}" for number, port in enumerate(ports[size:]))
+        files = [
+            site.file(f"kafka-{number}.properties", self.SETTINGS.format(
+                number=number, port=ports[number], controller=ports[size + number], voters=voters, data=site.folder / f"kafka-{number}",
+                size=size, quorum=size // 2 + 1) + settings)
+            for number in range(size)]
+        for tool in [site.start_script(f"format-{file.stem}", "kafka-storage.sh", "format", "-t", self.CLUSTER_ID, "-c", file) for file in files]:
+            assert tool.process.wait(PATIENCE) == 0, tool.output()
+        self.nodes = [site.start_script(file.stem, "kafka-server-start.sh", file, jvm=jvm) for file in files]
+        for node in self.nodes:
+            node.await_output("Kafka Server started")
+        super().__init__(loopback(ports[:size]))
+        self.await_brokers(size)
+
+    def await_replicas(self) -> None:
+        def are_in_sync() -> bool:
+            topics = self.admin.list_topics(timeout=ATTEMPT).topics.values()
+            return all(len(partition.isrs) == len(self.nodes) for topic in topics for partition in topic.partitions.values())
+
+        eventually("all replicas are in sync", are_in_sync)
+
+
+class ProgLog(Cluster):
+    """A new cluster of version 3. With `certificates`, a folder of `logctl certs` with node-N.pem and admin.pem, it has TLS."""
+
+    def __init__(self, site: Site, size: int, certificates: pathlib.Path | None = None) -> None:
+        ports = free_ports(3 * size)
+        rpc, kafka, gossip = ports[:size], ports[size:2 * size], ports[2 * size:]
+
+        def tls(prefix: str, name: str) -> list[str]:
+            files = {"ca": "ca", "cert": name, "key": f"{name}-key"} if certificates else {}
+            return [f"--{prefix}tls-{kind}-file={certificates}/{file}.pem" for kind, file in files.items()]
+
+        self.site, self.access = site, ["--addr", loopback(rpc), "--timeout", "60", *tls("", "admin")]
+        self.nodes = {
+            name: site.start(
+                name, LOGD, "--unreleased-version-3", "--node-name", name, "--data-dir", site.folder / name, "--rpc-port", rpc[number],
+                "--kafka-port", kafka[number], "--bind-addr", loopback([gossip[number]]), "--http-port", 0, "--ops-port", 0,
+                f"--start-join-addrs={loopback(gossip[:1])}" if number else "--bootstrap", *tls("server-", name), *tls("peer-", name))
+            for number, name in enumerate(f"node-{number}" for number in range(size))}
+        for node in self.nodes.values():
+            node.await_output("serving Kafka's clients")
+        super().__init__(loopback(kafka), certificate(certificates, "admin") if certificates else {})
+        self.await_brokers(size)
+
+    def attempt(self, *arguments: str) -> subprocess.CompletedProcess[str]:
+        return subprocess.run([LOGCTL, *arguments, *self.access], capture_output=True, text=True, timeout=PATIENCE)
+
+    def logctl(self, *arguments: str) -> str:
+        result = self.attempt(*arguments)
+        assert result.returncode == 0, f"logctl {' '.join(arguments)}: {result.stdout[-2000:]}{result.stderr[-4000:]}"
+        return result.stdout
+
+    def rows(self, *arguments: str) -> list[dict[str, Any]]:
+        """What a command lists, whatever its exit status."""
+        return [json.loads(line) for line in self.attempt(*arguments, "--format", "json").stdout.splitlines()]
+
+    def leader(self) -> Program:
+        return eventually("a node leads", lambda: next((self.nodes[row["id"]] for row in self.rows("servers") if row["leader"]), None))
+
+    def copier(self, *arguments: str) -> Program:
+        return self.site.start("copier", LOGCTL, "mirror", "run", *arguments, *self.access)
+
+
+def certificate(folder: pathlib.Path, name: str) -> dict[str, str]:
+    """A client's settings."""
+    return {"security_protocol": "ssl", "ssl_ca_location": f"{folder}/ca.pem", "ssl_certificate_location": f"{folder}/{name}.pem",
+            "ssl_key_location": f"{folder}/{name}-key.pem"}
