@@ -14,6 +14,7 @@ enum Benchmarks {
     TopicsBenchmark.self, PartitionsBenchmark.self, KafkaBenchmark.self, EarlierReleaseBenchmark.self,
     ColdReadBenchmark.self, ManifestBenchmark.self,
     IOThreadsBenchmark.self, MergeBenchmark.self, ScrapeBenchmark.self, LargeStateBenchmark.self,
+    MirrorBenchmark.self,
   ]
 
   static func main() async throws {
