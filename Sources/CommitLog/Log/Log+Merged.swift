@@ -50,10 +50,10 @@ extension Log {
     _ partition: PartitionNumber, from offset: Offset, maximumBytes: Int, in catalog: MergedCatalog
   ) throws(LogError) -> (batches: [MergedBatch.Contents], end: Offset)? {
     var (found, bytes, next) = ([MergedBatch.Contents](), 0, offset)
-    prefetch(partition, from: offset, maximumBytes: maximumBytes, in: catalog)
     var cursor = RunCursor(partition, from: offset, in: catalog, of: merged)
     do throws(LogError) {
       while let run = try cursor.next() {
+        if next == offset { prefetch(run, before: cursor, maximumBytes: maximumBytes) }
         let wantsMore = try forEachBatch(of: run, from: offset) { batch in
           bytes += batch.buffer.readableBytes
           if found.isEmpty || bytes <= maximumBytes { found.append(batch.contents) }
@@ -80,14 +80,14 @@ extension Log {
   }
 
   /// A small partition has a little in many files. The disk gets all those reads at once, instead of two for each file in turn.
-  private func prefetch(_ partition: PartitionNumber, from offset: Offset, maximumBytes: Int, in catalog: MergedCatalog)
-  {
-    var (cursor, budget) = (RunCursor(partition, from: offset, in: catalog, of: merged), maximumBytes)
-    // The read reports what fails.
-    while let run = try? cursor.next() {
+  private func prefetch(_ first: LocatedRun, before rest: RunCursor, maximumBytes: Int) {
+    var (next, cursor, budget) = (Optional(first), rest, maximumBytes)
+    while let run = next {
       budget -= Int(run.stored.run.bytes)
       guard budget >= 0, !run.isIndexed || merged.hasCopy(of: run.file) else { return }
+      // The read reports what fails.
       try? merged.reading(run.file) { $0.prefetch(run.stored) }
+      next = try? cursor.next()
     }
   }
 

@@ -117,26 +117,26 @@ struct MergedFileReader {
   func runs(of expected: MergedFile) throws(LogError) -> [StoredRun] {
     let size = try file.size()
     guard size == expected.bytes, size >= Self.trailerBytes else {
-      throw damaged(at: min(size, expected.bytes), "it has \(size) bytes instead of \(expected.bytes)")
+      throw file.damaged(at: min(size, expected.bytes), "it has \(size) bytes instead of \(expected.bytes)")
     }
     let end = size - UInt64(Self.trailerBytes)
     var trailer = try file.read(at: end, count: Self.trailerBytes)
     guard
       let (count, shard, magic) = trailer.readMultipleIntegers(endianness: .little, as: (UInt32, UInt32, UInt32).self),
       magic == Self.magic, shard == 0, Int(count) * StoredRun.encodedBytes <= min(end, UInt64(Int32.max))
-    else { throw damaged(at: end, "its trailer is not valid") }
+    else { throw file.damaged(at: end, "its trailer is not valid") }
     let start = end - UInt64(count) * UInt64(StoredRun.encodedBytes)
-    var rows = try read(at: start, count: Int(size - start), checksum: expected.checksum)
+    var rows = try file.read(at: start, count: Int(size - start), checksum: expected.checksum)
     var runs: [StoredRun] = []
     var position: UInt64 = 0
     for _ in 0..<count {
       guard let stored = try? StoredRun(from: &rows), stored.position == position, position <= start,
         stored.run.bytes <= start
-      else { throw damaged(at: start, "its directory is not valid") }
+      else { throw file.damaged(at: start, "its directory is not valid") }
       position += stored.run.bytes + UInt64(stored.tableBytes)
       runs.append(stored)
     }
-    guard position == start else { throw damaged(at: start, "its directory does not cover it") }
+    guard position == start else { throw file.damaged(at: start, "its directory does not cover it") }
     return runs
   }
 
@@ -171,7 +171,7 @@ struct MergedFileReader {
 
   func blocks(of stored: StoredRun) throws(LogError) -> [Block] {
     let end = stored.position + stored.run.bytes
-    var table = try read(at: end, count: stored.tableBytes, checksum: stored.tableChecksum)
+    var table = try file.read(at: end, count: stored.tableBytes, checksum: stored.tableChecksum)
     var (blocks, position) = ([Block](), stored.position)
     while let (next, bytes, checksum) = table.readMultipleIntegers(
       endianness: .little, as: (UInt64, UInt32, UInt32).self)
@@ -179,12 +179,12 @@ struct MergedFileReader {
       blocks.append(Block(position: position, nextOffset: Offset(next), bytes: bytes, checksum: checksum))
       position += UInt64(bytes)
     }
-    guard position == end else { throw damaged(at: end, "the blocks of a run do not add up") }
+    guard position == end else { throw file.damaged(at: end, "the blocks of a run do not add up") }
     return blocks
   }
 
   func batches(in block: Block, of partition: PartitionNumber) throws(LogError) -> [MergedBatch] {
-    var bytes = try read(at: block.position, count: Int(block.bytes), checksum: block.checksum)
+    var bytes = try file.read(at: block.position, count: Int(block.bytes), checksum: block.checksum)
     var batches: [MergedBatch] = []
     do {
       while bytes.readableBytes > 0 {
@@ -194,7 +194,7 @@ struct MergedFileReader {
           ? .log(RecordBatch(decoding: &bytes)) : .topic(TopicBatch(decoding: &bytes, mayHaveHoles: true))
         batches.append(MergedBatch(contents: contents, appendTime: time))
       }
-    } catch { throw damaged(at: block.position, "\(error)") }
+    } catch { throw file.damaged(at: block.position, "\(error)") }
     return batches
   }
 
@@ -203,21 +203,9 @@ struct MergedFileReader {
     let runs = try runs(of: expected)
     for run in runs {
       for block in try blocks(of: run) {
-        _ = try read(at: block.position, count: Int(block.bytes), checksum: block.checksum)
+        _ = try file.read(at: block.position, count: Int(block.bytes), checksum: block.checksum)
       }
     }
     return runs
-  }
-
-  private func read(at position: UInt64, count: Int, checksum: UInt32) throws(LogError) -> ByteBuffer {
-    let bytes = try file.read(at: position, count: count)
-    guard bytes.readableBytes == count, CRC32C.checksum(of: bytes) == checksum else {
-      throw damaged(at: position, "\(count) bytes fail their checksum")
-    }
-    return bytes
-  }
-
-  private func damaged(at position: UInt64, _ what: String) -> LogError {
-    .damaged(file: file.path, position: FilePosition(position), what: what)
   }
 }

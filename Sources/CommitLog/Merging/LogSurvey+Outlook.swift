@@ -33,10 +33,8 @@ extension LogSurvey {
         var ratio = history.settings.keptBytes.map { Double(own) / Double(max($0, 1)) } ?? 0
         if history.settings.followsCluster, let limit = cluster.maximumBytes {
           // The segment that is being written is never deleted for its size, so the other records in it push nothing out yet.
-          ratio =
-            Double(
-              source == .tail ? own : sharedBytes[source == .span ? run.times.lowerBound : run.times.upperBound] ?? own)
-            / Double(max(limit, 1))
+          let shared = source == .tail ? own : sharedBytes[Self.end(of: run, in: source)] ?? own
+          ratio = Double(shared) / Double(max(limit, 1))
         }
         outlooks[number, default: [:]][offset] = RecordOutlook(appended: run.times, maximumAge: age, sizeRatio: ratio)
       }
@@ -44,14 +42,16 @@ extension LogSurvey {
     return outlooks
   }
 
+  /// A span counts at its start, where it can only make a limit delete too little for now, and never too much.
+  private static func end(of run: Run, in source: PartitionHistory.Source) -> Timestamp {
+    source == .span ? run.times.lowerBound : run.times.upperBound
+  }
+
   /// Of the partitions that share the cluster's limit in bytes: for each time at which runs end, the bytes of those and all later runs.
   var sharedBytesFromEachEnd: [Timestamp: UInt64] {
     var bytesByEnd: [Timestamp: UInt64] = [:]
     for (_, history) in PartitionHistories(self) where history.settings.followsCluster {
-      for (run, source) in history.runs {
-        // At its start, a span can only make a limit delete too little for now, and never too much.
-        bytesByEnd[source == .span ? run.times.lowerBound : run.times.upperBound, default: 0] += run.bytes
-      }
+      for (run, source) in history.runs { bytesByEnd[Self.end(of: run, in: source), default: 0] += run.bytes }
     }
     var sum: UInt64 = 0
     for (end, bytes) in bytesByEnd.sorted(by: { $0.key > $1.key }) {

@@ -173,10 +173,10 @@ struct MergeWorker {
         try await files.runBlocking { try files.makeSpace(for: file.bytes) }
         guard files.disk.free > file.bytes else { throw LogError.noSpace(file: files.log.path) }
         try await remoteFiles().download(
-          file, in: folder, to: files.log.merged, blocking: { try await files.runBlocking($0) }
-        ) { done in
-          files.activity.withLock { $0 = "downloading for a merge: \(done >> 20) of \(file.bytes >> 20) MiB" }
-        }
+          file, in: folder, to: files.log.merged, blocking: { try await files.runBlocking($0) },
+          progress: { done in
+            files.activity.withLock { $0 = "downloading for a merge: \(done >> 20) of \(file.bytes >> 20) MiB" }
+          })
       } catch {
         try Task.checkCancellation()
         if error is ObjectFault {
@@ -226,12 +226,13 @@ private struct MergePace {
     Self.counter.increment(by: inStep)
     files.activity.withLock { [total] in $0 = "merging: \(total >> 20) MiB read" }
     try files.makeSpace(for: 0)
-    let free = files.disk.free
+    let space = files.space
+    let free = space.freeBytes
     let least = leastFreeBytes ?? min(DiskSpace.leastFreeBytes, free / Self.leastFreeShare)
     leastFreeBytes = least
     guard free >= least else { throw LogError.noSpace(file: files.log.path) }
     // With tiering every byte is merged, and a disk that fills would stop producers altogether.
-    let isBehind = files.tierPolicy?.isBehind(segmentCount: files.log.segmentCount, space: files.space) == true
+    let isBehind = files.tierPolicy?.isBehind(segmentCount: files.log.segmentCount, space: space) == true
     guard files.pause(until: stepStart + TimeAmount(.seconds(isBehind ? 0 : inStep) / files.settings.rate)) else {
       throw CancellationError()
     }

@@ -1,12 +1,6 @@
 import DequeModule
 package import NIOCore
 
-/// What one request to object storage reads: a part of one run.
-package struct RemoteChunk: Hashable, Sendable {
-  package let file: MergedFile
-  package let range: Range<UInt64>
-}
-
 /// The chunks of evicted files that are in memory, and which to load next. A value without I/O.
 ///
 /// Memory is reserved before a load starts, and a chunk is loaded once however many readers wait for it. Read-ahead takes at most half

@@ -88,7 +88,7 @@ extension MergedFiles {
 
   /// Takes the directories of the stored files that are lacking here.
   package func importIndex(_ bytes: ByteBuffer) throws(LogError) {
-    let (file, catalog) = (IndexBytes(bytes), catalog)
+    let (file, catalog) = (MemoryFile("the index", bytes), catalog)
     let wanted = Set(catalog.missing.filter { catalog.stored[$0] != nil })
     try index(RunIndex(0, from: file).directories(in: file, where: wanted.contains))
   }
@@ -156,7 +156,7 @@ extension MergedFiles {
       let (file, bytes) = (try UnfinishedFile(RunIndex.name(number), in: directory), RunIndex.encoded(directories))
       try file.write(bytes, at: 0)
       try file.finish(named: RunIndex.name(number))
-      new = try RunIndex(number, from: IndexBytes(bytes))
+      new = try RunIndex(number, from: MemoryFile("the index", bytes))
     }
     let served = state.withLock { [new] state in
       for index in old { state.indexes.remove(index) }

@@ -138,18 +138,18 @@ final class RunIndex: Sendable {
   init(_ number: UInt64, from file: any File) throws(LogError) {
     let size = try file.size()
     guard (Self.trailerBytes...Self.maximumBytes).contains(Int(clamping: size)) else {
-      throw Self.damaged(file, at: 0, "it has \(size) bytes")
+      throw file.damaged(at: 0, "it has \(size) bytes")
     }
     let end = size - UInt64(Self.trailerBytes)
     var trailer = try file.read(at: end, count: Self.trailerBytes)
     guard
       let (length, checksum, magic) = trailer.readMultipleIntegers(
         endianness: .little, as: (UInt32, UInt32, UInt32).self), magic == Self.magic, length <= end
-    else { throw Self.damaged(file, at: end, "its trailer is not valid") }
+    else { throw file.damaged(at: end, "its trailer is not valid") }
     let start = end - UInt64(length)
-    var summary = try Self.read(file, at: start, count: Int(length), checksum: checksum)
+    var summary = try file.read(at: start, count: Int(length), checksum: checksum)
     guard let found = try? Self.summary(from: &summary, entryCount: UInt32(start / UInt64(Self.entryBytes))) else {
-      throw Self.damaged(file, at: start, "its summary is not valid")
+      throw file.damaged(at: start, "its summary is not valid")
     }
     (self.number, members, spans) = (number, found.members, found.spans)
   }
@@ -188,13 +188,13 @@ final class RunIndex: Sendable {
 
   func entries(of span: Span, in file: any File) throws(LogError) -> [Entry] {
     let position = UInt64(span.entries.lowerBound) * UInt64(Self.entryBytes)
-    var bytes = try Self.read(file, at: position, count: span.entries.count * Self.entryBytes, checksum: span.checksum)
+    var bytes = try file.read(at: position, count: span.entries.count * Self.entryBytes, checksum: span.checksum)
     var entries: [Entry] = []
     entries.reserveCapacity(span.entries.count)
     for _ in span.entries {
       guard let stored = try? StoredRun(from: &bytes), let member = try? bytes.readNumber() as UInt32,
         member < members.count
-      else { throw Self.damaged(file, at: position, "a run is not valid") }
+      else { throw file.damaged(at: position, "a run is not valid") }
       entries.append(Entry(member: Int(member), stored: stored))
     }
     return entries
@@ -214,38 +214,10 @@ final class RunIndex: Sendable {
     var directories: [FileDirectory] = []
     for (number, member) in members.enumerated() where wanted[number] {
       guard let directory = FileDirectory(member.file, checking: runs[number]) else {
-        throw Self.damaged(file, at: 0, "it has other runs than \(member.file.name)")
+        throw file.damaged(at: 0, "it has other runs than \(member.file.name)")
       }
       directories.append(directory)
     }
     return directories
-  }
-
-  private static func read(
-    _ file: any File, at position: UInt64, count: Int, checksum: UInt32
-  ) throws(LogError) -> ByteBuffer {
-    let bytes = try file.read(at: position, count: count)
-    guard bytes.readableBytes == count, CRC32C.checksum(of: bytes) == checksum else {
-      throw damaged(file, at: position, "\(count) bytes fail their checksum")
-    }
-    return bytes
-  }
-
-  private static func damaged(_ file: any File, at position: UInt64, _ what: String) -> LogError {
-    .damaged(file: file.path, position: FilePosition(position), what: what)
-  }
-}
-
-/// An index as another member has sent it.
-final class IndexBytes: ReadOnlyFile {
-  let path = "the index"
-  private let bytes: ByteBuffer
-
-  init(_ bytes: ByteBuffer) { self.bytes = bytes.slice() }
-
-  func size() -> UInt64 { UInt64(bytes.readableBytes) }
-
-  func read(at position: UInt64, count: Int) -> ByteBuffer {
-    bytes.getSlice(at: Int(position), length: count) ?? ByteBuffer()
   }
 }

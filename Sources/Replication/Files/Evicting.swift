@@ -22,16 +22,11 @@ struct Evicting {
     guard let policy = files.tierPolicy else { return }
     let merged = files.log.merged
     let inputs = Set(view.committed.state.manifest.pending?.job.files ?? [])
-    let copies = merged.evictableFiles.filter { !inputs.contains($0) }
     var failure: (any Error)?
-    // A copy whose object is faulty stays, and a newer one goes in its place.
-    var kept = Set<MergedFile>()
-    while let file = policy.filesToEvict(
-      of: copies.filter { !kept.contains($0) && !merged.isEvicted($0) }, usedBytes: files.log.localBytes,
-      space: files.space
-    ).first {
-      kept.insert(file)
+    for file in merged.evictableFiles where !inputs.contains(file) && !merged.isEvicted(file) {
+      guard policy.shouldEvict(usedBytes: files.log.localBytes, space: files.space) else { break }
       do { try await confirm(file) } catch let fault as ObjectFault {
+        // This copy stays, and a newer one goes in its place.
         failure = fault
         continue
       }

@@ -9,7 +9,7 @@ package struct FileDirectory: Sendable {
 
   /// - Parameter tail: the end of the file, at least ``bytes(endingWith:)`` of it.
   package init(_ file: MergedFile, tail: ByteBuffer) throws(LogError) {
-    self.init(file, runs: try MergedFileReader(FileTail(file, tail)).runs(of: file))
+    self.init(file, runs: try MergedFileReader(MemoryFile(file.name, tail, size: file.bytes)).runs(of: file))
   }
 
   /// nil unless these are exactly the file's runs, in any order.
@@ -32,21 +32,5 @@ package struct FileDirectory: Sendable {
     let position = tail.writerIndex - MergedFileReader.trailerBytes
     let count = tail.getInteger(at: position, endianness: .little, as: UInt32.self) ?? 0
     return UInt64(count) * UInt64(StoredRun.encodedBytes) + UInt64(MergedFileReader.trailerBytes)
-  }
-}
-
-/// A file of which only the end is here.
-private final class FileTail: ReadOnlyFile {
-  private let file: MergedFile
-  private let tail: ByteBuffer
-
-  init(_ file: MergedFile, _ tail: ByteBuffer) { (self.file, self.tail) = (file, tail) }
-
-  var path: String { file.name }
-
-  func size() -> UInt64 { file.bytes }
-
-  func read(at position: UInt64, count: Int) -> ByteBuffer {
-    tail.getSlice(at: tail.writerIndex - Int(clamping: file.bytes - position), length: count) ?? ByteBuffer()
   }
 }

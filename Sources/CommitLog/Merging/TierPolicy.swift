@@ -52,16 +52,9 @@ package struct TierPolicy: Hashable, Sendable {
     }
   }
 
-  /// - Parameters:
-  ///   - copies: of stored files, the oldest first.
-  ///   - usedBytes: of all segments and local files.
-  package func filesToEvict(of copies: [MergedFile], usedBytes: UInt64, space: DiskSpace) -> [MergedFile] {
+  /// - Parameter usedBytes: of all segments and local files.
+  package func shouldEvict(usedBytes: UInt64, space: DiskSpace) -> Bool {
     // Enough to stay clear of a shortage while a remote file is downloaded and written again.
-    let wantedFree = 2 * space.requiredBytes + 2 * fileBytes
-    var excess = max(usedBytes - min(usedBytes, localBytes), wantedFree - min(wantedFree, space.freeBytes))
-    return copies.prefix { file in
-      defer { excess -= min(excess, file.bytes) }
-      return excess > 0
-    }
+    usedBytes > localBytes || space.freeBytes < 2 * space.requiredBytes + 2 * fileBytes
   }
 }
