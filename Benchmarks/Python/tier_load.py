@@ -1,4 +1,4 @@
-"""Three nodes with disks of 500 MB take many times as much, with SeaweedFS behind them. `make bench-tiering` runs it.
+"""Three nodes with disks of 500 MB take many times as much, with SeaweedFS behind them.
 
 It needs root, for the small disks, and SeaweedFS: `weed` on the PATH, or its path in WEED. The argument is the gigabytes to write
 (default 20); $TMPDIR needs twice as much. It fails if a record that is read back differs.

@@ -166,16 +166,14 @@ class Cluster:
 
 
 @contextlib.contextmanager
-def disk(folder: str, size: int | None) -> Iterator[str]:
-    """A tmpfs of that size; None: a folder of the machine's disk."""
+def disk(folder: str, size: int) -> Iterator[str]:
+    """A tmpfs of that size."""
     os.makedirs(folder)
-    if size:
-        subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size}", "proglog-tiers", folder], check=True)
+    subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size}", "proglog-tiers", folder], check=True)
     try:
         yield folder
     finally:
-        if size:
-            subprocess.run(["umount", "--lazy", folder], check=True)
+        subprocess.run(["umount", "--lazy", folder], check=True)
         shutil.rmtree(folder)
 
 

@@ -48,7 +48,8 @@ struct MirrorResourceTests {
       }
       try await Cluster.eventually("the mirror has caught up", within: .seconds(180)) { () -> Void? in
         let path = "jsonpath={.status.conditions[0].reason} {.status.topics} {.status.lag}"
-        return try await Cluster.kubectl("get", "plogmirror", "shop", "-n", home, "-o", path) == "Copying 1 0" ? () : nil
+        let status = try await Cluster.kubectl("get", "plogmirror", "shop", "-n", home, "-o", path)
+        return status == "Copying 1 0" ? () : nil
       }
       try await Cluster.kubectl("delete", "plogmirror", "shop", "-n", home)
       try await Cluster.eventually("the copier is gone") { () -> Void? in

@@ -27,6 +27,12 @@ final class FileNetwork: @unchecked Sendable {  // Nodes call it only on the sch
   /// nil while the node is down.
   func files(at host: Int) -> NodeFiles? { listeners[host].flatMap { $0.process.isDead ? nil : $0.files.value } }
 
+  /// nil while no node leads.
+  var leader: (server: Server, files: NodeFiles)? {
+    guard let node = cluster.leader, let server = node.server, let files = files(at: node.host) else { return nil }
+    return (server, files)
+  }
+
   private var arrival: NIODeadline {
     cluster.scheduler.now + cluster.scheduler.duration(microseconds: cluster.peers.delayMicroseconds)
   }

@@ -140,14 +140,10 @@ final class FilesScenario: Scenario, @unchecked Sendable {  // Its tasks run on 
         if !isHealed { store.isDown = false }
       }
     case .hold:
-      guard let leader = cluster.leader, let server = leader.server, let files = network.files(at: leader.host) else {
-        return
-      }
+      guard let (server, files) = network.leader else { return }
       holds.changeHold(with: files, at: server)
     case .erasureRequest:
-      guard let leader = cluster.leader, let server = leader.server, let files = network.files(at: leader.host) else {
-        return
-      }
+      guard let (server, files) = network.leader else { return }
       cluster.recorder.cover("erasure requested")
       server.process.loop.enter { files.requestErasure(before: server.status.commitIndex.advanced(by: 1)) }
     case nil: break

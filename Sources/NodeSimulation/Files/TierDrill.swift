@@ -38,7 +38,7 @@ struct TierDrill {
     let expected = try await records(of: small.partition, at: node)
     guard let file = firstFile(of: small.partition, at: node) else { return }
     try await technician.change(.delete(id: large.id), "deleting a topic in object storage")
-    if let leader = cluster.leader, let files = technician.network.files(at: leader.host), let server = leader.server {
+    if let (server, files) = technician.network.leader {
       server.process.loop.enter { files.requestErasure(before: server.status.commitIndex.advanced(by: 1)) }
     }
     try await technician.wait {
@@ -68,9 +68,7 @@ struct TierDrill {
 
   private func endHold() async throws {
     try await technician.wait {
-      guard let leader = cluster.leader, let server = leader.server,
-        let files = technician.network.files(at: leader.host)
-      else { return "no node leads" }
+      guard let (server, files) = technician.network.leader else { return "no node leads" }
       return server.process.loop.enter {
         let status = server.replica.nodeStatus
         guard status.knowsHold else { return "the leader does not know the hold" }

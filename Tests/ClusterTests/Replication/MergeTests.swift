@@ -71,7 +71,7 @@ extension ReplicationTests {
       }
     }
 
-    private func replaceVolume(of node: ClusterNode, in cluster: LogdCluster) async throws {
+    func replaceVolume(of node: ClusterNode, in cluster: LogdCluster) async throws {
       try await node.crash()
       try FileManager.default.removeItem(atPath: node.dataDirectory)
       try await cluster.restart(node)

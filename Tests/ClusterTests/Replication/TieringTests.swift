@@ -24,10 +24,7 @@ extension ReplicationTests.MergeTests {
         }
       }
       let node = try #require(try await cluster.others(than: cluster.leader()).first)
-      try await node.crash()
-      try FileManager.default.removeItem(atPath: node.dataDirectory)
-      try await cluster.restart(node)
-      try await cluster.awaitJoined(node)
+      try await replaceVolume(of: node, in: cluster)
       #expect(try await node.metric("proglog_merged_fetched_bytes_total") < 512_000)
       #expect(try await ask("consume --topic audits") == Self.records)
       #expect(try await ask("log status").contains("object storage has 1."))
