@@ -1,9 +1,6 @@
-import Logging
 import NIOCore
 import NIOEmbedded
-import NIOHPACK
 import NIOHTTP2
-import Synchronization
 import Testing
 
 @testable import RPCServer
@@ -73,6 +70,31 @@ struct ConnectionTurnTests {
     try connection.close()
   }
 
+  @Test("a connection without calls is drained, one with a call is not")
+  func idle() throws {
+    var configuration = RPCServer.Configuration.defaults
+    (configuration.connection.maximumIdleTime, configuration.keepalive.pingInterval) = (.seconds(60), nil)
+    let (idle, busy) = (try EmbeddedConnection(configuration), try EmbeddedConnection(configuration))
+    for (connection, path) in [(idle, "/t/Echo"), (busy, "/t/Wait")] {
+      connection.beginRead(Self.requests(path))
+      connection.endRead()
+    }
+    func goAways(of connection: EmbeddedConnection, inMinutes minutes: Int) throws -> [Int] {
+      try (0..<minutes).map { _ in
+        connection.eventLoop.advanceTime(by: .seconds(60))
+        let received = Received()
+        for bytes in try connection.writes() { received.append(bytes) }
+        return received.frames.count { $0.kind == .goAway }
+      }
+    }
+    #expect(try goAways(of: idle, inMinutes: 3) == [0, 1, 1])
+    #expect(try goAways(of: busy, inMinutes: 3) == [0, 0, 0])
+    for call in busy.waiting { call.respond(ByteBuffer()) }
+    #expect(try goAways(of: busy, inMinutes: 2) == [1, 1])
+    try idle.close()
+    try busy.close()
+  }
+
   /// In one write.
   private func expectAllAnswered(by connection: EmbeddedConnection) throws {
     #expect(connection.handler.calls.isEmpty)
@@ -90,74 +112,5 @@ struct ConnectionTurnTests {
   private static func write(_ path: String, stream: Int, to bytes: inout ByteBuffer, fields: [UInt8] = []) {
     bytes.writeFrame(.headers, flags: 4, stream: UInt32(stream), RawConnection.headerBlock(path) + fields)
     bytes.writeFrame(.data, flags: 1, stream: UInt32(stream), [0, 0, 0, 0, 1, 7])
-  }
-}
-
-/// A connection to a server with two methods: one answers at once, the other leaves it to the test.
-private final class EmbeddedConnection {
-  let eventLoop = EmbeddedEventLoop()
-  let handler: RPCConnectionHandler
-  var waiting: [RPCCall] { calls.withLock { $0.map(\.value) } }
-  private let calls: Calls
-  private let channel: EmbeddedChannel
-  private let server: RPCServer
-  private var decoder = HPACKDecoder(allocator: ByteBufferAllocator())
-
-  final class Calls: Sendable {
-    private let calls = Mutex<[NIOLoopBound<RPCCall>]>([])
-    func withLock<Value>(_ body: (inout [NIOLoopBound<RPCCall>]) -> Value) -> Value { calls.withLock { body(&$0) } }
-  }
-
-  init() throws {
-    let calls = Calls()
-    let eventLoop = eventLoop
-    self.calls = calls
-    server = RPCServer(
-      router: RPCRouter([
-        .unary("/t/Echo") { request, call in call.respond(request) },
-        .unary("/t/Wait") { _, call in
-          calls.withLock { $0.append(NIOLoopBound(call, eventLoop: eventLoop)) }
-        },
-      ]), eventLoopGroup: eventLoop, logger: Logger(label: "test"))
-    channel = EmbeddedChannel(loop: eventLoop)
-    try server.attach(to: channel)
-    handler = try channel.pipeline.syncOperations.handler(type: RPCConnectionHandler.self)
-    try channel.connect(to: SocketAddress(ipAddress: "127.0.0.1", port: 1)).wait()
-    beginRead(RawConnection.preface)
-    endRead()
-    _ = try writes()
-  }
-
-  func beginRead(_ bytes: ByteBuffer) { channel.pipeline.fireChannelRead(bytes) }
-
-  func endRead() {
-    channel.pipeline.fireChannelReadComplete()
-    eventLoop.run()
-  }
-
-  /// What was flushed to the socket since the last look.
-  func writes() throws -> [ByteBuffer] {
-    var writes: [ByteBuffer] = []
-    while let data = try channel.readOutbound(as: IOData.self) {
-      if case .byteBuffer(let bytes) = data { writes.append(bytes) }
-    }
-    return writes
-  }
-
-  /// Of the trailers in them, in order.
-  func statuses(_ writes: [ByteBuffer]) throws -> [String] {
-    let received = Received()
-    for bytes in writes { received.append(bytes) }
-    var statuses: [String] = []
-    for frame in received.frames where frame.kind == .headers {
-      var block = frame.payload
-      statuses += try decoder.decodeHeaders(from: &block)["grpc-status"]
-    }
-    return statuses
-  }
-
-  func close() throws {
-    calls.withLock { $0 = [] }
-    _ = try channel.finish(acceptAlreadyClosed: true)
   }
 }

@@ -149,24 +149,6 @@ struct LimitTests {
     }
   }
 
-  @Test("a connection without calls is drained, one with a call is not")
-  func idle() async throws {
-    var configuration = RPCServer.Configuration.defaults
-    configuration.connection.maximumIdleTime = .seconds(5)
-    try await withServer(configuration) { _, address in
-      let busy = try await HTTP2Client.connect(to: address)
-      let stream = try await busy.open(HTTP2Client.headers("/test.Echo/Bidi"))
-      try await stream.send(Self.hello)
-      let idle = try await HTTP2Client.connect(to: address)
-      #expect(try await idle.call("/test.Echo/Unary", Self.hello).status == "0")
-      try await idle.channel.closeFuture.get()
-      #expect(idle.root.goAways.map(\.code) == [.noError, .noError])
-      try await stream.send(Self.hello, endStream: true)
-      #expect(try await stream.end().status == "0")
-      try await busy.channel.closeFuture.get()
-    }
-  }
-
   @Test("many connections that say nothing take no calls from others", arguments: [200])
   func silentConnections(count: Int) async throws {
     var configuration = RPCServer.Configuration.defaults
