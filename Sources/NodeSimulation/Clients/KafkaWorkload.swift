@@ -48,7 +48,7 @@ final class KafkaWorkload: ClientWorkload {
     for _ in 0..<context.random(in: (isCrowded ? 2 : 1)...2) {
       IdempotentProducer(context, lifetime: isCrowded ? 2 : context.pick([5, .max])).start()
     }
-    if context.oneIn(2) { PlainProducer(context).start() }
+    if !context.oneIn(4) { PlainProducer(context).start() }
     for number in 0..<context.pick([0, 1, 1, 2]) { TransactionalProducer(.init("billing-\(number)"), context).start() }
     if context.oneIn(2) { PartitionAdministrator(context).start() }
     if context.oneIn(3) { SettingsAdministrator(context).start() }

@@ -9,6 +9,8 @@ import Simulation
 /// Two topics leave the disks together. Then the store goes away, an object is lost or damaged, and the larger topic is deleted.
 struct TierDrill {
   private static let recordBytes = 900
+  /// Its file is not a small one, which would wait on the disks for others while a backlog builds up.
+  private static let firstRecordBytes = 2000
   /// Records of the larger topic for each of the smaller one: enough for their files to be written again without it.
   private static let ratio = 5
 
@@ -23,6 +25,7 @@ struct TierDrill {
     }
     try await endHold()
     let (small, large) = try await (technician.createTopic("small"), technician.createTopic("large"))
+    try await technician.produce(records: 1, bytes: Self.firstRecordBytes, to: small.partition)
     while !cluster.nodes.allSatisfy({ isEvicted(small.partition, at: $0) }) {
       try await technician.produce(records: 1, bytes: Self.recordBytes, to: small.partition)
       try await technician.produce(records: Self.ratio, bytes: Self.recordBytes, to: large.partition)
