@@ -44,6 +44,15 @@ import Testing
     #expect(plan.partitions.map(\.batches) == [["0:0"], [], ["2:0"]])
   }
 
+  @Test func `An answer that is nearly full does not cost a read of every further partition`() {
+    var (plan, reads) = (plan(1000, each: 300, maximum: 1000), 0)
+    while case .read = plan.next(hasMore: { _, _ in true }) {
+      plan.add([("", 300, Offset(1))])
+      reads += 1
+    }
+    #expect(plan.bytes == 900 && reads == 6)
+  }
+
   @Test func `One batch is given however small the limits are, and only one`() {
     let world = World(sizes: [[], [5000, 1], [1]])
     var plan = plan(3, each: 1, maximum: 1)

@@ -34,12 +34,17 @@ struct FetchPlan<Batch> {
     case answer
   }
 
+  /// After this many batches were too large for the rest of the answer, it counts as full. Each was read in vain, and with a backlog so would
+  /// be one of every further partition.
+  private static var maximumMisfits: Int { 3 }
+
   private let limits: Limits
   private(set) var partitions: [Partition]
   private(set) var bytes = 0
   /// Of this round through the partitions.
   private var turn = 0
   private var answersAtOnce: Bool
+  private var misfits = 0
 
   /// - Parameter answersAtOnce: the request does not want to wait, or one of its partitions has an error that its client is to know.
   init(_ partitions: [Partition], limits: Limits, answersAtOnce: Bool) {
@@ -50,7 +55,7 @@ struct FetchPlan<Batch> {
 
   /// - Parameter hasMore: whether a partition has that offset.
   mutating func next(hasMore: (Int, Offset) -> Bool) -> Step {
-    while turn < partitions.count, bytes < limits.maximumBytes {
+    while turn < partitions.count, bytes < limits.maximumBytes, misfits < Self.maximumMisfits {
       let partition = partitions[turn]
       if !partition.isDone, !partition.isPostponed, hasMore(turn, partition.next) {
         return .read(
@@ -76,6 +81,7 @@ struct FetchPlan<Batch> {
       else {
         // Waiting would bring nothing more of this partition, which has enough.
         (partitions[turn].isDone, answersAtOnce) = (true, true)
+        if bytes + size > limits.maximumBytes { misfits += 1 }
         break
       }
       partitions[turn].batches.append(batch)
