@@ -54,7 +54,13 @@ package struct MirrorService: Sendable {
 
   package static func copies(in bytes: ByteBuffer) throws -> (mirror: String, copies: [PartitionCopy]) {
     var request = Proglog_Admin_V1_CopyBatchesRequest()
-    do { try bytes.withUnsafeReadableBytes { try request.merge(serializedBytes: Data($0)) } } catch {
+    do {
+      try bytes.withUnsafeReadableBytes { view in
+        guard let start = UnsafeMutableRawPointer(mutating: view.baseAddress) else { return }
+        // Decoding only reads it, and copies what it keeps.
+        try request.merge(serializedBytes: Data(bytesNoCopy: start, count: view.count, deallocator: .none))
+      }
+    } catch {
       throw MirrorRefusal.invalid("the request is malformed: \(error)")
     }
     return (request.mirror, try request.parts.map(PartitionCopy.init))
