@@ -129,10 +129,12 @@ package struct MergePlanner {
   }
 
   package var plan: Plan {
-    guard !limits.isHeld else { return Plan(pause: pause, unerasedBytes: unerasedBytes) }
-    // By themselves: all else depends on what they free.
     let purges = expiredTopics.map { RecordBatch.topicChange(.delete(id: $0.id), timestamp: now) }
-    guard purges.isEmpty else { return Plan(entries: purges, unerasedBytes: max(1, unerasedBytes)) }
+    // A topic's records count as live until its purge, so a sweep must not end before that, also not during a hold.
+    let unpurgedBytes: UInt64 = purges.isEmpty ? 0 : 1
+    guard !limits.isHeld else { return Plan(pause: pause, unerasedBytes: max(unpurgedBytes, unerasedBytes)) }
+    // By themselves: all else depends on what they free.
+    guard purges.isEmpty else { return Plan(entries: purges, unerasedBytes: max(unpurgedBytes, unerasedBytes)) }
     let starts = starts
     // A merge is planned by the starts that come before it.
     var (next, entries) = (self, [RecordBatch]())
