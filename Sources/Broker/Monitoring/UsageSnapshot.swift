@@ -15,7 +15,9 @@ struct UsageSnapshot: Sendable {
 
   /// With the records of open transactions. nil: the topic was deleted.
   func extent(of number: PartitionNumber) -> LogExtent? {
-    number == .log ? logExtent : topics.partition(number).map { LogExtent(start: $0.startOffset, end: $0.nextOffset) }
+    guard number != .log else { return logExtent }
+    guard topics.isLive(number), let partition = topics.partition(number) else { return nil }
+    return LogExtent(start: partition.startOffset, end: partition.nextOffset)
   }
 
   func activity(of name: String) -> GroupActivity {
