@@ -14,8 +14,8 @@ files='^(ArchiveTests|ClusterTests\.ReplicationTests/MergeTests)'
 servers='^(RPCServerTests|KubernetesClientTests|LogdTests)'
 # They wait out real time-outs of a few seconds, and expect a server's answer within them.
 client='^ProgLogClientTests'
-# They have a minute, and among the simulations each of their steps would wait for a thread about as long.
-timed='^(OperatorTests\.(ControllerTests|LeaderTests)|AuthorizationTests\.ReloadTests)'
+# They have a minute or less, and among tests that compute each of their steps would wait for a thread about as long.
+timed='^(OperatorTests\.(ControllerTests|LeaderTests)|AuthorizationTests\.ReloadTests|ArchiveTests\.CredentialIssuerTests)'
 # An operator that dies at each of its writes: minutes of computing, in which nothing else would get on.
 crashes='^OperatorTests\.OperatorCrashTests'
 gossip='^GossipTests\.(GossipNodeTests|RefusalTests|SerfInteroperationTests|StockAgentTests)'
@@ -43,6 +43,6 @@ each_part() {
 each_part_of_processes() {
   say "real processes"
   "$1" processes --filter "$processes" --skip "$kafka" --skip "$files" "${few_at_a_time[@]}"
-  "$1" files --filter "$files"
+  "$1" files --filter "$files" --skip "$timed"
   "$1" kafka --filter "$kafka"
 }
