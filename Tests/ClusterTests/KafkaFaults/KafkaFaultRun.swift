@@ -16,6 +16,9 @@ final class KafkaFaultRun {
   private static let outage = 2500
   /// In milliseconds: after this a client counts as hung, and is no longer waited for.
   private static let hang = 45_000
+  /// The race of librdkafka's rack readers, which docs/kafka.md describes, may happen once in so many faults. It does in about one
+  /// of a hundred.
+  private static let faultsForEachRace = 30
   /// Between two looks at the journals and logs. The waits are taken from the times in them.
   private static let interval = Duration.milliseconds(50)
   private static let racks = ["a", "b", "c"]
@@ -32,6 +35,7 @@ final class KafkaFaultRun {
   private var longestWaits: [String: [Start: Int]] = [:]
   private var hung: Set<String> = []
   private var violations: [String] = []
+  private var races = 0
 
   private static var now: Int { Int(Date().timeIntervalSince1970 * 1000) }
 
@@ -106,7 +110,9 @@ final class KafkaFaultRun {
 
     let backoff = fault.holdsClientsPackets ? repaired - caused : 0
     let waits = [
-      judge(prompt, since: moment, fault.replacesLeader ? .newLeader : .fault, allowed: Self.allowedWait, title),
+      judge(
+        prompt, since: moment, fault.replacesLeader ? .newLeader : .fault, allowed: Self.allowedWait,
+        allowedInRace: repaired - moment + Self.allowedWait + backoff, title),
       judge(rest, since: repaired, .repair, allowed: Self.allowedWait + backoff, title),
     ]
     say("\(title), lasting \(repaired - caused) ms: \(waits.compactMap { $0 }.joined(separator: "; "))")
@@ -175,14 +181,23 @@ final class KafkaFaultRun {
   }
 
   /// Records the waits, and describes the longest.
+  ///
+  /// - Parameter allowedInRace: the longest wait of a rack reader that stays with a failed node until that is back.
   private func judge(
-    _ processes: [KafkaClients], since moment: Int, _ start: Start, allowed: Int, _ title: String
+    _ processes: [KafkaClients], since moment: Int, _ start: Start, allowed: Int, allowedInRace: Int = 0,
+    _ title: String
   ) -> String? {
     let waits = waits(of: processes, since: moment)
+    let raced = waits.filter { client, wait in
+      client.hasPrefix("librdkafka") && client.contains(" rack-") && wait ?? 0 > allowed && wait ?? 0 <= allowedInRace
+    }
+    if !raced.isEmpty { races += 1 }
+    let excused = races <= 1 + counts.values.reduce(0, +) / Self.faultsForEachRace ? raced.map(\.client) : []
+    for client in excused { say("RACE: \(title): \(client) waited until the fault had ended") }
     for (client, wait) in waits {
       longestWaits[client, default: [:]][start] = max(longestWaits[client]?[start] ?? 0, wait ?? Self.hang)
       if wait == nil { hung.insert(client) }
-      guard wait ?? .max > allowed else { continue }
+      guard wait ?? .max > allowed, !excused.contains(client) else { continue }
       let outcome = wait.map { "waited \($0) ms" } ?? "hangs"
       let violation = "\(title): \(client) \(outcome) after \(start.rawValue) at \(moment)"
       violations.append(violation)
