@@ -88,6 +88,15 @@ import Testing
     #expect(found.contains("repeats the pages"))
   }
 
+  @Test func `Objects and parts have a type that no store takes for text`() async throws {
+    let s3 = try await StandIn { request, _ in Self.uploaded(request) }
+    try await s3.withStore { store in
+      try await store.put("a", Self.small)
+      try await store.put("b", Self.large)
+    }
+    #expect(s3.requests.dropLast().map { $0["content-type"] } == Array(repeating: "application/x-proglog", count: 4))
+  }
+
   @Test func `Encryption is asked for where an object begins`() async throws {
     let s3 = try await StandIn { request, _ in Self.uploaded(request) }
     try await s3.withStore(StandIn.keys.merging([Encryption.keyVariable: "alias/k"]) { $1 }) { store in

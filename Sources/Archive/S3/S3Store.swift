@@ -61,13 +61,16 @@ package final class S3Store: ObjectStore {
   // MARK: Objects
 
   package func put(_ key: String, bytes: UInt64, read: (Range<UInt64>) async throws -> ByteBuffer) async throws {
-    let encryption = location.encryption?.headers ?? [:]
+    // Without a type, or with application/octet-stream, SeaweedFS compresses what looks like text. It then decompresses 8 MiB for
+    // each range that is read, which is twenty times slower.
+    let type = ["content-type": "application/x-proglog"]
+    let headers = type.merging(location.encryption?.headers ?? [:]) { $1 }
     guard bytes > Self.partBytes else {
-      let request = S3Request(method: "PUT", path: path(key), headers: encryption, body: try await read(0..<bytes))
+      let request = S3Request(method: "PUT", path: path(key), headers: headers, body: try await read(0..<bytes))
       let answer = try await send(request.withChecksum, "an upload") { $0.headers.contains(name: "etag") ? $0 : nil }
       return try requireEncryption(of: key, in: [answer])
     }
-    let start = S3Request(method: "POST", path: path(key), query: ["uploads": ""], headers: encryption)
+    let start = S3Request(method: "POST", path: path(key), query: ["uploads": ""], headers: headers)
     let (begun, upload) = try await send(start, "the start of an upload") { answer in
       XMLText(answer.body)["UploadId"].map { (answer, $0) }
     }
@@ -78,7 +81,8 @@ package final class S3Store: ObjectStore {
       for (number, start) in zip(1..., stride(from: 0, to: bytes, by: Int(Self.partBytes))) {
         let body = try await read(start..<min(bytes, start + Self.partBytes))
         let part = S3Request(
-          method: "PUT", path: path(key), query: ["partNumber": "\(number)", "uploadId": upload], body: body)
+          method: "PUT", path: path(key), query: ["partNumber": "\(number)", "uploadId": upload], headers: type,
+          body: body)
         let (answer, tag) = try await send(part.withChecksum, "a part of an upload") { answer in
           answer.headers.first(name: "etag").map { (answer, $0) }
         }
