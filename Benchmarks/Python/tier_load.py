@@ -1,7 +1,8 @@
 """Three nodes with disks of 500 MB take many times as much, with SeaweedFS behind them.
 
 It needs root, for the small disks, and SeaweedFS: `weed` on the PATH, or its path in WEED. The argument is the gigabytes to write
-(default 20); $TMPDIR needs twice as much. It fails if a record that is read back differs.
+(default 20); $TMPDIR needs twice as much. It fails if a record that is read back differs. At the end the store is away for
+SECONDS_AWAY (default 30).
 """
 
 import base64
@@ -9,6 +10,7 @@ import contextlib
 import json
 import os
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -101,11 +103,12 @@ class Topic:
             assert reader.returncode == 0 and found == expected, f"gRPC gives other records of partition {partition}"
 
 
-def p99(nodes: Cluster, during: Callable[[], object]) -> float:
-    """Of 200 small records a second, in ms. librdkafka's own thread takes the times."""
+def p99(nodes: Cluster, during: Callable[[], object], records_a_second: int = 200) -> float:
+    """Of small records, in ms. librdkafka's own thread takes the times."""
     times: list[float] = []
+    sent = 0
     producer = Producer({"bootstrap.servers": nodes.brokers, "linger.ms": 0, "log_level": 0,
-                         "on_delivery": lambda _, message: times.append(message.latency())})
+                         "on_delivery": lambda error, message: error or times.append(message.latency())})
     producer.produce("probe", b"first")
     producer.flush(30)
     times.clear()
@@ -114,8 +117,10 @@ def p99(nodes: Cluster, during: Callable[[], object]) -> float:
     while load.is_alive():
         producer.produce("probe", bytes(100))
         producer.poll(0)
-        load.join(0.005)
+        sent += 1
+        load.join(1 / records_a_second)
     producer.flush(30)
+    assert len(times) == sent, f"only {len(times)} of {sent} records were acknowledged"
     return sorted(times)[len(times) * 99 // 100] * 1000
 
 
@@ -192,20 +197,22 @@ def spoil(nodes: Cluster, store: Store, single: Topic, seconds_away: int) -> Non
         say(f"an object is {what}\n  a reader: {refusal()}\n  status: {eventually('the status names it', problem)}")
     store.ask_filer("PUT", key, sound)
     store.is_away = True
-    latency = p99(nodes, lambda: time.sleep(seconds_away))
+    latency = p99(nodes, lambda: time.sleep(seconds_away), records_a_second=10)
     assert nodes.logctl("consume", "--topic", "probe", "--from-time", "10s", "--limit", "1"), "local records cannot be read"
     say(f"the store is away for {seconds_away} s: a producer's p99 is {latency:.1f} ms\n  a reader: {refusal()}\n  status: {problem()}")
     store.is_away = False
     single.read()
+    say("the store is back, and the records are whole")
 
 
 def run(folder: str, store: Store, size: int) -> None:
     store.create_bucket()
     say("all on the disks")
-    with cluster(f"{folder}/local", store, 3 * GB, FLAGS + ["--archive-url=s3://tiers/local", "--local-bytes=2900MB"]) as nodes:
+    with cluster(f"{folder}/local", store, 4 * GB, FLAGS + ["--archive-url=s3://tiers/local", "--local-bytes=3900MB"]) as nodes:
         single, many = fill(nodes)
         settle(nodes)
         local = measure_reads(nodes, single, many)
+        assert not nodes.leader().metric("proglog_evicted_bytes_total"), "the records to compare with were not all local"
     say(f"disks of {DISK_BYTES / 1e6:.0f} MB, and {STORE_DELAY * 1000:.0f} ms for each request to the store")
     store.delay = STORE_DELAY
     with cluster(f"{folder}/tiered", store, DISK_BYTES, FLAGS + [f"--archive-url={ARCHIVE}", "--local-bytes=250MB"]) as nodes:
@@ -228,14 +235,16 @@ def run(folder: str, store: Store, size: int) -> None:
         say(f"written at {many.write(size - 2 * GB, faults) / 1e6:.0f} MB/s, through 6 kills and a replaced member")
         say(f"Kafka gives every record, at {many.read()[1] / 1e6:.0f} MB/s")
         measure_size(nodes, store, folder)
-        spoil(nodes, store, single, int(os.environ.get("SECONDS_AWAY", "30")))
         store.delay = 0
         for topic in single, many:
             topic.read_by_grpc()
         say("gRPC gives every record")
+        spoil(nodes, store, single, int(os.environ.get("SECONDS_AWAY", "30")))
 
 
 def main() -> None:
+    # So that the nodes and mounts go too.
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
     folder = tempfile.mkdtemp(prefix="proglog-tiers-")
     store = Store(f"{folder}/store")
     try:

@@ -108,7 +108,7 @@ class Node:
         ports = [f"--{kind}-port={port}" for kind, port in self.ports.items() if kind != "gossip"]
         with open(f"{self.folder}.log", "a") as log:
             self.process = subprocess.Popen(
-                [f"{PROGRAMS}/logd", f"--node-name={self.name}", f"--data-dir={self.folder}/data", "--unreleased-version-3",
+                [f"{PROGRAMS}/logd", f"--node-name={self.name}", f"--data-dir={self.folder}/data",
                  f"--bind-addr=127.0.0.1:{self.ports['gossip']}", *ports, *self.flags, *flags],
                 stdout=log, stderr=log, env=self.store.environment)
 
@@ -150,7 +150,7 @@ class Cluster:
 
     def await_voters(self) -> None:
         def are_voters() -> bool:
-            return sum(m["role"] == "voter" and m.get("state") in ("leader", "follower") for m in self.members()) == len(self.nodes)
+            return sum(m.get("role") == "voter" and m.get("state") in ("leader", "follower") for m in self.members()) == len(self.nodes)
 
         eventually("all are voters", are_voters, seconds=300)
 
@@ -188,5 +188,4 @@ def cluster(folder: str, store: Store, disk_bytes: int, flags: list[str]) -> Ite
         for node in nodes[1:]:
             made.join(node)
         made.await_voters()
-        eventually("the cluster has version 3", lambda: made.logctl("cluster", "upgrade", "--yes"), every=0.5)
         yield made
