@@ -2,7 +2,7 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help deps build run stop check test test-release test-long test-package test-upgrade test-openapi crash cluster-faults kafka-faults mirror-test test-monitoring scale simulate fuzz sanitize bench proto manifests format lint image build-docker kube-up kube-down clean
+.PHONY: help deps build run stop check test test-release test-long test-package test-upgrade test-openapi crash cluster-faults kafka-faults mirror-test tier-test test-monitoring scale simulate fuzz sanitize bench proto manifests format lint image build-docker kube-up kube-down clean
 
 # The parts of `make test`, in order.
 PARTS ?= unit scripts kube
@@ -80,6 +80,10 @@ mirror-test: deps ## Move from the Apache Kafka in KAFKA_HOME through ROUNDS of 
 	hack/build
 	LOGD=.build/release/logd LOGCTL=.build/release/logctl \
 		.venv/bin/python3 -B Tests/ClusterTests/Python/mirror_from_kafka.py $(if $(FILTER),-k $(FILTER))
+
+tier-test: deps ## Write GB (default 20) through disks of 500 MB into the SeaweedFS in WEED, and read it back; needs root
+	hack/build
+	.venv/bin/python3 -B Benchmarks/Python/tier_load.py $(or $(GB),20)
 
 test-monitoring: deps ## Run Prometheus on a cluster until each alert about groups has fired (17 minutes); Kafka's tool too with KAFKA_HOME
 	PROGLOG_MONITORING=$(CURDIR)/manifests/monitoring hack/quick test --filter ClusterTests.ReplicationTests/MetricsTests

@@ -15,7 +15,7 @@ struct ManifestBenchmark: Benchmark {
     let store = S3Server.keys.merging(["AWS_ENDPOINT_URL": "http://127.0.0.1:\(try freePorts(1)[0])"]) { $1 }
     func start(_ arguments: [String]) async throws -> LogdProcess {
       try await LogdProcess(
-        dataDirectory: directory, arguments: ["--unreleased-version-3"] + arguments, environment: store)
+        dataDirectory: directory, arguments: arguments, environment: store)
     }
     @discardableResult
     func logctl(_ command: String, _ node: LogdProcess) async throws -> String {

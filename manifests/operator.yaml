@@ -51,6 +51,9 @@ spec:
             - --leader-elect
             - --lease-name=proglog-operator
             - --lease-namespace=proglog-system
+          env:
+            - name: PROGLOG_OPERATOR_MIRRORS
+              value: "true"
           ports:
             - name: ops
               containerPort: 8081

@@ -18,7 +18,7 @@ struct LargeStateBenchmark: Benchmark {
   func run(_ environment: BenchmarkEnvironment) async throws -> [Measurement] {
     let kafka = try freePorts(ServerCluster.size)
     let cluster = try await ServerCluster.logd(environment) {
-      ["LOGD_KAFKA_PORT": "\(kafka[$0])", "LOGD_UNRELEASED_VERSION_3": "true"]
+      ["LOGD_KAFKA_PORT": "\(kafka[$0])"]
     }
     defer { withExtendedLifetime(cluster) {} }
     let leader = try await cluster.leader(environment.grpcGo)

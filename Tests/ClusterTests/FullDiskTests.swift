@@ -86,17 +86,14 @@ struct FullDiskTests {
 
   @Test(
     "so do three whose disks are all full, though none has as many records as another, and with one of them gone",
-    arguments: [1, 2])
-  func threeNodes(clusterVersion: Int) async throws {
+    arguments: ["1", "3"])
+  func threeNodes(clusterVersion: String) async throws {
     var disks: [SmallDisk] = []
     for number in 0..<3 { disks.append(try await SmallDisk(bytes: Self.diskBytes + number << 16)) }
     let directories = Dictionary(uniqueKeysWithValues: disks.enumerated().map { ($0, "\($1.path)/data") })
-    try await LogdCluster.with(3, directories: directories, arguments: Self.arguments) { cluster in
-      if clusterVersion == 2 {
-        let raised = try await run(
-          Products.path("logctl"), ["cluster", "upgrade", "--yes", "--addr", cluster.addresses])
-        try #require(raised.status == 0, "\(raised.errors)")
-      }
+    try await LogdCluster.with(
+      3, directories: directories, arguments: Self.arguments + ["--initial-cluster-version", clusterVersion]
+    ) { cluster in
       _ = try await fill(cluster.addresses)
 
       let leader = try await cluster.leader()

@@ -26,7 +26,7 @@ import Testing
     case .opsPort: "9402"
     case .bootstrap, .allowPlaintextOnNetwork: "true"
     case .initialClusterVersion: "1"
-    case .development, .unreleasedVersion3: "true"
+    case .development: "true"
     case .electionTimeout: "2s"
     case .heartbeatInterval: "50ms"
     case .maximumStoreBytes: "9MiB"
@@ -69,7 +69,7 @@ import Testing
   func everySetting(source: Source, leftOut: SettingKey) async throws {
     let directory = try TemporaryDirectory()
     // A node that begins a cluster has none to join: the two are never given together.
-    let keys = SettingKey.listed.filter { $0 != leftOut && ($0 != .development || leftOut != .bootstrap) }
+    let keys = SettingKey.allCases.filter { $0 != leftOut && ($0 != .development || leftOut != .bootstrap) }
     let file = directory.file("logd.yaml")
     let lines = source == .file ? keys.map { "\($0.rawValue): \(Self.sample($0))\n" } : []
     try lines.joined().write(toFile: file, atomically: true, encoding: .utf8)
@@ -80,7 +80,7 @@ import Testing
       environment: source == .variable
         ? Dictionary(uniqueKeysWithValues: keys.map { ($0.environmentName, Self.sample($0)) }) : [:])
     let report = Self.report(result.output)
-    #expect(report.count == SettingKey.listed.count, "\(result.output)\(result.errors)")
+    #expect(report.count == SettingKey.allCases.count, "\(result.output)\(result.errors)")
     for (index, key) in keys.enumerated() {
       let origin =
         switch source {
@@ -160,7 +160,7 @@ import Testing
   func help() async throws {
     let help = try await run(Products.path("logd"), ["--help"]).output
     let text = help.split(whereSeparator: \.isWhitespace).joined(separator: " ")
-    for key in SettingKey.listed {
+    for key in SettingKey.allCases {
       #expect(text.contains("--\(key.rawValue) <") || text.contains("--\(key.rawValue) ["), "\(key.rawValue)")
       if let value = key.setting.defaultText { #expect(text.contains("(default: \(value))")) }
     }
@@ -180,7 +180,7 @@ import Testing
       }
       for name in cells[1].split(separator: "`") where name != ", " { defaults[String(name)] = cells[2] }
     }
-    for key in SettingKey.listed {
+    for key in SettingKey.allCases {
       let setting = key.setting
       let value = setting.defaultNote ?? setting.defaultText.map { "`\($0)`" } ?? ""
       #expect(defaults[key.rawValue] == value, "\(key.rawValue)")

@@ -25,10 +25,10 @@ struct ImageUpgradeTests {
       try await load.goes(through: "to this release again", restarting: .all) {
         try await log.patch(#"{"spec":{"image":null}}"#)
       }
-      try await load.goes(through: "to version 2", restarting: .none) {
+      try await load.goes(through: "to version 3", restarting: .none) {
         try await log.patch(#"{"spec":{"versionDelay":"1s"}}"#)
         try await Cluster.kubectl(
-          "wait", "proglog", "--all", "--namespace", namespace, "--for=jsonpath={.status.clusterVersion.present}=2",
+          "wait", "proglog", "--all", "--namespace", namespace, "--for=jsonpath={.status.clusterVersion.present}=3",
           "--timeout=50s")
       }
     }

@@ -2,22 +2,11 @@ import Foundation
 import TestSupport
 import Testing
 
-/// It restarts the operator with a flag, so it runs alone and on request.
-@Suite(.enabled(if: Cluster.isAvailable && ProcessInfo.processInfo.environment["PROGLOG_MIRROR_TEST"] != nil))
+@Suite(.enabled(if: Cluster.isAvailable))
 struct MirrorResourceTests {
   @Test("a ProgLogMirror copies a topic of a plain log into one with TLS and a closed network policy")
   func copies() async throws {
     try await Cluster.installOperator()
-    for file in ["proglogmirrors.proglog.io.yaml", "rbac.yaml"] {
-      try await Cluster.kubectl("apply", "-f", "\(Cluster.root)/manifests/unreleased/\(file)")
-    }
-    let deployment = ["deployment", "proglog-operator", "-n", Cluster.operatorNamespace]
-    if try await !Cluster.tryKubectl(["get"] + deployment + ["-o", "json"]).output.contains("--unreleased-version-3") {
-      try await Cluster.kubectl(
-        "patch", "deployment", "proglog-operator", "-n", Cluster.operatorNamespace, "--type=json", "-p",
-        #"[{"op":"add","path":"/spec/template/spec/containers/0/args/-","value":"--unreleased-version-3"}]"#)
-    }
-    try await Cluster.operatorIsReady()
     try await Cluster.withNamespace("mirror") { home in
       let (source, log) = (try ProgLogResource(namespace: home, name: "old"), try ProgLogResource(namespace: home))
       try await source.apply(spec: [
@@ -25,7 +14,6 @@ struct MirrorResourceTests {
       ])
       try await log.apply(spec: [
         "replicas": 3, "versionDelay": "0s", "networkPolicy": ["clients": [String]()],
-        "env": [["name": "PROGLOG_UNRELEASED_VERSION_3", "value": "true"]],
       ])
       try await source.converges()
       try await log.converges()

@@ -10,7 +10,9 @@ struct OperatorUpgradeTests {
   private static let environment = ProcessInfo.processInfo.environment
   private static let release = ["proglog-operator", "--namespace", Cluster.operatorNamespace]
 
-  @Test func `Helm upgrades the operator and a team's log under Kafka load, and rolls them back`() async throws {
+  @Test func `Helm upgrades the operator and a team's log under Kafka load, rolls them back, and raises the version`()
+    async throws
+  {
     let (earlier, current) = (try #require(Cluster.earlierCharts), "\(Cluster.root)/charts")
     try await Cluster.release(
       ["upgrade", "--install", "--create-namespace"] + Self.release + ["\(earlier)/proglog-operator"]
@@ -28,15 +30,28 @@ struct OperatorUpgradeTests {
         let load = try await startLoad(on: log, credentials.flags())
         try await progresses(load)
 
-        try await Cluster.release(
-          ["upgrade", "--reuse-values"] + Self.release + ["\(current)/proglog-operator"] + Cluster.imageValues())
-        try await Cluster.release(["upgrade", "--reuse-values", log.name, "\(current)/proglog", "-n", home])
-        try await serves(log, shop, with: "PROGLOG_LOGD_IMAGE")
-        try await progresses(load)
+        func upgrade(versionDelay: String) async throws {
+          try await Cluster.release(
+            [
+              "upgrade", "--reuse-values", log.name, "\(current)/proglog", "-n", home, "--set",
+              "versionDelay=\(versionDelay)",
+            ])
+          try await Cluster.release(
+            ["upgrade", "--reuse-values"] + Self.release + ["\(current)/proglog-operator"] + Cluster.imageValues())
+          try await serves(log, shop, with: "PROGLOG_LOGD_IMAGE")
+          try await progresses(load)
+        }
+        try await upgrade(versionDelay: "24h")
 
-        try await Cluster.release(["rollback", log.name, "-n", home])
         try await Cluster.release(["rollback"] + Self.release)
         try await serves(log, shop, with: "PROGLOG_EARLIER_LOGD_IMAGE")
+        // Only now: its `versionDelay` would have had the new servers raised at once.
+        try await Cluster.release(["rollback", log.name, "-n", home])
+        try await progresses(load)
+
+        try await upgrade(versionDelay: "0s")
+        try await Cluster.kubectl(
+          "wait", "proglog", log.name, "-n", home, "--for=jsonpath={.status.clusterVersion.present}=3", "--timeout=50s")
         try await progresses(load)
 
         load.send(SIGTERM)

@@ -100,6 +100,7 @@ import Yams
     "grants[].limits.keptBytes": 5, "kafka.usersSecret": "passwords", "kafka.autoCreatePartitions": 3,
     "archive.url": "s3://b/f", "archive.endpoint": "http://s3:9000", "archive.region": "eu-west-1",
     "archive.credentialsSecret": "keys", "archive.interval": "5s", "archive.retention": "30d",
+    "archive.localBytes": 1_073_741_824,
     "restore.url": "s3://b/f", "restore.endpoint": "http://s3:9000", "restore.region": "eu-west-1",
     "restore.credentialsSecret": "keys", "restore.clusterID": "abc", "restore.time": "2026-11-21T15:04:05Z",
   ]
@@ -126,6 +127,7 @@ import Yams
     "kafka.external.gateway.name": gateway, "kafka.external.gateway.namespace": gateway,
     "kafka.external.gateway.sectionName": gateway, "kafka.external.ingressClassName": hosts,
     "archive.endpoint": buckets, "archive.region": buckets, "archive.credentialsSecret": buckets,
+    "archive.localBytes": buckets.merging(["log": ["maxStoreBytes": 2_097_152]]),
     "archive.interval": buckets, "archive.retention": buckets, "restore.endpoint": buckets, "restore.region": buckets,
     "restore.credentialsSecret": buckets, "restore.clusterID": buckets, "restore.time": buckets,
   ]
@@ -151,7 +153,7 @@ import Yams
 
   @Test("both have the same limits of numbers, and the same choices")
   func limits() throws {
-    #expect(leaves(schema).values.filter { $0["minimum"]?.integer != nil }.count == 20)
+    #expect(leaves(schema).values.filter { $0["minimum"]?.integer != nil }.count == 21)
     #expect(leaves(schema).values.filter { $0["enum"] != nil }.count == 12)
     for (path, leaf) in leaves(schema) {
       let choices = leaf["enum"]?.array ?? []

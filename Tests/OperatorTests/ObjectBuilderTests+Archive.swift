@@ -30,4 +30,23 @@ extension ObjectBuilderTests {
       #expect(found == [["AWS_ENDPOINT_URL_S3=https://own"], ["AWS_ENDPOINT_URL_S3=https://own"]])
     }
   }
+
+  @Suite struct LocalBytes {
+    @Test(arguments: [(nil, true), ("https://other", false)] as [(String?, Bool)])
+    func `The servers evict, and a restore borrows only what they can reach`(endpoint: String?, borrows: Bool) {
+      let builder = ObjectBuilderTests.builder { spec in
+        spec.archive = .init(bucket: .init(url: "s3://b/new"), localBytes: 1 << 30)
+        spec.restore = .init(bucket: .init(url: "s3://b/old", endpoint: endpoint))
+      }
+      let variable: JSONValue = ["name": "PROGLOG_LOCAL_BYTES", "value": "1073741824"]
+      #expect(builder.container()["env"]?.array?.contains(variable) == true)
+      #expect(builder.restoreContainers.first?["env"]?.array?.contains(variable) == borrows)
+    }
+
+    @Test func `Less than four segments is refused before a server would fail to start`() {
+      let resource = ProgLogSpecTests.resource(["archive": ["url": "s3://b", "localBytes": 100_000_000]])
+      let refusal = #expect(throws: InvalidSpec.self) { try ProgLogSpec(of: resource) }
+      #expect(refusal?.field == "spec.archive.localBytes")
+    }
+  }
 }

@@ -146,7 +146,8 @@ versionDelay: ""
 # For Kafka's clients: usersSecret, userPasswords, autoCreatePartitions; see docs/kafka.md. For those outside the cluster: external, such as
 # {bootstrapHost: kafka.example.com, brokerHost: "{pod}.kafka.example.com", gateway: {name: edge}}; see docs/external-access.md.
 kafka: {}
-# Continuous backup, such as {url: s3://backups/logs, credentialsSecret: s3}; see docs/backup.md.
+# Continuous backup, such as {url: s3://backups/logs, credentialsSecret: s3}; see docs/backup.md. With localBytes, old records leave the
+# volumes; see docs/tiering.md.
 archive: {}
 # Starts a new log from such a backup, such as {url: s3://backups/logs, credentialsSecret: s3, time: "2026-11-21T15:04:05Z"}.
 restore: {}

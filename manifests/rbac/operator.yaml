@@ -70,6 +70,15 @@ rules:
   - apiGroups: [proglog.io]
     resources: [proglogtopics/status, proglogusers/status]
     verbs: [patch]
+  - apiGroups: [proglog.io]
+    resources: [proglogmirrors]
+    verbs: [list, watch]
+  - apiGroups: [proglog.io]
+    resources: [proglogmirrors/status]
+    verbs: [patch]
+  - apiGroups: [apps]
+    resources: [deployments]
+    verbs: [get, create, patch]
   # The zones of the servers' nodes, for spec.leader.preferredZone.
   - apiGroups: [""]
     resources: [nodes]
@@ -94,6 +103,9 @@ rules:
     verbs: [get, list, watch]
   - apiGroups: [proglog.io]
     resources: [proglogtopics, proglogtopics/status, proglogusers, proglogusers/status]
+    verbs: [get, list, watch]
+  - apiGroups: [proglog.io]
+    resources: [proglogmirrors, proglogmirrors/status]
     verbs: [get, list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1

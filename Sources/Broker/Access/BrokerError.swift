@@ -69,7 +69,8 @@ extension BrokerError: CustomStringConvertible {
     case .unsupported(let version):
       "this cluster has version \(version), which has no topics but \"log\": once all its nodes run this release, raise it "
         + "with 'logctl cluster upgrade'"
-    case .needsVersion3(let feature): "cluster version 3 is needed for \(feature), and is not released yet"
+    case .needsVersion3(let feature):
+      "cluster version 3 is needed for \(feature): 'logctl cluster upgrade' raises the version"
     case .invalid(let problem): problem
     case .version(let refusal): refusal.description
     case .unconfirmed(let error): error.description

@@ -12,12 +12,10 @@ package struct ClusterVersion: RawRepresentable, Comparable, Hashable, Sendable,
   package static let log = ClusterVersion(rawValue: 1)
   /// Topics.
   package static let topics = ClusterVersion(rawValue: 2)
-  /// Settings, users and limits in the log, and Kafka 4's groups and transactions.
+  /// Settings, users and limits in the log, Kafka 4's groups and transactions, mirrors, and records in object storage.
   package static let version3 = ClusterVersion(rawValue: 3)
-  /// The newest that this program can read.
+  /// The newest that this program supports.
   package static let newest = version3
-  /// The newest that a node supports unless it is told otherwise. The formats of later ones may still change.
-  package static let released = topics
 
   package var description: String { String(rawValue) }
 

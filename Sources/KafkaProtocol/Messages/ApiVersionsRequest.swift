@@ -24,7 +24,7 @@ package struct ApiVersionsRequest: KafkaRequest, Hashable {
     package init() {}
 
     /// All that a cluster of version 2 answers.
-    package static let released = Response(hasVersion3: false)
+    package static let ofVersion2 = Response(hasVersion3: false)
     package static let all = Response(hasVersion3: true)
 
     private init(hasVersion3: Bool) {

@@ -118,10 +118,10 @@ package enum KafkaAPI: Int16, CaseIterable, Sendable {
   package var versions: ClosedRange<Int16> { row.versions }
 
   /// Those that a cluster answers; nil: none.
-  package func versions(hasVersion3: Bool) -> ClosedRange<Int16>? { hasVersion3 ? versions : releasedVersions }
+  package func versions(hasVersion3: Bool) -> ClosedRange<Int16>? { hasVersion3 ? versions : versionsOfVersion2 }
 
   /// Those that need no cluster version 3.
-  private var releasedVersions: ClosedRange<Int16>? {
+  private var versionsOfVersion2: ClosedRange<Int16>? {
     switch self {
     case .describeACLs, .createACLs, .deleteACLs, .describeClientQuotas, .alterClientQuotas,
       .describeUserScramCredentials, .alterUserScramCredentials:

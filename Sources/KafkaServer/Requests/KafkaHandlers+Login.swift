@@ -13,10 +13,10 @@ extension KafkaHandlers {
   }
 
   /// Without TLS, a port that is open to all stays so whatever users the log has.
-  private var takesPasswords: Bool { users != nil || hasUsersInLog && broker.gate.hasAccessRules }
+  private var takesPasswords: Bool { users != nil || broker.gate.hasAccessRules }
 
   var accounts: Accounts {
-    Accounts(file: users?.contents, table: hasUsersInLog ? broker.gate.accessTable : AccessTable())
+    Accounts(file: users?.contents, table: broker.gate.accessTable)
   }
 
   /// Whether the client has shown as much as this node asks for.

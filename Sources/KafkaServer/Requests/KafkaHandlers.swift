@@ -23,18 +23,14 @@ package final class KafkaHandlers: Sendable {
     package var usersFile: String?
     /// Where clients of the external port reach each member, as a ``ClientAddressBook``.
     package var addressesFile: String?
-    /// Whether users in the log may log in, which needs cluster version 3.
-    package var hasUsersInLog: Bool
 
     package init(
-      electionTimeout: Duration, retention: RetentionPolicy, usersFile: String? = nil, addressesFile: String? = nil,
-      hasUsersInLog: Bool = false
+      electionTimeout: Duration, retention: RetentionPolicy, usersFile: String? = nil, addressesFile: String? = nil
     ) {
       self.electionTimeout = electionTimeout
       self.retention = retention
       self.usersFile = usersFile
       self.addressesFile = addressesFile
-      self.hasUsersInLog = hasUsersInLog
     }
   }
 
@@ -54,7 +50,6 @@ package final class KafkaHandlers: Sendable {
   let retention: RetentionPolicy
   /// nil: there is no file of users.
   package let users: EditedFile<PasswordUsers>?
-  let hasUsersInLog: Bool
   let passwordChecks: NIOLoopBound<PasswordChecks>
   /// nil: nobody can log in with a token.
   let tokens: TokenVerifier?
@@ -85,7 +80,6 @@ package final class KafkaHandlers: Sendable {
     retention = settings.retention
     users = settings.usersFile.map(PasswordUsers.file)
     externalAddresses = settings.addressesFile.map { ClientAddresses(path: $0, ownHost: "").file }
-    hasUsersInLog = settings.hasUsersInLog
     passwordChecks = NIOLoopBound(PasswordChecks(environment), eventLoop: environment.eventLoop)
     self.tokens = tokens
     self.tracer = tracer

@@ -13,7 +13,7 @@ struct ACLListCommand: AsyncParsableCommand {
         logctl acl list
         logctl acl list --topic orders
         logctl acl list --user alice --format json
-      """, shouldDisplay: false)
+      """)
 
   @OptionGroup var selection: ACLOptions
 
@@ -41,7 +41,7 @@ struct ACLAddCommand: AsyncParsableCommand {
         logctl acl add --user alice --operation write --topic shop. --prefix
         logctl acl add --user alice --operation read --group billing
         logctl acl add --user '*' --operation all --topic shop.secrets --deny
-      """, shouldDisplay: false)
+      """)
 
   @OptionGroup var acl: ACLOptions
   @OptionGroup var connection: ConnectionOptions
@@ -76,7 +76,7 @@ struct ACLRemoveCommand: AsyncParsableCommand {
       Examples:
         logctl acl remove --user alice --operation write --topic shop. --prefix
         logctl acl remove --user alice --yes
-      """, shouldDisplay: false)
+      """)
 
   @OptionGroup var selection: ACLOptions
 

@@ -15,7 +15,7 @@ struct UsersCommand: ParsableCommand {
         logctl users set alice
         logctl users list
         logctl users delete alice
-      """, shouldDisplay: false,
+      """,
     subcommands: [UsersListCommand.self, UsersSetCommand.self, UsersDeleteCommand.self])
 }
 

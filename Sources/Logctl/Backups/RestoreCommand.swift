@@ -14,12 +14,15 @@ struct RestoreCommand: AsyncParsableCommand {
       producers are as they were at that time, so offsets after it are given out again. Retention and merges are on hold \
       for a day from the first start, or until 'logctl cluster resume'.
 
+      With --topic, one topic is copied into a running cluster instead, with its offsets. That needs cluster version 3.
+
       A restore waits up to an hour for a store that is out of reach. One that was interrupted begins anew when you \
       repeat the command. \(ArchiveOptions.access)
 
       Examples:
         logctl restore s3://backups/orders --data-dir /var/lib/proglog
         logctl restore s3://backups/orders --data-dir data --to 15m
+        logctl restore s3://backups/orders --topic orders --to 15m --as orders.old
       """)
 
   @OptionGroup var backup: BackupOptions
@@ -33,18 +36,17 @@ struct RestoreCommand: AsyncParsableCommand {
       valueName: "name"))
   var onlyOn: String?
 
-  // These need cluster version 3: docs/unreleased.
-  @Flag(help: ArgumentHelp("Copy the records that were only in object storage too.", visibility: .hidden))
+  @Flag(help: "Copy the records that were only in object storage too.")
   var full = false
 
-  @Option(help: ArgumentHelp("Bring only this topic into a running cluster.", valueName: "name", visibility: .hidden))
+  @Option(help: ArgumentHelp("Bring only this topic into a running cluster.", valueName: "name"))
   var topic: String?
 
   @Option(
-    name: .customLong("as"), help: ArgumentHelp("The name that it gets there.", valueName: "name", visibility: .hidden))
+    name: .customLong("as"), help: ArgumentHelp("The name that it gets there.", valueName: "name"))
   var newName: String?
 
-  @OptionGroup(visibility: .hidden) var connection: ConnectionOptions
+  @OptionGroup(title: "With --topic") var connection: ConnectionOptions
 
   func validate() throws {
     guard self.topic != nil || self.dataDir != nil else {

@@ -14,7 +14,7 @@ struct ClusterLimitsCommand: AsyncParsableCommand {
       Examples:
         logctl cluster limits
         logctl cluster limits --producer-pairs 1000000 --group-bytes 64MiB
-      """, shouldDisplay: false)
+      """)
 
   @Option(
     help: ArgumentHelp(

@@ -20,7 +20,7 @@ struct MirrorCommand: ParsableCommand {
         logctl mirror run old --from kafka:9092 --topics 'shop.*'
         logctl mirror status old
         logctl mirror promote old
-      """, shouldDisplay: false,
+      """,
     subcommands: [MirrorCheckCommand.self, MirrorRunCommand.self, MirrorStatusCommand.self, MirrorPromoteCommand.self])
 }
 

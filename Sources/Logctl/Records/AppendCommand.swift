@@ -58,14 +58,13 @@ struct AppendCommand: AsyncParsableCommand {
   @Option(help: "text: each line is a value; json: records as for 'logctl produce --input json'.")
   var input = TopicProduceOptions.Input.text
 
-  @Option(help: ArgumentHelp("The group whose offsets --commit moves.", valueName: "name", visibility: .private))
+  @Option(help: ArgumentHelp("The group whose offsets --commit moves.", valueName: "name"))
   var group: String?
 
   @Option(
     name: .customLong("commit"),
     help: ArgumentHelp(
-      "An offset to commit in the same step; can be given several times.", valueName: "topic:partition=offset",
-      visibility: .private),
+      "An offset to commit in the same step; can be given several times.", valueName: "topic:partition=offset"),
     transform: PartitionOffset.init(argument:))
   var commits: [PartitionOffset] = []
 

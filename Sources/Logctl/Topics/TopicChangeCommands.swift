@@ -151,11 +151,10 @@ struct TopicsDeleteCommand: AsyncParsableCommand {
   var yes = false
 
   @Flag(
-    help: ArgumentHelp(
-      "Delete it so that it cannot be restored; also one that is deleted already.", visibility: .private))
+    help: "Delete it so that it cannot be restored; also one that is deleted already.")
   var purge = false
 
-  @Option(help: ArgumentHelp("With --purge: only the topic with this ID.", valueName: "id", visibility: .private))
+  @Option(help: ArgumentHelp("With --purge: only the topic with this ID.", valueName: "id"))
   var id: String?
 
   @OptionGroup var connection: ConnectionOptions

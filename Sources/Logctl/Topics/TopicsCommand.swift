@@ -50,7 +50,7 @@ struct TopicsListCommand: AsyncParsableCommand {
   @Flag(inversion: .prefixedNo, help: "Also the topic 'log', and the bytes kept. Default: in a table on a terminal.")
   var all: Bool?
 
-  @Flag(help: ArgumentHelp("Instead, the deleted topics that can still be restored.", visibility: .private))
+  @Flag(help: "Instead, the deleted topics that can still be restored.")
   var deleted = false
 
   @Option(help: "table: for people; json: one object per line.")

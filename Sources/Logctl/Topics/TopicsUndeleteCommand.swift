@@ -14,7 +14,7 @@ struct TopicsUndeleteCommand: AsyncParsableCommand {
         logctl topics list --deleted
         logctl topics undelete orders
         logctl topics undelete orders --as orders-old
-      """, shouldDisplay: false)
+      """)
 
   @Argument(help: ArgumentHelp("The name that the topic had.", valueName: "name"))
   var name: String

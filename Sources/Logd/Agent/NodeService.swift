@@ -219,8 +219,7 @@ struct NodeService: Service {
         broker: broker, addresses: addresses,
         settings: KafkaHandlers.Settings(
           electionTimeout: configuration.electionTimeout, retention: configuration.retention,
-          usersFile: settings.usersFile, addressesFile: settings.addressesFile,
-          hasUsersInLog: configuration.newestClusterVersion >= .version3),
+          usersFile: settings.usersFile, addressesFile: settings.addressesFile),
         forwarder: AdminKafkaForwarder(security: configuration.clientSecurity, eventLoop: eventLoop, logger: logger),
         tokens: security?.tokens, tracer: tracer, logger: logger)
     }.get()
@@ -250,20 +249,10 @@ struct NodeService: Service {
           preallocationBytes: configuration.preallocationBytes, tailCacheBytes: configuration.tailCacheBytes),
         isReplicated: { $0.flatMap { Raft.Configuration(decoding: $0.payload) }?.voters.count ?? 1 > 1 })
       for line in log.recovery.lines { logger.notice("recovery: \(line)") }
-      let version = log.derivedState.clusterVersion
-      let newest = configuration.newestClusterVersion
-      guard version <= newest else {
-        throw UnsupportedClusterVersion(version: version, supported: newest, directory: configuration.dataDirectory)
-      }
       if let folder = log.derivedState.manifest.stored.values.first, configuration.files.archiveURL == nil {
         throw ArchiveError(
           "the log in \(configuration.dataDirectory) has records that are only in \(folder): start the node with "
             + "--archive-url, or restore with --full")
-      }
-      if newest > .released {
-        logger.warning(
-          "this node supports a cluster version that is not released: keep no data here that you need",
-          metadata: ["version": "\(newest)"])
       }
       if case .foreignFiles(let names) = contents {
         logger.notice(
@@ -362,8 +351,7 @@ extension NodeConfiguration {
   fileprivate var replica: Replica.Configuration {
     Replica.Configuration(
       maximumRecordBytes: maximumRecordBytes, maximumProducerBatchBytes: maximumBatchBytes, raft: raft,
-      initialClusterVersion: ClusterVersion(rawValue: UInt32(initialClusterVersion)),
-      newestClusterVersion: newestClusterVersion)
+      initialClusterVersion: ClusterVersion(rawValue: UInt32(initialClusterVersion)))
   }
 
   fileprivate var peers: PeerHub.Configuration {

@@ -82,9 +82,6 @@ extension NodeConfiguration {
     func refusal(_ problem: String, _ allowed: String) -> ConfigurationError {
       ConfigurationError(origin: settings.origin(of: .localBytes), problem: problem, allowed: allowed)
     }
-    guard newestClusterVersion >= .version3 else {
-      throw refusal("it needs cluster version 3, which is not released", "leave it out")
-    }
     guard files.archiveURL != nil else {
       throw refusal("old records need an archive to go to", "set \(SettingKey.archiveURL.rawValue) too")
     }
@@ -206,7 +203,7 @@ extension NodeConfiguration {
 
   /// The settings in force as a file of settings, each with where it comes from. None of them is a secret: secrets are in files.
   func report(_ settings: RawSettings) -> String {
-    let lines = SettingKey.listed.map { key in
+    let lines = SettingKey.allCases.map { key in
       let setting = key.setting
       let value = setting.text(self).map { $0.isEmpty ? "" : " \($0.asYAML)" } ?? ""
       let origin = settings[key]?.origin ?? setting.defaultNote.map { "default: \($0)" } ?? "default"

@@ -29,10 +29,7 @@ package struct NodeConfiguration: Sendable, Equatable {
   /// Begin a cluster of this node alone, if it has never been in one.
   package var bootstrap = false
   /// The version of a cluster that this node begins.
-  package var initialClusterVersion = Int(ClusterVersion.released.rawValue)
-  package var supportsUnreleasedVersion = false
-  /// The newest version of a cluster that this node can be in.
-  package var newestClusterVersion: ClusterVersion { supportsUnreleasedVersion ? .newest : .released }
+  package var initialClusterVersion = Int(ClusterVersion.newest.rawValue)
   /// A node to try things on. See ``RawSettings/addDevelopmentDefaults()``.
   package var isDevelopment = false
   /// Members of the cluster that this node is to join.
@@ -132,7 +129,6 @@ extension NodeConfiguration {
         throw ConfigurationError(origin: value.origin, problem: error.problem, allowed: error.allowed)
       }
     }
-    if settings[.initialClusterVersion] == nil { initialClusterVersion = Int(newestClusterVersion.rawValue) }
     listenWhereOthersAreTold()
     try checkTogether(settings)
   }

@@ -88,7 +88,7 @@ extension RawSettings {
         if name == SettingKey.environmentPrefix + "CONFIG_FILE" { continue }  // Read before the file is.
         throw ConfigurationError(
           origin: name, problem: "there is no such setting",
-          allowed: "use one of LOGD_CONFIG_FILE, \(SettingKey.listed.map(\.environmentName).joined(separator: ", "))")
+          allowed: "use one of LOGD_CONFIG_FILE, \(SettingKey.allCases.map(\.environmentName).joined(separator: ", "))")
       }
       try add(text, to: key, from: name)
     }
@@ -130,7 +130,7 @@ extension RawSettings {
         let guess = SettingKey.nearest(to: name).map { "did you mean \"\($0.rawValue)\"? " } ?? ""
         throw ConfigurationError(
           origin: origin, problem: "there is no setting \"\(name)\"",
-          allowed: "\(guess)use one of \(SettingKey.listed.map(\.rawValue).joined(separator: ", "))")
+          allowed: "\(guess)use one of \(SettingKey.allCases.map(\.rawValue).joined(separator: ", "))")
       }
       // Written, and left open: as if it were not there.
       if valueNode.isNothing { continue }

@@ -30,8 +30,7 @@ struct SettingFlags: ParsableArguments, CustomReflectable {
     let setting = key.setting
     let name = NameSpecification.customLong(key.rawValue)
     let help = ArgumentHelp(
-      "\(setting.help)\(setting.defaultText.map { " (default: \($0))" } ?? "")", valueName: setting.placeholder,
-      visibility: SettingKey.listed.contains(key) ? .default : .private)
+      "\(setting.help)\(setting.defaultText.map { " (default: \($0))" } ?? "")", valueName: setting.placeholder)
     return switch setting.shape {
     case .value: Option<String?>(name: name, help: help)
     case .path: Option<String?>(name: name, help: help, completion: .file())

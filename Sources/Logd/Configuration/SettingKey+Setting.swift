@@ -178,15 +178,11 @@ extension SettingKey {
         "Extra threads for TLS and HTTP/2 of gRPC clients. They help with many small calls, where cores are idle.")
     case .initialClusterVersion:
       Setting(
-        .count(Int(ClusterVersion.log.rawValue)...Int(ClusterVersion.released.rawValue)), \.initialClusterVersion,
+        .count(Int(ClusterVersion.log.rawValue)...Int(ClusterVersion.newest.rawValue)), \.initialClusterVersion,
         """
-        The version of a cluster that this node starts. Choose 1, which has no topics, if nodes of a release without \
-        topics are to join.
+        The version of a cluster that this node starts. Choose a lower one if nodes of an earlier release are to join: 1 has \
+        no topics.
         """)
-    case .unreleasedVersion3:
-      Setting(
-        .toggle, \.supportsUnreleasedVersion,
-        "Supports cluster version 3, which is not released: its formats may change, and no release will read its data.")
     case .development:
       Setting(
         .toggle, \.isDevelopment,

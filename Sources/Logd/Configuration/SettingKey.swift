@@ -58,7 +58,6 @@ package enum SettingKey: String, CaseIterable, Sendable {
   case archiveRetention = "archive-retention"
   case ioThreads = "io-threads"
   case initialClusterVersion = "initial-cluster-version"
-  case unreleasedVersion3 = "unreleased-version-3"
   case development = "dev"
   case eraseWithin = "erase-within"
   case maximumMetricSeries = "max-metric-series"
@@ -94,7 +93,7 @@ package enum SettingKey: String, CaseIterable, Sendable {
 
   /// The key closest to a misspelt one, if any is close enough to be what was meant.
   package static func nearest(to name: String) -> SettingKey? {
-    let candidates = listed.map { (key: $0, distance: editDistance(name, $0.rawValue)) }
+    let candidates = allCases.map { (key: $0, distance: editDistance(name, $0.rawValue)) }
     guard let best = candidates.min(by: { $0.distance < $1.distance }) else { return nil }
     return best.distance <= max(2, name.count / 4) ? best.key : nil
   }
@@ -114,9 +113,4 @@ package enum SettingKey: String, CaseIterable, Sendable {
     }
     return row[right.count]
   }
-}
-
-extension SettingKey {
-  /// Those that help and messages name. The others need a cluster version that is not released.
-  package static let listed = allCases.filter { $0 != .unreleasedVersion3 && $0 != .localBytes }
 }

@@ -40,8 +40,7 @@ final class Server {
   ) throws {
     let configuration = Replica.Configuration(
       maximumRecordBytes: 2048, raft: settings.raft,
-      initialClusterVersion: settings.versions == .three ? .version3 : .released,
-      newestClusterVersion: settings.versions == .two ? .released : .version3)
+      initialClusterVersion: settings.versions == .three ? .version3 : .topics)
     let replica = try Replica.start(
       name: NodeID(Self.name(of: host)), log: log,
       configuration: configuration, environment: process,

@@ -12,4 +12,6 @@ struct Capabilities: Sendable, Hashable {
   var hasPodMonitors = false
   /// The definitions of ProgLogTopic and ProgLogUser are installed.
   var hasTeams = false
+  /// That of ProgLogMirror is.
+  var hasMirrors = false
 }

@@ -2,7 +2,6 @@ import Basics
 import KubernetesClient
 
 extension ResourceType {
-  /// Not released: only an operator with `--unreleased-version-3` asks for it.
   static let progLogMirror = ResourceType(
     group: "proglog.io", version: "v1alpha1", kind: "ProgLogMirror", plural: "proglogmirrors")
   static let deployment = ResourceType(group: "apps", version: "v1", kind: "Deployment", plural: "deployments")

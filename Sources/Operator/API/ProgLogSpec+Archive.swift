@@ -17,6 +17,8 @@ extension ProgLogSpec {
     var bucket: Bucket
     var interval: String?
     var retention: String?
+    /// Beyond this, the oldest records leave the volumes; nil: all stay.
+    var localBytes: Int64?
   }
 
   struct Restore: Sendable, Hashable {
@@ -54,6 +56,7 @@ extension ProgLogSpec.Archive {
     retention = try reader.string("retention", longest: 6, allowed: "a number followed by m, h or d, such as 30d") {
       $0.wholeMatch(of: /[1-9][0-9]{0,4}[mhd]/) != nil
     }
+    localBytes = try reader.integer("localBytes", in: (8 << 20)...(1 << 50))
   }
 }
 

@@ -50,6 +50,15 @@ extension ProgLogSpec {
     try checkExternalKafka(reader, log: resource.name)
     try checkNamesAreShown(reader)
     try checkErasure(reader.object("log"))
+    try checkLocalBytes(reader.object("archive"))
+  }
+
+  /// logd would refuse to start.
+  private func checkLocalBytes(_ reader: SpecReader) throws(InvalidSpec) {
+    let least = 4 * (log.maxStoreBytes ?? LogSettings.defaultStoreBytes)
+    guard let bytes = archive?.localBytes, bytes < least else { return }
+    throw reader.invalid(
+      "localBytes", "must be at least \(least), which is four times log.maxStoreBytes, but is \(bytes)")
   }
 
   /// logd would refuse to start.
@@ -97,7 +106,7 @@ extension ProgLogSpec {
 
 extension ProgLogSpec.LogSettings {
   /// logd's default of `max-store-bytes`.
-  private static let defaultStoreBytes: Int64 = 64 << 20
+  fileprivate static let defaultStoreBytes: Int64 = 64 << 20
   /// Room that logd wants beside the largest record of a store.
   private static let recordOverheadBytes: Int64 = 1024
 

@@ -109,6 +109,7 @@ extension Capabilities {
     }
     new.hasPodMonitors = discovery.serves(.podMonitor) ?? hasPodMonitors
     new.hasTeams = [.progLogTopic, .progLogUser].allSatisfy { discovery.serves($0) ?? hasTeams }
+    new.hasMirrors = discovery.serves(.progLogMirror) ?? hasMirrors
     return new
   }
 }

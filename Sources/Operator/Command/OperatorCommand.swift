@@ -166,7 +166,7 @@ struct OperatorCommand: AsyncParsableCommand {
         image: configuration.logdImage, operatorNamespace: configuration.leaseNamespace),
       installation: election.installation, isElected: election.service != nil, events: events,
       members: LeaderMembers(AdminMemberClient(), leadership: leadership),
-      mirrorClient: configuration.servesMirrors ? AdminMemberClient() : nil,
+      mirrorClient: configuration.servesMirrors && capabilities.current.hasMirrors ? AdminMemberClient() : nil,
       capabilities: { capabilities.current }, metricsFactory: registry,
       logMetrics: logMetrics, logger: logger, clock: .system,
       gate: { try await leadership.waitUntilHeld() },

@@ -20,7 +20,7 @@ struct OperatorConfiguration: Sendable, Hashable {
   var leaseName = Self.defaultLeaseName
   /// Nil: that of the pod or of the kubeconfig's context.
   var leaseNamespace: String?
-  /// Whether ProgLogMirrors are watched, which need a cluster version that is not released.
+  /// Whether ProgLogMirrors are watched. Off by default, since roles made for an earlier release do not allow it.
   var servesMirrors = false
 
   static let defaultLeaseName = "proglog-operator"
@@ -59,7 +59,8 @@ struct OperatorConfiguration: Sendable, Hashable {
       Bool.init)
     leaseName = try setting("lease-name", flags.leaseName, allowed: Self.nameRule)?.read(Self.name) ?? leaseName
     leaseNamespace = try setting("lease-namespace", flags.leaseNamespace, allowed: Self.nameRule)?.read(Self.name)
-    servesMirrors = flags.unreleasedVersion3
+    servesMirrors =
+      try setting("mirrors", flags.mirrors ? "true" : nil, allowed: "true, false")?.read(Bool.init) ?? false
   }
 
   private static func names<Choice: RawRepresentable<String>>(_ choices: [Choice]) -> String {

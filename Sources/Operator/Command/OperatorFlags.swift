@@ -65,6 +65,6 @@ struct OperatorFlags: ParsableArguments {
       "The Lease's namespace. Default: the pod's; with a kubeconfig, the context's.", valueName: "name"))
   var leaseNamespace: String?
 
-  @Flag(name: .customLong("unreleased-version-3"), help: .private)
-  var unreleasedVersion3 = false
+  @Flag(help: "Serve ProgLogMirrors, if their definition is installed. It needs the rights to them and to Deployments.")
+  var mirrors = false
 }

@@ -49,7 +49,13 @@ extension ObjectBuilder {
       ("URL", spec.archive?.bucket.url), ("INTERVAL", spec.archive?.interval), ("RETENTION", spec.archive?.retention),
     ]
     return values.compactMap { name, value in value.map { Self.variable("PROGLOG_ARCHIVE_\(name)", $0) } }
-      + (archiveAccess?.variables ?? [])
+      + (archiveAccess?.variables ?? []) + localBytesVariables
+  }
+
+  private var localBytesVariables: [JSONValue] {
+    let name = "PROGLOG_LOCAL_BYTES"
+    guard let bytes = spec.archive?.localBytes, archiveAccess?.ownVariables.contains(name) == false else { return [] }
+    return [Self.variable(name, "\(bytes)")]
   }
 
   /// For the ConfigMap: the pod that restores. Once the cluster exists, an empty volume is filled by the other members instead. Were
@@ -75,7 +81,11 @@ extension ObjectBuilder {
       "terminationMessagePolicy": "FallbackToLogsOnError",
     ]
     restoring["args"] = .array(arguments.compactMap { $0.map(JSONValue.string) })
-    restoring["env"] = .array(variables + access.variables + spec.additions.environment)
+    // The servers read borrowed files as they reach their own archive.
+    let own = spec.archive?.bucket
+    let canBorrow = own?.service == restore.bucket.service && own?.credentialsSecret == restore.bucket.credentialsSecret
+    restoring["env"] = .array(
+      variables + access.variables + (canBorrow ? localBytesVariables : []) + spec.additions.environment)
     restoring["volumeMounts"] = .array([data] + access.mounts + spec.additions.volumeMounts)
     let server = container()
     for field in ["image", "imagePullPolicy", "securityContext", "resources"] { restoring[field] = server[field] }

@@ -8,7 +8,7 @@
 // For information on using the generated types, please see the documentation:
 //   https://github.com/apple/swift-protobuf/
 
-/// ACLs and SCRAM users that are stored in the log. They need cluster version 3, which is not released: a cluster of an earlier version
+/// ACLs and SCRAM users that are stored in the log. They need cluster version 3: a cluster of an earlier version
 /// refuses every call with FAILED_PRECONDITION. Send changes to the leader; other nodes refuse them with FAILED_PRECONDITION and an ErrorInfo
 /// of reason NOT_LEADER. Every node lists, with all changes that were acknowledged before the call.
 ///

@@ -20,7 +20,7 @@ extension Replica {
 
   /// Also before the cluster's version is raised, so that the raise interrupts no client. A periodic task repeats it after a failure.
   func confirmAccess() {
-    guard configuration.newestClusterVersion >= .version3, state.access.observer != nil, !state.access.isConfirmed,
+    guard state.access.observer != nil, !state.access.isConfirmed,
       !state.access.isConfirming
     else { return }
     state.access.isConfirming = true

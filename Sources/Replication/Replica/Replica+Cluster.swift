@@ -23,7 +23,7 @@ extension Replica: ClusterControl {
     }
     status.settings = state.peers.settings
     status.clusterVersion = clusterVersion
-    status.supportedVersion = configuration.newestClusterVersion
+    status.supportedVersion = .newest
     status.reached = state.peers.transport?.reached ?? [:]
     return status
   }

@@ -24,23 +24,19 @@ package final class Replica: Sendable {
     package var raft: Raft.Settings
     /// Of a cluster that this node begins with an empty log.
     package var initialClusterVersion: ClusterVersion
-    /// The newest that this node says it supports.
-    package var newestClusterVersion: ClusterVersion
 
     /// Bytes that may be proposed and not committed before producers are told to come back later.
     package var maximumUncommittedBytes: Int { raft.maximumUncommittedBytes }
 
     package init(
       maximumRecordBytes: Int, maximumBatchBytes: Int = 1 << 20, maximumProducerBatchBytes: Int = 1 << 20,
-      raft: Raft.Settings = Raft.Settings(), initialClusterVersion: ClusterVersion = .released,
-      newestClusterVersion: ClusterVersion = .released
+      raft: Raft.Settings = Raft.Settings(), initialClusterVersion: ClusterVersion = .topics
     ) {
       self.maximumRecordBytes = maximumRecordBytes
       self.maximumBatchBytes = maximumBatchBytes
       self.maximumProducerBatchBytes = maximumProducerBatchBytes
       self.raft = raft
       self.initialClusterVersion = initialClusterVersion
-      self.newestClusterVersion = newestClusterVersion
     }
   }
 

@@ -77,7 +77,7 @@ extension ReplicationTests {
     }
 
     @Test func `A group's offsets move with the records, or not at all`() async throws {
-      try await LogdCluster.with(1, arguments: ["--unreleased-version-3"]) { cluster in
+      try await LogdCluster.with(1) { cluster in
         for topic in ["in", "out"] { try await logctl("topics create \(topic)", at: cluster.addresses) }
         try await logctl("produce --topic in a b c d", at: cluster.addresses)
         try await withClient(cluster) { client in

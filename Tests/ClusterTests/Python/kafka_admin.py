@@ -1,6 +1,7 @@
 """What Kafka's tools ask, sent to the leader and to followers."""
 
 import base64
+import os
 import unittest
 
 from confluent_kafka import Consumer, TopicPartition
@@ -8,8 +9,10 @@ from confluent_kafka import Consumer, TopicPartition
 from kafka_support import HOSTS, PATIENCE, eventually, logctl, new_topic, settings, unique, write
 from kafka_wire import MESSAGES, Connection
 
-READ, WRITE, CREATE, DELETE, ALTER, DESCRIBE, DESCRIBE_CONFIGS, ALTER_CONFIGS, IDEMPOTENT_WRITE = 3, 4, 5, 6, 7, 8, 10, 11, 12
+READ, WRITE, CREATE, DELETE, ALTER, DESCRIBE, CLUSTER_ACTION, DESCRIBE_CONFIGS, ALTER_CONFIGS, IDEMPOTENT_WRITE = range(3, 13)
 SET, REMOVE, APPEND = 0, 1, 2
+# Version 3 stores what tools have set, and answers more like Kafka.
+IS_VERSION_3 = os.environ.get("CLUSTER_VERSION", "3") == "3"
 
 
 def alter(connection, topic, *changes):
@@ -65,7 +68,8 @@ class Tools(unittest.TestCase):
         self.assertEqual(assign(two), 0)
         self.assertEqual(self.follower.ask("ListPartitionReassignments", 0, name=self.topic, partition_indexes=[0]).topics, [])
         self.assertEqual([assign(wrong) for wrong in ([], [99], two + two, None)], [39, 39, 39, 85])
-        self.assertEqual((assign(two, allow_replication_factor_change=False), assign(two, partition_index=2)), (38, 3))
+        other_factor = list(self.hosts) if IS_VERSION_3 else two
+        self.assertEqual((assign(other_factor, allow_replication_factor_change=False), assign(two, partition_index=2)), (38, 3))
 
     def test_mirror_maker_copies_and_deletes_settings(self):
         topic = unique()
@@ -88,7 +92,7 @@ class Tools(unittest.TestCase):
 
     def test_settings_say_what_is_in_force(self):
         self.assertEqual(alter(self.leader, self.topic, ("min.insync.replicas", SET, "1")).error_code, 0)
-        self.assertEqual(described(self.follower, self.topic)["min.insync.replicas"], "2")
+        self.assertEqual(described(self.follower, self.topic)["min.insync.replicas"], "1" if IS_VERSION_3 else "2")
         for number, host in self.hosts.items():
             broker = described(self.follower, str(number), kind=4)
             self.assertEqual((broker["advertised.listeners"], broker["min.insync.replicas"]), (f"PLAINTEXT://{host}:9092", "2"))
@@ -110,7 +114,8 @@ class Tools(unittest.TestCase):
     def test_no_election_is_needed(self):
         found = self.follower.ask("ElectLeaders", 2, topic=self.topic, partitions=[0, 2]).replica_election_results[0].partition_result
         self.assertEqual([result.error_code for result in found], [84, 3])
-        self.assertEqual(self.follower.ask("ElectLeaders", 2, topic_partitions=None).replica_election_results, [])
+        topics = self.follower.ask("ElectLeaders", 2, topic_partitions=None).replica_election_results
+        self.assertEqual([topic.partition_result for topic in topics if topic.topic == self.topic], [[]] if IS_VERSION_3 else [])
 
     def test_every_member_describes_the_quorum(self):
         for member in (self.leader, self.follower):
@@ -124,8 +129,9 @@ class Tools(unittest.TestCase):
 
     def test_features_name_a_version_of_kafka(self):
         answer = self.follower.ask("ApiVersions", 3)
-        self.assertEqual([(found.name, found.max_version) for found in answer.supported_features], [("metadata.version", 20)])
-        self.assertEqual([(found.name, found.max_version_level) for found in answer.finalized_features], [("metadata.version", 20)])
+        features = [("group.version", 1), ("metadata.version", 25), ("transaction.version", 2)] if IS_VERSION_3 else [("metadata.version", 20)]
+        self.assertEqual([(found.name, found.max_version) for found in answer.supported_features], features)
+        self.assertEqual([(found.name, found.max_version_level) for found in answer.finalized_features], features)
 
     def test_authorized_operations_are_told_when_asked_for(self):
         def operations(asks):
@@ -135,9 +141,10 @@ class Tools(unittest.TestCase):
                     self.leader.ask("DescribeCluster", 1, include_cluster_authorized_operations=asks).authorized_operations,
                     self.leader.ask("DescribeGroups", 5, groups=["g"], include_authorized_operations=asks).groups[0].authorized_operations]
 
-        cluster = {DESCRIBE, DESCRIBE_CONFIGS, IDEMPOTENT_WRITE}
-        self.assertEqual(operations(True), [{READ, WRITE, CREATE, DELETE, ALTER, DESCRIBE, DESCRIBE_CONFIGS, ALTER_CONFIGS}, cluster, cluster,
-                                            {READ, DESCRIBE, DELETE}])
+        cluster, group = {DESCRIBE, DESCRIBE_CONFIGS, IDEMPOTENT_WRITE}, {READ, DESCRIBE, DELETE}
+        if IS_VERSION_3:
+            cluster, group = cluster | {CREATE, ALTER, CLUSTER_ACTION, ALTER_CONFIGS}, group | {DESCRIBE_CONFIGS, ALTER_CONFIGS}
+        self.assertEqual(operations(True), [{READ, WRITE, CREATE, DELETE, ALTER, DESCRIBE, DESCRIBE_CONFIGS, ALTER_CONFIGS}, cluster, cluster, group])
         self.assertEqual(operations(False), [None] * 4)
 
     def test_the_cluster_and_all_topics_have_ids(self):

@@ -37,7 +37,7 @@ class Cluster:
             joining = ["--start-join-addrs", self.addresses["n1"]["gossip"]] if self.addresses else ["--bootstrap"]
             with log.open("w") as output:
                 process = self.processes[name] = subprocess.Popen(
-                    [LOGD, "--unreleased-version-3", "--data-dir", folder / name, "--node-name", name, "--bind-addr", "127.0.0.1:0",
+                    [LOGD, "--data-dir", folder / name, "--node-name", name, "--bind-addr", "127.0.0.1:0",
                      "--log-format", "json", "--preallocation-bytes", "1MiB",
                      *(f"--{port}-port=0" for port in ("rpc", "http", "ops", "kafka")), *joining], stdout=output, stderr=output)
             cleanup.callback(process.wait)

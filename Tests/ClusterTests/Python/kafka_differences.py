@@ -1,4 +1,4 @@
-"""Where logd's answers differ from Kafka's. Each title is a row of docs/kafka-differences.md, which has the reason."""
+"""Where logd's answers differ from Kafka's."""
 
 import typing
 
@@ -21,6 +21,7 @@ def refused(code, api, *cases):
     return [Rule(rf"{api} \d+: {case}", "*/error_code", code) for case in cases]
 
 
+# At cluster version 2, which an upgraded cluster has until it is raised.
 KNOWN = {
     "Requests and features": [
         Rule(r"ApiVersions \d+: a client", "/api_keys/*"),
@@ -109,7 +110,7 @@ def as_before(*titles):
     return {title: KNOWN[title] for title in titles}
 
 
-# The rows of docs/unreleased/kafka-differences.md.
+# The rows of docs/kafka-differences.md, which has the reasons.
 KNOWN_AT_VERSION_3 = {
     **as_before("Requests and features"),
     "Replication factor": accepted("CreateTopics", "replication factor 3"),

@@ -77,6 +77,7 @@ class Groups(unittest.TestCase):
 
     def test_a_team_that_fills_its_share_stops_no_other(self):
         """By its name it runs first, while no other group takes space."""
+        logctl("cluster", "limits", "--group-bytes", "4MiB")
         topic = new_topic(390)
 
         def commit(group, partitions):

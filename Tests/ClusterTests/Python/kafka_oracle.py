@@ -22,13 +22,13 @@ from kafka_probe import Probe, versions_of
 from kafka_support import BROKERS, HOSTS, eventually, run
 
 HERE = pathlib.Path(__file__).parent
-DOCS = HERE.parents[2] / "docs"
+DOCUMENT = HERE.parents[2] / "docs" / "kafka-differences.md"
 if os.environ.get("CLUSTER_VERSION") == "3":
     SCENARIOS, KNOWN = kafka_cases.SCENARIOS + kafka_cases_3.SCENARIOS, kafka_differences.KNOWN_AT_VERSION_3
-    RECORDING, DOCUMENT = HERE / "kafka_answers_3.txt", DOCS / "unreleased" / "kafka-differences.md"
+    RECORDING = HERE / "kafka_answers_3.txt"
 else:
     SCENARIOS, KNOWN = kafka_cases.SCENARIOS, kafka_differences.KNOWN
-    RECORDING, DOCUMENT = HERE / "kafka_answers.txt", DOCS / "kafka-differences.md"
+    RECORDING = HERE / "kafka_answers.txt"
 KAFKA_HOME = os.environ.get("KAFKA_HOME")
 LOGD = (HOSTS[0], int(BROKERS.rpartition(":")[2]))
 ABSENT = "absent"
@@ -153,7 +153,7 @@ class Oracle(unittest.TestCase):
         self.assertEqual({f"{api} {version}" for api, pair in self.versions.items() for version in pair} - tried, set())
 
     def test_the_document_states_the_known_differences(self):
-        self.assertEqual(re.findall(r"^\| \*\*(.+?)\*\* \|", DOCUMENT.read_text(), re.MULTILINE), list(KNOWN))
+        self.assertEqual(re.findall(r"^\| \*\*(.+?)\*\* \|", DOCUMENT.read_text(), re.MULTILINE), list(kafka_differences.KNOWN_AT_VERSION_3))
 
     @unittest.skipUnless(KAFKA_HOME, "set KAFKA_HOME to an Apache Kafka 4.3")
     def test_the_recording_is_what_kafka_answers(self):

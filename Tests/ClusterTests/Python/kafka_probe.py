@@ -8,11 +8,9 @@ import uuid
 from kafka.protocol.api_message import ApiMessage
 from kafka.record.memory_records import MemoryRecords
 
-import kafka_wire
-from kafka_messages import CONSUMER_MESSAGES
+from kafka_wire import MESSAGES, Connection
 from kafka_support import eventually
 
-MESSAGES = {**kafka_wire.MESSAGES, **CONSUMER_MESSAGES}
 NAMES = {kind.API_KEY: name[:-len("Request")] for name, kind in MESSAGES.items() if name.endswith("Request")}
 CLOSED = "the connection is closed"
 # LEADER_NOT_AVAILABLE, NOT_LEADER_OR_FOLLOWER, the coordinator's three, and CONCURRENT_TRANSACTIONS: clients ask again.
@@ -61,7 +59,7 @@ def error_codes(value):
     return set()
 
 
-class Exchange(kafka_wire.Connection):
+class Exchange(Connection):
     """One request on a connection of its own, so that none waits for another or suffers from it."""
 
     def __init__(self, address, api, version, given):

@@ -1,5 +1,6 @@
 """Producers whose requests are late, refused, too large or in doubt. The argument names a class; each needs a cluster of its own."""
 
+import itertools
 import signal
 import time
 import unittest
@@ -245,6 +246,7 @@ class Teams(unittest.TestCase):
         return connection
 
     def test_a_team_leaves_room_for_others_and_all_that_is_acknowledged_is_remembered(self):
+        logctl("cluster", "limits", "--producer-pairs", "65536")
         topic, connection = create(self.login(), 1000, "shop.events"), self.login()
         for producer in range(1, 67):
             request = [batch("x", producer=producer, sequence=0)] * 1000
@@ -252,7 +254,9 @@ class Teams(unittest.TestCase):
             if any(error for error, _ in answers):
                 break
         self.assertEqual(produce(self.login(), topic, *request), answers)
-        self.assertEqual((producer, answers), (58, [(0, 57)] * 344 + [(TIMED_OUT, -1)] * 656))
+        # Runs of equal answers, because unittest takes minutes to describe how two long lists differ.
+        runs = [(answer, len(list(run))) for answer, run in itertools.groupby(answers)]
+        self.assertEqual((producer, runs), (58, [((0, 57), 344), ((TIMED_OUT, -1), 656)]))
         connection = self.login()
         self.assertEqual(produce(connection, create(connection, name="shop.other"), request[0]), [(TIMED_OUT, -1)])
         self.assertEqual(produce(connection, create(connection, name="audit"), request[0]), [(0, 0)])
@@ -260,7 +264,7 @@ class Teams(unittest.TestCase):
                     'proglog_team_producer_pairs{team="user ann"}': 1, 'proglog_team_producer_pairs_limit{team="user ann"}': 7168,
                     'proglog_producers_refused{reason="too_many_producers"}': 1}
         eventually("the metrics show it", lambda: expected.items() <= metrics(HOSTS[0]).items())
-        connection.ask("DeleteTopics", 1, topic_names=[topic])
+        logctl("topics", "delete", topic, "--purge", "--yes")
         eventually("the share is free again", lambda: produce(connection, "shop.other", request[0]) == [(0, 0)])
 
 

@@ -15,10 +15,12 @@ import kafka.protocol.sasl
 from kafka.protocol.api_message import ApiMessage
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
+from kafka_messages import CONSUMER_MESSAGES
 from kafka_support import CODECS, HOSTS, PATIENCE, eventually, logctl, new_topic, run, unique, values
 
 MESSAGES = {name: found for part in ("admin", "consumer", "metadata", "producer", "sasl")
             for name, found in vars(getattr(kafka.protocol, part)).items() if isinstance(found, type) and issubclass(found, ApiMessage)}
+MESSAGES |= CONSUMER_MESSAGES
 
 
 def fill(kind, fields, given):
@@ -121,7 +123,7 @@ class Wire(unittest.TestCase):
         self.assertEqual(self.leader.ask("ApiVersions", 4).error_code, 0)
 
     def test_what_is_not_supported_closes_the_connection(self):
-        for api, version, given, reason in [("Produce", 1, {}, "unknown_version"), ("DescribeAcls", 1, {}, "unknown_api"),
+        for api, version, given, reason in [("Produce", 1, {}, "unknown_version"), ("UpdateFeatures", 1, {}, "unknown_api"),
                                             ("OffsetCommit", 8, {"group_id": "g" * 70_000, "name": self.topic}, "malformed")]:
             connection = Connection(self.host)
             connection.send(api, version, **given)
@@ -206,7 +208,7 @@ class Wire(unittest.TestCase):
         self.assertEqual(committed(), (0, -1, -1))
 
     def test_a_request_with_very_many_parts_is_answered(self):
-        self.assertEqual(len(self.leader.ask("DeleteTopics", 1, topic_names=["?"] * 20_000).responses), 20_000)
+        self.assertEqual(len(self.leader.ask("DeleteTopics", 1, topic_names=[f"?{number}" for number in range(20_000)]).responses), 20_000)
 
     def test_stalled_and_idle_clients_take_bounded_memory(self):
         most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]

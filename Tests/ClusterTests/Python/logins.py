@@ -372,7 +372,7 @@ class Tokens(unittest.TestCase):
 class UsersInTheLog(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.node = Node("v3", "--bootstrap", "--unreleased-version-3")
+        cls.node = Node("v3", "--bootstrap")
         cls.admin = admin.AdminClient(librdkafka([], cls.node, security_protocol="ssl", ssl_certificate_location=ADMIN[1], ssl_key_location=ADMIN[3]))
         only(cls.admin.create_topics([admin.NewTopic("orders", 1)]))
 

@@ -216,7 +216,7 @@ class ProgLog(Cluster):
         self.site, self.access = site, ["--addr", loopback(rpc), "--timeout", "60", *tls("", "admin")]
         self.nodes = {
             name: site.start(
-                name, LOGD, "--unreleased-version-3", "--node-name", name, "--data-dir", site.folder / name, "--rpc-port", rpc[number],
+                name, LOGD, "--node-name", name, "--data-dir", site.folder / name, "--rpc-port", rpc[number],
                 "--kafka-port", kafka[number], "--bind-addr", loopback([gossip[number]]), "--http-port", 0, "--ops-port", 0,
                 f"--start-join-addrs={loopback(gossip[:1])}" if number else "--bootstrap", *tls("server-", name), *tls("peer-", name))
             for number, name in enumerate(f"node-{number}" for number in range(size))}

@@ -44,7 +44,7 @@ private let ballast = (0..<300).map { "kept \($0) \(String(repeating: "x", count
     }
   }
 
-  @Test(.enabled(if: Python.isInstalled, "run 'make deps'"), arguments: ["1", "2"])
+  @Test(.enabled(if: Python.isInstalled, "run 'make deps'"), arguments: ["1", "3"])
   func `A restored cluster keeps what has expired, until its hold is over`(version: String) async throws {
     let (s3, directory) = (try await S3Server(isFaulty: false), try TemporaryDirectory())
     let old = try await LogdProcess(

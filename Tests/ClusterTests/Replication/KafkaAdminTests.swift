@@ -51,8 +51,10 @@ extension ReplicationTests {
       }
     }
 
-    @Test func `Every member answers Kafka's tools`() async throws {
-      try await LogdCluster.with(3, arguments: ["--election-timeout", "10s"]) { try await check("admin", [], $0) }
+    @Test(arguments: ["2", "3"]) func `Every member answers Kafka's tools`(version: String) async throws {
+      try await LogdCluster.with(3, arguments: ["--election-timeout", "10s", "--initial-cluster-version", version]) {
+        try await check("admin", [], $0, ["CLUSTER_VERSION": version])
+      }
     }
 
     @Test func `A forwarded request has the rights of its client`() async throws {

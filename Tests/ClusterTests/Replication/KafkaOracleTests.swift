@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 extension ReplicationTests.KafkaTests {
-  /// The same requests to logd and to Apache Kafka; docs/kafka-differences.md and its namesake in docs/unreleased have the results.
+  /// The same requests to logd and to Apache Kafka; docs/kafka-differences.md has the results.
   @Suite struct Oracle {
     private static let kafkaHome = ProcessInfo.processInfo.environment["KAFKA_HOME"] ?? ""
 
@@ -20,10 +20,7 @@ extension ReplicationTests.KafkaTests {
     }
 
     private func compare(at version: Int, kafkaHome: String) async throws {
-      try await LogdCluster.with(1, arguments: version == 3 ? ["--unreleased-version-3"] : []) { cluster in
-        let upgrade = try await run(
-          Products.path("logctl"), ["cluster", "upgrade", "--yes", "--addr", cluster.addresses])
-        try #require(upgrade.status == 0, "\(upgrade.errors)")
+      try await LogdCluster.with(1, arguments: ["--initial-cluster-version", "\(version)"]) { cluster in
         let script = try ChildProcess(
           Python.path, ["-B", "\(Python.scripts)/kafka_oracle.py"],
           environment: [

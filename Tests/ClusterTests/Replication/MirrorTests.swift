@@ -5,7 +5,7 @@ import Testing
 extension ReplicationTests {
   /// `logctl mirror` and `logctl restore --topic`, with another ProgLog as the source.
   @Suite(.enabled(if: Python.isInstalled, "run 'make deps'")) struct MirrorTests {
-    private static let version3 = ["--unreleased-version-3", "--kafka-port", "0"]
+    private static let anyKafkaPort = ["--kafka-port", "0"]
 
     private func kafkaAddress(in log: String) throws -> String {
       try #require(LogdProcess.logLine("serving Kafka's clients", in: log)?["kafka_addr"])
@@ -28,7 +28,7 @@ extension ReplicationTests {
       let source = try await LogdProcess(dataDirectory: directory.path, arguments: ["--kafka-port", "0"])
       let old = try kafkaAddress(in: source.child.errors)
       try await python("create", at: old)
-      try await LogdCluster.with(3, arguments: Self.version3) { cluster in
+      try await LogdCluster.with(3, arguments: Self.anyKafkaPort) { cluster in
         let mirror = "old --from \(old) --topics shop.*"
         #expect(try await logctl("mirror check \(mirror)", at: cluster.addresses).contains("2 topics, 3 partitions"))
         #expect(try await logctl("topics list", at: cluster.addresses).lines(containing: "shop").isEmpty)
@@ -67,12 +67,12 @@ extension ReplicationTests {
 
     @Test func `One topic comes back from a backup, beside the one that is there now`() async throws {
       let (s3, directory) = (try await S3Server(isFaulty: false), try TemporaryDirectory())
-      let arguments = Self.version3 + ["--archive-url", "s3://backups/logs", "--archive-interval", "1h"]
+      let arguments = Self.anyKafkaPort + ["--archive-url", "s3://backups/logs", "--archive-interval", "1h"]
       var node = try await LogdProcess(dataDirectory: directory.path, arguments: arguments, environment: s3.environment)
       try await python("create", at: try kafkaAddress(in: node.child.errors))
       let before = try await logctl("consume --topic shop.orders --partition 0 --format json", at: node.rpcAddress)
       #expect(try await node.stop() == 0)
-      node = try await LogdProcess(dataDirectory: directory.path, arguments: Self.version3)
+      node = try await LogdProcess(dataDirectory: directory.path, arguments: Self.anyKafkaPort)
       try await logctl("produce --topic shop.orders --partition 0 later", at: node.rpcAddress)
 
       let restore = "restore s3://backups/logs --topic shop.orders"
@@ -84,7 +84,7 @@ extension ReplicationTests {
 
     @Test func `A cluster of version 2 says what a mirror needs`() async throws {
       let directory = try TemporaryDirectory()
-      let node = try await LogdProcess(dataDirectory: directory.path)
+      let node = try await LogdProcess(dataDirectory: directory.path, arguments: ["--initial-cluster-version", "2"])
       #expect(await refusal(of: "mirror status old", at: node.rpcAddress).contains("version 3 is needed for mirrors"))
     }
   }

@@ -4,7 +4,7 @@ import Testing
 
 extension ReplicationTests.MergeTests {
   private static let tiered = [
-    "--unreleased-version-3", "--max-store-bytes", "128KiB", "--max-record-bytes", "32KiB", "--local-bytes", "512KiB",
+    "--max-store-bytes", "128KiB", "--max-record-bytes", "32KiB", "--local-bytes", "512KiB",
     "--archive-interval", "1s", "--retention-interval", "1s",
   ]
   private static let records = (0..<1000).map { "\($0) \(String(repeating: "x", count: 2000))\n" }.joined()
@@ -16,7 +16,7 @@ extension ReplicationTests.MergeTests {
       func ask(_ command: String, input: String = "") async throws -> String {
         try await ClusterTests.logctl(command, at: cluster.addresses, input: input)
       }
-      for command in ["cluster upgrade --yes", "topics create audits"] { _ = try await ask(command) }
+      _ = try await ask("topics create audits")
       _ = try await ask("produce --quiet --max-batch-bytes 30000 --topic audits", input: Self.records)
       for node in cluster.nodes {
         try await eventually("\(node.name) has evicted") {
@@ -45,7 +45,7 @@ extension ReplicationTests.MergeTests {
     #expect(
       try await offline("restore s3://backups/logs --data-dir \(directory.file("a"))").contains("stay in the old"))
     #expect(try await offline("log verify \(directory.file("a"))").contains("in object storage only"))
-    let refused = try await run(Products.path("logd"), ["--data-dir", directory.file("a"), "--unreleased-version-3"])
+    let refused = try await run(Products.path("logd"), ["--data-dir", directory.file("a")])
     #expect(refused.errors.contains("start the node with --archive-url"))
     let restored = try await LogdProcess(
       dataDirectory: directory.file("a"), arguments: Self.tiered + ["--archive-url", "s3://backups/next"],
@@ -56,7 +56,7 @@ extension ReplicationTests.MergeTests {
       return status.contains("object storage has") && !status.contains("borrowed") ? () : nil
     }
     _ = try await offline("restore s3://backups/logs --full --data-dir \(directory.file("b"))")
-    let full = try await LogdProcess(dataDirectory: directory.file("b"), arguments: ["--unreleased-version-3"])
+    let full = try await LogdProcess(dataDirectory: directory.file("b"))
     #expect(try await ClusterTests.logctl("consume --topic audits", at: full.rpcAddress) == Self.records)
   }
 }

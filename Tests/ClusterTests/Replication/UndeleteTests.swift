@@ -13,7 +13,7 @@ extension ReplicationTests {
     @Test func `A deleted topic comes back with its records and offsets, and limits stay, after a restart`()
       async throws
     {
-      try await LogdCluster.with(1, arguments: ["--unreleased-version-3"]) { cluster in
+      try await LogdCluster.with(1) { cluster in
         @discardableResult func run(_ command: String) async throws -> String {
           try await logctl(command, at: cluster.addresses)
         }
@@ -50,7 +50,7 @@ extension ReplicationTests {
     }
 
     @Test func `At version 2 a deletion is final, and what needs version 3 says so`() async throws {
-      try await LogdCluster.with(1) { cluster in
+      try await LogdCluster.with(1, arguments: ["--initial-cluster-version", "2"]) { cluster in
         try await logctl("topics create orders", at: cluster.addresses)
         for command in [
           "append --topic orders --group g --commit orders:0=0 a", "topics undelete orders", "topics list --deleted",

@@ -21,10 +21,8 @@ import Testing
     let root = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "../../..")
     let manual = try String(contentsOf: root.appending(path: "docs/kafka.md"), encoding: .utf8)
     let rows = manual.split(separator: "\n").filter { $0.contains("–") && $0.hasPrefix("| ") }.map(String.init)
-    let released = KafkaAPI.allCases.compactMap { api in
-      api.versions(hasVersion3: false).map { "| \(api.name) | \($0.lowerBound)–\($0.upperBound) |" }
-    }
-    #expect(rows == released.sorted())
+    let served = KafkaAPI.allCases.map { "| \($0.name) | \($0.versions.lowerBound)–\($0.versions.upperBound) |" }
+    #expect(rows == served.sorted())
   }
 
   @Test func `Versions are told in the layout of the request, behind the oldest header`() throws {

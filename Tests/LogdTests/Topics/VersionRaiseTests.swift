@@ -40,7 +40,7 @@ import Testing
     for version: UInt32 in [0, 3] {
       #expect(
         raise(to: version).refusal(in: .log, Self.leader())
-          == .unknownVersion(ClusterVersion(rawValue: version), newest: .released))
+          == .unknownVersion(ClusterVersion(rawValue: version), newest: .topics))
     }
   }
 

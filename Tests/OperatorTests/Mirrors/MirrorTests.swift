@@ -110,8 +110,9 @@ import Testing
     #expect(try await OperatorUnderTest(lab.cluster).settle())
     #expect(lab.cluster.writes == [])
     #expect(try !OperatorConfiguration(flags: .parse([]), environment: [:]).servesMirrors)
-    #expect(try OperatorConfiguration(flags: .parse(["--unreleased-version-3"]), environment: [:]).servesMirrors)
-    #expect(!OperatorCommand.helpMessage(includeHidden: true).contains("unreleased"))
+    #expect(try OperatorConfiguration(flags: .parse(["--mirrors"]), environment: [:]).servesMirrors)
+    #expect(
+      try OperatorConfiguration(flags: .parse([]), environment: ["PROGLOG_OPERATOR_MIRRORS": "true"]).servesMirrors)
   }
 
   private static let time: Int64 = 1000
@@ -153,15 +154,14 @@ import Testing
   func manifests() throws {
     func documents(_ name: String) throws -> [JSONValue] {
       let root = (0..<4).reduce(URL(filePath: #filePath)) { url, _ in url.deletingLastPathComponent() }
-      let text = try String(contentsOf: root.appending(path: "manifests/unreleased/\(name)"), encoding: .utf8)
+      let text = try String(contentsOf: root.appending(path: "manifests/\(name)"), encoding: .utf8)
       return try text.split(separator: "\n---\n").map { try JSONValue(yaml: String($0)) }
     }
-    let version = try documents("proglogmirrors.proglog.io.yaml")[0][path: "spec", "versions"]?.array?.first
+    let version = try documents("crd/proglogmirrors.proglog.io.yaml")[0][path: "spec", "versions"]?.array?.first
     let fields = version?[path: "schema", "openAPIV3Schema", "properties", "status", "properties"]?.object
     let seen = MirrorObservation(resource: KubernetesObject([:]), answer: .described(Self.well))
     #expect(fields?.keys.sorted() == MirrorHealth(.copying, "").status(of: seen, now: "").object?.keys.sorted())
-    let example = try documents("example.yaml").map { KubernetesObject($0) }
-    _ = try ProgLogSpec(of: example[0])
-    #expect(try MirrorSpec(of: example[1]).rate == 20_000_000)
+    let example = try documents("samples/mirror.yaml").map { KubernetesObject($0) }
+    #expect(try MirrorSpec(of: example[0]).rate == 20_000_000)
   }
 }

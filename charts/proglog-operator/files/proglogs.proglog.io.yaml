@@ -1256,6 +1256,14 @@ spec:
                       type: string
                       maxLength: 6
                       pattern: '^[1-9][0-9]{0,4}[mhd]$'
+                    localBytes:
+                      description: >-
+                        Beyond this, the oldest records leave the volumes, and the bucket has their only copy. About half of storage.size, and at least
+                        four times log.maxStoreBytes. Absent means that all records stay.
+                      type: integer
+                      format: int64
+                      minimum: 8388608
+                      maximum: 1125899906842624
                 restore:
                   description: Begins a new log with what an archive has. It has no effect on a log that has begun.
                   type: object
@@ -1630,7 +1638,7 @@ spec:
                       description: For clients outside. One address in front of all servers if there is one, or else that of each broker.
                       type: string
                 clusterVersion:
-                  description: What the cluster can do. Version 2 has topics.
+                  description: What the cluster can do. Version 2 has topics, and version 3 mirrors and archive.localBytes.
                   type: object
                   properties:
                     present:

@@ -125,6 +125,17 @@ Roles that somebody else made may allow no other than the one that every release
 - apiGroups: [proglog.io]
   resources: [proglogtopics/status, proglogusers/status]
   verbs: [patch]
+{{- if .Values.rbac.mirrors }}
+- apiGroups: [proglog.io]
+  resources: [proglogmirrors]
+  verbs: [list, watch]
+- apiGroups: [proglog.io]
+  resources: [proglogmirrors/status]
+  verbs: [patch]
+- apiGroups: [apps]
+  resources: [deployments]
+  verbs: [get, create, patch]
+{{- end }}
 {{- if (.Values.monitoring | default dict).podMonitors }}
 - apiGroups: [monitoring.coreos.com]
   resources: [podmonitors]

@@ -71,7 +71,12 @@ spec:
             {{- range .Values.watchNamespaces }}
             - --namespace={{ . }}
             {{- end }}
-          {{- with .Values.env }}
+          {{- $env := .Values.env | default list }}
+          {{- if and .Values.rbac.create .Values.rbac.mirrors }}
+          {{- /* Not a flag, which the image of an earlier release would refuse. */}}
+          {{- $env = append $env (dict "name" "PROGLOG_OPERATOR_MIRRORS" "value" "true") }}
+          {{- end }}
+          {{- with $env }}
           env:
             {{- toYaml . | nindent 12 }}
           {{- end }}

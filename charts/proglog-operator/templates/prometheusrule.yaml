@@ -252,6 +252,59 @@ spec:
             summary: {{ `{{ $labels.namespace }}/{{ $labels.pod }} has found damage in its files.` | quote }}
             description: {{ `The server repairs it from the others, but its volume cannot be trusted.` | quote }}
             runbook_url: {{ print $runbooks "#proglogdiskcorruptsdata" | quote }}
+        - alert: ProgLogRemoteRecordsUnreadable
+          expr: |
+            proglog_remote_has_problem == 1
+          for: 5m
+          labels:
+            severity: critical
+          annotations:
+            summary: {{ `{{ $labels.namespace }}/{{ $labels.pod }} cannot read records that are only in object storage.` | quote }}
+            description: {{ `Their readers wait. logctl log status names the object or the fault.` | quote }}
+            runbook_url: {{ print $runbooks "#proglogremoterecordsunreadable" | quote }}
+        # The leader alone reports mirrors. These four name no server, so that a change of leader does not restart them.
+        - alert: ProgLogMirrorSilent
+          expr: |
+            time() - max by (namespace, job, mirror) (proglog_mirror_report_timestamp_seconds) > 60
+          for: 4m
+          labels:
+            severity: warning
+          annotations:
+            summary: {{ `The copier of mirror {{ $labels.namespace }}/{{ $labels.mirror }} has not reported for 5 minutes.` | quote }}
+            description: {{ `Nothing is copied unless logctl mirror run is running.` | quote }}
+            runbook_url: {{ print $runbooks "#proglogmirrorsilent" | quote }}
+        - alert: ProgLogMirrorStalled
+          expr: |
+            max by (namespace, job, mirror) (proglog_mirror_stalled_partitions) > 0
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: {{ `Mirror {{ $labels.namespace }}/{{ $labels.mirror }} does not copy {{ $value }} partitions.` | quote }}
+            description: {{ `logctl mirror status says why.` | quote }}
+            runbook_url: {{ print $runbooks "#proglogmirrorstalled" | quote }}
+        # A copy of a busy source is always a little behind, and single samples go up and down.
+        - alert: ProgLogMirrorLagNotFalling
+          expr: |
+            min by (namespace, job, mirror) (min_over_time(proglog_mirror_lag_offsets[15m])) > 10000
+            >= min by (namespace, job, mirror) (min_over_time(proglog_mirror_lag_offsets[15m] offset 15m))
+          for: 15m
+          labels:
+            severity: warning
+          annotations:
+            summary: {{ `Mirror {{ $labels.namespace }}/{{ $labels.mirror }} is {{ $value }} offsets behind and does not catch up.` | quote }}
+            description: {{ `The source is written faster than it is copied.` | quote }}
+            runbook_url: {{ print $runbooks "#proglogmirrorlagnotfalling" | quote }}
+        - alert: ProgLogMirrorLateProducers
+          expr: |
+            max by (namespace, job, mirror) (proglog_mirror_late_offsets) > 0
+          for: 1m
+          labels:
+            severity: critical
+          annotations:
+            summary: {{ `Producers wrote to the source of mirror {{ $labels.namespace }}/{{ $labels.mirror }} after promotion.` | quote }}
+            description: {{ `Those records are not copied.` | quote }}
+            runbook_url: {{ print $runbooks "#proglogmirrorlateproducers" | quote }}
         - alert: ProgLogPlanBlocked
           expr: |
             proglog_operator_plan_blocked_seconds > 1800

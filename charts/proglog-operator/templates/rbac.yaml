@@ -80,6 +80,9 @@ rules:
   - apiGroups: [proglog.io]
     resources: [proglogtopics, proglogtopics/status, proglogusers, proglogusers/status]
     verbs: [get, list, watch]
+  - apiGroups: [proglog.io]
+    resources: [proglogmirrors, proglogmirrors/status]
+    verbs: [get, list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole

@@ -1,6 +1,6 @@
 import NIOCore
 
-/// docs/unreleased/formats.md has the layouts.
+/// docs/formats.md has the layouts.
 extension MirrorTable {
   static let maximumEncodedBytes =
     8 + 8 + 4

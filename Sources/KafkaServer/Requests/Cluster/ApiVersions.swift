@@ -12,7 +12,7 @@ extension KafkaHandlers {
     // never ask another member. Only old clients, which give no name, take a closed connection for an older broker.
     if request?.software.isEmpty == false, leaderWatch.value.contact == .lost { return sendAway(call) }
     if let request, Self.takersOfLiveBrokers.contains(request.software) { call.session.takesLiveBrokers = true }
-    call.answer(ApiVersionsRequest.self, hasVersion3 ? .all : .released)
+    call.answer(ApiVersionsRequest.self, hasVersion3 ? .all : .ofVersion2)
   }
 
   /// Clients ask in their newest version, and in an older one after this answer.

@@ -1,15 +1,6 @@
-# A log of cluster version 3, and a mirror into it. Use it only for data that you can lose.
+# Copies topics from a Kafka into the ProgLog `log`, with their offsets; see docs/mirror-resource.md.
 #
 #   kubectl create secret generic old-kafka --from-file=client.properties --from-file=ca.pem
-apiVersion: proglog.io/v1alpha1
-kind: ProgLog
-metadata:
-  name: log
-spec:
-  versionDelay: 0s
-  env:
-    - {name: PROGLOG_UNRELEASED_VERSION_3, value: "true"}
----
 apiVersion: proglog.io/v1alpha1
 kind: ProgLogMirror
 metadata:

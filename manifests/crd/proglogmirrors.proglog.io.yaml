@@ -1,4 +1,3 @@
-# Not released; see docs/unreleased/mirror-resource.md.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:

@@ -1,0 +1,107 @@
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: proglogmirrors.proglog.io
+spec:
+  group: proglog.io
+  scope: Namespaced
+  names:
+    kind: ProgLogMirror
+    listKind: ProgLogMirrorList
+    plural: proglogmirrors
+    singular: proglogmirror
+    shortNames: [plogmirror]
+  versions:
+    - name: v1alpha1
+      served: true
+      storage: true
+      subresources:
+        status: {}
+      additionalPrinterColumns:
+        - {name: Log, type: string, jsonPath: .spec.log.name}
+        - {name: Topics, type: integer, jsonPath: .status.topics}
+        - {name: Promoted, type: integer, jsonPath: .status.promotedTopics}
+        - {name: Lag, type: integer, jsonPath: .status.lag}
+        - {name: Status, type: string, jsonPath: '.status.conditions[?(@.type=="Ready")].reason'}
+        - {name: Message, type: string, jsonPath: '.status.conditions[?(@.type=="Ready")].message', priority: 1}
+        - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
+      schema:
+        openAPIV3Schema:
+          description: A ProgLogMirror copies topics from a Kafka into a ProgLog, with their offsets. Deleting it leaves the topics.
+          type: object
+          required: [spec]
+          properties:
+            apiVersion: {type: string}
+            kind: {type: string}
+            metadata:
+              type: object
+              properties:
+                name: {type: string, maxLength: 63}
+            spec:
+              description: What is copied, from where to where.
+              type: object
+              required: [log, source, topics]
+              properties:
+                log:
+                  description: The ProgLog that gets the topics. It must be in this namespace, because the copier administers it.
+                  type: object
+                  required: [name]
+                  properties:
+                    name: {description: The name of the ProgLog., type: string, minLength: 1, maxLength: 52}
+                source:
+                  description: The Kafka that has the topics.
+                  type: object
+                  required: [bootstrapServers]
+                  properties:
+                    bootstrapServers:
+                      description: Some of its brokers, each as host:port.
+                      type: array
+                      minItems: 1
+                      maxItems: 32
+                      x-kubernetes-list-type: set
+                      items: {type: string, maxLength: 261, pattern: '^[^,\s]+:[0-9]+$'}
+                    secret:
+                      description: >-
+                        A Secret with the key client.properties and the files that it names, mounted at /etc/proglog-source. The copier
+                        restarts when it changes. Absent means no TLS and no login.
+                      type: string
+                      minLength: 1
+                      maxLength: 253
+                topics: {description: A regular expression for the topics to copy., type: string, minLength: 1, maxLength: 8192}
+                groups: {description: A regular expression for the groups whose offsets are copied., type: string, minLength: 1, maxLength: 8192}
+                rate:
+                  description: The most bytes to copy in a second, as a number or a size such as 20MB. Absent means no limit.
+                  x-kubernetes-int-or-string: true
+                  pattern: '^[0-9]{1,16}(\.[0-9]{1,3})? ?([kKMGTP]i?)?B?$'
+                acls: {description: Whether the source's ACLs are copied too., type: boolean, default: false}
+                resources:
+                  description: Of the copier's container. Absent means requests of 100m and 192Mi.
+                  type: object
+                  properties:
+                    requests: {type: object, maxProperties: 16, additionalProperties: {x-kubernetes-int-or-string: true}}
+                    limits: {type: object, maxProperties: 16, additionalProperties: {x-kubernetes-int-or-string: true}}
+            status:
+              description: How the copy is doing. A figure that is not known now is absent.
+              type: object
+              properties:
+                observedGeneration: {description: The metadata.generation that this status refers to., type: integer, format: int64}
+                topics: {description: How many topics the mirror has; promoted ones count., type: integer, format: int64}
+                promotedTopics: {description: How many of them are open to producers., type: integer, format: int64}
+                lag: {description: Offsets that the source has and the log lacks., type: integer, format: int64}
+                stalledPartitions: {description: Partitions that are not being copied., type: integer, format: int64}
+                lateOffsets: {description: Offsets that the source gave out in topics after their promotion., type: integer, format: int64}
+                conditions:
+                  description: Ready, which is True while the copier runs, reports, and has no problem.
+                  type: array
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys: [type]
+                  items:
+                    type: object
+                    required: [type, status, reason, message, lastTransitionTime]
+                    properties:
+                      type: {type: string}
+                      status: {type: string, enum: ["True", "False", Unknown]}
+                      reason: {type: string}
+                      message: {type: string}
+                      lastTransitionTime: {type: string, format: date-time}
+                      observedGeneration: {type: integer, format: int64}
