@@ -2,8 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// Data directories that the first version of the format left: closed, and killed in the middle of its last segment. Each is the log
-/// of a cluster of one, with 297 records from offset 64 on, since retention removed the first segment.
+/// Data directories that each version of the format left, as clusters of one.
 @Suite struct GoldenLogTests {
   private static let golden = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "Golden")
   private static let settings = [
@@ -14,6 +13,12 @@ import Testing
   private static let records: [String] =
     (1...60).flatMap { group in (1...6).map { "record \(group)-\($0), of the first version of the format" } } + ["last"]
 
+  /// Copies a directory, and gives it the hold that a restore begins with. Otherwise its groups would expire as the files grow older.
+  private func copyWithHold(_ name: String, to data: String) throws {
+    try FileManager.default.copyItem(atPath: Self.golden.appending(path: name).path, toPath: data)
+    try Data("hold restored 0 0 0\ncrc32c 3286628484\n".utf8).write(to: URL(filePath: "\(data)/retention"))
+  }
+
   private func consume(_ node: LogdProcess, from offset: Int) async throws -> [String] {
     let result = try await run(
       Products.path("logctl"), ["consume", "--addr", node.rpcAddress, "--from", "\(offset)"])
@@ -21,6 +26,7 @@ import Testing
     return result.output.split(separator: "\n").map(String.init)
   }
 
+  /// Closed, and killed in the middle of its last segment. Each has 297 records from offset 64 on, since retention removed the first segment.
   @Test("a log of version 1 is read, written and restarted, and takes topics", arguments: ["closed", "killed"])
   func versionOne(name: String) async throws {
     let directory = try TemporaryDirectory()
@@ -33,7 +39,7 @@ import Testing
     let rounds: [[(command: String, output: String)]] = [
       [], [],
       [
-        ("cluster upgrade --yes", "the cluster has version 2"), ("topics create orders", "has 1 partition"),
+        ("cluster upgrade --yes", "the cluster has version 3"), ("topics create orders", "has 1 partition"),
         ("produce --topic orders chair", "0\t0"),
       ], [("consume --topic orders", "chair")],
     ]
@@ -57,7 +63,7 @@ import Testing
   func versionTwo() async throws {
     let directory = try TemporaryDirectory()
     let data = directory.file("data")
-    try FileManager.default.copyItem(atPath: Self.golden.appending(path: "2/killed").path, toPath: data)
+    try copyWithHold("2/killed", to: data)
     let node = try await LogdProcess(dataDirectory: data, arguments: Self.settings)
     func logctl(_ arguments: String...) async throws -> [String] {
       let result = try await run(Products.path("logctl"), arguments + ["--addr", node.rpcAddress])
@@ -72,6 +78,57 @@ import Testing
     #expect(state.count < 40 && state.last == "state 40")
     #expect(try await logctl("groups", "describe", "billing").last?.hasPrefix("orders 0 7 40 33") == true)
     #expect(try await logctl("produce", "--topic", "orders", "more") == ["0 40"])
+    #expect(try await node.stop() == 0)
+  }
+
+  /// Killed, with an entry of each kind that version 3 adds, before and after its last checkpoint. The oldest records of `orders` are
+  /// only in `bucket`, which has the archive too.
+  @Test(
+    "a log of version 3 has its tables and its stored records, and so has its archive",
+    .enabled(if: Python.isInstalled, "run 'make deps'"), arguments: [false, true])
+  func versionThree(isRestored: Bool) async throws {
+    let s3 = try await S3Server(isFaulty: false, objects: Self.golden.appending(path: "3/bucket").path)
+    let directory = try TemporaryDirectory()
+    let data = directory.file("data")
+    if isRestored {
+      try await logctl("restore s3://backups/logs --data-dir \(data)", environment: s3.environment)
+    } else {
+      try copyWithHold("3/killed", to: data)
+    }
+    #expect(try await logctl("log verify \(data)").contains("in object storage only"))
+    // Only a cluster with TLS shows its ACLs.
+    let security = try await ClusterSecurity()
+    defer { withExtendedLifetime(security) {} }
+    try (ClusterSecurity.policy + "p, root, *, admin\n").write(
+      toFile: security.policyFile, atomically: true, encoding: .utf8)
+    let root = try await security.authority.issueAdmin("root").flags.joined(separator: " ")
+    let arguments = try await Self.settings + security.arguments(of: "golden", host: "127.0.0.1")
+    let node = try await LogdProcess(
+      dataDirectory: data, arguments: arguments + ["--archive-url", "s3://backups/logs"], environment: s3.environment)
+    let orders = (1...300).map { "order \($0) \(String(repeating: "x", count: 100))\n" }.joined()
+    #expect(try await logctl("consume --topic orders \(root)", at: node.rpcAddress) == orders)
+    let expected = [
+      ("consume --topic undeleted", "back"), ("consume --topic copied", "copy 3"), ("mirror status old", "copied"),
+      ("users list", "ann"), ("acl list", "User:ann"), ("cluster limits", "100000"),
+      ("groups describe billing", "orders"),
+      ("groups describe assigned", "orders"), ("produce --topic orders more", "0\t300"),
+    ]
+    for (command, part) in expected {
+      let output = try await logctl("\(command) \(root)", at: node.rpcAddress)
+      #expect(output.contains(part), "\(command): \(output)")
+    }
+    #expect(try await node.stop() == 0)
+  }
+
+  /// Group `wide` has offset 1 in 300 partitions, with so much metadata that the tables are in a file of their own.
+  @Test("a log of version 3 has the tables of its state file")
+  func stateFile() async throws {
+    let directory = try TemporaryDirectory()
+    let data = directory.file("data")
+    try copyWithHold("3/large", to: data)
+    let node = try await LogdProcess(dataDirectory: data, arguments: Self.settings)
+    let rows = try await logctl("groups describe wide", at: node.rpcAddress).split(separator: "\n")
+    #expect(rows.count { $0.hasPrefix("wide ") && $0.split(separator: " ")[2] == "1" } == 300)
     #expect(try await node.stop() == 0)
   }
 }

@@ -7,12 +7,15 @@ package final class S3Server: Sendable {
   package let endpoint: String
   private let process: ChildProcess
 
-  /// - Parameter isFaulty: it refuses, delays and cuts off requests, loses answers, and lists new objects late.
-  package init(host: String = "127.0.0.1", isFaulty: Bool) async throws {
+  /// - Parameters:
+  ///   - isFaulty: it refuses, delays and cuts off requests, loses answers, and lists new objects late.
+  ///   - objects: a folder with the files that the bucket begins with.
+  package init(host: String = "127.0.0.1", isFaulty: Bool, objects: String = "") async throws {
     let root = URL(fileURLWithPath: #filePath).appending(path: "../../..").standardized.path
     let process = try ChildProcess(
       "\(root)/.venv/bin/python",
-      ["-B", "\(root)/Tests/ClusterTests/Python/s3_server.py", host] + (isFaulty ? ["faulty"] : []))
+      ["-B", "\(root)/Tests/ClusterTests/Python/s3_server.py", host] + (isFaulty ? ["faulty"] : []),
+      environment: ["OBJECTS": objects])
     endpoint = try await eventually("S3 listens") {
       guard process.isRunning else { throw NeverHappened(description: process.errors) }
       return process.output.firstIndex(of: "\n").map { String(process.output[..<$0]) }

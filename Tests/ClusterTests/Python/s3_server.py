@@ -1,12 +1,16 @@
 """moto's S3 and STS with the bucket "backups", behind a check of signatures and, if asked for, faults.
 
     s3_server.py HOST [faulty]     prints its URL, then a line for each fault and each kind of request
+
+The bucket begins with the files below the folder in OBJECTS.
 """
 
 import hashlib
 import io
 import itertools
 import logging
+import os
+import pathlib
 import re
 import sys
 import time
@@ -84,6 +88,9 @@ def serve(request):
 if __name__ == "__main__":
     logging.getLogger("werkzeug").setLevel(logging.ERROR)
     assert s3.test_client().put("/backups").status_code == 200
+    if folder := os.environ.get("OBJECTS"):
+        for file in filter(pathlib.Path.is_file, pathlib.Path(folder).rglob("*")):
+            assert s3.test_client().put(f"/backups/{file.relative_to(folder)}", data=file.read_bytes()).status_code == 200
     server = make_server(sys.argv[1], 0, serve, threaded=True)
     print(f"http://{sys.argv[1]}:{server.server_port}", flush=True)
     server.serve_forever()
