@@ -44,6 +44,8 @@ package struct MergeLeader: Sendable {
     package var members: Raft.Configuration
     /// Of the members that have answered, the leader among them.
     package var reports: [Peer: MemberReport]
+    /// The members that answer but accept no entries, as on a full disk.
+    package var refusing: Set<Peer> = []
     /// The first entry that each active follower, and the archive, has yet to get.
     package var wantedFrom: [LogIndex] = []
     package var archivedBefore = LogIndex(.max)
@@ -128,8 +130,11 @@ package struct MergeLeader: Sendable {
 
   package mutating func decide(_ observation: Observation, at now: NIODeadline) -> [Action] {
     let (members, state) = (observation.members, observation.committed.state)
-    let voters = members.voters.compactMap { observation.reports[$0] }
-    guard voters.count >= members.quorum else { return [] }
+    let answering = members.voters.filter { observation.reports[$0] != nil }
+    guard answering.count >= members.quorum else { return [] }
+    // A member that accepts no entries never hears of a merge, and may have no space until that is over. So it counts as down.
+    let accepting = answering.filter { !observation.refusing.contains($0) }
+    let voters = (accepting.count >= members.quorum ? accepting : answering).compactMap { observation.reports[$0] }
     // What a quorum has at least: one full disk or one wrong clock decides nothing.
     let fullest = voters.sorted { $0.freeBytes > $1.freeBytes }[members.quorum - 1]
     let time = voters.map(\.time).sorted(by: >)[members.quorum - 1]

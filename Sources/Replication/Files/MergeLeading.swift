@@ -66,6 +66,7 @@ struct MergeLeading {
   ) -> MergeLeader.Observation {
     let (status, log) = (view.status, files.log)
     var observation = MergeLeader.Observation(committed: view.committed, members: members, reports: reports)
+    observation.refusing = Set(status.raft.followers.filter(\.refusesEntries).map(\.peer))
     observation.wantedFrom = status.raft.followers.filter { $0.isActive && !$0.refusesEntries }.map {
       $0.match.advanced(by: 1)
     }

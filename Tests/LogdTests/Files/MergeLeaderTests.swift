@@ -177,6 +177,15 @@ import Testing
     #expect(actions == [atOnce, atOnce, later])
   }
 
+  @Test("a member that accepts no entries holds up no merge, and its space does not count")
+  mutating func refusingMember() throws {
+    var (merging, idle) = (try observeMerge([.made([]), .failed(""), nil]), try observe())
+    (merging.refusing, idle.refusing) = ([Self.peers[2]], [Self.peers[2]])
+    idle.reports[Self.peers[1]]?.freeBytes = 7 * Self.mebibyte
+    let actions = [decide(merging), decide(idle)]
+    #expect(actions == [["disagreement", "abandon"], ["short at 7", "plan"]])
+  }
+
   @Test("after an abandoned merge nothing is written for one interval")
   mutating func caution() throws {
     _ = decide(try observeMerge([.failed(""), .failed(""), .failed("")]))
