@@ -108,7 +108,8 @@ import Testing
     let orders = (1...300).map { "order \($0) \(String(repeating: "x", count: 100))\n" }.joined()
     #expect(try await logctl("consume --topic orders \(root)", at: node.rpcAddress) == orders)
     let expected = [
-      ("consume --topic undeleted", "back"), ("consume --topic copied", "copy 3"), ("mirror status old", "copied"),
+      ("consume --topic undeleted", "back"), ("consume --topic copied", "copy 3"),
+      ("produce --topic promoted more", "0\t3"),
       ("users list", "ann"), ("acl list", "User:ann"), ("cluster limits", "100000"),
       ("groups describe billing", "orders"),
       ("groups describe assigned", "orders"), ("produce --topic orders more", "0\t300"),
@@ -117,6 +118,10 @@ import Testing
       let output = try await logctl("\(command) \(root)", at: node.rpcAddress)
       #expect(output.contains(part), "\(command): \(output)")
     }
+    let refusal = await #expect(throws: NeverHappened.self) {
+      try await logctl("produce --topic copied more \(root)", at: node.rpcAddress)
+    }
+    #expect(refusal?.description.contains("logctl mirror promote old") == true)
     #expect(try await node.stop() == 0)
   }
 
