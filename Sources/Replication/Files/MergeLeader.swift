@@ -63,8 +63,8 @@ package struct MergeLeader: Sendable {
   }
 
   package enum Action: Sendable {
-    /// Refuse producers, because merges need this rest of a quorum's disks; nil: accept them.
-    case setShortage(DiskSpace?)
+    /// What a quorum's disks have at least: producers are refused once that is short. nil: no merge needs space.
+    case setSpace(DiskSpace?)
     /// The leader lacks merged files, and this member has all.
     case handOver(to: Peer)
     /// Commit the end of the pending merge.
@@ -142,24 +142,24 @@ package struct MergeLeader: Sendable {
       freeBytes: fullest.freeBytes, totalBytes: fullest.diskBytes, segmentBytes: settings.segmentBytes)
     let isShort = space.pressure == .short
     let needsMerges = !state.topics.isUnused || tiering(in: state) != nil
-    let shortage: [Action] = [.setShortage(isShort && needsMerges ? space : nil)]
+    let estimate: [Action] = [.setSpace(needsMerges ? space : nil)]
     skippedUntil = skippedUntil.filter { $0.value > now }
 
     let copies = members.members.filter { observation.reports[$0.peer]?.files.isCopy(of: state.manifest) == true }
     // What a full disk made this node remove early is in no file: the next plan moves the start past it.
     let awaitsFiles = observation.startAfterGap.map { $0 <= state.topics.neededFrom } ?? false
     if !observation.lackingFiles.isEmpty || awaitsFiles, let other = copies.first(where: { $0.role == .voter }) {
-      return shortage + [.handOver(to: other.peer)]
+      return estimate + [.handOver(to: other.peer)]
     }
 
-    guard let retention = observation.retention else { return shortage }
+    guard let retention = observation.retention else { return estimate }
     erasure = erasure ?? Erasure(settings.erasure, erasedBefore: retention.note.erasedBefore, now: time)
     erasure?.advance(observation.committed, requested: retention.requestedIndex, now: time)
     if let point = state.manifest.pending {
       // It may have begun just before the hold, or in the cluster that this one was restored from.
       let verdict =
         retention.isHeld ? [.conclude(.abandon)] : judge(point, by: voters.map(\.files), observation, at: now)
-      return shortage + verdict + confirmErasure(observation, time: time)
+      return estimate + verdict + confirmErasure(observation, time: time)
     }
 
     let request = PlanRequest(
@@ -167,8 +167,8 @@ package struct MergeLeader: Sendable {
       isUnsettled: isShort || copies.count < members.members.count)
     guard let idle, idle.end == observation.committed.end, idle.lacking == observation.lackingFiles,
       idle.plan.pause?.holds(under: request.limits, now: time) == true
-    else { return shortage + [.plan(request)] }
-    return shortage + endRound(with: idle.plan, for: request, at: now)
+    else { return estimate + [.plan(request)] }
+    return estimate + endRound(with: idle.plan, for: request, at: now)
   }
 
   /// - Parameter survey: the request's, brought up to date.

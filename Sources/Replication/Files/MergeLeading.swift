@@ -85,7 +85,8 @@ struct MergeLeading {
     let replica = files.replica
     for action in actions {
       switch action {
-      case .setShortage(let space): replica.updateFiles { $0.shortage = space }
+      case .setSpace(let space):
+        replica.updateFiles { [bytes = view.committedBytes] in $0.space.reported(space, includedBytes: bytes) }
       case .handOver(let peer):
         files.logger.notice("handing leadership to a member that has all merged files", metadata: ["member": "\(peer)"])
         files.transferLeadership(to: peer)

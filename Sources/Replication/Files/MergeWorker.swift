@@ -92,6 +92,7 @@ struct MergeWorker {
     let space = files.space
     freeBytes.record(space.freeBytes)
     requiredBytes.record(space.requiredBytes)
+    files.replica.noteOwnSpace(state.topics.isUnused && files.tierPolicy == nil ? nil : space)
     guard space.pressure != .short, state.manifest.pending == nil, !state.topics.isUnused,
       files.log.segmentCount > 1 || !state.manifest.files.isEmpty
     else { return }

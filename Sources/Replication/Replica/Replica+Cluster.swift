@@ -13,7 +13,7 @@ extension Replica: ClusterControl {
       leaderless: state.cluster.leaderlessSince.map { Duration(environment.now - $0) })
     status.problem =
       loss(status.raft) ?? problem ?? producerRefusal?.description ?? state.files.damage ?? state.files.lack
-    if state.files.shortage != nil { status.raft.hasRoom = false }
+    if state.files.space.shortage != nil { status.raft.hasRoom = false }
     status.archive = state.isLeader ? state.files.archive : nil
     status.remote = state.files.remote
     status.retention = retentionStatus
@@ -133,7 +133,8 @@ extension Replica: ClusterControl {
   func roleChanged(to summary: RoleSummary) {
     let wasLeader = state.isLeader
     state.cluster.role = summary
-    (state.files.reports, state.files.shortage) = ([:], nil)
+    state.files.reports = [:]
+    state.files.space.roleChanged(isLeader: state.isLeader)
     state.cluster.leaderlessSince = summary.leader == nil ? state.cluster.leaderlessSince ?? environment.now : nil
     if PlantedNodeFault.leaderKnowsCommittedOnly.isPlanted, state.isLeader { state.views.forgetUncommitted() }
     if wasLeader { state.proposals.leadershipLost() }

@@ -7,8 +7,7 @@ import ReplicaInterface
 struct FileState {
   /// On a leader: what the members said last, itself among them.
   var reports: [Peer: FileReport] = [:]
-  /// On a leader: what is left of a quorum's disks, while that is kept for merges, which free them.
-  var shortage: DiskSpace?
+  var space = SpaceEstimate()
   /// What this node is fetching, as a clause; nil: nothing.
   var lack: String?
   /// The first damaged segment of this node, as a sentence; nil: none.
@@ -26,7 +25,10 @@ extension Replica {
     var committed: CommittedState
     var status: NodeStatus
     var now: Timestamp
+    /// See ``SpaceEstimate/proposedBytes``.
+    var proposedBytes: UInt64
 
+    var committedBytes: UInt64 { proposedBytes - min(proposedBytes, UInt64(status.raft.uncommittedBytes)) }
     var leads: Bool { status.raft.role.role == .leader && status.raft.hasCommittedInTerm }
     var hasTopics: Bool { committed.state.clusterVersion >= .topics }
   }
@@ -35,7 +37,9 @@ extension Replica {
   func fileView() async throws -> FileView? {
     try await eventLoop.submit { [self] in
       state.views.committed.state.map {
-        FileView(committed: CommittedState($0, end: state.views.end), status: nodeStatus, now: believedTime)
+        FileView(
+          committed: CommittedState($0, end: state.views.end), status: nodeStatus, now: believedTime,
+          proposedBytes: state.files.space.proposedBytes)
       }
     }.get()
   }
@@ -63,6 +67,9 @@ extension Replica {
       self.reportHealth()
     }
   }
+
+  /// From any thread.
+  func noteOwnSpace(_ space: DiskSpace?) { eventLoop.execute { self.state.files.space.ownSpace = space } }
 
   /// Commits what was planned by a view, unless a setting, the manifest or the hold has changed since. A cancelled task stops
   /// waiting, for a node that is to stop may have no quorum.

@@ -43,7 +43,7 @@ extension Replica {
   /// What is not proposed yet counts with what is: the core bounds the rest.
   func overload(adding bytes: Int) -> ProduceError? {
     let state = state
-    if state.files.shortage != nil { return .refused(.noSpace(file: log.path)) }
+    if state.files.space.shortage != nil { return .refused(.noSpace(file: log.path)) }
     let queued = state.proposals.queuedBytes + state.admittingBytes
     guard queued + bytes > configuration.maximumUncommittedBytes else { return nil }
     state.reports.refusals.overload.refused()
@@ -153,7 +153,9 @@ extension Replica {
     precondition(
       !state.steps.isStepping, "a proposal while the core's actions are carried out: it would come out of order")
     let request = state.steps.makeRequest()
-    step(.propose(state.proposals.takeTurn(as: request), request))
+    let entries = state.proposals.takeTurn(as: request)
+    state.files.space.proposed(bytes: entries.reduce(0) { $0 + $1.byteCount })
+    step(.propose(entries, request))
     precondition(!state.proposals.awaitsCore, "the core neither accepted nor refused proposal \(request.number)")
   }
 

@@ -18,7 +18,7 @@ extension Replica {
   var producerRefusal: ProducerRefusal? {
     guard state.isLeader else { return nil }
     if state.disk.refusal != nil { return .diskFull }
-    if let space = state.files.shortage { return .diskSpaceLow(space) }
+    if let space = state.files.space.shortage { return .diskSpaceLow(space) }
     if state.reports.refusals.overload.isLasting { return .overloaded }
     return state.reports.refusals.fullTable.isLasting ? .tooManyProducers : nil
   }

@@ -61,7 +61,8 @@ import Testing
   private func summary(_ actions: [MergeLeader.Action]) -> [String] {
     actions.compactMap { action in
       switch action {
-      case .setShortage(let space): space.map { "short at \($0.freeBytes / Self.mebibyte)" }
+      case .setSpace(let space):
+        space.flatMap { $0.pressure == .short ? "short at \($0.freeBytes / Self.mebibyte)" : nil }
       case .handOver(let peer): "hand over to \(peer.id.name)"
       case .conclude(let change): change == .abandon ? "abandon" : "finish"
       case .reportDisagreement: "disagreement"
