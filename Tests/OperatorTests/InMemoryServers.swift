@@ -46,6 +46,8 @@ final class InMemoryServers: MemberClient {
     var violations: [String] = []
     /// Of all servers.
     var supportedVersion: UInt32 = 1
+    /// Whether the topic `log` has no records.
+    var isLogEmpty = false
 
     /// Of the log that most tests have alone.
     var group: Group? {
@@ -113,7 +115,7 @@ final class InMemoryServers: MemberClient {
       report.lastIndex = disk.lastIndex
       report.flushedIndex = disk.lastIndex
       report.commitIndex = min(disk.lastIndex, group.acknowledged)
-      report.endOffset = disk.lastIndex
+      report.endOffset = state.isLogEmpty ? 0 : disk.lastIndex
       report.configurationIndex = group.configurationIndex
       report.isConfigurationCommitted = true
       report.leaderName = group.leader

@@ -1050,7 +1050,7 @@ spec:
                 versionDelay:
                   description: >-
                     How long all servers must have supported a newer version of the cluster before the operator raises it. From then on, servers of an earlier release
-                    cannot come back; until then, setting the image back works. A log without records does not wait.
+                    cannot come back; until then, setting the image back works. An empty log of version 1 does not wait.
                   type: string
                   maxLength: 24
                   pattern: '^([0-9]{1,5}h)?([0-9]{1,6}m)?([0-9]{1,8}s)?$'

@@ -28,7 +28,8 @@ struct VersionRise {
     let recorded = observation.resource.status["clusterVersion"]
     let isSame = recorded?["next"]?.integer == Int64(next)
     since = isSame ? recorded?["nextSince"]?.string.flatMap(OperatorClock.seconds(of:)) : nil
-    let isEmpty = leader.endOffset == 0 && leader.logEndOffset == 0
+    // The offsets are those of the topic `log`, and say nothing of the other topics that later versions have.
+    let isEmpty = present == 1 && leader.endOffset == 0 && leader.logEndOffset == 0
     due = (since ?? observation.time) + (isEmpty ? 0 : situation.spec.versionDelay)
   }
 }

@@ -76,6 +76,20 @@ import Testing
     #expect(cluster[.configMap, "log-config"]?.content["data"]?["restoring-pod"] == "log-0")
   }
 
+  @Test("a cluster with topics waits for its next version, also if the topic `log` is empty")
+  func versionDelayWithTopics() async throws {
+    make(.progLogTopic, "orders", ["topic": "shop.orders"])
+    #expect(try await subject.settle())
+    apply(["versionDelay": "3h"])
+    cluster.serverState.withLock { ($0.supportedVersion, $0.isLogEmpty) = (3, true) }
+    for _ in 0..<2 {
+      subject.sync()
+      try await subject.reconcile()
+    }
+    let version = cluster[.progLog, "log"]?.status["clusterVersion"]
+    #expect(version?["present"] == 2 && version?["next"] == 3 && version?["nextDue"] != version?["nextSince"])
+  }
+
   @Test("no pod restores once the log has begun")
   func lateRestore() async throws {
     #expect(try await subject.settle())
