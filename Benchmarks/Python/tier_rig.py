@@ -78,8 +78,10 @@ class Store:
                 client.close()
                 continue
             server, is_answered = socket.create_connection(("127.0.0.1", self.port)), [True]
+            # Before a thread can close one.
+            for end in client, server:
+                end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             for source, sink in (client, server), (server, client):
-                sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                 threading.Thread(target=self.forward, args=(source, sink, source is client, is_answered), daemon=True).start()
 
     def forward(self, source: socket.socket, sink: socket.socket, is_request: bool, is_answered: list[bool]) -> None:
