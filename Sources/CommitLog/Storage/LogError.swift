@@ -77,8 +77,8 @@ extension LogError: CustomStringConvertible {
     case .locked(let directory, let pid):
       "\(directory) is in use by \(pid.map { "process \($0)" } ?? "another process"): stop it or use another directory"
     case .elsewhere(let why): "this node cannot read the records because \(why); ask another member"
-    case .needsChunks: "the records are in object storage, and not loaded yet; try again"
-    case .remoteUnavailable(let why): "the records are in object storage, and cannot be read now: \(why); try again"
+    case .needsChunks: "the records are in object storage, and not loaded yet"
+    case .remoteUnavailable(let why): "the records are in object storage, and cannot be read now: \(why)"
     case .closed: "the log is closed"
     case .notALog(let directory): "\(directory) is not a log directory: it has no file \(LogMetadata.name)"
     }
