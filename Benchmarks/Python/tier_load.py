@@ -136,7 +136,7 @@ def settle(nodes: Cluster) -> None:
     def is_still() -> bool:
         before = [nodes.leader().metric(name) for name in ("proglog_remote_bytes", "proglog_merge_read_bytes_total")]
         time.sleep(4)
-        return before == [nodes.leader().metric(name) for name in ("proglog_remote_bytes", "proglog_merge_read_bytes_total")]
+        return before[0] > 0 and before == [nodes.leader().metric(name) for name in ("proglog_remote_bytes", "proglog_merge_read_bytes_total")]
 
     eventually("merges and uploads have ended", is_still)
 
@@ -181,7 +181,8 @@ def measure_size(nodes: Cluster, store: Store, folder: str) -> None:
 
 def spoil(nodes: Cluster, store: Store, single: Topic, seconds_away: int) -> None:
     def problem() -> str:
-        return "".join(line for line in nodes.logctl("log", "status").splitlines() if "s3://" in line or "cannot be read" in line)
+        lines = nodes.logctl("log", "status").splitlines()
+        return next((line for line in lines if "s3://" in line or "cannot be read" in line), "")
 
     def refusal() -> str:
         command = [f"{PROGRAMS}/logctl", "consume", "--topic", "single", "--limit", "1", "--timeout", "25", "--addr", nodes.leader().address]
