@@ -54,16 +54,18 @@ struct RunawayTopicTests {
 
   @Test func `The refusal is reported, and space comes back though less than a quarter was deleted`() async throws {
     try await withCluster(of: 1, keeping: 28) { cluster, _ in
-      // In steps, so that the leader refuses before the file system does.
-      try await eventually("producers are refused") { () -> Void? in
-        (try? await produce(mebibytes: 1, to: "runaway", cluster, timeout: 3)) == nil ? () : nil
-      }
       let node = cluster.nodes[0]
-      try await eventually("it is reported") { () -> Void? in
-        let (refuses, hasRoom) = (try await node.metric(Self.gauge), try await node.metric("proglog_raft_has_room"))
-        return refuses == 1 && hasRoom == 0 && node.count("producers are refused") == 1 ? () : nil
+      // In steps, so that the leader refuses before the file system does. Near the limit it may accept again: its estimate counts
+      // records that went into preallocated space, and the next report corrects that.
+      try await eventually("producers are refused, and it is reported") { () -> Void? in
+        guard (try? await produce(mebibytes: 1, to: "runaway", cluster, timeout: 3)) == nil,
+          try await node.metric(Self.gauge) == 1, try await node.metric("proglog_raft_has_room") == 0,
+          try await logctl("cluster status", cluster).contains("10 MiB must stay free for merges")
+        else { return nil }
+        // One line for each change, and none for each refusal.
+        let (began, ended) = (node.count("producers are refused"), node.count("producers are accepted again"))
+        return began == ended + 1 ? () : nil
       }
-      #expect(try await logctl("cluster status", cluster).contains("10 MiB must stay free for merges"))
     }
   }
 
