@@ -3,21 +3,31 @@ package import NIOCore
 
 /// Records that were compressed with zstd.
 package enum Zstandard {
+  /// Few clients say how long their records become. Most stay within so many times their compressed size.
+  private static let usualRatio = 16
+  private static let leastCapacity = 64 << 10
+
   package static func decompress(_ payload: ByteBuffer, maximumBytes: Int) throws(PayloadError) -> ByteBuffer {
+    // A buffer of the largest size is mapped anew each time, and its page faults cost more than decompressing does.
+    let usual = max(Self.leastCapacity, Self.usualRatio * payload.readableBytes)
+    if usual < maximumBytes, let output = try decompress(payload, capacity: usual) { return output }
+    guard let output = try decompress(payload, capacity: maximumBytes) else { throw .tooLarge(limit: maximumBytes) }
+    return output
+  }
+
+  /// nil: it does not fit.
+  private static func decompress(_ payload: ByteBuffer, capacity: Int) throws(PayloadError) -> ByteBuffer? {
     var output = ByteBuffer()
     var result = 0
-    // Room for all that is allowed, for few clients say how much it becomes. Memory that is not written to costs nothing.
-    output.writeWithUnsafeMutableBytes(minimumWritableBytes: maximumBytes) { space in
+    output.writeWithUnsafeMutableBytes(minimumWritableBytes: capacity) { space in
       result = payload.withUnsafeReadableBytes { input in
-        ZSTD_decompress(space.baseAddress, maximumBytes, input.baseAddress, input.count)
+        ZSTD_decompress(space.baseAddress, capacity, input.baseAddress, input.count)
       }
       return ZSTD_isError(result) == 0 ? result : 0
     }
     guard ZSTD_isError(result) != 0 else { return output }
     let reason = String(cString: ZSTD_getErrorName(result))
-    if reason == String(cString: ZSTD_getErrorString(ZSTD_error_dstSize_tooSmall)) {
-      throw .tooLarge(limit: maximumBytes)
-    }
-    throw .invalid(reason)
+    guard reason == String(cString: ZSTD_getErrorString(ZSTD_error_dstSize_tooSmall)) else { throw .invalid(reason) }
+    return nil
   }
 }
