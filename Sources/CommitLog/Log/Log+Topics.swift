@@ -152,6 +152,9 @@ private struct LocatedBatchReader {
   private let limit: UInt64
   private var window = ByteBuffer()
   private var windowStart: UInt64 = 0
+  /// How much is read of a batch whose length is not known yet. A producer's batches are of similar size, so this saves a
+  /// second call. For a large one that call costs less than reading a batch that turns out not to fit.
+  private var expectedBytes = Self.leastBytes
 
   init(_ store: Store, to limit: FilePosition) {
     file = store.file
@@ -162,7 +165,7 @@ private struct LocatedBatchReader {
   func prefetch(_ locations: ArraySlice<BatchLocation>) {
     let positions = locations.lazy.map(\.position.rawValue)
     for (before, position) in zip(positions, positions.dropFirst()) where position > before + Self.gapBytes {
-      file.prefetch(at: position, count: Self.leastBytes)
+      file.prefetch(at: position, count: expectedBytes)
     }
   }
 
@@ -181,7 +184,10 @@ private struct LocatedBatchReader {
         return nil
       }
       if bytes.readableBytes >= whole {
-        var source = bytes
+        expectedBytes = whole < Self.gapBytes ? max(Self.leastBytes, whole + whole / 16) : Self.leastBytes
+        // A slice would keep the batches of other partitions in memory.
+        var source =
+          window.readableBytes > 2 * whole ? ByteBuffer(bytes: bytes.readableBytesView.prefix(whole)) : bytes
         do throws(BatchError) {
           let part = try TopicParts.Part(decoding: &source, at: 0)
           return part.partition == partition ? part.batch : nil
@@ -207,7 +213,7 @@ private struct LocatedBatchReader {
         guard next >= end, next - end <= Self.gapBytes, next - position < UInt64(StoreCursor.scanWindow) else { break }
         end = next
       }
-      let wanted = max(count, Int(end - position) + Self.leastBytes)
+      let wanted = max(count, Int(end - position) + expectedBytes)
       window = try file.read(at: position, count: min(wanted, Int(limit - position)))
       windowStart = position
     }
