@@ -79,10 +79,11 @@ final class HandshakeWatcher: ChannelInboundHandler, RemovableChannelHandler {
   }
 
   func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+    // First: a handler that is removed has no next one.
+    context.fireUserInboundEventTriggered(event)
     if case TLSUserEvent.handshakeCompleted = event {
       context.pipeline.syncOperations.removeHandler(context: context, promise: nil)
     }
-    context.fireUserInboundEventTriggered(event)
   }
 
   func errorCaught(context: ChannelHandlerContext, error: any Error) {
