@@ -338,12 +338,13 @@ let allTargets: [Target] =
         "Telemetry",
         "Transport", nioCore, logging, tracing, serviceLifecycle, hummingbird,
       ], resources: [.embedInCode("openapi.yaml")], swiftSettings: swiftSettings),
+    .systemLibrary(name: "CMalloc"),
     // Settings, membership and wiring.
     .target(
       name: "Logd",
       dependencies: [
-        "Archive", "Authorization", "Basics", "BearerTokens", "Broker", "Certificates", "CommitLog", "ConfigFiles",
-        "GRPCServices",
+        "Archive", "Authorization", "Basics", "BearerTokens", "Broker", "Certificates", "CMalloc", "CommitLog",
+        "ConfigFiles", "GRPCServices",
         "Gossip", "HTTPAPI", "KafkaServer", "Peers", "ProgLogAPI", "ProgLogClient", "RPCServer", "Raft",
         "ReplicaInterface", "Replication", "Telemetry", "TraceExport", "Transport", nioCore, nioPosix, swiftProtobuf,
         argumentParser, logging, metrics, tracing, serviceLifecycle, unixSignals, hummingbird, yams, asyncHTTPClient,

@@ -39,8 +39,8 @@ package final class HostLookup {
   }
 
   /// For one connection: asks anew, or shares the answer to a question that is on its way.
-  func resolver(for target: HostPort) -> any Resolver & Sendable {
-    SharedResolver(addresses: addresses(of: target))
+  func resolver(for target: HostPort, on loop: any EventLoop) -> any Resolver & Sendable {
+    SharedResolver(addresses: addresses(of: target).hop(to: loop))
   }
 
   /// Lets go of what is still being asked.

@@ -1,4 +1,5 @@
 import Basics
+import Certificates
 import Glibc
 import Logging
 import NIOCore
@@ -55,7 +56,9 @@ extension PeerHub {
       return step(link, .failed(attempt: attempt))
     }
     pendingDials += 1
-    dial(target).assumeIsolated().whenComplete { result in
+    // Heartbeats take the control lane, which never waits behind the clients of an I/O loop.
+    let dialed = link.lane == .data ? ioLoops.map { dialRelayed(target, on: $0.next()) } : nil
+    (dialed ?? dial(target, on: eventLoop)).assumeIsolated().whenComplete { result in
       switch result {
       case .success(let channel): self.step(link, .connected(attempt: attempt), channel)
       case .failure(let error):
@@ -72,9 +75,20 @@ extension PeerHub {
     endIfDone()
   }
 
-  private func dial(_ target: HostPort) -> EventLoopFuture<any Channel> {
+  private func dialRelayed(_ target: HostPort, on loop: any EventLoop) -> EventLoopFuture<any Channel> {
+    dial(target, on: loop).flatMapThrowing { [tls, eventLoop] socket in
+      do {
+        return try RelayedChannel(socket, to: eventLoop, identify: try Self.secure(socket, tls, host: target.host))
+      } catch {
+        socket.close(promise: nil)
+        throw error
+      }
+    }.hop(to: eventLoop)
+  }
+
+  private func dial(_ target: HostPort, on loop: any EventLoop) -> EventLoopFuture<any Channel> {
     let userTimeout = configuration.userTimeout
-    let bootstrap = ClientBootstrap(group: eventLoop)
+    let bootstrap = ClientBootstrap(group: loop)
       .connectTimeout(configuration.connectTimeout)
       .channelInitializer { channel in
         channel.eventLoop.makeCompletedFuture { try Self.setSocketOptions(of: channel, userTimeout) }
@@ -83,7 +97,7 @@ extension PeerHub {
     if let address = try? SocketAddress(ipAddress: target.host, port: target.port) {
       return bootstrap.connect(to: address)
     }
-    return bootstrap.resolver(lookup.resolver(for: target)).connect(host: target.host, port: target.port)
+    return bootstrap.resolver(lookup.resolver(for: target, on: loop)).connect(host: target.host, port: target.port)
   }
 
   private func greet(_ link: PeerLink, _ channel: any Channel) {
@@ -108,10 +122,16 @@ extension PeerHub {
     }
   }
 
-  /// The first byte of all goes ahead of TLS: it tells the other node whose certificate to ask for.
   private func secure(_ channel: any Channel, _ link: PeerLink) throws -> PeerConnection.Certificate? {
-    channel.writeAndFlush(ByteBuffer(integer: PeerConnection.protocolByte), promise: nil)
-    return try tls?.secureDialed(channel, host: HostPort(link.address)?.host ?? link.address)
+    if let relayed = channel as? RelayedChannel { return tls == nil ? nil : { relayed.identity } }
+    return try Self.secure(channel, tls, host: HostPort(link.address)?.host ?? link.address)
+  }
+
+  /// The first byte of all goes ahead of TLS: it tells the other node whose certificate to ask for.
+  private static func secure(_ socket: any Channel, _ tls: NodeTLS?, host: String) throws -> PeerConnection.Certificate?
+  {
+    socket.writeAndFlush(ByteBuffer(integer: PeerConnection.protocolByte), promise: nil)
+    return try tls?.secureDialed(socket, host: host)
   }
 
   private func discard(_ channel: any Channel) {

@@ -11,6 +11,8 @@ package import Transport
 /// Confined to the event loop, which is also that of all connections.
 package final class PeerHub: PeerTransport {
   let eventLoop: any EventLoop
+  /// For the sockets and TLS of the data lanes that this node dials, which carry a leader's entries; nil: `eventLoop`.
+  let ioLoops: (any EventLoopGroup)?
   let configuration: Configuration
   /// nil: nodes talk in plaintext.
   let tls: NodeTLS?
@@ -45,10 +47,12 @@ package final class PeerHub: PeerTransport {
   private var stopped: EventLoopPromise<Void>?
 
   package init(
-    identity: PeerIdentity, eventLoop: any EventLoop, configuration: Configuration, tls: NodeTLS? = nil, logger: Logger
+    identity: PeerIdentity, eventLoop: any EventLoop, ioLoops: (any EventLoopGroup)? = nil,
+    configuration: Configuration, tls: NodeTLS? = nil, logger: Logger
   ) {
     self.identity = identity
     self.eventLoop = eventLoop
+    self.ioLoops = ioLoops
     self.configuration = configuration
     self.tls = tls
     self.logger = logger

@@ -16,8 +16,11 @@ package protocol NodeEnvironment: AnyObject, Sendable {
   /// Not for secrets. From any thread.
   func random() -> UInt64
 
-  /// Runs work that waits for the disk or takes long. From any thread; completes on `eventLoop`.
+  /// Runs work that waits for the disk. From any thread; completes on `eventLoop`.
   func runBlocking<Value: Sendable>(_ work: @escaping @Sendable () throws -> Value) -> EventLoopFuture<Value>
+
+  /// The same for work that only computes, such as decompressing, so that reads of the disk do not wait behind it.
+  func runComputing<Value: Sendable>(_ work: @escaping @Sendable () throws -> Value) -> EventLoopFuture<Value>
 
   /// Suspends a task, and throws when it is cancelled.
   func sleep(until deadline: NIODeadline) async throws

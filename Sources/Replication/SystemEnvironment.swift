@@ -7,11 +7,15 @@ import ReplicaInterface
 package final class SystemEnvironment: NodeEnvironment {
   package let eventLoop: any EventLoop
   private let readers: NIOThreadPool
+  private let workers: NIOThreadPool
 
-  /// - Parameter readers: threads that may block on the disk.
-  package init(eventLoop: any EventLoop, readers: NIOThreadPool) {
+  /// - Parameters:
+  ///   - readers: threads that may block on the disk.
+  ///   - workers: threads that compute; nil: the readers.
+  package init(eventLoop: any EventLoop, readers: NIOThreadPool, workers: NIOThreadPool? = nil) {
     self.eventLoop = eventLoop
     self.readers = readers
+    self.workers = workers ?? readers
   }
 
   package var now: NIODeadline { .now() }
@@ -22,6 +26,10 @@ package final class SystemEnvironment: NodeEnvironment {
 
   package func runBlocking<Value: Sendable>(_ work: @escaping @Sendable () throws -> Value) -> EventLoopFuture<Value> {
     readers.runIfActive(eventLoop: eventLoop, work)
+  }
+
+  package func runComputing<Value: Sendable>(_ work: @escaping @Sendable () throws -> Value) -> EventLoopFuture<Value> {
+    workers.runIfActive(eventLoop: eventLoop, work)
   }
 
   package func sleep(until deadline: NIODeadline) async throws {

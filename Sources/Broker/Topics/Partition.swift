@@ -46,6 +46,12 @@ package struct Partition: Sendable {
   /// Whether reading there may need object storage.
   package func isStored(_ offset: Offset) -> Bool { log.isStored(offset, of: number) }
 
+  /// Whether batches may be read before a consumer asks for them. Object storage has its own read-ahead. Of a compacted topic, a record
+  /// that was read early could outlast the tombstone that deletes it.
+  package func mayReadAhead(at offset: Offset) -> Bool {
+    extent?.contains(offset) == true && log.topics?.topic(of: number)?.settings.needsKeys != true && !isStored(offset)
+  }
+
   private func markingAborted(_ read: EventLoopFuture<[StoredRecords]>) -> EventLoopFuture<[StoredRecords]> {
     hidesAborted ? read.flatMap { finish(search(in: $0)) } : read
   }
@@ -67,7 +73,7 @@ package struct Partition: Sendable {
 
   /// Decompresses a batch off the event loop.
   package func open(_ stored: StoredRecords) -> EventLoopFuture<OpenedRecords> {
-    log.environment.runBlocking { try stored.open() }
+    log.environment.runComputing { try stored.open() }
   }
 
   /// The first offset that was appended at `time` or later; the end if none was.

@@ -19,6 +19,8 @@ final class KafkaSession {
   var refusedBatches = RefusedBatches()
   /// Whether the client is one that copes when a broker that is down leaves the list.
   var takesLiveBrokers = false
+  /// When a Fetch was last answered.
+  var lastFetched: NIODeadline?
   private let identify: () -> Principal?
   private var certified: Principal?
 

@@ -36,15 +36,14 @@ package final class KafkaConnections {
 
   /// Serves a client on a channel of the node's event loop. Throws if too many are open; the caller then closes the channel.
   ///
-  /// - Parameter secure: adds TLS to the pipeline, and returns what names the owner of the client's certificate.
+  /// - Parameter identify: names the owner of the client's certificate.
   package func accept(
-    _ channel: any Channel, isExternal: Bool = false, secure: () throws -> () -> Principal? = { { nil } }
+    _ channel: any Channel, isExternal: Bool = false, identify: @escaping () -> Principal? = { nil }
   ) throws {
     guard open.count < Self.maximumCount else {
       handlers.report("\(Self.maximumCount) are open already", "too_many", channel.remoteAddress)
       throw ChannelError.eof
     }
-    let identify = try secure()
     lastNumber += 1
     let number = lastNumber
     let session = KafkaSession(number: number, isExternal: isExternal, identify: identify)
@@ -82,6 +81,7 @@ package final class KafkaConnections {
   private func closeOverdue() {
     let now = handlers.environment.now
     for (connection, _) in oldestFirst { connection.closeIfOverdue(at: now) }
+    handlers.readAhead.value.expire(at: now)
   }
 
   /// Also sends away the clients that are idle or wait for records, which would not ask in time. Requests that wait for a quorum get no answer.

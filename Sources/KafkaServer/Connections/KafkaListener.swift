@@ -3,7 +3,7 @@ import Broker
 import Certificates
 import Glibc
 package import Logging
-import NIOCore
+package import NIOCore
 import NIOPosix
 import ReplicaInterface
 import ServiceLifecycle
@@ -47,16 +47,19 @@ package struct KafkaListener: Service {
   let settings: Settings
   /// nil: connections have no TLS.
   let tls: NodeTLS?
+  /// For sockets and TLS; nil: they are on the node's event loop.
+  let ioLoops: (any EventLoopGroup)?
   let logger: Logger
   let onListening: @Sendable (HostPort) -> Void
 
   package init(
-    handlers: KafkaHandlers, settings: Settings, tls: NodeTLS?, logger: Logger,
+    handlers: KafkaHandlers, settings: Settings, tls: NodeTLS?, ioLoops: (any EventLoopGroup)?, logger: Logger,
     onListening: @escaping @Sendable (HostPort) -> Void
   ) {
     self.handlers = handlers
     self.settings = settings
     self.tls = tls
+    self.ioLoops = ioLoops
     self.logger = logger
     self.onListening = onListening
   }
@@ -110,7 +113,7 @@ package struct KafkaListener: Service {
   }
 
   private func bootstrap(_ connections: NIOLoopBound<KafkaConnections>, isExternal: Bool) -> ServerBootstrap {
-    ServerBootstrap(group: eventLoop)
+    ServerBootstrap(group: eventLoop, childGroup: ioLoops ?? eventLoop)
       .serverChannelOption(.backlog, value: Self.backlog)
       .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
       .serverChannelInitializer { channel in
@@ -121,13 +124,27 @@ package struct KafkaListener: Service {
       }
       .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
       .childChannelOption(.allowRemoteHalfClosure, value: true)
-      .childChannelInitializer { [handlers, tls] channel in
-        channel.eventLoop.makeCompletedFuture {
-          try connections.value.accept(channel, isExternal: isExternal) {
-            let certificate = try tls?.secureKafkaClient(
-              channel, takesLogins: !handlers.mechanisms.isEmpty, isExternal: isExternal)
-            return { certificate?().flatMap(handlers.broker.gate.principal) }
-          }
+      .childChannelInitializer { socket in accept(socket, connections, isExternal: isExternal) }
+  }
+
+  private func accept(
+    _ socket: any Channel, _ connections: NIOLoopBound<KafkaConnections>, isExternal: Bool
+  ) -> EventLoopFuture<Void> {
+    func secure() throws -> (() -> CertificateIdentity?)? {
+      try tls?.secureKafkaClient(socket, takesLogins: !handlers.mechanisms.isEmpty, isExternal: isExternal)
+    }
+    let gate = handlers.broker.gate
+    guard ioLoops != nil else {
+      return eventLoop.makeCompletedFuture {
+        let certificate = try secure()
+        try connections.value.accept(socket, isExternal: isExternal) { certificate?().flatMap(gate.principal) }
+      }
+    }
+    // The socket is not read until this succeeds.
+    return socket.eventLoop.makeCompletedFuture { try RelayedChannel(socket, to: eventLoop, identify: try secure()) }
+      .flatMap { channel in
+        eventLoop.submit {
+          try connections.value.accept(channel, isExternal: isExternal) { channel.identity.flatMap(gate.principal) }
         }
       }
   }

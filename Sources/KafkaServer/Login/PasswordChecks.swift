@@ -24,7 +24,7 @@ final class PasswordChecks {
 
   private func runFirst() {
     guard let check = queue.first?.check else { return }
-    environment.runBlocking { check.run() }.assumeIsolated().whenComplete { [self] result in
+    environment.runComputing { check.run() }.assumeIsolated().whenComplete { [self] result in
       let completion = queue.removeFirst().completion
       runFirst()
       completion(result)

@@ -25,9 +25,6 @@ import Transport
 
 /// The node proper: opens the log, then serves it until it is told to stop.
 struct NodeService: Service {
-  /// Threads that may wait for the disk while consumers read.
-  private static let readerThreads = 2
-
   let configuration: NodeConfiguration
   let health: NodeHealth
   let board: ListenerBoard
@@ -40,30 +37,19 @@ struct NodeService: Service {
     let security = try await NodeSecurity.load(configuration, logger: logger)
     let membership = Membership(configuration: configuration, logger: logger)
     let gossip = try membership.gossipConfiguration()
-    // One loop: a produce call goes from its socket to the log without a hop.
-    let loops = MultiThreadedEventLoopGroup(numberOfThreads: 1)
-    let ioLoops =
-      configuration.ioThreads > 0 ? MultiThreadedEventLoopGroup(numberOfThreads: configuration.ioThreads) : nil
-    let readers = NIOThreadPool(numberOfThreads: Self.readerThreads)
-    readers.start()
-    do {
-      try await serve(on: loops.next(), ioLoops: ioLoops, readers: readers, security, membership, gossip)
-    } catch {
-      try? await readers.shutdownGracefully()
-      try? await ioLoops?.shutdownGracefully()
-      try? await loops.shutdownGracefully()
+    Allocator.keepMemoryOfBatches()
+    let threads = NodeThreads(ioThreads: configuration.ioThreads)
+    do { try await serve(on: threads, security, membership, gossip) } catch {
+      try? await threads.shutDown()
       throw error
     }
-    try await readers.shutdownGracefully()
-    try await ioLoops?.shutdownGracefully()
-    try await loops.shutdownGracefully()
+    try await threads.shutDown()
   }
 
   private func serve(
-    on loop: any EventLoop, ioLoops: (any EventLoopGroup)?, readers: NIOThreadPool, _ security: NodeSecurity?,
-    _ membership: Membership,
-    _ gossip: GossipConfiguration
+    on threads: NodeThreads, _ security: NodeSecurity?, _ membership: Membership, _ gossip: GossipConfiguration
   ) async throws {
+    let (loop, ioLoops, readers) = (threads.loop, threads.ioLoops, threads.readers)
     let heartbeat = loop.scheduleRepeatedTask(initialDelay: .zero, delay: .seconds(1)) { [health] _ in
       health.beat(now: .now)
     }
@@ -73,7 +59,8 @@ struct NodeService: Service {
     let replica = try await loop.submit {
       let replica = try Replica.start(
         name: NodeID(name), log: log, configuration: configuration.replica,
-        environment: SystemEnvironment(eventLoop: loop, readers: readers), metrics: ReplicaMetrics(),
+        environment: SystemEnvironment(eventLoop: loop, readers: readers, workers: threads.workers),
+        metrics: ReplicaMetrics(),
         health: health.cluster, spanBuffer: tracer?.buffer,
         logger: logger)
       replica.tell(settings: SharedSettings(configuration))
@@ -113,7 +100,7 @@ struct NodeService: Service {
       Broker(log: replica, cluster: replica, gate: gate, autoCreation: autoCreation, logger: logger)
     }.get()
     let kafkaAddresses = KafkaAddresses()
-    let kafka = try await makeKafkaListener(broker, security, addresses: kafkaAddresses)
+    let kafka = try await makeKafkaListener(broker, security, addresses: kafkaAddresses, ioLoops: ioLoops)
     let files = reloaders(addresses, limiter, kafka.handlers, readers: readers)
     for file in files { await file.reloadIfChanged(.poll) }
     let answers = HTTPAnswers(
@@ -132,7 +119,7 @@ struct NodeService: Service {
     let peers = try await loop.submit { [configuration, logger] in
       let peers = PeerHub(
         identity: PeerIdentity(peer: replica.peer, clusterID: log.metadata.clusterID, address: ""), eventLoop: loop,
-        configuration: configuration.peers, tls: security?.tls, logger: logger)
+        ioLoops: ioLoops, configuration: configuration.peers, tls: security?.tls, logger: logger)
       peers.events = replica
       peers.onTwin = twins.found
       return NIOLoopBound(peers, eventLoop: loop)
@@ -206,7 +193,7 @@ struct NodeService: Service {
   }
 
   private func makeKafkaListener(
-    _ broker: Broker, _ security: NodeSecurity?, addresses: KafkaAddresses
+    _ broker: Broker, _ security: NodeSecurity?, addresses: KafkaAddresses, ioLoops: (any EventLoopGroup)?
   ) async throws -> KafkaListener {
     let (settings, eventLoop) = (configuration.kafka, broker.environment.eventLoop)
     if settings.usersFile != nil, security == nil {
@@ -230,7 +217,7 @@ struct NodeService: Service {
         externalPort: settings.externalPort, advertised: settings.advertised,
         advertisedHost: (configuration.advertiseRPCAddress ?? configuration.bindAddress).host, rack: settings.rack,
         shutdownTimeout: configuration.shutdownTimeout),
-      tls: security?.tls, logger: logger
+      tls: security?.tls, ioLoops: ioLoops, logger: logger
     ) { [board] in board.post(.kafka, $0) }
   }
 

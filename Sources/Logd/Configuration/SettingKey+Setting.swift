@@ -175,7 +175,8 @@ extension SettingKey {
     case .ioThreads:
       Setting(
         .count(0...64), \.ioThreads,
-        "Extra threads for TLS and HTTP/2 of gRPC clients. They help with many small calls, where cores are idle.")
+        "Extra threads for sockets and TLS: of gRPC and Kafka clients, and of a leader's entries. They help where cores are idle."
+      )
     case .initialClusterVersion:
       Setting(
         .count(Int(ClusterVersion.log.rawValue)...Int(ClusterVersion.newest.rawValue)), \.initialClusterVersion,

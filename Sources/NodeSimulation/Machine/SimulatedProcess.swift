@@ -91,6 +91,10 @@ final class SimulatedProcess: NodeEnvironment, TaskExecutor, @unchecked Sendable
 
   func random() -> UInt64 { scheduler.dice.next() }
 
+  func runComputing<Value: Sendable>(_ work: @escaping @Sendable () throws -> Value) -> EventLoopFuture<Value> {
+    runBlocking(work)
+  }
+
   func runBlocking<Value: Sendable>(_ work: @escaping @Sendable () throws -> Value) -> EventLoopFuture<Value> {
     let promise = loop.makePromise(of: Value.self)
     useDisk { promise.completeWith(Result(catching: work)) }

@@ -79,7 +79,7 @@ final class Server {
   /// - Returns: false when the server no longer listens.
   func accept(_ channel: any Channel, user: String?) -> Bool {
     let principal = principal(user)
-    return !isStopping && (try? connections.value.accept(channel) { { principal } }) != nil
+    return !isStopping && (try? connections.value.accept(channel) { principal }) != nil
   }
 
   /// What TLS would find in a client's certificate.

@@ -63,7 +63,7 @@ extension Replica {
       return completion(.failure(error))
     }
     state.admittingBytes += batch.byteCount
-    environment.runBlocking {
+    environment.runComputing {
       Result { () throws(ProduceError) in try ProducerBatch(batch, limits: limits) }
     }.assumeIsolated().whenComplete { result in
       self.state.admittingBytes -= batch.byteCount

@@ -51,6 +51,23 @@ extension ReplicationTests {
       try await withOrders { _, addresses in try await expectSuccess(of: start(script, addresses)) }
     }
 
+    @Test func `They get the same through I/O threads`() async throws {
+      try await withOrders(["LOGD_IO_THREADS": "2"]) { _, addresses in
+        try await expectSuccess(of: start("wire", addresses))
+      }
+    }
+
+    @Test func `With I/O threads and TLS, members check each other's certificates and open their data lanes`()
+      async throws
+    {
+      try await withOrders(["LOGD_IO_THREADS": "1"], security: ClusterSecurity()) { cluster, _ in
+        let gauge = #"proglog_peer_connections{direction="dialed",lane="data"}"#
+        for node in cluster.nodes {
+          try await eventually("\(node.name) has dialed both") { try await node.metric(gauge) == 2 ? () : nil }
+        }
+      }
+    }
+
     @Test func `Large groups form, static members restart unnoticed, and teams keep their shares`() async throws {
       let directory = try TemporaryDirectory()
       try "topics: {shop.*: {}, bank.*: {}}".write(toFile: directory.file("limits"), atomically: true, encoding: .utf8)
@@ -60,10 +77,12 @@ extension ReplicationTests {
       withExtendedLifetime(directory) {}
     }
 
-    @Test func `Certificates and passwords get what the rules and limits allow`() async throws {
+    @Test(arguments: [0, 1])
+    func `Certificates and passwords get what the rules and limits allow`(ioThreads: Int) async throws {
       let (security, directory) = (try await ClusterSecurity(), try TemporaryDirectory())
       let files = [
         "LOGD_KAFKA_USERS_FILE": directory.file("users.yaml"), "LOGD_LIMITS_FILE": directory.file("limits.yaml"),
+        "LOGD_IO_THREADS": "\(ioThreads)",
       ]
       try await withOrders(nodes: 1, files, security: security) { _, addresses in
         let variables = files.merging([

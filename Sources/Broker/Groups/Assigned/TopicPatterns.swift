@@ -24,7 +24,7 @@ final class TopicPatterns {
   func topics(matching pattern: String, in table: TopicTable) -> EventLoopFuture<[String]> {
     if environment.now >= expiry { (results, expiry) = ([:], environment.now + Self.lifetime) }
     if let result = results[pattern] { return result }
-    let result = environment.runBlocking {
+    let result = environment.runComputing {
       try Self.names(matching: pattern, among: table.topicsByName.map(\.name.rawValue))
     }
     if results.count < Self.maximumResults { results[pattern] = result }

@@ -12,6 +12,8 @@ final class FetchCall {
   /// The partitions of one request that wait for object storage. Many more would push each other out of the cache before they are read.
   private static let maximumLoads = 32
 
+  typealias Reads = ReadAhead<EventLoopFuture<[StoredRecords]>>
+
   struct Source {
     var offset: Offset
     var maximumBytes: Int
@@ -31,6 +33,8 @@ final class FetchCall {
   private var isWaiting = false
   /// For records, for the leader or for the disk: entries may have been committed since the caller's rights were checked.
   private var hasWaited = false
+  /// Some records were no longer in memory.
+  private var isBehind = false
   /// What is sent instead of the stored batches of some partitions.
   private var converted: [Int: ByteBuffer] = [:]
   private var loadCount = 0
@@ -140,8 +144,8 @@ final class FetchCall {
           queued.append(index)
           continue
         }
-        hasWaited = true
-        return partition.readLoaded(from: next, maximumBytes: maximumBytes).assumeIsolated().whenComplete { result in
+        (hasWaited, isBehind) = (true, true)
+        return read(partition, from: next, maximumBytes: maximumBytes).assumeIsolated().whenComplete { result in
           switch result {
           case .success(let batches): self.add(batches)
           case .failure(let miss as RemoteMiss): self.postpone(index, until: miss.finished)
@@ -156,6 +160,45 @@ final class FetchCall {
 
   private func add(_ batches: [StoredRecords]) {
     plan.add(batches.map { ($0, $0.byteCount, $0.nextOffset) })
+  }
+
+  // MARK: Reading ahead
+
+  private func reader(of partition: Partition) -> Reads.Reader {
+    Reads.Reader(connection: call.session.number, partition: partition.number, isolation: partition.isolation)
+  }
+
+  private func read(_ partition: Partition, from offset: Offset, maximumBytes: Int) -> EventLoopFuture<[StoredRecords]>
+  {
+    let again = { @Sendable in partition.readLoaded(from: offset, maximumBytes: maximumBytes) }
+    let now = handlers.environment.now
+    guard let ahead = handlers.readAhead.value.read(for: reader(of: partition), at: offset, now: now) else {
+      return again()
+    }
+    // A failure may have passed since.
+    return ahead.recover { _ in [] }.flatMap { $0.isEmpty ? again() : ahead }
+  }
+
+  /// Begins the reads of the next requests, which name the partitions first that this answer has nothing of.
+  private func readAhead() {
+    let now = handlers.environment.now
+    let last = exchange(&call.session.lastFetched, with: now)
+    guard isBehind, let last, call.began - last < Reads.longestPause else { return }
+    let served = sources.indices.filter { !plan.partitions[$0].batches.isEmpty }
+    for index in served {
+      guard let partition = sources[index].partition else { continue }
+      handlers.readAhead.value.move(reader(of: partition), to: plan.partitions[index].next)
+    }
+    for index in sources.indices.filter({ plan.partitions[$0].batches.isEmpty }) + served {
+      let (next, bytes) = (plan.partitions[index].next, min(sources[index].maximumBytes, Self.maximumBytes))
+      guard !sources[index].isThrottled, let partition = sources[index].partition, partition.mayReadAhead(at: next)
+      else { continue }
+      let hasSpace = handlers.readAhead.value.begin(for: reader(of: partition), at: next, bytes: bytes, now: now) {
+        partition.readCached(from: next, maximumBytes: 1) == nil
+          ? partition.readLoaded(from: next, maximumBytes: bytes) : nil
+      }
+      guard hasSpace else { return }
+    }
   }
 
   // MARK: Waiting
@@ -245,6 +288,7 @@ final class FetchCall {
     stopWaiting()
     refuseOldEpochs()
     refuseWithdrawnRights()
+    readAhead()
     convert { [self] in
       guard !call.isEnded else { return }
       var (response, pause, rest) = (response(), TimeAmount.zero, plan.partitions[...])
@@ -328,7 +372,7 @@ final class FetchCall {
     }
     .map { (index: $0, batches: plan.partitions[$0].batches, offset: sources[$0].offset) }
     guard !jobs.isEmpty else { return next() }
-    handlers.environment.runBlocking {
+    handlers.environment.runComputing {
       var capacity = FetchCall.maximumBytes
       return try jobs.map {
         ($0.index, try $0.batches.converted(from: $0.offset, toMessages: isOld, capacity: &capacity))

@@ -171,7 +171,7 @@ extension KafkaHandlers {
       }
     }
     guard isOld || writes.contains(where: { TopicBatch.isCompressed($0.records) }) else { return next(work()) }
-    environment.runBlocking(work).assumeIsolated().whenComplete { result in
+    environment.runComputing(work).assumeIsolated().whenComplete { result in
       next((try? result.get()) ?? writes.map { _ in .failure(KafkaFailure(ProduceError.shuttingDown)) })
     }
   }

@@ -6,7 +6,7 @@ import RecordCompression
 
 /// Decodes and checks the batches of one Produce request, and bounds how much they decompress together. A value.
 ///
-/// A few kilobytes can expand to gigabytes, on the threads that also read the disk for consumers.
+/// A few kilobytes can expand to gigabytes, on threads that all producers share.
 struct ProduceDecoder {
   /// Whether the request has the record format of Kafka 0.10.
   private let hasMessageSets: Bool

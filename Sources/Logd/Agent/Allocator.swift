@@ -1,0 +1,15 @@
+private import CMalloc
+
+/// The settings of glibc's allocator.
+enum Allocator {
+  /// Smaller blocks come from a heap, and are not mapped one by one: every batch and answer of ordinary size.
+  private static let leastMappedBytes: Int32 = 16 << 20
+  /// So much may stay free at the end of a heap. glibc keeps the same proportion when it adjusts the two by itself.
+  private static let keptBytes = 2 * leastMappedBytes
+
+  /// By default the memory of a few large batches goes back to the kernel at once, and the next ones pay for a fault on each page.
+  static func keepMemoryOfBatches() {
+    mallopt(M_MMAP_THRESHOLD, leastMappedBytes)
+    mallopt(M_TRIM_THRESHOLD, keptBytes)
+  }
+}

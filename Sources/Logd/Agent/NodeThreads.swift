@@ -1,0 +1,36 @@
+import NIOCore
+import NIOPosix
+
+/// The threads of a node, beside those of its storage, its files and its ops port.
+struct NodeThreads {
+  /// Of each pool. Two, so that one long job does not hold up all others; more than 16 would outrun the main loop.
+  private static let poolSizes = 2...16
+
+  /// One loop orders all records: a produce call goes from its socket to the log without a hop.
+  private let main = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+  /// nil: sockets and TLS are on the main loop.
+  let ioLoops: MultiThreadedEventLoopGroup?
+  /// They wait for the disk while consumers read.
+  let readers: NIOThreadPool
+  /// They decompress and check batches.
+  let workers: NIOThreadPool
+
+  init(ioThreads: Int) {
+    ioLoops = ioThreads > 0 ? MultiThreadedEventLoopGroup(numberOfThreads: ioThreads) : nil
+    // It obeys a container's CPU limit.
+    let size = min(max(System.coreCount, Self.poolSizes.lowerBound), Self.poolSizes.upperBound)
+    (readers, workers) = (NIOThreadPool(numberOfThreads: size), NIOThreadPool(numberOfThreads: size))
+    readers.start()
+    workers.start()
+  }
+
+  var loop: any EventLoop { main.next() }
+
+  /// The main loop is the last, because the others complete their work on it.
+  func shutDown() async throws {
+    try await workers.shutdownGracefully()
+    try await readers.shutdownGracefully()
+    try await ioLoops?.shutdownGracefully()
+    try await main.shutdownGracefully()
+  }
+}
