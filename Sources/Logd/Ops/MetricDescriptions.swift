@@ -90,6 +90,7 @@ enum MetricDescriptions {
     .init("proglog_raft_missing_entries", "Entries that the leader has and this node does not receive."),
     .init("proglog_kafka_requests_total", "Requests of Kafka's clients, by API."),
     .init("proglog_kafka_request_duration_seconds", "Time until a request of a Kafka client is answered, by API."),
+    .init("proglog_kafka_read_ahead_hits_total", "Reads of the disk for a Fetch that had begun before it came."),
     .init("proglog_kafka_connections", "Open connections of Kafka's clients."),
     .init(
       "proglog_kafka_refusals_total", "Connections, logins and transactions of Kafka's clients refused, by reason."),

@@ -68,6 +68,12 @@ extension ReplicationTests {
       }
     }
 
+    @Test func `Consumers that are behind get the same records from reads ahead`() async throws {
+      try await withOrders(nodes: 1, ["LOGD_TAIL_CACHE_BYTES": "0"]) { _, addresses in
+        try await expectSuccess(of: start("behind", addresses))
+      }
+    }
+
     @Test func `Large groups form, static members restart unnoticed, and teams keep their shares`() async throws {
       let directory = try TemporaryDirectory()
       try "topics: {shop.*: {}, bank.*: {}}".write(toFile: directory.file("limits"), atomically: true, encoding: .utf8)

@@ -1,6 +1,7 @@
 import Authorization
 import Broker
 import CommitLog
+import CoreMetrics
 import KafkaProtocol
 import NIOCore
 import ReplicaInterface
@@ -175,6 +176,7 @@ final class FetchCall {
     guard let ahead = handlers.readAhead.value.read(for: reader(of: partition), at: offset, now: now) else {
       return again()
     }
+    handlers.metrics.readAheadHits.increment()
     // A failure may have passed since.
     return ahead.recover { _ in [] }.flatMap { $0.isEmpty ? again() : ahead }
   }
