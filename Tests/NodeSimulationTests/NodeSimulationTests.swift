@@ -13,11 +13,11 @@ struct NodeSimulationTests {
 
   /// Seeds that find each fault. A change of the server changes every run, so the search goes on from there.
   private static let plantedFaults: [(fault: PlantedNodeFault, seed: UInt64)] = [
-    (.retryOfAbortedBatch, 2), (.producerNotRemembered, 9), (.staleSettings, 3), (.epochWithoutLeader, 1),
-    (.offsetsOfCommittedRecords, 0), (.writesToDeletedTopics, 20), (.retriesOfCommittedBatchesOnly, 0),
+    (.retryOfAbortedBatch, 2), (.producerNotRemembered, 9), (.staleSettings, 10), (.epochWithoutLeader, 2),
+    (.offsetsOfCommittedRecords, 0), (.writesToDeletedTopics, 51), (.retriesOfCommittedBatchesOnly, 0),
     (.leaderKnowsCommittedOnly, 1), (.startWithoutState, 0), (.archiveHistoryUnchecked, 10),
-    (.fullDiskFreesNothing, 20),
-    (.assignedBeforeRelease, 10), (.newLeaderReassigns, 12), (.rightsOfLogin, 12), (.conditionOnCommitted, 1),
+    (.fullDiskFreesNothing, 38),
+    (.assignedBeforeRelease, 10), (.newLeaderReassigns, 22), (.rightsOfLogin, 38), (.conditionOnCommitted, 3),
   ]
 
   @Test("no promise to a client is broken, and the runs meet the situations that could break one")
