@@ -45,6 +45,8 @@ final class BitRot {
     let first = isMerged ? 0 : Self.headerBytes + Int(checkpointBytes ?? 0)
     guard first <= last else { return }
     let (position, bit) = (scheduler.dice.within(first...last), scheduler.dice.below(8))
+    // After a loss of power, damage in the last writes looks like a torn write. docs/operations.md states that this can go unnoticed.
+    guard !node.hasLostPower || name != names.filter({ $0.hasSuffix(".store") }).max() else { return }
     node.disk.flip(bit: bit, ofByte: position, in: path)
     node.hasBadDisk = true
     content[position] ^= 1 << bit
