@@ -42,7 +42,7 @@ enum Benchmarks {
     defer { try? FileManager.default.removeItem(atPath: directory) }
 
     let grpcGo = try await GRPCGo.build()
-    for peer in ["etcd", ServerCluster.natsServer, KafkaBenchmark.tansu] {
+    for peer in ["etcd", ServerCluster.natsServer] {
       print(try await TestSupport.run("/usr/bin/env", [peer, "--version"]).output.prefix { $0 != "\n" })
     }
     var table = ResultTable()

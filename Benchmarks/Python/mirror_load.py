@@ -18,7 +18,7 @@ from typing import NamedTuple
 from confluent_kafka import Producer
 from confluent_kafka.admin import NewTopic
 
-from mirror_clusters import PATIENCE, Kafka, ProgLog, Program, Site, eventually
+from mirror_clusters import KAFKAS_OWN_JVM, PATIENCE, Kafka, ProgLog, Program, Site, eventually
 
 
 class Backlog(NamedTuple):
@@ -34,8 +34,6 @@ PARTITIONS = [(TOPIC, index) for index in range(8)]
 # The clock runs between these shares of the backlog. Before, a JVM starts and compiles; afterwards, some partitions are done.
 WARM, DONE = 0.4, 0.95
 POLL_SECONDS = 0.05
-# Kafka's scripts then choose the heap and the collector.
-KAFKAS_OWN_JVM = {"KAFKA_HEAP_OPTS": "", "KAFKA_JVM_PERFORMANCE_OPTS": ""}
 # Tuned for speed: a task for each core, large batches, the source's codec, and none of the work for groups' offsets.
 MIRROR_MAKER = """
     clusters = old, new
@@ -78,12 +76,6 @@ def fill(source: Kafka) -> None:
     assert producer.flush(PATIENCE) == 0 and sum(source.ends(PARTITIONS).values()) == BACKLOG.records
 
 
-def processor_seconds(program: Program) -> float:
-    # proc(5): utime and stime.
-    fields = pathlib.Path(f"/proc/{program.process.pid}/stat").read_text().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
-
 def peak_mebibytes(program: Program) -> float:
     return int(re.findall(r"VmHWM:\s+(\d+)", pathlib.Path(f"/proc/{program.process.pid}/status").read_text())[0]) / 1024
 
@@ -99,7 +91,7 @@ def measure(start: Callable[[ProgLog], Program], backlog_bytes: int) -> list[flo
             def sample() -> tuple[float, float, float] | None:
                 copier.check()
                 copied = sum(target.ends(PARTITIONS).values()) / BACKLOG.records
-                return (copied * backlog_bytes, time.monotonic(), processor_seconds(copier)) if copied >= share else None
+                return (copied * backlog_bytes, time.monotonic(), copier.processor_seconds()) if copied >= share else None
 
             return eventually(f"{share:.0%} are copied", sample, POLL_SECONDS)
 

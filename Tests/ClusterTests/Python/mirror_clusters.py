@@ -1,4 +1,4 @@
-"""Apache Kafka, MirrorMaker 2 and ProgLog as processes on loopback, for mirror_from_kafka.py and the benchmark `mirror`.
+"""Apache Kafka, MirrorMaker 2 and ProgLog as processes on loopback, for mirror_from_kafka.py and the benchmarks `mirror` and `kafka`.
 
 KAFKA_HOME, LOGD and LOGCTL name the programs."""
 
@@ -22,6 +22,8 @@ PATIENCE = 120
 ATTEMPT = 2
 # Several JVMs start at once, often on few cores.
 QUICK_JVM = {"KAFKA_HEAP_OPTS": "-Xmx500m", "KAFKA_JVM_PERFORMANCE_OPTS": "-XX:+UseSerialGC -XX:TieredStopAtLevel=1"}
+# Kafka's scripts then choose the heap and the collector.
+KAFKAS_OWN_JVM = {"KAFKA_HEAP_OPTS": "", "KAFKA_JVM_PERFORMANCE_OPTS": ""}
 Result = TypeVar("Result")
 Partition = tuple[str, int]
 
@@ -68,6 +70,11 @@ class Program:
     def output(self) -> str:
         """Of the latest run."""
         return self.log.read_bytes()[self.output_start:].decode(errors="replace")
+
+    def processor_seconds(self) -> float:
+        # proc(5): utime and stime.
+        fields = pathlib.Path(f"/proc/{self.process.pid}/stat").read_text().rpartition(")")[2].split()
+        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
     def check(self) -> None:
         assert self.process.poll() is None, f"{self.log.stem} has ended: {self.output()[-4000:]}"
@@ -151,14 +158,15 @@ class Cluster:
 
 
 class Kafka(Cluster):
-    """Brokers that are their own controllers."""
+    """Brokers that are their own controllers. With `certificates`, as for ProgLog and with node-0-both.pem, they have mutual TLS."""
 
     CLUSTER_ID = "c291cmNlLW9mLW1pcnJvcg"
     # Kafka's defaults, but for what makes elections and the cleaner quick, and its files small.
     SETTINGS = """
         process.roles=broker,controller
         node.id={number}
-        listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller}
+        listeners={protocol}://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller}
+        inter.broker.listener.name={protocol}
         controller.listener.names=CONTROLLER
         controller.quorum.voters={voters}
         log.dirs={data}
@@ -177,21 +185,31 @@ class Kafka(Cluster):
         log.cleaner.dedupe.buffer.size=4000000
         log.index.size.max.bytes=1000000
         """
+    TLS = """
+        listener.security.protocol.map=SSL:SSL,CONTROLLER:PLAINTEXT
+        ssl.client.auth=required
+        ssl.keystore.type=PEM
+        ssl.keystore.location={folder}/node-0-both.pem
+        ssl.truststore.type=PEM
+        ssl.truststore.location={folder}/ca.pem
+        """
 
-    def __init__(self, site: Site, size: int, settings: str = "", jvm: Mapping[str, str] = QUICK_JVM) -> None:
+    def __init__(self, site: Site, size: int, settings: str = "", jvm: Mapping[str, str] = QUICK_JVM,
+                 certificates: pathlib.Path | None = None) -> None:
+        settings += self.TLS.format(folder=certificates) if certificates else ""
         ports = free_ports(2 * size)
         voters = ",".join(f"{number}@127.0.0.1:{port}" for number, port in enumerate(ports[size:]))
         files = [
             site.file(f"kafka-{number}.properties", self.SETTINGS.format(
                 number=number, port=ports[number], controller=ports[size + number], voters=voters, data=site.folder / f"kafka-{number}",
-                size=size, quorum=size // 2 + 1) + settings)
+                size=size, quorum=size // 2 + 1, protocol="SSL" if certificates else "PLAINTEXT") + settings)
             for number in range(size)]
         for tool in [site.start_script(f"format-{file.stem}", "kafka-storage.sh", "format", "-t", self.CLUSTER_ID, "-c", file) for file in files]:
             assert tool.process.wait(PATIENCE) == 0, tool.output()
         self.nodes = [site.start_script(file.stem, "kafka-server-start.sh", file, jvm=jvm) for file in files]
         for node in self.nodes:
             node.await_output("Kafka Server started")
-        super().__init__(loopback(ports[:size]))
+        super().__init__(loopback(ports[:size]), certificate(certificates, "admin") if certificates else {})
         self.await_brokers(size)
 
     def await_replicas(self) -> None:
@@ -205,9 +223,10 @@ class Kafka(Cluster):
 class ProgLog(Cluster):
     """A new cluster of version 3. With `certificates`, a folder of `logctl certs` with node-N.pem and admin.pem, it has TLS."""
 
-    def __init__(self, site: Site, size: int, certificates: pathlib.Path | None = None) -> None:
-        ports = free_ports(3 * size)
-        rpc, kafka, gossip = ports[:size], ports[size:2 * size], ports[2 * size:]
+    def __init__(self, site: Site, size: int, certificates: pathlib.Path | None = None, flags: Iterable[str] = ()) -> None:
+        # All of them: a node that chose a port itself could take one that is meant for the next node.
+        ports = free_ports(5 * size)
+        rpc, kafka, gossip, http, ops = (ports[kind::5] for kind in range(5))
 
         def tls(prefix: str, name: str) -> list[str]:
             files = {"ca": "ca", "cert": name, "key": f"{name}-key"} if certificates else {}
@@ -217,8 +236,9 @@ class ProgLog(Cluster):
         self.nodes = {
             name: site.start(
                 name, LOGD, "--node-name", name, "--data-dir", site.folder / name, "--rpc-port", rpc[number],
-                "--kafka-port", kafka[number], "--bind-addr", loopback([gossip[number]]), "--http-port", 0, "--ops-port", 0,
-                f"--start-join-addrs={loopback(gossip[:1])}" if number else "--bootstrap", *tls("server-", name), *tls("peer-", name))
+                "--kafka-port", kafka[number], "--bind-addr", loopback([gossip[number]]), "--http-port", http[number],
+                "--ops-port", ops[number],
+                f"--start-join-addrs={loopback(gossip[:1])}" if number else "--bootstrap", *tls("server-", name), *tls("peer-", name), *flags)
             for number, name in enumerate(f"node-{number}" for number in range(size))}
         for node in self.nodes.values():
             node.await_output("serving Kafka's clients")

@@ -1,0 +1,193 @@
+"""The load of KafkaBenchmark: three nodes of ProgLog and three brokers of Apache Kafka take the same work.
+
+One system runs at a time: idle brokers take up to half a processor for minutes, while their JVMs compile.
+
+The argument is a folder with 30 GB of disk space. WORK is a regular expression that chooses rows by name, and ROUNDS says how many rounds
+follow the one that warms up (default 5). Each row of the result is a line of JSON; progress goes to standard error.
+"""
+
+import collections
+import json
+import os
+import pathlib
+import re
+import subprocess
+import sys
+import tempfile
+import time
+import uuid
+from collections.abc import Callable, Mapping
+from typing import NamedTuple
+
+from confluent_kafka.admin import NewTopic
+
+from perf_clients import Java, Librdkafka, megabytes
+from mirror_clusters import KAFKAS_OWN_JVM, LOGCTL, PATIENCE, Cluster, Kafka, ProgLog, Program, Site, eventually, results
+
+FOLDER, WORK, ROUNDS = sys.argv[1], re.compile(os.environ.get("WORK", "")), int(os.environ.get("ROUNDS") or 5)
+LARGE = {"batch.size": "262144", "linger.ms": "10"}
+ZSTD = {**LARGE, "compression.type": "zstd"}
+# Kafka's defaults where mirror_clusters.py has others, and deleted topics that leave the disk at once.
+BROKER = """
+    broker.heartbeat.interval.ms=2000
+    broker.session.timeout.ms=9000
+    log.cleaner.backoff.ms=15000
+    log.index.size.max.bytes=10485760
+    log.segment.delete.delay.ms=0
+    """
+
+
+class Work(NamedTuple):
+    name: str
+    # produce, consume or latency.
+    kind: str
+    records: int
+    settings: Mapping[str, str] = {}
+    partitions: int = 12
+    uses_java: bool = True
+    # Ratios to Kafka: of the client's figure, and of the servers' processor time.
+    target: float | None = None
+    processor_target: float | None = None
+
+
+class Setup(NamedTuple):
+    prefix: str
+    works: list[Work]
+    has_tls: bool = False
+    broker_settings: str = ""
+    flags: list[str] = []
+
+
+SETUPS = [
+    Setup("", [
+        Work("produce, defaults", "produce", 300_000, target=3),
+        Work("produce, 1,000 partitions", "produce", 300_000, partitions=1000, target=3),
+        Work("produce, large batches", "produce", 600_000, LARGE, target=1.5),
+        Work("produce, large batches with zstd", "produce", 400_000, ZSTD, processor_target=0.35),
+        Work("consume", "consume", 900_000, LARGE, target=1.2),
+        Work("one record at a time", "latency", 5000, partitions=1, target=0.4),
+        Work("librdkafka produces", "produce", 600_000, uses_java=False),
+        Work("librdkafka consumes", "consume", 900_000, uses_java=False)]),
+    Setup("TLS and an I/O thread: ", [
+        Work("produce, large batches with zstd", "produce", 400_000, ZSTD),
+        Work("consume", "consume", 900_000, LARGE)], has_tls=True, flags=["--io-threads=1"]),
+    Setup("Kafka syncs too: ", [
+        Work("produce, defaults", "produce", 100_000),
+        Work("produce, large batches", "produce", 600_000, LARGE),
+        Work("one record at a time", "latency", 5000, partitions=1)], broker_settings="log.flush.interval.messages=1\n"),
+]
+
+
+class Round(NamedTuple):
+    """Processor time is in seconds for each GB."""
+
+    figure: float
+    processor: float
+    threads: dict[str, float]
+
+
+def thread_seconds(node: Program) -> dict[str, float]:
+    """Of a node's threads, by their job. NIO numbers its groups of event loops as they are created, the main one first."""
+    seconds: dict[str, float] = collections.defaultdict(float)
+    for task in pathlib.Path(f"/proc/{node.process.pid}/task").iterdir():
+        try:
+            seconds[(task / "comm").read_text().strip()] += int((task / "schedstat").read_text().split()[0]) / 1e9
+        except OSError:
+            continue  # It has ended.
+    main = min(name for name in seconds if name.startswith("NIO-ELT"))
+    jobs = {main: "main loop", "NIO-ELT": "I/O threads", "log-storage": "storage thread", "TP-": "readers, workers and merges"}
+    by_job: dict[str, float] = collections.defaultdict(float)
+    for name, time_used in seconds.items():
+        if job := next((job for prefix, job in jobs.items() if name.startswith(prefix)), None):
+            by_job[job] += time_used
+    return by_job
+
+
+def prepare(work: Work, clients: tuple[Java, Librdkafka], cluster: Cluster, topic: str) -> Callable[[], float]:
+    cluster.create([NewTopic(topic, work.partitions)])
+    cluster.ends([(topic, index) for index in range(work.partitions)])
+    client = clients[0] if work.uses_java else clients[1]
+    if work.kind == "latency":
+        return lambda: clients[0].latency(cluster, topic, work.records)
+    if work.kind == "produce":
+        return lambda: client.produce(cluster, topic, work.records, work.settings)
+    client.produce(cluster, topic, work.records, work.settings)
+    return lambda: client.consume(cluster, topic, work.partitions, work.records)
+
+
+def measure(work: Work, load: Callable[[], float], servers: list[Program], leader: Program | None = None) -> list[Round]:
+    def sample() -> tuple[float, dict[str, float]]:
+        return sum(server.processor_seconds() for server in servers), thread_seconds(leader) if leader else {}
+
+    rounds, gigabytes = [], megabytes(work.records) / 1000
+    for _ in range(1 + ROUNDS):
+        # No round pays for what the one before has left in the page cache.
+        os.sync()
+        before, figure, after = sample(), load(), sample()
+        threads = {job: (seconds - before[1][job]) / gigabytes for job, seconds in after[1].items()}
+        rounds.append(Round(figure, (after[0] - before[0]) / gigabytes, threads))
+        print(f"{time.strftime('%T')} {'ProgLog' if leader else 'Kafka'}, {work.name}: {figure:.2f}", file=sys.stderr, flush=True)
+    return rounds[1:]
+
+
+def measure_proglog(setup: Setup, work: Work, clients: tuple[Java, Librdkafka], certificates: pathlib.Path | None) -> list[Round]:
+    """On new nodes, for a deleted topic would keep its disk space."""
+    with tempfile.TemporaryDirectory(dir=FOLDER) as folder, Site(folder) as site:
+        cluster = ProgLog(site, 3, certificates, setup.flags)
+        load, leader = prepare(work, clients, cluster, "load"), cluster.leader()
+        rounds = measure(work, load, list(cluster.nodes.values()), leader)
+        assert cluster.leader() is leader, "the leader has changed"
+        return rounds
+
+
+def measure_kafka(cluster: Kafka, work: Work, clients: tuple[Java, Librdkafka]) -> list[Round]:
+    """On the same brokers each time, so that their code is compiled."""
+    topic = uuid.uuid4().hex
+    rounds = measure(work, prepare(work, clients, cluster, topic), cluster.nodes)
+    results(cluster.admin.delete_topics([topic], operation_timeout=PATIENCE, request_timeout=PATIENCE))
+    folder = cluster.nodes[0].log.parent
+    eventually("the topic has left the disk", lambda: not any(folder.glob(f"kafka-?/{topic}*")))
+    return rounds
+
+
+def report(name: str, work: Work, ours: list[Round], theirs: list[Round]) -> None:
+    def row(name: str, unit: str, of: Callable[[Round], float], has_peer: bool = True, **goal: float | None) -> None:
+        values = {"ours": [of(turn) for turn in ours], "theirs": [of(turn) for turn in theirs] if has_peer else None}
+        print(json.dumps({"name": name, "unit": unit, **values, **goal}), flush=True)
+
+    if work.kind == "latency":
+        return row(name, "ms", lambda turn: turn.figure, atMost=work.target)
+    row(name, "MB/s", lambda turn: turn.figure, atLeast=work.target)
+    row("  the servers' processor time", "s/GB", lambda turn: turn.processor, atMost=work.processor_target)
+    for job in sorted(ours[0].threads):
+        row(f"  the leader's {job}", "s/GB", lambda turn: turn.threads[job], has_peer=False)
+
+
+def issue_certificates(folder: pathlib.Path) -> pathlib.Path:
+    nodes = [f"issue --profile node --name node-{number} --ip 127.0.0.1" for number in range(3)]
+    for command in ["init", "issue --profile admin --name admin", *nodes]:
+        subprocess.run([LOGCTL, "certs", *command.split(), "--dir", folder], check=True, stdout=subprocess.DEVNULL)
+    # Java takes a key and its certificate from one file.
+    for name in "admin", "node-0":
+        (folder / f"{name}-both.pem").write_text((folder / f"{name}-key.pem").read_text() + (folder / f"{name}.pem").read_text())
+    return folder
+
+
+def run(setup: Setup, works: list[Work]) -> None:
+    with tempfile.TemporaryDirectory(dir=FOLDER) as folder, Site(folder) as site:
+        certificates = issue_certificates(site.folder / "certificates") if setup.has_tls else None
+        clients = Java(site, certificates), Librdkafka(site)
+        ours = [measure_proglog(setup, work, clients, certificates) for work in works]
+        kafka = Kafka(site, 3, BROKER + setup.broker_settings, KAFKAS_OWN_JVM, certificates)
+        for work, rounds in zip(works, ours):
+            report(setup.prefix + work.name, work, rounds, measure_kafka(kafka, work, clients))
+
+
+def main() -> None:
+    for setup in SETUPS:
+        if works := [work for work in setup.works if WORK.search(setup.prefix + work.name)]:
+            run(setup, works)
+
+
+if __name__ == "__main__":
+    main()
