@@ -2,8 +2,8 @@ private import CMalloc
 
 /// The settings of glibc's allocator.
 enum Allocator {
-  /// Smaller blocks come from a heap, and are not mapped one by one: every batch and answer of ordinary size.
-  private static let leastMappedBytes: Int32 = 16 << 20
+  /// Smaller blocks come from a heap, and are not mapped one by one: the buffers of ordinary batches, which have up to 4 MiB.
+  private static let leastMappedBytes: Int32 = 5 << 20
   /// So much may stay free at the end of a heap. glibc keeps the same proportion when it adjusts the two by itself.
   private static let keptBytes = 2 * leastMappedBytes
 
