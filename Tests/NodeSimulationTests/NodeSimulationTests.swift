@@ -87,7 +87,9 @@ struct NodeSimulationTests {
       "a restore borrows stored files",
     ]
     let least: UInt64 = TestLength.isFull ? 100 : 4
-    for seed in 0..<least + 100 where seed < least || !missing.isEmpty {
+    // About one seed in 40 writes a stored file again. Seed 96 does, until a change of the code shifts the runs.
+    missing.subtract(try World.run(seed: 96, isTiered: true).coverage.keys)
+    for seed in 0..<least + 200 where seed < least || !missing.isEmpty {
       missing.subtract(try World.run(seed: seed, isTiered: true).coverage.keys)
     }
     #expect(missing.isEmpty)
