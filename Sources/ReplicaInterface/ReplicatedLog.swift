@@ -80,6 +80,9 @@ package protocol ReplicatedLog: AnyObject, Sendable {
   /// As ``batches(of:from:maximumBytes:)``, at once and without a system call; nil when they are not in memory.
   func cachedBatches(of partition: PartitionNumber, from offset: Offset, maximumBytes: Int) -> [StoredRecords]?
 
+  /// Whether ``cachedBatches(of:from:maximumBytes:)`` would have some. Metrics do not count this as a read.
+  func isCached(_ offset: Offset, of partition: PartitionNumber) -> Bool
+
   /// Committed batches from the one that holds `offset` on: about `maximumBytes` of them, at least one. Empty when the
   /// partition no longer has the offset.
   func batches(

@@ -46,6 +46,30 @@ import Testing
     #expect(throws: TopicBatchError.count(2, lastOffsetDelta: 2)) { try TopicBatch(decoding: &left[0]) }
   }
 
+  @Test func `Files from before a compaction are outdated once its tombstones begin to age`() throws {
+    var settings = TopicSettings()
+    settings.cleanup = .compact
+    let (tiered, partition) = (try TieredLog([settings, settings]), PartitionNumber(1))
+    func outdated(in partition: PartitionNumber) -> [UInt64] {
+      (0..<4).filter { tiered.log.merged.isOutdated(at: Offset($0), of: partition, by: tiered.manifest) }
+    }
+    func mark(_ offset: UInt64) throws {
+      let marks = [partition: CleanMark(offset: Offset(offset), time: tiered.now)]
+      try tiered.append([.mergeChange(.mark(marks), timestamp: tiered.now)])
+    }
+    let before = tiered.log.derivedState
+    for _ in 0..<4 { try tiered.write(to: 1) }
+    try tiered.seal()
+    try mark(1)
+    #expect(outdated(in: partition).isEmpty, "it has the newest files")
+
+    tiered.log.serveMergedFiles(of: before)
+    try mark(3)
+    #expect(outdated(in: partition) == [0, 1, 2] && outdated(in: PartitionNumber(2)).isEmpty)
+    _ = try FileKeeper(tiered.log).keep(tiered.log.derivedState)
+    #expect(outdated(in: partition).isEmpty)
+  }
+
   /// Replicas of different releases, and restores of old archives, must come to the same checksum.
   @Test func `A job always makes the same bytes`() throws {
     let directory = try TemporaryDirectory()

@@ -78,6 +78,8 @@ extension PartialLog {
 
   func cachedBatches(of partition: PartitionNumber, from offset: Offset, maximumBytes: Int) -> [StoredRecords]? { nil }
 
+  func isCached(_ offset: Offset, of partition: PartitionNumber) -> Bool { false }
+
   func batches(
     of partition: PartitionNumber, from offset: Offset, maximumBytes: Int
   ) -> EventLoopFuture<[StoredRecords]> {

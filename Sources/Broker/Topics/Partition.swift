@@ -43,6 +43,8 @@ package struct Partition: Sendable {
     markingAborted(log.loadedBatches(of: number, from: offset, maximumBytes: maximumBytes))
   }
 
+  package func isCached(_ offset: Offset) -> Bool { log.isCached(offset, of: number) }
+
   /// Whether reading there may need object storage.
   package func isStored(_ offset: Offset) -> Bool { log.isStored(offset, of: number) }
 

@@ -7,7 +7,9 @@ extension Log {
     guard state.clusterVersion >= .topics else { return }
     var files = state.manifest.files
     if PlantedMergeFault.oldAndNewFilesLoaded.isPlanted { files += merged.files.filter { !files.contains($0) } }
-    merged.serve(files, stored: state.manifest.stored, end: state.topics.neededFrom)
+    merged.serve(
+      files, stored: state.manifest.stored, end: state.topics.neededFrom,
+      progress: .init(generation: state.manifest.generation, marks: state.manifest.marks))
     forgetCached(before: state.topics.neededFrom)
   }
 

@@ -6,7 +6,14 @@ final class MergedCatalog: Sendable {
     var row: UInt32
   }
 
+  /// How far the manifest had got that the files are of.
+  struct Progress {
+    var generation = LogIndex(0)
+    var marks: [PartitionNumber: CleanMark] = [:]
+  }
+
   let files: [MergedFile]
+  let progress: Progress
   let missing: [MergedFile]
   /// The first entry that is needed beside the files; nil in a cluster without topics.
   let end: LogIndex?
@@ -22,7 +29,7 @@ final class MergedCatalog: Sendable {
 
   init(
     _ files: [MergedFile], runs: [MergedFile: [StoredRun]], stored: [MergedFile: RemoteFolder], indexes: RunIndexes,
-    end: LogIndex?
+    end: LogIndex?, progress: Progress = Progress()
   ) {
     let unindexed = files.filter { stored[$0] == nil || indexes[$0] == nil }
     let directories = unindexed.map { runs[$0] ?? [] }
@@ -36,7 +43,7 @@ final class MergedCatalog: Sendable {
       directories[Int(location.file)][Int(location.row)].run.offsets.lowerBound
     }
     self.locations = locations.mapValues { $0.sorted { start($0) < start($1) } }
-    (self.files, self.directories, self.end) = (files, directories, end)
+    (self.files, self.directories, self.end, self.progress) = (files, directories, end, progress)
     (self.stored, self.indexes, self.unindexed) = (stored, indexes, unindexed)
     missing = unindexed.filter { runs[$0] == nil }
   }

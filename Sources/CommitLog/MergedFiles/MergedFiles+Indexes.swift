@@ -163,7 +163,7 @@ extension MergedFiles {
       if let new { state.indexes.add(new) }
       return state.catalog
     }
-    serve(served.files, stored: served.stored, end: served.end)
+    serve(served.files, stored: served.stored, end: served.end, progress: served.progress)
     for index in old { try directory.remove(index.name) }
   }
 }

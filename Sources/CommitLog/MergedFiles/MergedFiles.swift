@@ -31,8 +31,10 @@ package final class MergedFiles: Sendable {
   /// Readers get these files from now on, as far as they are here or indexed.
   ///
   /// - Parameter end: the first entry that is needed beside them.
-  func serve(_ files: [MergedFile], stored: [MergedFile: RemoteFolder], end: LogIndex?) {
-    let catalog = catalog(of: files, stored: stored, end: end)
+  func serve(
+    _ files: [MergedFile], stored: [MergedFile: RemoteFolder], end: LogIndex?, progress: MergedCatalog.Progress
+  ) {
+    let catalog = catalog(of: files, stored: stored, end: end, progress: progress)
     state.withLock { state in
       state.catalog = catalog
       for file in state.runs.keys.filter(catalog.isIndexed) {
@@ -42,11 +44,14 @@ package final class MergedFiles: Sendable {
     }
   }
 
-  func catalog(of files: [MergedFile], stored: [MergedFile: RemoteFolder], end: LogIndex?) -> MergedCatalog {
+  func catalog(
+    of files: [MergedFile], stored: [MergedFile: RemoteFolder], end: LogIndex?,
+    progress: MergedCatalog.Progress = .init()
+  ) -> MergedCatalog {
     let indexes = state.withLock { $0.indexes }
     var runs: [MergedFile: [StoredRun]] = [:]
     for file in files where stored[file] == nil || indexes[file] == nil { runs[file] = try? localRuns(of: file) }
-    return MergedCatalog(files, runs: runs, stored: stored, indexes: indexes, end: end)
+    return MergedCatalog(files, runs: runs, stored: stored, indexes: indexes, end: end, progress: progress)
   }
 
   func runs(of file: MergedFile) throws(LogError) -> [StoredRun] {
@@ -67,6 +72,14 @@ package final class MergedFiles: Sendable {
   package var lacking: [MergedFile] {
     let (catalog, damaged) = state.withLock { ($0.catalog, $0.damaged) }
     return damaged.isEmpty ? catalog.missing : catalog.files.filter(damaged.union(catalog.missing).contains)
+  }
+
+  /// Whether a reader could get a record here that a tombstone has deleted, although the tombstone's age is counted already. That
+  /// reader might then miss the tombstone.
+  package func isOutdated(at offset: Offset, of partition: PartitionNumber, by committed: Manifest) -> Bool {
+    guard let mark = committed.marks[partition], offset < mark.offset else { return false }
+    let served = catalog.progress
+    return served.generation < committed.generation && served.marks[partition] != mark
   }
 
   /// The files that readers should get.

@@ -95,7 +95,7 @@ package final class FileKeeper: Sendable {
     }
     let catalog = log.merged.catalog
     if catalog.files != manifest.files || catalog.end != committed.topics.neededFrom || !catalog.missing.isEmpty
-      || catalog.stored != manifest.stored || log.merged.hasNewIndexes
+      || catalog.stored != manifest.stored || catalog.progress.marks != manifest.marks || log.merged.hasNewIndexes
     {
       log.serveMergedFiles(of: committed)
     }

@@ -7,6 +7,9 @@ package import ReplicaInterface
 
 /// Reading what is committed.
 extension Replica: ReplicatedLog {
+  /// A node switches to the files of a merge within ``NodeFiles/pollInterval`` unless it is behind. A reader waits for that in steps.
+  private static let (outdatedFilesPause, outdatedFilesAttempts) = (TimeAmount.milliseconds(50), 40)
+
   package var termAsLeader: Term? { state.isLeader ? state.cluster.role.term : nil }
 
   package var topics: TopicTable? { state.views.committed.topics }
@@ -35,13 +38,25 @@ extension Replica: ReplicatedLog {
 
   package func cachedBatches(of partition: PartitionNumber, from offset: Offset, maximumBytes: Int) -> [StoredRecords]?
   {
-    let batches = extent(of: partition, .readUncommitted).flatMap { extent in
-      partition == .log
-        ? log.readCached(from: offset, maximumBytes: maximumBytes)?.readable(before: extent.end)
-        : log.readCached(partition, from: offset, maximumBytes: maximumBytes)?.readable(before: extent.end)
-    }
+    let batches = readTailCache(of: partition, from: offset, maximumBytes: maximumBytes)
     if batches == nil { metrics.tailCacheMisses.increment() } else { metrics.tailCacheHits.increment() }
     return batches
+  }
+
+  package func isCached(_ offset: Offset, of partition: PartitionNumber) -> Bool {
+    readTailCache(of: partition, from: offset, maximumBytes: 1) != nil
+  }
+
+  private func readTailCache(of partition: PartitionNumber, from offset: Offset, maximumBytes: Int) -> [StoredRecords]?
+  {
+    guard let end = extent(of: partition, .readUncommitted)?.end else { return nil }
+    if partition == .log { return log.readCached(from: offset, maximumBytes: maximumBytes)?.readable(before: end) }
+    guard !isOutdated(at: offset, of: partition) else { return nil }
+    return log.readCached(partition, from: offset, maximumBytes: maximumBytes)?.readable(before: end)
+  }
+
+  private func isOutdated(at offset: Offset, of partition: PartitionNumber) -> Bool {
+    log.merged.isOutdated(at: offset, of: partition, by: state.views.committed.manifest)
   }
 
   package func batches(
@@ -61,10 +76,19 @@ extension Replica: ReplicatedLog {
   }
 
   private func batches(
-    of partition: PartitionNumber, from offset: Offset, maximumBytes: Int, waitsForStore: Bool
+    of partition: PartitionNumber, from offset: Offset, maximumBytes: Int, waitsForStore: Bool, attempt: Int = 1
   ) -> EventLoopFuture<[StoredRecords]> {
     guard let extent = extent(of: partition, .readUncommitted), partition != .log || extent.contains(offset) else {
       return eventLoop.makeSucceededFuture([])
+    }
+    if isOutdated(at: offset, of: partition) {
+      guard attempt < Self.outdatedFilesAttempts else {
+        return eventLoop.makeFailedFuture(LogError.elsewhere(why: "it is behind with compaction"))
+      }
+      return eventLoop.flatScheduleTask(in: Self.outdatedFilesPause) {
+        self.batches(
+          of: partition, from: offset, maximumBytes: maximumBytes, waitsForStore: waitsForStore, attempt: attempt + 1)
+      }.futureResult
     }
     // The disk may make a read wait: never on the loop.
     return remote.read(waits: waitsForStore) { [log, remote] in
