@@ -73,7 +73,8 @@ final class FilesScenario: Scenario, @unchecked Sendable {  // Its tasks run on 
     let files = NodeFiles(
       server.replica, settings: settings, retention: cluster.settings.retention,
       retentionInterval: Duration(cluster.settings.retentionInterval),
-      environment: SimulatedFileEnvironment(process: process), members: network.client(of: process, at: node.host),
+      environment: SimulatedFileEnvironment(process: process) { [self] in holds.noteIsNotStored($0) },
+      members: network.client(of: process, at: node.host),
       logger: server.logger)
     network.serve(files, of: process, at: node.host)
     run(on: server, until: .beforeHandOver) { await files.run(until: $0) }
@@ -123,7 +124,6 @@ final class FilesScenario: Scenario, @unchecked Sendable {  // Its tasks run on 
       guard let node = scheduler.dice.pick(cluster.nodes), node.server != nil else { return }
       cluster.recorder.note("another process fills the disk of \(node.name)")
       cluster.recorder.cover("fault: full disk")
-      holds.mayForgetEnd = true
       node.disk.capacityBytes = node.disk.usedBytes + scheduler.dice.below(4) * 4096
       scheduler.schedule(in: scheduler.duration(milliseconds: 100...1500)) { [self] in
         if !isHealed { node.disk.capacityBytes = nil }

@@ -10,9 +10,8 @@ final class HoldChecker {
   /// With the newest hold that an administrator would have been told is stored.
   private var acknowledged = RetentionNote()
   private var acknowledgedIn = Term(0)
-
-  /// A node whose disk cannot store the end of a hold removes its note instead.
-  var mayForgetEnd = false
+  /// With the newest end of a hold that a full disk could not store. Its node has removed its note instead.
+  private var unstoredEnd = RetentionNote()
 
   init(_ cluster: Cluster) { self.cluster = cluster }
 
@@ -26,6 +25,10 @@ final class HoldChecker {
     }
   }
 
+  func noteIsNotStored(_ bytes: [UInt8]) {
+    if let hold = RetentionNote(decoding: bytes)?.hold, hold.wasEnded { unstoredEnd.merge(RetentionNote(hold: hold)) }
+  }
+
   /// Call it often.
   func observe() {
     guard let leader = cluster.leader?.server else { return }
@@ -33,7 +36,9 @@ final class HoldChecker {
     guard status.knowsHold, status.raft.role.term >= acknowledgedIn else { return }
     var merged = status.retention.note
     merged.merge(acknowledged)
-    if merged.hold != status.retention.note.hold, !(mayForgetEnd && acknowledged.hold?.wasEnded == true) {
+    var newest = unstoredEnd
+    newest.merge(acknowledged)
+    if merged.hold != status.retention.note.hold, newest.hold != unstoredEnd.hold {
       cluster.recorder.fail("a stored hold is not lost", "\(status.peer) does not know \(acknowledged)")
     }
     guard let hold = status.retention.shared?.hold, hold == merged.hold, hold != acknowledged.hold else { return }

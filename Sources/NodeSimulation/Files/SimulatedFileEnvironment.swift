@@ -6,6 +6,8 @@ import Simulation
 /// The disk of a simulated process, as its merges and its retention note use it.
 struct SimulatedFileEnvironment: FileEnvironment {
   let process: SimulatedProcess
+  /// Told of a small file for which the disk has no space.
+  let onNoSpace: @Sendable ([UInt8]) -> Void
 
   var volume: (free: UInt64, all: UInt64)? { process.disk.volume }
 
@@ -21,8 +23,14 @@ struct SimulatedFileEnvironment: FileEnvironment {
   func replaceSmallFile(_ path: String, with bytes: [UInt8]) throws {
     let (disk, temporary) = (process.disk, path + ".new")
     defer { try? disk.remove(temporary) }
-    let file = try disk.open(temporary, .created)
-    try file.write([ByteBuffer(bytes: bytes)], at: 0)
+    let file: any File
+    do throws(LogError) {
+      file = try disk.open(temporary, .created)
+      try file.write([ByteBuffer(bytes: bytes)], at: 0)
+    } catch {
+      if case .noSpace = error { onNoSpace(bytes) }
+      throw error
+    }
     try file.sync()
     try disk.rename(temporary, to: path)
     try disk.syncDirectory(Node.directory)

@@ -24,6 +24,10 @@ struct TierDrill {
       cluster.leader?.server?.log.derivedState.clusterVersion == .version3 ? nil : "version 2"
     }
     try await endHold()
+    // A fetch from a member that has crashed ends only with its timeout. What was written meanwhile would take minutes to merge.
+    try await technician.wait {
+      cluster.nodes.first { $0.server?.log.merged.lacking.isEmpty != true }.map { "\($0.name) lacks merged files" }
+    }
     let (small, large) = try await (technician.createTopic("small"), technician.createTopic("large"))
     try await technician.produce(records: 1, bytes: Self.firstRecordBytes, to: small.partition)
     while !cluster.nodes.allSatisfy({ isEvicted(small.partition, at: $0) }) {
