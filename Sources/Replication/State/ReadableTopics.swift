@@ -1,11 +1,12 @@
 import CommitLog
 import DequeModule
+import ReplicaInterface
 
 /// The topics as readers may see them: what follows from the entries that can be read, which are committed and on this disk.
 ///
-/// A value type without I/O. The log tells its state at its end, which may be ahead of what can be read; what came since is applied entry by
-/// entry.
-struct ReadableTopics {
+/// It does no I/O. The log tells its state at its end, which may be ahead of what can be read; what came since is applied entry by entry.
+/// A class, because Swift would copy a structure with all its tables for each question, and a Fetch asks several for each partition.
+final class ReadableTopics {
   /// As of ``index``, unless ``isLost``. Not an optional, because a test for nil would copy all of it, and that for every entry.
   private var known: DerivedState
   /// What was known was cut off.
@@ -43,26 +44,33 @@ struct ReadableTopics {
 
   private var isKnown: Bool { index <= readable && !isLost }
 
+  /// Of a partition other than `log`. nil: it was deleted, or is not known yet.
+  func extent(of number: PartitionNumber, _ isolation: Isolation) -> LogExtent? {
+    guard isKnown, let partition = known.topics.livePartition(number) else { return nil }
+    let end = isolation == .readCommitted ? known.transactions.stableEnd(of: partition) : partition.nextOffset
+    return LogExtent(start: partition.startOffset, end: end)
+  }
+
   /// nil while it is not known, and the news then stays.
-  mutating func takeAccess() -> AccessTable? {
+  func takeAccess() -> AccessTable? {
     guard isKnown else { return nil }
     hasAccessNews = false
     return known.access
   }
 
-  mutating func appended(_ batches: [RecordBatch]) {
+  func appended(_ batches: [RecordBatch]) {
     pending.append(contentsOf: batches.lazy.filter(\.changesTopics))
   }
 
   /// What is there from `index` on is cut off.
-  mutating func truncated(from cut: LogIndex) {
+  func truncated(from cut: LogIndex) {
     while let last = pending.last, last.index >= cut { pending.removeLast() }
     // The log will tell the state of what is left.
     if index >= cut { isLost = true }
   }
 
   /// The log was cut, and ends at `end` with that state.
-  mutating func found(_ state: DerivedState, end: LogEnd) {
+  func found(_ state: DerivedState, end: LogEnd) {
     guard isLost else { return }
     known = state
     isLost = false
@@ -73,9 +81,9 @@ struct ReadableTopics {
   }
 
   /// The log is replaced by one that starts with that.
-  mutating func reset(to state: DerivedState, start: LogEnd) {
-    self = ReadableTopics(state, end: start)
-    readable = start.lastIndex
+  func reset(to state: DerivedState, start: LogEnd) {
+    (known, index, readable) = (state, start.lastIndex, start.lastIndex)
+    (isLost, pending, hasAccessNews) = (false, [], true)
   }
 
   /// What there is to be seen that was not there before.
@@ -87,7 +95,7 @@ struct ReadableTopics {
     case topics
   }
 
-  mutating func moved(readable end: LogEnd) -> News {
+  func moved(readable end: LogEnd) -> News {
     let wasKnown = isKnown
     readable = max(readable, end.lastIndex)
     let news = settle()
@@ -95,7 +103,7 @@ struct ReadableTopics {
   }
 
   @discardableResult
-  private mutating func settle() -> News {
+  private func settle() -> News {
     guard isKnown else { return .none }
     var partitions: [PartitionNumber] = []
     var isChanged = false

@@ -9,7 +9,7 @@ final class StateViews {
   /// With every entry of the log, committed or not. A leader decides by it.
   private(set) var proposed: LogLedger
   /// With the entries that are committed and on this disk. Readers see it.
-  private(set) var committed: ReadableTopics
+  let committed: ReadableTopics
   private var readable: ReadableLog
 
   /// - Parameter state: of a log that holds the entries from `start` to `end`, all of them on the disk.
@@ -30,12 +30,7 @@ final class StateViews {
 
   /// nil: the partition was deleted, or this node does not know it yet.
   func extent(of number: PartitionNumber, _ isolation: Isolation) -> LogExtent? {
-    if number == .log { return logExtent }
-    guard let partition = committed.topics?.partition(number), committed.topics?.isLive(number) == true else {
-      return nil
-    }
-    let stableEnd = isolation == .readCommitted ? committed.transactions?.stableEnd(of: partition) : nil
-    return LogExtent(start: partition.startOffset, end: stableEnd ?? partition.nextOffset)
+    number == .log ? logExtent : committed.extent(of: number, isolation)
   }
 
   // MARK: Changes of the log

@@ -38,7 +38,7 @@ import Testing
   }
 
   @Test func `What is not committed is not seen`() throws {
-    var topics = ReadableTopics(DerivedState(), end: end(1))
+    let topics = ReadableTopics(DerivedState(), end: end(1))
     topics.appended([version(1), try creation(2), records(3, at: 0), records(4, at: 1)])
     #expect(topics.moved(readable: end(2)) == .topics)
     #expect(topics.state?.clusterVersion == .topics && next(topics) == nil)
@@ -52,7 +52,7 @@ import Testing
   @Test func `After a start nothing is known until what was found can be read`() throws {
     var found = DerivedState()
     for entry in [version(1), try creation(2), records(3, at: 0)] { found.apply(entry) }
-    var topics = ReadableTopics(found, end: end(4))
+    let topics = ReadableTopics(found, end: end(4))
     #expect(topics.state == nil)
     #expect(topics.moved(readable: end(3)) == .none)
     #expect(topics.moved(readable: end(4)) == .topics)
@@ -60,7 +60,7 @@ import Testing
   }
 
   @Test func `What is cut off was never there`() throws {
-    var topics = ReadableTopics(DerivedState(), end: end(1))
+    let topics = ReadableTopics(DerivedState(), end: end(1))
     topics.appended([version(1), try creation(2), records(3, at: 0)])
     topics.truncated(from: LogIndex(3))
     topics.appended([records(3, at: 0), records(4, at: 1)])
@@ -73,7 +73,7 @@ import Testing
     for entry in [version(1), try creation(2)] { kept.apply(entry) }
     var found = kept
     found.apply(records(3, at: 0))
-    var topics = ReadableTopics(found, end: end(4))
+    let topics = ReadableTopics(found, end: end(4))
     topics.truncated(from: LogIndex(3))
     topics.appended([records(3, at: 0)])
     #expect(topics.moved(readable: end(4)) == .none)

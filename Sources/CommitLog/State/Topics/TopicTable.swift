@@ -80,6 +80,13 @@ package struct TopicTable: Hashable, Sendable {
     rowIndex(of: number).map { rows[$0].partition }
   }
 
+  /// The same, but nil too while its topic can still come back.
+  package func livePartition(_ number: PartitionNumber) -> TopicPartition? {
+    guard let index = rowIndex(of: number) else { return nil }
+    let row = rows[index]
+    return hasDeletedTopics && topics[Int(row.topic)].deletedAt != nil ? nil : row.partition
+  }
+
   /// Whether the partition exists; that of `log` always does.
   package func contains(_ number: PartitionNumber) -> Bool {
     // Until a topic is deleted there are no gaps, and no row has to be loaded.
