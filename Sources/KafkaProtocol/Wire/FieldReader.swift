@@ -19,6 +19,11 @@ package struct FieldReader: FieldCoder {
     self.elementLimit = elementLimit
   }
 
+  /// Messages call it through a protocol, several times for each partition. Unspecialised, each call looks up type metadata.
+  @_specialize(where Value == UInt8)
+  @_specialize(where Value == Int16)
+  @_specialize(where Value == Int32)
+  @_specialize(where Value == Int64)
   package mutating func code<Value: FixedWidthInteger>(_ value: inout Value) throws(MalformedFields) {
     guard let read = bytes.readInteger(as: Value.self) else { throw incomplete() }
     value = read

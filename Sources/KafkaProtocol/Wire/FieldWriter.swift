@@ -18,6 +18,11 @@ package struct FieldWriter: FieldCoder {
 
   package consuming func finish() -> [ByteBuffer] { finished + [open] }
 
+  /// Messages call it through a protocol, several times for each partition. Unspecialised, each call looks up type metadata.
+  @_specialize(where Value == UInt8)
+  @_specialize(where Value == Int16)
+  @_specialize(where Value == Int32)
+  @_specialize(where Value == Int64)
   package mutating func code<Value: FixedWidthInteger>(_ value: inout Value) { open.writeInteger(value) }
 
   package mutating func code(_ text: inout String) { write(text) }
