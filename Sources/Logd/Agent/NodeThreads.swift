@@ -28,9 +28,13 @@ struct NodeThreads {
 
   /// The main loop is the last, because the others complete their work on it.
   func shutDown() async throws {
-    try await workers.shutdownGracefully()
-    try await readers.shutdownGracefully()
-    try await ioLoops?.shutdownGracefully()
-    try await main.shutdownGracefully()
+    var failure: (any Error)?
+    for pool in [workers, readers] {
+      do { try await pool.shutdownGracefully() } catch { failure = failure ?? error }
+    }
+    for case let loops? in [ioLoops, main] {
+      do { try await loops.shutdownGracefully() } catch { failure = failure ?? error }
+    }
+    if let failure { throw failure }
   }
 }
