@@ -4,9 +4,9 @@ import FoundationEssentials
 package struct S3Location: Hashable, Sendable {
   package typealias Environment = @Sendable (String) -> String?
 
-  /// An empty variable counts as none.
-  package static let processEnvironment: Environment = {
-    ProcessInfo.processInfo.environment[$0].flatMap { $0.isEmpty ? nil : $0 }
+  /// An empty variable counts as none. Foundation parses all variables each time it is asked, and every request looks for credentials.
+  package static let processEnvironment: Environment = { [variables = ProcessInfo.processInfo.environment] in
+    variables[$0].flatMap { $0.isEmpty ? nil : $0 }
   }
 
   let region: String
