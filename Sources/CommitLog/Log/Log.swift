@@ -18,6 +18,7 @@ package final class Log: Sendable {
   private let voteFile: Mutex<VoteFile>
   private let published: Mutex<View>
   private let tail: Mutex<TailCache>
+  private let appended = Atomic<UInt64>(0)
   let cache: SegmentCache
   /// By the first index of the segment.
   let notedDamage = Mutex<[LogIndex: LogError]>([:])
@@ -100,6 +101,8 @@ package final class Log: Sendable {
     }
   }
   package var segmentCount: Int { published.withLock { $0.segments.count } }
+  /// Since the log was opened.
+  package var appendedBytes: UInt64 { appended.load(ordering: .relaxed) }
   /// Of all segments, and of the merged files that are on the disk.
   package var localBytes: UInt64 {
     let segments = published.withLock { $0.segments }
@@ -131,6 +134,7 @@ package final class Log: Sendable {
     try change { (state) throws(LogError) in
       let accepted = try state.append(batches)
       tail.withLock { $0.append(batches) }
+      appended.add(UInt64(batches.reduce(0) { $0 + $1.byteCount }), ordering: .relaxed)
       if let unsaved = state.unsavedState.take() { unsavedState.withLock { $0 = unsaved } }
       return accepted
     }

@@ -7,6 +7,8 @@ package struct FetchRequest: KafkaRequest, Hashable {
   package static let firstVersionWithTopicIDs: Int16 = 13
   /// From this one on, an error may say where the leader is (KIP-951).
   package static let firstVersionWithEndpoints: Int16 = 16
+  /// From here on an answer can send a consumer to another replica.
+  package static let firstVersionWithRack: Int16 = 11
 
   /// Of a broker that copies; -1 for a client.
   package var replica: Int32 = -1
@@ -40,7 +42,7 @@ package struct FetchRequest: KafkaRequest, Hashable {
     }
     try coder.code(&topics)
     if coder.version >= 7 { try coder.code(&forgotten) }
-    if coder.version >= 11 { try coder.code(&rack) }
+    if coder.version >= Self.firstVersionWithRack { try coder.code(&rack) }
   }
 
   /// Partitions of a topic. The message has its name or its ID, depending on the version.

@@ -84,8 +84,6 @@ struct KafkaCluster: Hashable, Sendable {
 
   /// The follower that a consumer is to read from (KIP-392), in its own rack if a member is there; nil: the member that it asked.
   ///
-  /// A consumer without a rack stays: some clients ignore being sent on, and those that stop at the end expect the leader's.
-  ///
   /// - Parameters:
   ///   - turn: spreads consumers over followers that are equally near.
   ///   - factor: the smallest of the consumer's topics. Java does not read from a broker that is not listed as a replica.
@@ -94,7 +92,7 @@ struct KafkaCluster: Hashable, Sendable {
     let readers = brokers.filter { followers.contains($0.id) && listed.contains($0.id) || $0.id == leader }
     let near = readers.filter { $0.rack == rack }
     let chosen = (near.isEmpty ? readers : near).filter { $0.id != leader }
-    return rack.isEmpty || chosen.isEmpty ? nil : chosen[turn % chosen.count].id
+    return chosen.isEmpty ? nil : chosen[turn % chosen.count].id
   }
 
   /// The number by which clients know a member. It follows from the name alone, so that it stays for as long as the member: `log-2` has 2,

@@ -23,14 +23,18 @@ package final class KafkaHandlers: Sendable {
     package var usersFile: String?
     /// Where clients of the external port reach each member, as a ``ClientAddressBook``.
     package var addressesFile: String?
+    /// Consumers without a rack are sent to followers too.
+    package var followerReads: Bool
 
     package init(
-      electionTimeout: Duration, retention: RetentionPolicy, usersFile: String? = nil, addressesFile: String? = nil
+      electionTimeout: Duration, retention: RetentionPolicy, usersFile: String? = nil, addressesFile: String? = nil,
+      followerReads: Bool = false
     ) {
       self.electionTimeout = electionTimeout
       self.retention = retention
       self.usersFile = usersFile
       self.addressesFile = addressesFile
+      self.followerReads = followerReads
     }
   }
 
@@ -49,6 +53,7 @@ package final class KafkaHandlers: Sendable {
   let maximumRequestBytes: Int
   /// Of topics that have none of their own.
   let retention: RetentionPolicy
+  let followerReads: Bool
   /// nil: there is no file of users.
   package let users: EditedFile<PasswordUsers>?
   let passwordChecks: NIOLoopBound<PasswordChecks>
@@ -80,6 +85,7 @@ package final class KafkaHandlers: Sendable {
     // A producer sends a batch of each partition in one request; librdkafka and Java keep such requests to 1 MB unless told otherwise.
     maximumRequestBytes = max(16 << 20, 2 * broker.catalog.batchLimits.maximumBatchBytes)
     retention = settings.retention
+    followerReads = settings.followerReads
     users = settings.usersFile.map(PasswordUsers.file)
     externalAddresses = settings.addressesFile.map { ClientAddresses(path: $0, ownHost: "").file }
     passwordChecks = NIOLoopBound(PasswordChecks(environment), eventLoop: environment.eventLoop)

@@ -206,7 +206,7 @@ struct NodeService: Service {
         broker: broker, addresses: addresses,
         settings: KafkaHandlers.Settings(
           electionTimeout: configuration.electionTimeout, retention: configuration.retention,
-          usersFile: settings.usersFile, addressesFile: settings.addressesFile),
+          usersFile: settings.usersFile, addressesFile: settings.addressesFile, followerReads: settings.followerReads),
         forwarder: AdminKafkaForwarder(security: configuration.clientSecurity, eventLoop: eventLoop, logger: logger),
         tokens: security?.tokens, tracer: tracer, logger: logger)
     }.get()
@@ -332,6 +332,7 @@ extension NodeConfiguration {
     var settings = Raft.Settings()
     settings.electionTimeout = electionTimeout
     settings.heartbeatInterval = heartbeatInterval
+    settings.maximumInflightBytes = maximumInflightBytes
     return settings
   }
 

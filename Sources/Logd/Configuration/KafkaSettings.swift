@@ -15,6 +15,8 @@ struct KafkaSettings: Hashable, Sendable {
   var partitionsOfNewTopics: Int?
   /// Where the node is, such as a zone of a cloud: consumers who say the same read from it.
   var rack: String?
+  /// Consumers without a rack read from followers too.
+  var followerReads = false
   /// Who may log in with a password; nil: nobody.
   var usersFile: String?
   /// A second port, for clients outside the members' network. Kafka's requests do not say by which address they came.

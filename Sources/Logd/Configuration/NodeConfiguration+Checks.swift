@@ -165,7 +165,8 @@ extension NodeConfiguration {
     }
     if kafkaPort == nil, kafka != KafkaSettings() {
       throw ConfigurationError(
-        origin: settings.origin(of: .kafkaAdvertise, .kafkaExternalPort, .kafkaRack, .kafkaAutoCreate, .kafkaUsersFile),
+        origin: settings.origin(
+          of: .kafkaAdvertise, .kafkaExternalPort, .kafkaRack, .kafkaAutoCreate, .kafkaUsersFile, .kafkaFollowerReads),
         problem: "this node has no port for Kafka's clients",
         allowed: "set --\(SettingKey.kafkaPort.rawValue) too, usually to \(KafkaSettings.usualPort)")
     }

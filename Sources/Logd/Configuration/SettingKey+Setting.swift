@@ -1,4 +1,5 @@
 import CommitLog
+import Raft
 import Replication
 
 extension SettingKey {
@@ -143,6 +144,15 @@ extension SettingKey {
     case .kafkaExternalKeyFile: Setting(.path, \.kafka.externalKeyFile, "The key of that certificate; PEM.")
     case .kafkaRack:
       Setting(.rack, \.kafka.rack, "Where the node is, such as its zone. Consumers with that client.rack read from it.")
+    case .kafkaFollowerReads:
+      Setting(
+        .toggle, \.kafka.followerReads,
+        "Send consumers without a client.rack to followers too. All of them must support that (KIP-392); see docs/kafka.md."
+      )
+    case .maximumInflightBytes:
+      Setting(
+        .size(Raft.Settings().maximumMessageBytes...Raft.Settings().maximumUncommittedBytes), \.maximumInflightBytes,
+        "What a leader sends to a follower before that has synced it. Give all nodes the same value.")
     case .kafkaAutoCreate:
       Setting(
         .count(1...TopicTable.maximumPartitionsOfTopic), \.kafka.partitionsOfNewTopics,
@@ -153,7 +163,8 @@ extension SettingKey {
       Setting(.path, \.limitsFile, "Limits on rates, partitions and bytes, by user and topic; see docs/topics.md.")
     case .mergeRate:
       Setting(
-        .size((64 << 10)...(1 << 40)), \.files.rate, "Bytes per second that the node reads to merge or fetch files.")
+        .size((64 << 10)...(1 << 40)), \.files.rate, default: "128MiB, or four times what producers write",
+        "Bytes per second that the node reads to merge or fetch files.")
     case .scrubInterval:
       Setting(
         .duration(atLeast: .seconds(1)), \.files.scrubInterval,

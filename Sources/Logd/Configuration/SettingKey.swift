@@ -69,6 +69,8 @@ package enum SettingKey: String, CaseIterable, Sendable {
   case tokenSubjectClaim = "token-subject-claim"
   case tokenClockSkew = "token-clock-skew"
   case localBytes = "local-bytes"
+  case maximumInflightBytes = "max-inflight-bytes"
+  case kafkaFollowerReads = "kafka-follower-reads"
 
   package static let environmentPrefix = "LOGD_"
 

@@ -2,8 +2,9 @@ package import CommitLog
 
 /// How a node merges, scrubs and archives.
 package struct FileSettings: Hashable, Sendable {
-  /// Bytes a second that merges read and fetches copy. A merge reads a segment twice, the second time from the page cache.
-  package var rate = 128 << 20
+  /// Bytes a second that merges read and fetches copy. A merge reads a segment twice, the second time from the page cache. nil: ``MergeRate``
+  /// chooses.
+  package var rate: Int?
   /// From the beginning of one scrub to that of the next, at least.
   package var scrubInterval = Duration.seconds(86_400)
   /// Bytes a second that a scrub reads: 675 GiB a day, and a few percent of a network disk.

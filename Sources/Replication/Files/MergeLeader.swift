@@ -141,8 +141,7 @@ package struct MergeLeader: Sendable {
     let space = DiskSpace(
       freeBytes: fullest.freeBytes, totalBytes: fullest.diskBytes, segmentBytes: settings.segmentBytes)
     let isShort = space.pressure == .short
-    let needsMerges = !state.topics.isUnused || tiering(in: state) != nil
-    let estimate: [Action] = [.setSpace(needsMerges ? space : nil)]
+    let estimate: [Action] = [.setSpace(state.needsMerges(with: settings.tiering) ? space : nil)]
     skippedUntil = skippedUntil.filter { $0.value > now }
 
     let copies = members.members.filter { observation.reports[$0.peer]?.files.isCopy(of: state.manifest) == true }
@@ -255,5 +254,12 @@ package struct MergeLeader: Sendable {
     erasure?.confirm(by: disks, neededFrom: observation.committed.state.topics.neededFrom)
     guard let erasure else { return [] }
     return [.reportErasure(erasure, problem: erasure.problem(isHeld: observation.retention?.isHeld == true, now: time))]
+  }
+}
+
+extension DerivedState {
+  /// Otherwise whole segments leave the disk, which needs no free space.
+  func needsMerges(with tiering: TierPolicy?) -> Bool {
+    !topics.isUnused || (tiering != nil && clusterVersion >= .version3)
   }
 }

@@ -21,6 +21,7 @@ struct MergeWorker {
   private let files: NodeFiles
   private var failingSince: NIODeadline?
   private var failures = 0
+  private var rate: MergeRate
   private var lastMerge: NIODeadline
   private let count = Gauge(label: "proglog_merged_files")
   private let bytes = Gauge(label: "proglog_merged_bytes")
@@ -31,11 +32,12 @@ struct MergeWorker {
   private let freeBytes = Gauge(label: "proglog_disk_free_bytes")
   private let requiredBytes = Gauge(label: "proglog_disk_required_bytes")
 
-  init(files: NodeFiles) { (self.files, lastMerge) = (files, files.now) }
+  init(files: NodeFiles) { (self.files, lastMerge, rate) = (files, files.now, MergeRate(fixed: files.settings.rate)) }
 
   mutating func applyManifest() async throws {
     defer { files.activity.withLock { $0 = "" } }
     while let view = try await files.replica.fileView(), view.hasTopics {
+      rate.observe(appendedBytes: files.log.appendedBytes, at: files.now)
       switch try await keep(view.committed.state) {
       case .removeEntries(let end):
         failingSince = nil
@@ -53,9 +55,9 @@ struct MergeWorker {
 
   private mutating func keep(_ state: DerivedState) async throws -> FileKeeper.Chore {
     let before = files.keeper.report.point
-    let chore = try await files.runBlocking { [files] in
+    let chore = try await files.runBlocking { [files, rate] in
       if state.manifest.pending != nil { try files.makeSpace(for: 0) }
-      var pace = MergePace(files)
+      var pace = MergePace(files, bytesPerSecond: rate.bytesPerSecond)
       return try files.keeper.keep(state) { try pace.read($0) }
     }
     try Task.checkCancellation()
@@ -92,7 +94,7 @@ struct MergeWorker {
     let space = files.space
     freeBytes.record(space.freeBytes)
     requiredBytes.record(space.requiredBytes)
-    files.replica.noteOwnSpace(state.topics.isUnused && files.tierPolicy == nil ? nil : space)
+    files.replica.noteOwnSpace(state.needsMerges(with: files.tierPolicy) ? space : nil)
     guard space.pressure != .short, state.manifest.pending == nil, !state.topics.isUnused,
       files.log.segmentCount > 1 || !state.manifest.files.isEmpty
     else { return }
@@ -191,13 +193,13 @@ struct MergeWorker {
   }
 
   private func copy(_ file: MergedFile, from address: String) async throws {
-    let (files, fetched, start) = (files, fetched, files.now)
+    let (files, fetched, start, rate) = (files, fetched, files.now, rate.bytesPerSecond)
     let copy = try await files.runBlocking { try files.log.merged.beginCopy(of: file) }
     try await files.members.read(.merged(file), from: address, timeout: Self.fetchTimeout) { part, position in
       files.activity.withLock { $0 = "fetching from \(address): \(position >> 20) of \(file.bytes >> 20) MiB" }
       try await files.runBlocking { try copy.write(part, at: position) }
       fetched.increment(by: part.readableBytes)
-      let allowedTime = Duration.seconds(position + UInt64(part.readableBytes)) / files.settings.rate
+      let allowedTime = Duration.seconds(position + UInt64(part.readableBytes)) / rate
       try await files.replica.environment.sleep(until: start + TimeAmount(allowedTime))
     }
     try await files.runBlocking { try files.log.merged.finish(copy, as: file) }
@@ -213,12 +215,15 @@ private struct MergePace {
   private static let counter = Counter(label: "proglog_merge_read_bytes_total")
 
   private let files: NodeFiles
+  private let bytesPerSecond: Int
   private var stepStart: NIODeadline
   private var (total, inStep) = (0, 0)
   /// The merge stops below this; nil before the first step.
   private var leastFreeBytes: UInt64?
 
-  init(_ files: NodeFiles) { (self.files, stepStart) = (files, files.now) }
+  init(_ files: NodeFiles, bytesPerSecond: Int) {
+    (self.files, self.bytesPerSecond, stepStart) = (files, bytesPerSecond, files.now)
+  }
 
   mutating func read(_ bytes: Int) throws {
     inStep += bytes
@@ -234,7 +239,7 @@ private struct MergePace {
     guard free >= least else { throw LogError.noSpace(file: files.log.path) }
     // With tiering every byte is merged, and a disk that fills would stop producers altogether.
     let isBehind = files.tierPolicy?.isBehind(segmentCount: files.log.segmentCount, space: space) == true
-    guard files.pause(until: stepStart + TimeAmount(.seconds(isBehind ? 0 : inStep) / files.settings.rate)) else {
+    guard files.pause(until: stepStart + TimeAmount(.seconds(isBehind ? 0 : inStep) / bytesPerSecond)) else {
       throw CancellationError()
     }
     (stepStart, inStep) = (files.now, 0)

@@ -34,7 +34,7 @@ final class Readers {
   private let environment: any NodeEnvironment
   private let logger: Logger
 
-  /// Each partition's, oldest first.
+  /// Each partition's, oldest first. An empty queue stays until topics change, which saves an allocation for each wait.
   private var waiters: [PartitionNumber: Deque<Waiter>] = [:]
   private var waiterCount = 0
   private var lastWaiter: UInt64 = 0
@@ -79,7 +79,6 @@ final class Readers {
     }
     waiters.values[row].remove(at: index)
     waiterCount -= 1
-    removeIfEmpty(row, of: partition)
   }
 
   /// A binary search, because thousands of consumers may wait for one partition.
@@ -103,6 +102,7 @@ final class Readers {
   }
 
   func topicsAdvanced(_ news: ReadableTopics.News) {
+    if case .topics = news { waiters = waiters.filter { !$0.value.isEmpty } }
     guard waiterCount > 0 else { return }
     switch news {
     case .none: break
@@ -116,7 +116,7 @@ final class Readers {
     guard let row = waiters.index(forKey: partition), !waiters.values[row].isEmpty else { return }
     let end = views.extent(of: partition, .readUncommitted)?.end
     let stableEnd = views.extent(of: partition, .readCommitted)?.end
-    removeWaiters(at: row, of: partition) { waiter in
+    removeWaiters(at: row) { waiter in
       if let end = waiter.isolation == .readCommitted ? stableEnd : end, waiter.offset >= end { return false }
       deliveries.add(waiter.action)
       return true
@@ -125,7 +125,7 @@ final class Readers {
 
   /// - Parameter isAnswered: is called once for each waiter, oldest first.
   private func removeWaiters(
-    at row: [PartitionNumber: Deque<Waiter>].Index, of partition: PartitionNumber, where isAnswered: (Waiter) -> Bool
+    at row: [PartitionNumber: Deque<Waiter>].Index, where isAnswered: (Waiter) -> Bool
   ) {
     var queue: Deque<Waiter> = []
     swap(&queue, &waiters.values[row])
@@ -134,12 +134,6 @@ final class Readers {
       if isAnswered(waiter) { waiterCount -= 1 } else { queue.append(waiter) }
     }
     waiters.values[row] = queue
-    removeIfEmpty(row, of: partition)
-  }
-
-  /// The queue of `log` stays, to save an allocation for each wait: unlike other partitions, it is never deleted.
-  private func removeIfEmpty(_ row: [PartitionNumber: Deque<Waiter>].Index, of partition: PartitionNumber) {
-    if partition != .log, waiters.values[row].isEmpty { waiters.remove(at: row) }
   }
 
   // MARK: Confirming the end
@@ -224,7 +218,7 @@ final class Readers {
     }
     for partition in waiters.keys.sorted() {
       guard let row = waiters.index(forKey: partition) else { continue }
-      removeWaiters(at: row, of: partition) { waiter in
+      removeWaiters(at: row) { waiter in
         guard let giveUp = waiter.giveUp else { return false }
         deliveries.add { giveUp(reason) }
         return true

@@ -51,6 +51,13 @@ extension ReplicationTests {
       try await withOrders { _, addresses in try await expectSuccess(of: start(script, addresses)) }
     }
 
+    @Test(arguments: [false, true])
+    func `Consumers without a rack are sent to followers only on request`(isOn: Bool) async throws {
+      try await withOrders(["LOGD_KAFKA_FOLLOWER_READS": "\(isOn)"]) { _, addresses in
+        try await expectSuccess(of: start("followers", addresses, ["EXPECTED": isOn ? "follower" : "leader"]))
+      }
+    }
+
     @Test func `They get the same through I/O threads`() async throws {
       try await withOrders(["LOGD_IO_THREADS": "2"]) { _, addresses in
         try await expectSuccess(of: start("wire", addresses))

@@ -110,8 +110,8 @@ import Testing
     let racks = ["log-0": "a", "log-1": "b", "log-2": "b"]
     let leader = KafkaCluster(status(at: 0), addresses: addresses, racks: racks)
     #expect(leader.nearest(to: "b") == 1)
-    #expect(leader.nearest(to: "a") == nil && leader.nearest(to: "") == nil)
-    for rack in ["b", "x"] { #expect((0..<3).map { leader.nearest(to: rack, turn: $0) } == [1, 2, 1]) }
+    #expect(leader.nearest(to: "a") == nil)
+    for rack in ["b", "x", ""] { #expect((0..<3).map { leader.nearest(to: rack, turn: $0) } == [1, 2, 1]) }
     let without = KafkaCluster(status(at: 0, absent: ["log-1"]), addresses: addresses, racks: racks)
     #expect(without.nearest(to: "b") == 2)
     // Only the leader knows who has what, and a follower sends nobody on.

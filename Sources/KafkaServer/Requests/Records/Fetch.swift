@@ -54,10 +54,14 @@ extension KafkaHandlers {
       minimumBytes: Int(request.minimumBytes),
       maximumBytes: max(1, min(Int(request.maximumBytes), FetchCall.maximumBytes)))
     let fetch = FetchCall(request, sources, limits, handlers: self, call)
-    // Most clients name no rack, and for them the members are not looked up.
-    guard !request.rack.isEmpty else { return fetch.start() }
+    guard mayReadFromFollower(request, call) else { return fetch.start() }
     let factor = request.topics.compactMap { broker.catalog.lookUp($0.name)?.settings.listedReplicas }.min()
     let nearest = cluster(for: call).nearest(to: request.rack, turn: call.session.number, factor: factor)
     if let nearest { fetch.send(to: nearest) } else { fetch.start() }
+  }
+
+  /// By default a consumer without a rack stays: some clients ignore being sent on, and those that stop at the end expect the leader's.
+  func mayReadFromFollower(_ request: FetchRequest, _ call: KafkaCall) -> Bool {
+    !request.rack.isEmpty || (followerReads && call.header.version >= FetchRequest.firstVersionWithRack)
   }
 }

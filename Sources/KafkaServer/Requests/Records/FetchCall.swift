@@ -22,6 +22,12 @@ final class FetchCall {
     var partition: Partition?
     var failure: KafkaFailure?
     var isThrottled = false
+    /// It has no further records, and `waiter` will tell when that changes. A request with many partitions is woken by each entry,
+    /// and then skips the watched ones.
+    fileprivate var isWatched = false
+    fileprivate var waiter: ReadWaiter?
+
+    init(offset: Offset, maximumBytes: Int) { (self.offset, self.maximumBytes) = (offset, maximumBytes) }
   }
 
   private let request: FetchRequest
@@ -29,7 +35,6 @@ final class FetchCall {
   private var plan: FetchPlan<StoredRecords>
   private let handlers: KafkaHandlers
   private let call: KafkaCall
-  private var waiters: [(partition: Partition, waiter: ReadWaiter)] = []
   /// Until the first of the waiters runs. One entry may wake several, and only one of them may go on.
   private var isWaiting = false
   /// For records, for the leader or for the disk: entries may have been committed since the caller's rights were checked.
@@ -113,6 +118,7 @@ final class FetchCall {
 
   private func refuse(_ index: Int, _ failure: KafkaFailure) {
     guard sources[index].failure == nil else { return }
+    stopWatching(index)
     sources[index].failure = failure
     sources[index].partition = nil
     plan.fail(index)
@@ -122,10 +128,13 @@ final class FetchCall {
 
   private func advance() {
     while !call.isEnded {
-      let step = plan.next { [sources] index, next in sources[index].partition?.extent?.contains(next) ?? false }
+      let step = plan.next { [sources] index, next in
+        !sources[index].isWatched && sources[index].partition?.extent?.contains(next) == true
+      }
       switch step {
       case .answer: return answer()
-      case .wait(let indexes):
+      case .wait(let open):
+        let indexes = open.filter { !sources[$0].isWatched }
         // Of what was removed meanwhile nothing comes.
         let lost = indexes.filter { index in
           sources[index].partition?.extent.map { plan.partitions[index].next < $0.start } ?? true
@@ -196,8 +205,7 @@ final class FetchCall {
       guard !sources[index].isThrottled, let partition = sources[index].partition, partition.mayReadAhead(at: next)
       else { continue }
       let hasSpace = handlers.readAhead.value.begin(for: reader(of: partition), at: next, bytes: bytes, now: now) {
-        partition.readCached(from: next, maximumBytes: 1) == nil
-          ? partition.readLoaded(from: next, maximumBytes: bytes) : nil
+        partition.isCached(next) ? nil : partition.readLoaded(from: next, maximumBytes: bytes)
       }
       guard hasSpace else { return }
     }
@@ -223,19 +231,24 @@ final class FetchCall {
     // One that is there already wakes it at once, and the others are not asked.
     for index in indexes where isWaiting {
       guard let partition = sources[index].partition else { continue }
+      sources[index].isWatched = true
       let waiter = partition.whenReadable(
         plan.partitions[index].next,
         orElse: { [self] reason in
           refuse(index, KafkaFailure(reason))
           wake()
-        }, { self.wake() })
-      waiters.append((partition, waiter))
+        },
+        { [self] in
+          sources[index].isWatched = false
+          wake()
+        })
+      sources[index].waiter = waiter
     }
   }
 
   private func wake() {
     guard isWaiting else { return }
-    cancelWaiters()
+    isWaiting = false
     // Not within the call that the log makes: it goes on with what it does first.
     call.eventLoop.assumeIsolated().execute { self.advance() }
   }
@@ -245,14 +258,15 @@ final class FetchCall {
     wake()
   }
 
-  private func cancelWaiters() {
-    for (partition, waiter) in waiters { partition.cancel(waiter) }
-    waiters = []
-    isWaiting = false
+  private func stopWatching(_ index: Int) {
+    guard sources[index].isWatched, let waiter = sources[index].waiter else { return }
+    sources[index].isWatched = false
+    sources[index].partition?.cancel(waiter)
   }
 
   private func stopWaiting() {
-    cancelWaiters()
+    for index in sources.indices { stopWatching(index) }
+    isWaiting = false
     timer?.cancel()
     timer = nil
   }
@@ -322,10 +336,11 @@ final class FetchCall {
 
   /// Saves a client that has missed an election a request for metadata (KIP-951).
   ///
-  /// Not for a client with a rack, which may be reading from a follower: librdkafka would get the leader's name in the very moment
+  /// Not for a client that may be reading from a follower: librdkafka would get the leader's name in the very moment
   /// that ``MetadataDelay`` keeps metadata out of.
   private func nameLeader(in response: inout FetchRequest.Response) {
-    guard call.header.version >= FetchRequest.firstVersionWithEndpoints, request.rack.isEmpty else { return }
+    guard call.header.version >= FetchRequest.firstVersionWithEndpoints, !handlers.mayReadFromFollower(request, call)
+    else { return }
     let cluster = handlers.cluster(for: call)
     guard let leader = cluster.brokers.first(where: { $0.id == cluster.leader }) else { return }
     for (topic, wanted) in request.topics.enumerated() {
