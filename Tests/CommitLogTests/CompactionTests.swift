@@ -70,9 +70,8 @@ import Testing
     #expect(outdated(in: partition).isEmpty)
   }
 
-  /// Replicas of different releases, and restores of old archives, must come to the same checksum.
-  @Test func `A job always makes the same bytes`() throws {
-    let directory = try TemporaryDirectory()
+  /// With six records in partition 1, and entry 5 begins a merge of them.
+  private func logWithMerge(in directory: TemporaryDirectory, followedBy changes: [MergeChange] = []) throws -> Log {
     let log = try Log(directory: directory.path)
     var settings = TopicSettings()
     settings.cleanup = .compact
@@ -81,19 +80,37 @@ import Testing
       entries: LogIndex(1)..<LogIndex(5), appendTimes: Self.time...Self.time,
       compactions: [partition: .init(end: Offset(5), tombstoneEnd: Offset(0))],
       now: Self.time, fileBytes: 1 << 20, maximumKeys: 9)
-    let entries = [
-      RecordBatch(clusterVersion: .topics),
-      .topicChange(
-        .create(id: TopicID(high: 0, low: 1), name: "t", partitions: 1, settings: settings), timestamp: Self.time),
-      RecordBatch(topics: [batch("abc", at: 0), batch("bd", at: 3), batch("a", at: 5)].map { (partition, $0) }),
-      .topicChange(.moveStarts(log: Offset(0), index: LogIndex(1), partitions: [:]), timestamp: Self.time),
-      .mergeChange(.begin(job), timestamp: Self.time),
-    ]
+    let entries: [RecordBatch] =
+      [
+        RecordBatch(clusterVersion: .topics),
+        .topicChange(
+          .create(id: TopicID(high: 0, low: 1), name: "t", partitions: 1, settings: settings), timestamp: Self.time),
+        RecordBatch(topics: [batch("abc", at: 0), batch("bd", at: 3), batch("a", at: 5)].map { (partition, $0) }),
+        .topicChange(.moveStarts(log: Offset(0), index: LogIndex(1), partitions: [:]), timestamp: Self.time),
+      ] + ([.begin(job)] + changes).map { RecordBatch.mergeChange($0, timestamp: Self.time) }
     try log.append(
       zip(UInt64(1)..., entries).map {
         $1.stamped(index: LogIndex($0), term: Term(1), baseOffset: Offset(0), appendTime: Self.time)
       })
     try log.flush()
+    return log
+  }
+
+  @Test func `Segments do not stand in for a missing file once its tombstones age`() throws {
+    let (directory, partition) = (try TemporaryDirectory(), PartitionNumber(1))
+    let missing = MergedFile(point: LogIndex(5), number: 0, retentionClass: .compacted, bytes: 100, checksum: 0)
+    let mark = CleanMark(offset: Offset(3), time: Self.time)
+    let log = try logWithMerge(
+      in: directory, followedBy: [.finish(point: LogIndex(5), [missing]), .mark([partition: mark])])
+    log.serveMergedFiles(of: log.derivedState)
+    #expect(throws: LogError.notFetchedYet) { try log.read(partition, from: Offset(2), maximumBytes: 1) }
+    #expect(try log.read(partition, from: Offset(3), maximumBytes: 1).map(\.baseOffset) == [Offset(3)])
+  }
+
+  /// Replicas of different releases, and restores of old archives, must come to the same checksum.
+  @Test func `A job always makes the same bytes`() throws {
+    let directory = try TemporaryDirectory()
+    let log = try logWithMerge(in: directory)
     _ = try FileKeeper(log).keep(log.derivedState)
     let names = try DiskFileSystem().names(inDirectory: directory.path).filter { $0.hasSuffix(".merged") }
     #expect(names == ["00000000000000000005-0-8cd76057.merged"])

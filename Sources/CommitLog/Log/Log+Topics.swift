@@ -23,6 +23,10 @@ extension Log {
       }
       return found.compactMap { if case .topic(let batch) = $0 { batch } else { nil } }
     }
+    // In place of a missing file, the segments would give records that a tombstone has deleted, and the file may lack that tombstone.
+    if !catalog.missing.isEmpty, let mark = catalog.progress.marks[partition], offset < mark.offset {
+      throw .notFetchedYet
+    }
     while true {
       let view = try self.view()
       if let batches = readCached(partition, from: offset, maximumBytes: maximumBytes) { return batches }
