@@ -10,18 +10,20 @@ import Testing
 struct ConnectionTurnTests {
   private static let calls = 41
 
-  @Test("the answers within a read are one write, and HTTP/2 is done with them by its end")
+  @Test("the answers within a read are written 32 at a time, and HTTP/2 is done with them by its end")
   func read() throws {
     let connection = try EmbeddedConnection()
     connection.beginRead(Self.requests("/t/Echo"))
     #expect(connection.handler.calls.isEmpty)
-    #expect(try connection.writes().isEmpty)
+    var writes = try connection.writes()
+    #expect(writes.count == 1)
     connection.endRead()
-    try expectAllAnswered(by: connection)
+    writes += try connection.writes()
+    #expect(try writes.map { try connection.statuses([$0]).count } == [32, Self.calls - 32])
     try connection.close()
   }
 
-  @Test("so are those that come later")
+  @Test("those that come later are one write")
   func later() throws {
     let connection = try EmbeddedConnection()
     connection.beginRead(Self.requests("/t/Wait"))

@@ -1,6 +1,6 @@
 import NIOCore
 
-/// Turns the flushes during a read, or while they are held, into one write to the socket, and the frames of that write into
+/// Turns the flushes during a read, or while they are held, into few writes to the socket, and the frames of a write into
 /// one buffer. Sits next to the socket (or to TLS), below HTTP/2.
 final class FlushCoalescingHandler: ChannelDuplexHandler {
   typealias InboundIn = ByteBuffer
@@ -11,7 +11,7 @@ final class FlushCoalescingHandler: ChannelDuplexHandler {
   private var context: ChannelHandlerContext?
   private var isReading = false
   private var isHeld = false
-  private var isFlushPending = false
+  private var pendingFlushes = 0
   /// Small frames on their way into one write: each by itself costs several allocations, here and in HTTP/2's handler, which
   /// can use its buffer again once the frame is copied out of it.
   private var gathered = ByteBuffer()
@@ -20,6 +20,9 @@ final class FlushCoalescingHandler: ChannelDuplexHandler {
   private static let copyLimit = 1024
   /// What is gathered goes on at this size, in bytes, so that the socket's watermarks see it.
   private static let gatheredLimit = 32 << 10
+  /// A long read is answered in parts of this many flushes, about as many calls. Otherwise a client with many calls on one connection
+  /// would be idle until the last is answered, and the server while the client reads all answers.
+  private static let flushesInRead = 32
   /// Bytes to begin with: headers, message and trailers of a few small answers.
   private static let initialCapacity = 512
 
@@ -40,7 +43,7 @@ final class FlushCoalescingHandler: ChannelDuplexHandler {
     guard let context else { return }
     writeGathered(context)
     context.write(wrapOutboundOut(.byteBuffer(bytes)), promise: nil)
-    isFlushPending = true
+    pendingFlushes += 1
     flushPending()
   }
 
@@ -73,7 +76,7 @@ final class FlushCoalescingHandler: ChannelDuplexHandler {
   }
 
   func flush(context: ChannelHandlerContext) {
-    isFlushPending = true
+    pendingFlushes += 1
     flushPending()
   }
 
@@ -85,8 +88,8 @@ final class FlushCoalescingHandler: ChannelDuplexHandler {
   }
 
   private func flushPending() {
-    guard isFlushPending, !isReading, !isHeld else { return }
-    isFlushPending = false
+    guard pendingFlushes >= (isReading ? Self.flushesInRead : 1), !isHeld else { return }
+    pendingFlushes = 0
     guard let context else { return }
     writeGathered(context)
     context.flush()
