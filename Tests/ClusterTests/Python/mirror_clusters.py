@@ -1,4 +1,4 @@
-"""Apache Kafka, MirrorMaker 2 and ProgLog as processes on loopback, for mirror_from_kafka.py and the benchmarks `mirror` and `kafka`.
+"""Apache Kafka, MirrorMaker 2 and ProgLog as processes on loopback, for mirror_from_kafka.py and the benchmarks.
 
 KAFKA_HOME, LOGD and LOGCTL name the programs."""
 
@@ -15,7 +15,7 @@ from typing import Any, TypeVar
 from confluent_kafka import IsolationLevel, KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic, OffsetSpec
 
-KAFKA_HOME, LOGD, LOGCTL = pathlib.Path(os.environ["KAFKA_HOME"]), os.environ["LOGD"], os.environ["LOGCTL"]
+KAFKA_HOME, LOGD, LOGCTL = pathlib.Path(os.environ.get("KAFKA_HOME", "KAFKA_HOME is not set")), os.environ["LOGD"], os.environ["LOGCTL"]
 # Seconds. Only a failing test waits that long.
 PATIENCE = 120
 # Seconds for one question to a cluster in which a broker may be down. It is asked again.
@@ -223,7 +223,8 @@ class Kafka(Cluster):
 class ProgLog(Cluster):
     """A new cluster of version 3. With `certificates`, a folder of `logctl certs` with node-N.pem and admin.pem, it has TLS."""
 
-    def __init__(self, site: Site, size: int, certificates: pathlib.Path | None = None, flags: Iterable[str] = ()) -> None:
+    def __init__(self, site: Site, size: int, certificates: pathlib.Path | None = None, flags: Iterable[str] = (), program: str = LOGD,
+                 environment: Mapping[str, str] = {}) -> None:
         # All of them: a node that chose a port itself could take one that is meant for the next node.
         ports = free_ports(5 * size)
         rpc, kafka, gossip, http, ops = (ports[kind::5] for kind in range(5))
@@ -232,13 +233,15 @@ class ProgLog(Cluster):
             files = {"ca": "ca", "cert": name, "key": f"{name}-key"} if certificates else {}
             return [f"--{prefix}tls-{kind}-file={certificates}/{file}.pem" for kind, file in files.items()]
 
+        self.ops_ports = ops
         self.site, self.access = site, ["--addr", loopback(rpc), "--timeout", "60", *tls("", "admin")]
         self.nodes = {
             name: site.start(
-                name, LOGD, "--node-name", name, "--data-dir", site.folder / name, "--rpc-port", rpc[number],
+                name, program, "--node-name", name, "--data-dir", site.folder / name, "--rpc-port", rpc[number],
                 "--kafka-port", kafka[number], "--bind-addr", loopback([gossip[number]]), "--http-port", http[number],
                 "--ops-port", ops[number],
-                f"--start-join-addrs={loopback(gossip[:1])}" if number else "--bootstrap", *tls("server-", name), *tls("peer-", name), *flags)
+                f"--start-join-addrs={loopback(gossip[:1])}" if number else "--bootstrap", *tls("server-", name), *tls("peer-", name), *flags,
+                environment=environment)
             for number, name in enumerate(f"node-{number}" for number in range(size))}
         for node in self.nodes.values():
             node.await_output("serving Kafka's clients")
@@ -262,6 +265,18 @@ class ProgLog(Cluster):
 
     def copier(self, *arguments: str) -> Program:
         return self.site.start("copier", LOGCTL, "mirror", "run", *arguments, *self.access)
+
+
+def issue_certificates(folder: pathlib.Path, nodes: int, clients: Iterable[str] = ()) -> pathlib.Path:
+    """For nodes on loopback, for "admin", and for those clients."""
+    commands = ["init", "issue --profile admin --name admin", *(f"issue --profile client --name {name}" for name in clients),
+                *(f"issue --profile node --name node-{number} --ip 127.0.0.1" for number in range(nodes))]
+    for command in commands:
+        subprocess.run([LOGCTL, "certs", *command.split(), "--dir", folder], check=True, stdout=subprocess.DEVNULL)
+    # Java takes a key and its certificate from one file.
+    for name in "admin", "node-0":
+        (folder / f"{name}-both.pem").write_text((folder / f"{name}-key.pem").read_text() + (folder / f"{name}.pem").read_text())
+    return folder
 
 
 def certificate(folder: pathlib.Path, name: str) -> dict[str, str]:

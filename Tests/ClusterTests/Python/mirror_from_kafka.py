@@ -20,7 +20,7 @@ import unittest
 from confluent_kafka import OFFSET_BEGINNING, Consumer, ConsumerGroupTopicPartitions, KafkaError, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AclBinding, AclBindingFilter, AclOperation, AclPermissionType, NewTopic, ResourcePatternType, ResourceType
 
-from mirror_clusters import ATTEMPT, KAFKA_HOME, LOGCTL, PATIENCE, Kafka, ProgLog, Site, certificate, eventually, results
+from mirror_clusters import ATTEMPT, KAFKA_HOME, PATIENCE, Kafka, ProgLog, Site, certificate, eventually, issue_certificates, results
 
 HERE = pathlib.Path(__file__).resolve().parent
 MANUAL = HERE.parents[2] / "docs" / "mirror.md"
@@ -403,10 +403,7 @@ class WayBack(MirrorTest):
 
 class Rights(MirrorTest):
     def test_acls_are_copied_and_hold_here(self):
-        certificates = self.site.folder / "certificates"
-        for command in ["init", "issue --profile node --name node-0 --ip 127.0.0.1", "issue --profile admin --name admin",
-                        "issue --profile client --name ann"]:
-            subprocess.run([LOGCTL, "certs", *command.split(), "--dir", certificates], check=True, stdout=subprocess.DEVNULL)
+        certificates = issue_certificates(self.site.folder / "certificates", nodes=1, clients=["ann"])
         old = Kafka(self.site, 1, "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:ANONYMOUS")
         new = ProgLog(self.site, 1, certificates)
         old.create([NewTopic("shop.orders", 1), NewTopic("shop.cards", 1)])
