@@ -8,7 +8,8 @@ import TestSupport
 enum Benchmarks {
   static let all: [any Benchmark.Type] = [
     AppendBenchmark.self, RecordBenchmark.self, ReadBenchmark.self, OpenBenchmark.self, UnaryEchoBenchmark.self,
-    StreamEchoBenchmark.self, ProduceBenchmark.self, MemoryBenchmark.self, ReplicatedUnaryBenchmark.self,
+    StreamEchoBenchmark.self, HealthBenchmark.self, ProduceBenchmark.self, MemoryBenchmark.self,
+    ReplicatedUnaryBenchmark.self,
     ReplicatedStreamBenchmark.self, WrittenBytesBenchmark.self, AllocationBenchmark.self, LaggingFollowerBenchmark.self,
     AuthorizationBenchmark.self, SecureBenchmark.self, TracesBenchmark.self, IdleClusterBenchmark.self,
     TopicsBenchmark.self, PartitionsBenchmark.self, KafkaBenchmark.self, EarlierReleaseBenchmark.self,

@@ -14,6 +14,8 @@ struct GRPCGo {
 
   func echoServer() async throws -> EchoServerProcess { try await EchoServerProcess(path, ["serve"]) }
 
+  func healthServer() async throws -> EchoServerProcess { try await EchoServerProcess(path, ["serve-health"]) }
+
   /// A server or cluster, and with what calls to load it.
   struct Target {
     /// As Benchmarks/Go names it.

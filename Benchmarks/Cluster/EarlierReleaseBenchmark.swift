@@ -9,34 +9,42 @@ struct EarlierReleaseBenchmark: Benchmark {
   private static let rounds = 15
   private static let allocationRounds = 5
 
+  /// Those beside etcd and JetStream, by the number of nodes.
+  private static let loads: [(nodes: Int, loads: [(name: String, kind: String, load: Load)])] = [
+    (1, [1, 64, 256].map { ("one node, calls of \($0)", "produce", Load(callers: $0, rounds: rounds)) }),
+    (
+      ServerCluster.size,
+      [1, 64, 256].map { ("calls of \($0)", "produce", Load(callers: $0, rounds: rounds)) }
+        + [256, 1024, 4096].map {
+          ("a stream, \($0) in flight", "produce-stream", Load(recordsInFlight: $0, rounds: rounds))
+        }
+        + [("batches of 100", "produce-stream", Load(recordsPerMessage: 100, recordsInFlight: 20_000, rounds: rounds))]
+    ),
+  ]
+  private static let leastRatio = 0.97
+
   func run(_ environment: BenchmarkEnvironment) async throws -> [Measurement] {
-    let ours = try await ServerCluster.logd(environment)
-    try await TopicsBenchmark.logctl(["cluster", "upgrade", "--yes"], ours.target(kind: "produce").addresses[0])
-    let loads = [
-      ("64 callers", "produce", Load(callers: 64, rounds: Self.rounds)),
-      ("a stream", "produce-stream", Load(rounds: Self.rounds)),
-      ("batches of 100", "produce-stream", Load(recordsPerMessage: 100, recordsInFlight: 20_000, rounds: Self.rounds)),
-    ]
     var measurements: [Measurement] = []
     for commit in (try? FileManager.default.contentsOfDirectory(atPath: Self.releases)) ?? [] {
-      let (earlier, peer) = (
-        try await ServerCluster.logd(environment, program: "\(Self.releases)/\(commit)/logd", name: commit),
-        String(commit.prefix(7))
-      )
-      defer { withExtendedLifetime((ours, earlier)) {} }
-      for (name, kind, load) in loads {
-        let turns = try await environment.grpcGo.load([ours.target(kind: kind), earlier.target(kind: kind)], load)
-        let written = turns.map {
-          $0.map { $0.bytesWritten(perByteOf: load.recordBytes, replicas: ServerCluster.size) }
+      let peer = String(commit.prefix(7))
+      for (nodes, loads) in Self.loads {
+        let ours = try await ServerCluster.logd(environment, name: "beside-\(commit)-of-\(nodes)", size: nodes)
+        let earlier = try await ServerCluster.logd(
+          environment, program: "\(Self.releases)/\(commit)/logd", name: "\(commit)-of-\(nodes)", size: nodes)
+        defer { withExtendedLifetime((ours, earlier)) {} }
+        for (name, kind, load) in loads {
+          let turns = try await environment.grpcGo.load([ours.target(kind: kind), earlier.target(kind: kind)], load)
+          let written = turns.map { $0.map { $0.bytesWritten(perByteOf: load.recordBytes, replicas: nodes) } }
+          measurements += [
+            Measurement(
+              name, ours: turns[0].rates, peer: peer, values: turns[1].rates, unit: "records/s",
+              goal: .ratioAtLeast(Self.leastRatio)),
+            .processorTime(turns[0], peer: peer, turns[1]),
+            Measurement(
+              "  written to a disk", ours: written[0], peer: peer, values: written[1], unit: "bytes a byte", goal: .none
+            ),
+          ]
         }
-        measurements += [
-          Measurement(
-            "topic log, \(name)", ours: turns[0].rates, peer: peer, values: turns[1].rates, unit: "records/s",
-            goal: .none),
-          .processorTime(turns[0], peer: peer, turns[1]),
-          Measurement(
-            "  written to a disk", ours: written[0], peer: peer, values: written[1], unit: "bytes a byte", goal: .none),
-        ]
       }
       measurements += try await allocations(environment, of: commit, peer: peer)
     }

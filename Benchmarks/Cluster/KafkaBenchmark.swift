@@ -9,6 +9,7 @@ struct KafkaBenchmark: Benchmark {
   private struct Row: Decodable {
     var name: String
     var unit: String
+    var peer: String
     var ours: [Double]
     var theirs: [Double]?
     var atLeast: Double?
@@ -17,7 +18,7 @@ struct KafkaBenchmark: Benchmark {
     var measurement: Measurement {
       guard let theirs else { return Measurement(name, ours: median(ours), unit: unit) }
       let goal: Measurement.Goal = atLeast.map { .ratioAtLeast($0) } ?? atMost.map { .ratioAtMost($0) } ?? .none
-      return Measurement(name, ours: ours, peer: "Kafka", values: theirs, unit: unit, goal: goal)
+      return Measurement(name, ours: ours, peer: peer, values: theirs, unit: unit, goal: goal)
     }
   }
 

@@ -4,6 +4,7 @@ extension ServerCluster {
   /// Ours, with the defaults. The first node begins the cluster and the others join it.
   static func logd(
     _ environment: BenchmarkEnvironment, program: String = Products.path("logd"), name: String = "logd",
+    size: Int = size,
     opsPorts: [Int]? = nil, variables: (Int) -> [String: String] = { _ in [:] }
   ) async throws -> ServerCluster {
     let ports = try freePorts(size)

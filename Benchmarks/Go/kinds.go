@@ -33,6 +33,7 @@ type session interface {
 
 var kinds = map[string]kind{
 	"unary":              {system{}, overGRPC(callUnary)},
+	"health":             {system{}, overGRPC(callHealth)},
 	"bidi":               {system{}, overGRPC(callBidi)},
 	"repeat":             {system{}, overGRPC(callRepeat)},
 	"produce":            {proglog, overGRPC(callProduce)},

@@ -10,14 +10,19 @@ import (
 	"google.golang.org/grpc"
 )
 
-// serve runs the echo server, and prints its address first.
+// serve runs the echo server.
 func serve([]string) error {
+	server := grpc.NewServer()
+	server.RegisterService(&echoService, struct{}{})
+	return listen(server)
+}
+
+// listen prints the server's address first.
+func listen(server *grpc.Server) error {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return err
 	}
-	server := grpc.NewServer()
-	server.RegisterService(&echoService, struct{}{})
 	fmt.Println(listener.Addr())
 	return server.Serve(listener)
 }

@@ -3,7 +3,8 @@
 One system runs at a time: idle brokers take up to half a processor for minutes, while their JVMs compile.
 
 The argument is a folder with 30 GB of disk space. WORK is a regular expression that chooses rows by name, and ROUNDS says how many rounds
-follow the one that warms up (default 5). Each row of the result is a line of JSON; progress goes to standard error.
+follow the one that warms up (default 5). EARLIER_LOGD may name an earlier release, which then takes the first rows too. Each row of the
+result is a line of JSON; progress goes to standard error.
 """
 
 import collections
@@ -11,7 +12,7 @@ import json
 import os
 import pathlib
 import re
-import subprocess
+import resource
 import sys
 import tempfile
 import time
@@ -22,9 +23,10 @@ from typing import NamedTuple
 from confluent_kafka.admin import NewTopic
 
 from perf_clients import Java, Librdkafka, megabytes
-from mirror_clusters import KAFKAS_OWN_JVM, LOGCTL, PATIENCE, Cluster, Kafka, ProgLog, Program, Site, eventually, results
+from mirror_clusters import KAFKAS_OWN_JVM, LOGD, PATIENCE, Cluster, Kafka, ProgLog, Program, Site, eventually, issue_certificates, results
 
 FOLDER, WORK, ROUNDS = sys.argv[1], re.compile(os.environ.get("WORK", "")), int(os.environ.get("ROUNDS") or 5)
+EARLIER_LOGD = os.environ.get("EARLIER_LOGD")
 LARGE = {"batch.size": "262144", "linger.ms": "10"}
 ZSTD = {**LARGE, "compression.type": "zstd"}
 # Kafka's defaults where mirror_clusters.py has others, and deleted topics that leave the disk at once.
@@ -83,6 +85,7 @@ class Round(NamedTuple):
 
     figure: float
     processor: float
+    client_processor: float
     threads: dict[str, float]
 
 
@@ -116,24 +119,26 @@ def prepare(work: Work, clients: tuple[Java, Librdkafka], cluster: Cluster, topi
 
 
 def measure(work: Work, load: Callable[[], float], servers: list[Program], leader: Program | None = None) -> list[Round]:
-    def sample() -> tuple[float, dict[str, float]]:
-        return sum(server.processor_seconds() for server in servers), thread_seconds(leader) if leader else {}
+    def sample() -> tuple[float, float, dict[str, float]]:
+        # The client is the only child that ends during a round.
+        ended = resource.getrusage(resource.RUSAGE_CHILDREN)
+        return sum(server.processor_seconds() for server in servers), ended.ru_utime + ended.ru_stime, thread_seconds(leader) if leader else {}
 
     rounds, gigabytes = [], megabytes(work.records) / 1000
     for _ in range(1 + ROUNDS):
         # No round pays for what the one before has left in the page cache.
         os.sync()
         before, figure, after = sample(), load(), sample()
-        threads = {job: (seconds - before[1][job]) / gigabytes for job, seconds in after[1].items()}
-        rounds.append(Round(figure, (after[0] - before[0]) / gigabytes, threads))
+        threads = {job: (seconds - before[2][job]) / gigabytes for job, seconds in after[2].items()}
+        rounds.append(Round(figure, (after[0] - before[0]) / gigabytes, (after[1] - before[1]) / gigabytes, threads))
         print(f"{time.strftime('%T')} {'ProgLog' if leader else 'Kafka'}, {work.name}: {figure:.2f}", file=sys.stderr, flush=True)
     return rounds[1:]
 
 
-def measure_proglog(setup: Setup, work: Work, clients: tuple[Java, Librdkafka], certificates: pathlib.Path | None) -> list[Round]:
+def measure_proglog(setup: Setup, work: Work, clients: tuple[Java, Librdkafka], certificates: pathlib.Path | None, program: str) -> list[Round]:
     """On new nodes, for a deleted topic would keep its disk space."""
     with tempfile.TemporaryDirectory(dir=FOLDER) as folder, Site(folder) as site:
-        cluster = ProgLog(site, 3, certificates, setup.flags)
+        cluster = ProgLog(site, 3, certificates, setup.flags, program)
         load, leader = prepare(work, clients, cluster, "load"), cluster.leader()
         rounds = measure(work, load, list(cluster.nodes.values()), leader)
         assert cluster.leader() is leader, "the leader has changed"
@@ -150,37 +155,33 @@ def measure_kafka(cluster: Kafka, work: Work, clients: tuple[Java, Librdkafka]) 
     return rounds
 
 
-def report(name: str, work: Work, ours: list[Round], theirs: list[Round]) -> None:
-    def row(name: str, unit: str, of: Callable[[Round], float], has_peer: bool = True, **goal: float | None) -> None:
-        values = {"ours": [of(turn) for turn in ours], "theirs": [of(turn) for turn in theirs] if has_peer else None}
-        print(json.dumps({"name": name, "unit": unit, **values, **goal}), flush=True)
+def report(name: str, work: Work, ours: list[Round], theirs: list[Round], earlier: list[Round]) -> None:
+    def row(name: str, unit: str, of: Callable[[Round], float], peer: list[Round] = theirs, **goal: float | None) -> None:
+        values = {"ours": [of(turn) for turn in ours], "theirs": [of(turn) for turn in peer] or None}
+        print(json.dumps({"name": name, "unit": unit, "peer": "Kafka" if peer is theirs else "earlier", **values, **goal}), flush=True)
 
-    if work.kind == "latency":
-        return row(name, "ms", lambda turn: turn.figure, atMost=work.target)
-    row(name, "MB/s", lambda turn: turn.figure, atLeast=work.target)
+    unit, goal = ("ms", "atMost") if work.kind == "latency" else ("MB/s", "atLeast")
+    row(name, unit, lambda turn: turn.figure, theirs, **{goal: work.target})
     row("  the servers' processor time", "s/GB", lambda turn: turn.processor, atMost=work.processor_target)
+    row("  the client's processor time", "s/GB", lambda turn: turn.client_processor)
     for job in sorted(ours[0].threads):
-        row(f"  the leader's {job}", "s/GB", lambda turn: turn.threads[job], has_peer=False)
-
-
-def issue_certificates(folder: pathlib.Path) -> pathlib.Path:
-    nodes = [f"issue --profile node --name node-{number} --ip 127.0.0.1" for number in range(3)]
-    for command in ["init", "issue --profile admin --name admin", *nodes]:
-        subprocess.run([LOGCTL, "certs", *command.split(), "--dir", folder], check=True, stdout=subprocess.DEVNULL)
-    # Java takes a key and its certificate from one file.
-    for name in "admin", "node-0":
-        (folder / f"{name}-both.pem").write_text((folder / f"{name}-key.pem").read_text() + (folder / f"{name}.pem").read_text())
-    return folder
+        row(f"  the leader's {job}", "s/GB", lambda turn: turn.threads[job], peer=[])
+    if earlier:
+        row("  beside the earlier release", unit, lambda turn: turn.figure, earlier)
+        row("  the servers' processor time", "s/GB", lambda turn: turn.processor, earlier)
 
 
 def run(setup: Setup, works: list[Work]) -> None:
     with tempfile.TemporaryDirectory(dir=FOLDER) as folder, Site(folder) as site:
-        certificates = issue_certificates(site.folder / "certificates") if setup.has_tls else None
+        certificates = issue_certificates(site.folder / "certificates", nodes=3) if setup.has_tls else None
         clients = Java(site, certificates), Librdkafka(site)
-        ours = [measure_proglog(setup, work, clients, certificates) for work in works]
+        ours, earlier = [], []
+        for work in works:
+            ours.append(measure_proglog(setup, work, clients, certificates, LOGD))
+            earlier.append(measure_proglog(setup, work, clients, certificates, EARLIER_LOGD) if EARLIER_LOGD and not setup.prefix else [])
         kafka = Kafka(site, 3, BROKER + setup.broker_settings, KAFKAS_OWN_JVM, certificates)
-        for work, rounds in zip(works, ours):
-            report(setup.prefix + work.name, work, rounds, measure_kafka(kafka, work, clients))
+        for work, rounds, earlier_rounds in zip(works, ours, earlier):
+            report(setup.prefix + work.name, work, rounds, measure_kafka(kafka, work, clients), earlier_rounds)
 
 
 def main() -> None:
