@@ -68,7 +68,7 @@ def watch(samples):
         time.sleep(random.uniform(0.5, 1.5))
 
 
-samples = []
+samples: list[tuple[float, float]] = []
 watcher = threading.Thread(target=watch, args=[samples], daemon=True)
 watcher.start()
 before = load("kept", [{}] * len(SETTINGS), 40)

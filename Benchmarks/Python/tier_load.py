@@ -108,7 +108,7 @@ def p99(nodes: Cluster, during: Callable[[], object], records_a_second: int = 20
     times: list[float] = []
     sent = 0
     producer = Producer({"bootstrap.servers": nodes.brokers, "linger.ms": 0, "log_level": 0,
-                         "on_delivery": lambda error, message: error or times.append(message.latency())})
+                         "on_delivery": lambda error, message: None if error else times.append(message.latency())})
     producer.produce("probe", b"first")
     producer.flush(30)
     times.clear()

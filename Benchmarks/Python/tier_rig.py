@@ -64,7 +64,7 @@ class Store:
 
     def create_bucket(self) -> None:
         eventually("SeaweedFS has a bucket", lambda: self.ask_filer("POST", "tiers/") is not None, every=0.5)
-        eventually("SeaweedFS serves S3", lambda: socket.create_connection(("127.0.0.1", self.port)).close() is None, every=0.5)
+        eventually("SeaweedFS serves S3", lambda: socket.create_connection(("127.0.0.1", self.port)), every=0.5).close()
 
     def ask_filer(self, method: str, path: str, body: bytes | None = None) -> bytes:
         """Past S3, as a mistake or a fault of the store would go."""
