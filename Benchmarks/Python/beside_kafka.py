@@ -3,8 +3,8 @@
 One system runs at a time: idle brokers take up to half a processor for minutes, while their JVMs compile.
 
 The argument is a folder with 30 GB of disk space. WORK is a regular expression that chooses rows by name, and ROUNDS says how many rounds
-follow the one that warms up (default 5). EARLIER_LOGD may name an earlier release, which then takes the first rows too. Each row of the
-result is a line of JSON; progress goes to standard error.
+follow the one that warms up (default 5). EARLIER_LOGD may name an earlier release with its logctl beside it,
+which then takes the first rows too. Each row of the result is a line of JSON; progress goes to standard error.
 """
 
 import collections
@@ -13,6 +13,7 @@ import os
 import pathlib
 import re
 import resource
+import subprocess
 import sys
 import tempfile
 import time
@@ -139,6 +140,10 @@ def measure_proglog(setup: Setup, work: Work, clients: tuple[Java, Librdkafka], 
     """On new nodes, for a deleted topic would keep its disk space."""
     with tempfile.TemporaryDirectory(dir=FOLDER) as folder, Site(folder) as site:
         cluster = ProgLog(site, 3, certificates, setup.flags, program)
+        if program != LOGD:
+            # a48812b begins without topics.
+            subprocess.run([pathlib.Path(program).with_name("logctl"), "cluster", "upgrade", "--yes", *cluster.access], check=True,
+                           stdout=subprocess.DEVNULL)
         load, leader = prepare(work, clients, cluster, "load"), cluster.leader()
         rounds = measure(work, load, list(cluster.nodes.values()), leader)
         assert cluster.leader() is leader, "the leader has changed"
