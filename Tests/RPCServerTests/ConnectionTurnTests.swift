@@ -19,7 +19,9 @@ struct ConnectionTurnTests {
     #expect(writes.count == 1)
     connection.endRead()
     writes += try connection.writes()
-    #expect(try writes.map { try connection.statuses([$0]).count } == [32, Self.calls - 32])
+    let expected = [32, Self.calls - 32].map { Array(repeating: "0", count: $0) }
+    #expect(try writes.map { try connection.statuses([$0]) } == expected)
+    #expect(connection.handler.calls.isEmpty)
     try connection.close()
   }
 
