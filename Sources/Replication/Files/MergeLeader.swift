@@ -213,13 +213,11 @@ package struct MergeLeader: Sendable {
     limits.pressure = PlantedNodeFault.fullDiskFreesNothing.isPlanted ? .ample : space.pressure
     if space.canHoldSegments, let first = observation.wantedFrom.min() { limits.wantedFrom = first }
     (limits.isHeld, limits.erasure) = (observation.retention?.isHeld == true, erasure?.target)
-    (limits.tiering, limits.skippedFiles) = (tiering(in: observation.committed.state), Set(skippedUntil.keys))
+    (limits.tiering, limits.skippedFiles) = (
+      observation.committed.state.tiering(by: settings.tiering), Set(skippedUntil.keys)
+    )
     if limits.tiering != nil { limits.archivedBefore = observation.archivedBefore }
     return limits
-  }
-
-  private func tiering(in state: DerivedState) -> TierPolicy? {
-    state.clusterVersion >= .version3 ? settings.tiering : nil
   }
 
   private mutating func endRound(
@@ -258,8 +256,9 @@ package struct MergeLeader: Sendable {
 }
 
 extension DerivedState {
+  /// nil: there is no policy, or the cluster's version has no stored files.
+  fileprivate func tiering(by policy: TierPolicy?) -> TierPolicy? { clusterVersion >= .version3 ? policy : nil }
+
   /// Otherwise whole segments leave the disk, which needs no free space.
-  func needsMerges(with tiering: TierPolicy?) -> Bool {
-    !topics.isUnused || (tiering != nil && clusterVersion >= .version3)
-  }
+  func needsMerges(with policy: TierPolicy?) -> Bool { !topics.isUnused || tiering(by: policy) != nil }
 }

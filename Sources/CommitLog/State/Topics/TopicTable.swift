@@ -68,7 +68,7 @@ package struct TopicTable: Hashable, Sendable {
   /// Whether the partition exists, and its topic is not deleted.
   package func isLive(_ number: PartitionNumber) -> Bool {
     guard hasDeletedTopics, number != .log else { return contains(number) }
-    return rowIndex(of: number).map { topics[Int(rows[$0].topic)].deletedAt == nil } ?? false
+    return livePartition(number) != nil
   }
 
   package func topic(of partition: PartitionNumber) -> Topic? {
