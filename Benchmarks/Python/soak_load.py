@@ -14,7 +14,6 @@ import statistics
 import sys
 import tempfile
 import time
-import urllib.request
 from multiprocessing.sharedctypes import Synchronized
 from typing import Any, NamedTuple
 
@@ -22,7 +21,7 @@ from confluent_kafka import Consumer, Producer
 from confluent_kafka.admin import NewTopic
 
 from mirror_clusters import PATIENCE, ProgLog, Site, eventually, issue_certificates
-from tier_rig import ARCHIVE, Store
+from tier_rig import ARCHIVE, Store, metric
 
 TOPICS, PARTITIONS = [f"topic-{number}" for number in range(10)], 100
 RECORD_BYTES, RECORDS_A_SECOND = 1024, 2000
@@ -99,14 +98,6 @@ class Load:
             self.sent += BATCH
 
 
-def counter(cluster: ProgLog, name: str) -> float:
-    total = 0.0
-    for port in cluster.ops_ports:
-        with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=PATIENCE) as answer:
-            total += sum(float(line.split()[-1]) for line in answer.read().decode().splitlines() if line.startswith(f"{name} "))
-    return total
-
-
 def measure_minute(cluster: ProgLog, load: Load, number: int) -> Minute:
     nodes = cluster.nodes.values()
     processes = [pathlib.Path(f"/proc/{node.process.pid}") for node in nodes]
@@ -154,7 +145,8 @@ def run(site: Site, store: Store, duration: int) -> None:
     eventually("every group has every record", lambda: all(count.value == load.sent for count in counts))
     print(f"each group has read {load.sent} records once, in order")
     for name in COUNTERS:
-        print(f"{name}: {(total := counter(cluster, name)) / 1e9:.1f} GB")
+        total = sum(metric(port, name) for port in cluster.ops_ports)
+        print(f"{name}: {total / 1e9:.1f} GB")
         assert total > 0
     judge(minutes)
 

@@ -38,6 +38,11 @@ def eventually(what: str, attempt: Callable[[], Value | None], seconds: float = 
     raise TimeoutError(f"never happened: {what}{last}")
 
 
+def metric(ops_port: int, name: str) -> float:
+    with urllib.request.urlopen(f"http://127.0.0.1:{ops_port}/metrics", timeout=10) as answer:
+        return sum(float(line.split()[-1]) for line in answer.read().decode().splitlines() if line.split(" ")[0] == name)
+
+
 class Store:
     """SeaweedFS as the nodes reach it. The proxy delays each request, counts it, and can be away."""
 
@@ -120,8 +125,7 @@ class Node:
             self.process.wait()
 
     def metric(self, name: str) -> float:
-        with urllib.request.urlopen(f"http://127.0.0.1:{self.ports['ops']}/metrics", timeout=10) as answer:
-            return sum(float(line.split()[-1]) for line in answer.read().decode().splitlines() if line.split(" ")[0] == name)
+        return metric(self.ports["ops"], name)
 
     def resident_bytes(self) -> int:
         assert self.process
