@@ -6,6 +6,13 @@ import Testing
 struct MirrorResourceTests {
   @Test("a ProgLogMirror copies a topic of a plain log into one with TLS and a closed network policy")
   func copies() async throws {
+    try await Self.scenario.value
+  }
+
+  /// Runs once. The test of the operator's rights waits for it too: nothing else uses those for mirrors.
+  static let scenario = Task { try await MirrorResourceTests().mirrorTopic() }
+
+  private func mirrorTopic() async throws {
     try await Cluster.installOperator()
     try await Cluster.withNamespace("mirror") { home in
       let (source, log) = (try ProgLogResource(namespace: home, name: "old"), try ProgLogResource(namespace: home))

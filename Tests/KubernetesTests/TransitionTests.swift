@@ -247,6 +247,7 @@ struct TransitionTests {
   func permissions() async throws {
     try await TeamTests.scenario.value
     try await ExternalAccessTests.scenario.value
+    try await MirrorResourceTests.scenario.value
     _ = try await HelmTests.scaling.value
     let granted = try await rules("clusterrole", "proglog-operator")
       .union(rules("role", "proglog-operator-leader-election"))
