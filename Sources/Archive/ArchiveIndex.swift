@@ -94,10 +94,13 @@ package struct ArchiveIndex: Sendable {
 
   func key(_ name: String) -> String { "\(cluster)/\(name)" }
 
-  /// With as many digits as the largest number has, so that names sort as numbers do.
   private static func name(_ folder: String, _ indexes: LogIndex..., at time: Timestamp) -> String {
-    let numbers = indexes.map(\.description) + ["\(time.microseconds)"]
-    return folder + "/" + numbers.map { String(repeating: "0", count: 20 - $0.count) + $0 }.joined(separator: "-")
+    folder + "/" + padded(indexes.map(\.description) + ["\(time.microseconds)"])
+  }
+
+  /// With as many digits as the largest number has, so that names sort as numbers do.
+  static func padded(_ numbers: [String]) -> String {
+    numbers.map { String(repeating: "0", count: 20 - $0.count) + $0 }.joined(separator: "-")
   }
 
   mutating func add(_ piece: Piece) {

@@ -25,6 +25,7 @@ extension Archiver {
     if PlantedTierFault.baseWithoutRemoteFiles.isPlanted { contents.files.removeAll(where: log.merged.isEvicted) }
     update(folder) { $0.pendingBase = (base, contents) }
     try await uploadPendingBase(to: folder)
+    if !manifest.stored.isEmpty { try await uploadRunIndexes(of: manifest, to: folder) }
   }
 
   /// Merges go on meanwhile. They replace the newest files soonest, so those are held open. If they replace an older one, the next

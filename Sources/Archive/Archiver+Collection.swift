@@ -35,7 +35,8 @@ extension Archiver {
     }
     // The base names them too. But theirs may be the only copies, so one mistake must not be enough to delete them.
     let kept = Array(log.merged.storedFiles.keys)
-    let garbage = listed.garbage(before: horizon, oldestFiles: files + kept) + expired.sorted()
+    let runIndexes = RunIndexObjects(in: folder, listing: listing, stored: kept).obsolete.map { folder.key($0.name) }
+    let garbage = listed.garbage(before: horizon, oldestFiles: files + kept) + expired.sorted() + runIndexes
     let overhanging = listed.overhanging(before: horizon)
     update(folder) { $0.index.remove(Set(garbage)) }
     listed.remove(Set(garbage))

@@ -1,4 +1,5 @@
 package import CommitLog
+import NIOCore
 import NIOPosix
 import Synchronization
 
@@ -46,6 +47,20 @@ extension Archiver {
       throw fault
     }
     return true
+  }
+
+  /// Lets a restore read the directories of many stored files with one request.
+  func uploadRunIndexes(of manifest: Manifest, to folder: ArchiveFolder) async throws {
+    let listing = try await store.list(folder.key(RunIndexObjects.prefix))
+    var rest = RunIndexObjects(in: folder, listing: listing, stored: manifest.stored.keys).filesToUpload
+    // A local index may have been replaced just now, or be damaged. The next base goes on from there.
+    while let (bytes, count) = try await threads.run({ [log, rest] in try? log.merged.exportIndex(of: rest) }) {
+      let object = RunIndexObjects.Object(
+        points: rest[rest.startIndex].point...rest[rest.startIndex + count - 1].point, fileCount: count,
+        checksum: CRC32C.checksum(of: bytes), bytes: UInt64(bytes.readableBytes))
+      try await store.put(folder.key(object.name), bytes)
+      rest = rest.dropFirst(count)
+    }
   }
 
   /// Uploads the stored files again that the folder lacks, if they are on the disk.

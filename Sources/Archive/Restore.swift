@@ -31,6 +31,8 @@ package struct Restore: Sendable {
   private static let filesInEntry = 4096
   /// Pieces that are fetched at a time, and their bytes together.
   private static let (width, windowBytes): (Int, UInt64) = (16, 32 << 20)
+  /// Run indexes that are fetched at a time. Each has about 10 MiB at most.
+  private static let runIndexWidth = 4
   /// More elections than the old cluster will have had since. Kafka's clients ignore a leader whose epoch they have seen passed.
   private static let termLeap = 1_000_000
 
@@ -103,11 +105,7 @@ package struct Restore: Sendable {
     let copied = located.filter { !borrows || base.stored[$0.file] == nil }
     let all = (copied.map(\.file.bytes) + backup.pieces.map(\.bytes)).reduce(0, &+)
     var done: UInt64 = 0
-    for first in stride(from: 0, to: borrowed.count, by: MergedFiles.filesInIndex) {
-      let some = Array(borrowed[first...].prefix(MergedFiles.filesInIndex))
-      try log.merged.index(await remoteFiles.directories(of: some))
-      progress(done, all)
-    }
+    try await indexStoredFiles(borrowed, in: log) { progress(0, all) }
     for (file, folder) in copied {
       do {
         try await remoteFiles.download(file, in: folder, to: log.merged) { progress(done + $0, all) }
@@ -119,6 +117,48 @@ package struct Restore: Sendable {
     // Last, so that the log is still new if another base has to stand in.
     try log.reset(to: base.start, state: base.state)
     return done
+  }
+
+  /// From the archive's run indexes as far as they go, and otherwise from the object of each file.
+  private func indexStoredFiles(
+    _ files: [(file: MergedFile, folder: RemoteFolder)], in log: Log, progress: () -> Void
+  ) async throws {
+    // The listing shows that these objects exist. For the others, reading the directory shows it.
+    let listed = Set(files.map(\.file).filter { index.files[$0.name] == $0.bytes })
+    let listing = listed.isEmpty ? [:] : try await store.list(index.key(RunIndexObjects.prefix))
+    let objects = RunIndexObjects(in: index.folder, listing: listing, stored: listed).useful
+    var unindexed = Set(files.map(\.file))
+    for first in stride(from: 0, to: objects.count, by: Self.runIndexWidth) {
+      for case let bytes? in try await objects[first...].prefix(Self.runIndexWidth).map(
+        width: Self.runIndexWidth, fetch)
+      {
+        unindexed.subtract(try log.merged.adoptIndex(bytes, for: listed).filter(listed.contains))
+      }
+      progress()
+    }
+    let rest = files.filter { unindexed.contains($0.file) }
+    for first in stride(from: 0, to: rest.count, by: MergedFiles.filesInIndex) {
+      try log.merged.index(await remoteFiles.directories(of: Array(rest[first...].prefix(MergedFiles.filesInIndex))))
+      progress()
+    }
+  }
+
+  /// nil if it is missing or damaged.
+  private func fetch(_ object: RunIndexObjects.Object) async throws -> ByteBuffer? {
+    let key = index.key(object.name)
+    do {
+      guard 1...UInt64(MergedFiles.maximumIndexBytes) ~= object.bytes else {
+        throw ObjectFault(key: key, damage: "it has \(object.bytes) bytes")
+      }
+      let bytes = try await store.read(key, 0..<object.bytes, of: object.bytes)
+      guard CRC32C.checksum(of: bytes) == object.checksum else {
+        throw ObjectFault(key: key, damage: "it fails its checksum")
+      }
+      return bytes
+    } catch let fault as ObjectFault {
+      store.note("\(fault); reading the directories of its files instead")
+      return nil
+    }
   }
 
   private func replay(

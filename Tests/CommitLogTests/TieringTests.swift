@@ -31,6 +31,17 @@ import Testing
     #expect(try tiered.offsets(in: 2) == Array(0..<21))
   }
 
+  @Test(arguments: [0..<7, 2..<5])
+  func `An exported index gives another log the directories of the wanted files`(wanted: Range<Int>) throws {
+    let (source, target) = (try log(files: 7), try log(files: 0))
+    let files = source.manifest.files
+    let exported = try #require(try source.log.merged.exportIndex(of: files))
+    #expect(exported.fileCount == 7)
+    #expect(try Set(target.log.merged.adoptIndex(exported.bytes, for: Set(files[wanted]))) == Set(files))
+    #expect(try target.log.merged.exportIndex(of: files[wanted.lowerBound...])?.fileCount == wanted.count)
+    for file in files[wanted] { #expect(try target.log.merged.runs(of: file) == source.log.merged.runs(of: file)) }
+  }
+
   @Test func `A run of many chunks is read and searched by time without loading all of it`() throws {
     let tiered = try TieredLog([Self.forever])
     let start = tiered.now

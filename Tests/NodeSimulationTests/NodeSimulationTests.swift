@@ -84,7 +84,7 @@ struct NodeSimulationTests {
     var missing: Set = [
       "records are read from object storage", "index of stored files fetched", "a stored file is written again",
       "producers go on without the store", "a stored object is lost", "a stored object is damaged",
-      "a restore borrows stored files",
+      "a restore borrows stored files", "a restore reads run indexes",
     ]
     let least: UInt64 = TestLength.isFull ? 100 : 4
     // About one seed in 40 writes a stored file again. Seed 96 does, until a change of the code shifts the runs.

@@ -93,6 +93,41 @@ extension MergedFiles {
     try index(RunIndex(0, from: file).directories(in: file, where: wanted.contains))
   }
 
+  // MARK: Archives
+
+  /// One index of the first of these files, as many as fit and are indexed here. nil if the first is not.
+  package func exportIndex(of files: some Sequence<MergedFile>) throws(LogError) -> (bytes: ByteBuffer, fileCount: Int)?
+  {
+    let indexes = state.withLock { $0.indexes }
+    var (wanted, runCount) = (Set<MergedFile>(), 0)
+    for file in files.prefix(RunIndex.maximumFiles) {
+      guard let member = indexes[file]?.members.first(where: { $0.file == file }) else { break }
+      runCount += Int(member.totals.count)
+      guard wanted.isEmpty || runCount <= RunIndex.maximumRuns else { break }
+      wanted.insert(file)
+    }
+    var found: [FileDirectory] = []
+    for index in indexes.all where index.members.contains(where: { wanted.contains($0.file) }) {
+      found += try directories(in: index, where: wanted.contains)
+    }
+    return found.isEmpty ? nil : (RunIndex.encoded(found), found.count)
+  }
+
+  /// Takes the directories of the wanted files from the result of ``exportIndex(of:)``, whose checksum the caller has checked.
+  ///
+  /// - Returns: the files of the index.
+  package func adoptIndex(_ bytes: ByteBuffer, for wanted: Set<MergedFile>) throws(LogError) -> [MergedFile] {
+    let file = MemoryFile("the index", bytes)
+    let (source, indexes) = (try RunIndex(0, from: file), state.withLock { $0.indexes })
+    let files = source.members.map(\.file)
+    if files.allSatisfy({ wanted.contains($0) && indexes[$0] == nil }) {
+      try replace([], by: bytes)
+    } else {
+      try index(source.directories(in: file, where: wanted.contains))
+    }
+    return files
+  }
+
   // MARK: Writing
 
   /// Indexes the stored files whose directories can be read here.
@@ -147,13 +182,17 @@ extension MergedFiles {
   }
 
   private func replace(_ old: [RunIndex], by directories: [FileDirectory]) throws(LogError) {
+    try replace(old, by: directories.isEmpty ? nil : RunIndex.encoded(directories))
+  }
+
+  private func replace(_ old: [RunIndex], by bytes: ByteBuffer?) throws(LogError) {
     var new: RunIndex?
-    if !directories.isEmpty {
+    if let bytes {
       let number = state.withLock { state in
         defer { state.indexes.nextNumber += 1 }
         return state.indexes.nextNumber
       }
-      let (file, bytes) = (try UnfinishedFile(RunIndex.name(number), in: directory), RunIndex.encoded(directories))
+      let file = try UnfinishedFile(RunIndex.name(number), in: directory)
       try file.write(bytes, at: 0)
       try file.finish(named: RunIndex.name(number))
       new = try RunIndex(number, from: MemoryFile("the index", bytes))

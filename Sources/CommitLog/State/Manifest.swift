@@ -75,7 +75,7 @@ package struct MergedFile: Hashable, Sendable {
   /// Of the merge that made it.
   package var point: LogIndex
   /// Among the files of that merge.
-  var number: UInt32
+  package var number: UInt32
   var retentionClass: RetentionClass
   package var bytes: UInt64
   /// Of its directory, which has the checksums of all the rest.

@@ -74,6 +74,7 @@ struct BackupDrill {
     guard before.allSatisfy({ bucket.objects[$0.key] == $0.value }) else { return "it has changed the old folder" }
     for file in borrowed { try await RemoteFiles(bucket).download(file, in: folder, to: log.merged) { _ in } }
     cluster.recorder.cover("a restore borrows stored files")
+    if before.keys.contains(where: { $0.contains("/runs/") }) { cluster.recorder.cover("a restore reads run indexes") }
     return nil
   }
 
