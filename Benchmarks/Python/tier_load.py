@@ -11,13 +11,14 @@ import json
 import os
 import shutil
 import signal
+import socket
 import subprocess
 import sys
 import tempfile
 import threading
 import time
 import zlib
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from confluent_kafka import Consumer, Producer, TopicPartition
@@ -159,6 +160,21 @@ def cost(store: Store, what: str, size: float) -> None:
     store.requests.clear()
 
 
+@contextlib.contextmanager
+def restored(store: Store, folder: str) -> Iterator[tuple[Node, float]]:
+    """A node that was restored from the archive, and the seconds until it served its oldest record."""
+    with disk(f"{folder}/restored", DISK_BYTES) as path, contextlib.ExitStack() as stack:
+        start, node = time.monotonic(), Node("restored", path, store, FLAGS + ["--archive-url=s3://tiers/restored", "--local-bytes=250MB"])
+        subprocess.run([f"{PROGRAMS}/logctl", "restore", ARCHIVE, "--data-dir", f"{path}/data"], env=store.environment, check=True,
+                       capture_output=True)
+        node.start()
+        stack.callback(node.kill)
+        # Or logctl's pause after a refused connection would be measured.
+        eventually("it listens", lambda: socket.create_connection(("127.0.0.1", node.ports["rpc"])), every=0.01).close()
+        eventually("the restore serves", lambda: Cluster([node]).logctl("consume", "--topic", "many", "--partition", "0", "--limit", "1"))
+        yield node, time.monotonic() - start
+
+
 def measure_size(nodes: Cluster, store: Store, folder: str) -> None:
     """What must not depend on how much object storage has."""
     settle(nodes)
@@ -167,14 +183,8 @@ def measure_size(nodes: Cluster, store: Store, folder: str) -> None:
     say(f"with {leader.metric('proglog_remote_bytes') / GB:.1f} GB remote and {leader.metric('proglog_local_bytes') / 1e6:.0f} MB local")
     say("  a new member votes after " + ", ".join(f"{nodes.replace(follower):.1f}" for _ in range(3)) + " s")
     say(f"  resident: the leader {leader.resident_bytes() >> 20} MiB, the new member {follower.resident_bytes() >> 20} MiB")
-    with disk(f"{folder}/restored", DISK_BYTES) as path, contextlib.ExitStack() as stack:
-        start, node = time.monotonic(), Node("restored", path, store, FLAGS + ["--archive-url=s3://tiers/restored", "--local-bytes=250MB"])
-        subprocess.run([f"{PROGRAMS}/logctl", "restore", ARCHIVE, "--data-dir", f"{path}/data"], env=store.environment, check=True,
-                       capture_output=True)
-        node.start()
-        stack.callback(node.kill)
-        eventually("the restore serves", lambda: Cluster([node]).logctl("consume", "--topic", "many", "--partition", "0", "--limit", "1"))
-        say(f"  a restore serves its oldest record after {time.monotonic() - start:.1f} s")
+    with restored(store, folder) as (node, seconds):
+        say(f"  a restore serves its oldest record after {seconds:.1f} s")
         borrowed = eventually("it borrows", lambda: node.metric("proglog_remote_borrowed_bytes"))
         eventually("it copies", lambda: node.metric("proglog_remote_borrowed_bytes") < borrowed)
 
@@ -243,7 +253,7 @@ def run(folder: str, store: Store, size: int) -> None:
         spoil(nodes, store, single, int(os.environ.get("SECONDS_AWAY", "30")))
 
 
-def main() -> None:
+def main(run: Callable[[str, Store, int], None]) -> None:
     # So that the nodes and mounts go too.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
     folder = tempfile.mkdtemp(prefix="proglog-tiers-")
@@ -258,4 +268,4 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    main()
+    main(run)

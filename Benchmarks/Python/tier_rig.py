@@ -184,9 +184,9 @@ def disk(folder: str, size: int) -> Iterator[str]:
 
 
 @contextlib.contextmanager
-def cluster(folder: str, store: Store, disk_bytes: int, flags: list[str]) -> Iterator[Cluster]:
+def cluster(folder: str, store: Store, disk_bytes: int, flags: list[str], size: int = 3) -> Iterator[Cluster]:
     with contextlib.ExitStack() as stack:
-        nodes = [Node(f"n{number}", stack.enter_context(disk(f"{folder}-{number}", disk_bytes)), store, flags) for number in range(3)]
+        nodes = [Node(f"n{number}", stack.enter_context(disk(f"{folder}-{number}", disk_bytes)), store, flags) for number in range(size)]
         made = Cluster(nodes)
         for node in nodes:
             stack.callback(node.kill)
