@@ -137,11 +137,12 @@ struct TopicsDeleteCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "delete", abstract: "Deletes a topic with all its records.",
     discussion: """
-      Asks you to type the topic's name, unless you give --yes. There is no way to get the records back.
+      Asks you to type the topic's name, unless you give --yes. From cluster version 3 on, 'logctl topics undelete' \
+      brings it back for a day, and it keeps its disk space that long unless you give --purge.
 
       Examples:
         logctl topics delete orders
-        logctl topics delete orders --yes
+        logctl topics delete orders --purge --yes
       """)
 
   @Argument(help: ArgumentHelp("The topic.", valueName: "name"))
