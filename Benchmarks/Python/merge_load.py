@@ -72,9 +72,11 @@ samples: list[tuple[float, float]] = []
 watcher = threading.Thread(target=watch, args=[samples], daemon=True)
 watcher.start()
 before = load("kept", [{}] * len(SETTINGS), 40)
-for deletion in admin.delete_topics([f"kept{number}" for number in range(len(SETTINGS))]).values():
-    deletion.result()
+for number in range(len(SETTINGS)):
+    subprocess.check_output([LOGCTL, "topics", "delete", f"kept{number}", "--purge", "--yes", "--addr", ADDRESS])
+deadline = time.monotonic() + 120
 while used_bytes() > 3 * int(SEGMENT_BYTES):
+    assert time.monotonic() < deadline, "the purged topics keep their disk space"
     time.sleep(0.5)
 samples.clear()
 during = load("mixed", SETTINGS, int(SECONDS))
