@@ -379,7 +379,7 @@ let allTargets: [Target] =
       dependencies: [
         "CAllocationCounter", "CommitLog", "Authorization", "TestSupport", nioCore, nioPosix, unixSignals,
       ],
-      path: "Benchmarks", exclude: ["Python", "CAllocationCounter", "EchoServer", "Go", "KafkaLoad"],
+      path: "Benchmarks", exclude: ["Python", "CAllocationCounter", "EchoServer", "Go", "KafkaLoad", "README.md"],
       swiftSettings: swiftSettings
     ),
     // Linked, it counts the allocations of its program.
