@@ -1,6 +1,7 @@
 import Foundation
 import Gossip
 import NIOCore
+import Synchronization
 import TestSupport
 
 /// An agent of Debian's `serf`.
@@ -119,10 +120,13 @@ final class SerfAgent: Sendable {
 
 /// A port that is free for TCP and UDP: only its owner can tell which it has, and an agent does not.
 enum FreePort {
+  /// A port looks free until its agent has started, and tests run side by side.
+  private static let drawn = Mutex<Set<UInt16>>([])
+
   static func loopback() throws -> GossipAddress {
     for _ in 0..<100 {
       let port = UInt16.random(in: 20_000...32_000)
-      if try isFree(port, SOCK_STREAM), try isFree(port, SOCK_DGRAM) {
+      if drawn.withLock({ $0.insert(port).inserted }), try isFree(port, SOCK_STREAM), try isFree(port, SOCK_DGRAM) {
         return GossipAddress(bytes: [127, 0, 0, 1], port: port)
       }
     }
