@@ -32,7 +32,7 @@ struct RunIndexObjects {
 
   /// - Parameter stored: the files whose directories are wanted.
   init(in folder: ArchiveFolder, listing: [String: UInt64], stored: some Sequence<MergedFile>) {
-    files = stored.sorted { ($0.point, $0.number) < ($1.point, $1.number) }
+    files = stored.inMergeOrder
     let objects = listing.compactMap { Object(key: $0, bytes: $1, in: folder) }.sorted {
       ($0.points.lowerBound, $1.points.upperBound, $1.fileCount, $0.checksum) < (
         $1.points.lowerBound, $0.points.upperBound, $0.fileCount, $1.checksum

@@ -88,7 +88,7 @@ package final class MergedFiles: Sendable {
   /// Those of ``files`` that should be on the disk: all but the evicted ones.
   package var localFiles: [MergedFile] {
     let (catalog, copies) = state.withLock { ($0.catalog, $0.copies) }
-    return catalog.unindexed + copies.filter(catalog.isIndexed).sorted { ($0.point, $0.number) < ($1.point, $1.number) }
+    return catalog.unindexed + copies.filter(catalog.isIndexed).inMergeOrder
   }
 
   /// Whatever goes wrong in `body` is a reason to fetch the file again.

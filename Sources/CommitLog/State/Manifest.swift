@@ -75,11 +75,16 @@ package struct MergedFile: Hashable, Sendable {
   /// Of the merge that made it.
   package var point: LogIndex
   /// Among the files of that merge.
-  package var number: UInt32
+  var number: UInt32
   var retentionClass: RetentionClass
   package var bytes: UInt64
   /// Of its directory, which has the checksums of all the rest.
   package var checksum: UInt32
+}
+
+extension Sequence<MergedFile> {
+  /// In the order in which merges made them.
+  package var inMergeOrder: [MergedFile] { sorted { ($0.point, $0.number) < ($1.point, $1.number) } }
 }
 
 /// Partitions whose records live about equally long share files, so that most files expire as a whole.
