@@ -1,4 +1,5 @@
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import Archive
@@ -25,7 +26,8 @@ import Testing
       try await store.put("b", ByteBuffer())
       try await store.put("c", Self.large)
     }
-    let puts = s3.requests.filter { $0.method == "PUT" }
+    // The parts of one object are sent together.
+    let puts = s3.requests.filter { $0.method == "PUT" }.sorted { $0.target < $1.target }
     let sums: [String?] = [
       "kAFQmDzST7DWlj99KOF/cg==", "1B2M2Y8AsgTpgAmY7PhCfg==", "lplbWNTL9qqpBBtPAMf2rg==", "k7iFrf4NoInN9jSQT9WfcQ==",
     ]
@@ -86,6 +88,17 @@ import Testing
     }
     let found = await problem { try await s3.withStore { _ = try await $0.list("") } }
     #expect(found.contains("repeats the pages"))
+  }
+
+  @Test func `A part is sent while the one before it has no answer`() async throws {
+    let s3 = try await StandIn { request, _ in request.target.contains("partNumber=1") ? nil : Self.uploaded(request) }
+    try await s3.withStore { store in
+      try await withThrowingTaskGroup { tasks in
+        tasks.addTask { try await store.put("a", Self.large) }
+        _ = try await eventually("the second part is sent") { s3.requests.first { $0.target.contains("partNumber=2") } }
+        tasks.cancelAll()
+      }
+    }
   }
 
   @Test func `Objects and parts have a type that no store takes for text`() async throws {

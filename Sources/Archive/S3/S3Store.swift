@@ -8,6 +8,8 @@ import NIOHTTP1
 package final class S3Store: ObjectStore {
   /// S3 takes up to 10,000 parts of at least 5 MiB.
   private static let partBytes: UInt64 = 8 << 20
+  /// Parts of one upload at a time. They hide the store's latency, and take 32 MiB of memory.
+  private static let partWidth = 4
   /// Of a listing of a thousand long keys, with room to spare.
   private static let answerBytes = 4 << 20
   /// Joining the parts of an upload "could take several minutes", says Amazon.
@@ -77,18 +79,9 @@ package final class S3Store: ObjectStore {
     // Amazon confirms encryption in each answer, SeaweedFS only for the parts.
     var answers = [begun]
     do {
-      var parts = ""
-      for (number, start) in zip(1..., stride(from: 0, to: bytes, by: Int(Self.partBytes))) {
-        let body = try await read(start..<min(bytes, start + Self.partBytes))
-        let part = S3Request(
-          method: "PUT", path: path(key), query: ["partNumber": "\(number)", "uploadId": upload], headers: type,
-          body: body)
-        let (answer, tag) = try await send(part.withChecksum, "a part of an upload") { answer in
-          answer.headers.first(name: "etag").map { (answer, $0) }
-        }
-        if number == 1 { answers.append(answer) }
-        parts += "<Part><PartNumber>\(number)</PartNumber><ETag>\(tag)</ETag></Part>"
-      }
+      let uploaded = try await putParts(of: key, bytes: bytes, upload: upload, headers: type, read: read)
+      answers.append(uploaded[0].answer)
+      let parts = uploaded.map { "<Part><PartNumber>\($0.number)</PartNumber><ETag>\($0.tag)</ETag></Part>" }.joined()
       let list = ByteBuffer(string: "<CompleteMultipartUpload>\(parts)</CompleteMultipartUpload>")
       var longer = policy
       longer.workingTime = Self.completionTime
@@ -106,6 +99,35 @@ package final class S3Store: ObjectStore {
       throw error
     }
     try requireEncryption(of: key, in: answers)
+  }
+
+  private struct UploadedPart: Sendable {
+    let number: Int
+    let tag: String
+    let answer: HTTPAnswer
+  }
+
+  /// - Returns: the parts in their order.
+  private func putParts(
+    of key: String, bytes: UInt64, upload: String, headers: [String: String],
+    read: (Range<UInt64>) async throws -> ByteBuffer
+  ) async throws -> [UploadedPart] {
+    try await withThrowingTaskGroup(of: UploadedPart.self) { tasks in
+      var parts: [UploadedPart] = []
+      for (number, start) in zip(1..., stride(from: 0, to: bytes, by: Int(Self.partBytes))) {
+        if number > Self.partWidth, let done = try await tasks.next() { parts.append(done) }
+        let request = S3Request(
+          method: "PUT", path: path(key), query: ["partNumber": "\(number)", "uploadId": upload], headers: headers,
+          body: try await read(start..<min(bytes, start + Self.partBytes)))
+        tasks.addTask {
+          try await self.send(request.withChecksum, "a part of an upload") { answer in
+            answer.headers.first(name: "etag").map { UploadedPart(number: number, tag: $0, answer: answer) }
+          }
+        }
+      }
+      while let done = try await tasks.next() { parts.append(done) }
+      return parts.sorted { $0.number < $1.number }
+    }
   }
 
   package func get(_ key: String, _ range: Range<UInt64>) async throws -> ByteBuffer {
