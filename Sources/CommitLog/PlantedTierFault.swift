@@ -12,6 +12,12 @@ package enum PlantedTierFault: String, CaseIterable, Sendable {
   case deletesBorrowedObject
   /// A merge leaves out an input that is not on the disk.
   case mergeSkipsRemoteInput
+  /// A folder counts as this log's unless an entry that the log still has contradicts it.
+  case folderTakenOnTrust
+  /// No segment is merged during a hold.
+  case holdStopsTiering
+  /// A file is evicted once the directory of its object can be read.
+  case evictedUnverified
 
   #if DEBUG
   @TaskLocal package static var planted: PlantedTierFault?

@@ -11,7 +11,7 @@ package struct MergePlanner {
     package var wantedFrom = LogIndex(.max)
     /// A table of these takes 48 MiB.
     package var maximumKeys: UInt32 = 1_500_000
-    /// Nothing is proposed during a ``RetentionHold``.
+    /// During a ``RetentionHold``, only the merges for tiering are proposed.
     package var isHeld = false
     package var erasure: Erasure.Target?
     /// How long a deleted topic can come back.
@@ -74,7 +74,7 @@ package struct MergePlanner {
   private static let offsetsAtOnce: UInt64 = 4 << 20
   /// Dropping one reads its whole index.
   private static let storedFilesAtOnce = 64
-  /// Every member downloads a stored file to write it again, so only a quarter of it may be left.
+  /// The leader downloads a stored file to write it again, so only a quarter of it may be left.
   private static let liveShareOfStored: UInt64 = 4
 
   /// What a file or segment has, in bytes.
@@ -132,7 +132,13 @@ package struct MergePlanner {
     let purges = expiredTopics.map { RecordBatch.topicChange(.delete(id: $0.id), timestamp: now) }
     // A topic's records count as live until its purge, so a sweep must not end before that, also not during a hold.
     let unpurgedBytes: UInt64 = purges.isEmpty ? 0 : 1
-    guard !limits.isHeld else { return Plan(pause: pause, unerasedBytes: max(unpurgedBytes, unerasedBytes)) }
+    guard !limits.isHeld else {
+      var waitsForSpace = false
+      let entries = entriesDuringHold(&waitsForSpace)
+      return Plan(
+        entries: entries, pause: entries.isEmpty && !waitsForSpace ? pause : nil,
+        unerasedBytes: max(unpurgedBytes, unerasedBytes))
+    }
     // By themselves: all else depends on what they free.
     guard purges.isEmpty else { return Plan(entries: purges, unerasedBytes: max(unpurgedBytes, unerasedBytes)) }
     let starts = starts
@@ -153,6 +159,24 @@ package struct MergePlanner {
     entries += changes.compactMap { change in change.map { .mergeChange($0, timestamp: now) } }
     return Plan(
       entries: entries, pause: entries.isEmpty && !waitsForSpace ? pause : nil, unerasedBytes: next.unerasedBytes)
+  }
+
+  /// Tiering goes on, or the disks would fill. Its merges move no start and compact nothing, so every record stays readable.
+  private func entriesDuringHold(_ waitsForSpace: inout Bool) -> [RecordBatch] {
+    guard manifest.pending == nil, !PlantedTierFault.holdStopsTiering.isPlanted else { return [] }
+    // Before a cluster's first plan, the table does not know where the segments begin.
+    let first = max(topics.neededFrom, survey.segments.first?.entries.lowerBound ?? topics.neededFrom)
+    let starts = TopicChange.moveStarts(log: survey.start(of: .log) ?? topics.logStart, index: first, partitions: [:])
+    var (job, written) = (emptyJob, UInt64(0))
+    job.entries = first..<first
+    add(segmentsToTier, to: &job) { index in
+      written += tallies[.segment(index)]?.live ?? 0
+      waitsForSpace = written > limits.roomBytes
+      return !waitsForSpace
+    }
+    guard !job.entries.isEmpty else { return [] }
+    return (topics.verdict(on: starts) == .next ? [.topicChange(starts, timestamp: now)] : [])
+      + [.mergeChange(.begin(job), timestamp: now)]
   }
 
   private var pause: Pause {
@@ -360,20 +384,27 @@ package struct MergePlanner {
     where take(indices.map { .file($0) }, within: budget) {
       job.files += indices.map { survey.files[$0].file }
     }
-    var (read, offsets): (UInt64, UInt64) = (0, 0)
     let (useful, tiered) = (segmentsToMerge(under: pressure), segmentsToTier)
-    for index in useful.count >= tiered.count ? useful : tiered {
+    var segments = job
+    add(useful.count >= tiered.count ? useful : tiered, to: &segments) { take([.segment($0)], within: .max) }
+    (job.entries, job.appendTimes) = (segments.entries, segments.appendTimes)
+    return job.files.isEmpty && job.entries.isEmpty ? nil : job
+  }
+
+  /// Adds as many of the segments as one merge reads, and stops at the first that `take` refuses.
+  private func add(_ indices: [Int], to job: inout MergeJob, if take: (Int) -> Bool) {
+    var (read, offsets): (UInt64, UInt64) = (0, 0)
+    for index in indices {
       let segment = survey.segments[index]
       offsets = segment.shares.reduce(offsets) { $0 &+ segment.run(of: $1).storedOffsets }
       let isFew = read < Self.segmentsAtOnce * limits.segmentBytes
       let fits = limits.tiering.map { read < $0.jobBytes && (isFew || offsets <= Self.offsetsAtOnce) } ?? isFew
-      guard fits, take([.segment(index)], within: .max) else { break }
+      guard fits, take(index) else { break }
       let earliest = job.entries.isEmpty ? segment.times.lowerBound : job.appendTimes.lowerBound
       job.appendTimes = earliest...max(earliest, segment.times.upperBound)
       job.entries = job.entries.lowerBound..<segment.entries.upperBound
       read += segment.bytes
     }
-    return job.files.isEmpty && job.entries.isEmpty ? nil : job
   }
 
   /// Indices of files, in groups that are merged together or not at all. The oldest come first, so that each gets its turn.

@@ -130,6 +130,9 @@ package struct MergeJob: Hashable, Sendable {
   var fileBytes: UInt64
   /// Compaction stops in a partition once it has seen this many keys; a later merge goes on from there.
   var maximumKeys: UInt32
+
+  /// Whether it only moves records from segments into files.
+  package var onlyMovesSegments: Bool { files.isEmpty && compactions.isEmpty }
 }
 
 /// A job, and the partitions as they were at its entry.

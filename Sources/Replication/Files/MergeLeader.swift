@@ -156,8 +156,9 @@ package struct MergeLeader: Sendable {
     erasure?.advance(observation.committed, requested: retention.requestedIndex, now: time)
     if let point = state.manifest.pending {
       // It may have begun just before the hold, or in the cluster that this one was restored from.
+      let isForbidden = retention.isHeld && !(state.tiering(by: settings.tiering) != nil && point.job.onlyMovesSegments)
       let verdict =
-        retention.isHeld ? [.conclude(.abandon)] : judge(point, by: voters.map(\.files), observation, at: now)
+        isForbidden ? [.conclude(.abandon)] : judge(point, by: voters.map(\.files), observation, at: now)
       return estimate + verdict + confirmErasure(observation, time: time)
     }
 

@@ -75,7 +75,9 @@ struct NoteSharing {
     }
     lastQuorum = files.now
     let merged = trigger.active.compactMap { answers[$0] }.reduce(into: note) { $0.merge($1.note) }
-    let lacksSpace = voters.count { !$0.lacksSpace } < members.quorum
+    // With tiering, uploads free the disks. Producers wait for them, and the held records stay.
+    let isTiered = files.tierPolicy != nil && status.clusterVersion >= .version3
+    let lacksSpace = !isTiered && voters.count { !$0.lacksSpace } < members.quorum
     try await files.replica.eventLoop.submit { [replica = files.replica] in
       replica.adoptQuorumNote(merged, in: term, lacksSpace: lacksSpace)
     }.get()

@@ -17,6 +17,9 @@ extension Replica: ClusterControl {
     status.archive = state.isLeader ? state.files.archive : nil
     status.remote = state.files.remote
     status.retention = retentionStatus
+    if status.retention.isHeld, state.files.space.shortage != nil {
+      status.problem = status.problem.map { $0 + "; the hold keeps expired records until 'logctl cluster resume'" }
+    }
     // Operators of every release wait for a member that is not replicating.
     for (index, follower) in status.raft.followers.enumerated() where !isCopy(follower.peer) {
       status.raft.followers[index].isReplicating = false
