@@ -19,10 +19,10 @@ package struct ArchiveFolder: Hashable, Sendable {
     }
   }
 
-  /// The cluster's last folder in a listing; its first if there is none.
-  init(newestOf cluster: String, in listing: [String: UInt64]) {
-    let folders = Set(listing.keys.map { $0.prefix { $0 != "/" } }).map { ArchiveFolder(name: $0) }
-    (self.cluster, number) = (cluster, folders.filter { $0.cluster == cluster }.map(\.number).max() ?? 1)
+  /// The cluster's folders in a listing, the oldest first.
+  static func all(of cluster: String, in listing: [String: UInt64]) -> [ArchiveFolder] {
+    let folders = Set(Set(listing.keys.map { $0.prefix { $0 != "/" } }).map { ArchiveFolder(name: $0) })
+    return folders.filter { $0.cluster == cluster }.sorted { $0.number < $1.number }
   }
 
   package var name: String { number == 1 ? cluster : label }

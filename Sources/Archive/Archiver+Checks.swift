@@ -27,7 +27,7 @@ extension Archiver {
     }
     var needsListing = isListingScheduled
     if !isListingScheduled, let newest { needsListing = try await store.list(newest).isEmpty }
-    if needsListing { try await reconcile(before: end) }
+    if needsListing { try await reconcile() }
     try await scrub(before: end, now: now)
   }
 
@@ -35,8 +35,8 @@ extension Archiver {
   ///
   /// - Returns: the listing.
   @discardableResult
-  func reconcile(before end: LogIndex) async throws -> [String: UInt64] {
-    let known = index
+  func reconcile() async throws -> [String: UInt64] {
+    let (known, unanswered) = state.withLock { ($0.index, $0.unanswered) }
     let (folder, expected) = (known.folder, known.listing)
     var listing = try await store.list(folder.key(""))
     let absent = expected.filter { listing[$0.key] == nil }
@@ -49,15 +49,16 @@ extension Archiver {
       absent.keys.filter { listing[$0] == nil }, ArchiveIndex(cluster: folder.name, listing: changed)
     )
     // Another node's uploads count only if they are of this history.
-    let sample = added.pieces.last { !$0.entries.isEmpty }
-    if let sample, let entries = try await readOrDiscard(sample, from: folder),
-      try await !compare(entries, from: folder, before: end)
-    {
-      return [:]
+    var foreign = added.pieces.filter { !$0.entries.isEmpty && expected[folder.key($0.name)] == nil }
+    if !foreign.isEmpty {
+      let (uploaded, pending) = state.withLock { (Set($0.index.pieces), $0.unanswered) }
+      foreign.removeAll { uploaded.contains($0) || pending.contains(folder.key($0.name)) }
     }
+    guard try await prove(foreign, in: folder) else { return [:] }
     update(folder) { state in
       state.index.remove(Set(lost + changed.keys.filter { expected[$0] != nil }))
       let usable = changed.filter { [unusable = state.unusable] in !unusable.contains($0.key) }
+      state.unanswered.subtract(unanswered)
       state.index.add(contentsOf: ArchiveIndex(cluster: folder.name, listing: usable))
       state.unusable = state.unusable.filter { listing[$0] != nil }
       state.checksSinceListing = 0
@@ -70,7 +71,7 @@ extension Archiver {
       if !needed.isEmpty { report(.lost(needed.sorted())) }
     }
     // Those whose size has changed.
-    for piece in added.pieces where piece != sample && expected[folder.key(piece.name)] != nil {
+    for piece in added.pieces where expected[folder.key(piece.name)] != nil {
       _ = try await readOrDiscard(piece, from: folder)
     }
     for base in added.bases where expected[folder.key(base.name)] != nil {
@@ -172,7 +173,7 @@ extension Archiver {
   }
 
   /// Moves a damaged object to `damaged/`: no restore or listing counts on it there, and its sound bytes are kept until it expires.
-  private func discard(_ fault: ObjectFault, bytes: UInt64, in folder: ArchiveFolder) async {
+  func discard(_ fault: ObjectFault, bytes: UInt64, in folder: ArchiveFolder) async {
     if fault.damage != nil, bytes < ArchiveObject.maximumBytes {
       // If this fails the object stays where it is, and restores skip it. That is no reason to stop uploading.
       try? await moveAside(fault.key, bytes: bytes, in: folder)

@@ -19,11 +19,9 @@ extension Archiver {
 
   /// Deletes what retention no longer needs, and joins small pieces; the next collection deletes those. Not while a base is being
   /// uploaded.
-  ///
-  /// - Parameter end: behind committed entries.
-  package func collect(before end: LogIndex, now: Timestamp) async throws {
+  package func collect(now: Timestamp) async throws {
     let (folder, horizon) = (folder, now.advanced(by: .zero - retention))
-    let listing = try await reconcile(before: end)
+    let listing = try await reconcile()
     let unusable = state.withLock { $0.unusable }
     var listed = ArchiveIndex(cluster: folder.name, listing: listing.filter { !unusable.contains($0.key) })
     guard let oldest = listed.bases.first, let files = try await readOrDiscard(oldest, from: folder)?.files else {
@@ -38,13 +36,13 @@ extension Archiver {
     let runIndexes = RunIndexObjects(in: folder, listing: listing, stored: kept).obsolete.map { folder.key($0.name) }
     let garbage = listed.garbage(before: horizon, oldestFiles: files + kept) + expired.sorted() + runIndexes
     let overhanging = listed.overhanging(before: horizon)
-    update(folder) { $0.index.remove(Set(garbage)) }
+    retire(garbage, in: folder)
     listed.remove(Set(garbage))
     _ = try await garbage.map(width: limits.width) { [store] in try await store.delete($0) }
     for (piece, trimmed) in overhanging {
       guard let entries = try await readOrDiscard(piece, from: folder) else { continue }
       try await put(trimmed, entries.filter { trimmed.entries.contains($0.index) }, to: folder)
-      update(folder) { $0.index.remove([folder.key(piece.name)]) }
+      retire([folder.key(piece.name)], in: folder)
       try await store.delete(folder.key(piece.name))
     }
     listed.remove(Set(overhanging.map { folder.key($0.piece.name) }))
@@ -53,6 +51,14 @@ extension Archiver {
       guard budget > 0, self.folder == folder else { return }
       budget -= group.count
       try await join(group, in: folder)
+    }
+  }
+
+  /// Takes objects out of the index before they are deleted. If that fails, the next listing must not take them for another log's.
+  private func retire(_ keys: [String], in folder: ArchiveFolder) {
+    update(folder) {
+      $0.index.remove(Set(keys))
+      $0.unanswered.formUnion(keys)
     }
   }
 

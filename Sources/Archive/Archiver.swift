@@ -39,10 +39,15 @@ package final class Archiver: Sendable {
     var pendingBase: (base: ArchiveIndex.Base, contents: BaseContents)?
     /// The newest base that was read or written, and those of its files that are not stored.
     var newestBase: (name: String, files: [MergedFile])?
+    /// Keys that this node has begun to write or delete, and may find in a listing although the index lacks them.
+    var unanswered: Set<String> = []
     var needsBase = false
     var checksSinceListing = 0
     var scrub: ScrubCursor?
   }
+
+  /// An outage of any length adds no more keys to ``State/unanswered``. Its first requests are the ones that may have had an effect.
+  private static let maximumUnanswered = 4096
 
   package let cluster: String
   let log: Log
@@ -50,36 +55,38 @@ package final class Archiver: Sendable {
   let retention: Duration
   let threads: NIOThreadPool?
   let limits: Limits
+  let committedEnd: @Sendable () async throws -> LogIndex
   let report: @Sendable (ArchiveFinding) -> Void
   let state: Mutex<State>
   /// The files that are being uploaded, and the tasks that need the same ones.
   let uploads = Mutex<[MergedFile: [CheckedContinuation<Void, Never>]]>([:])
 
-  /// Lists the archive and compares it with the log.
+  /// Lists the archive, and chooses the folder that has this log's history.
   ///
   /// - Parameters:
   ///   - retention: how far back every moment can be restored.
   ///   - threads: for what blocks on the disk; nil: the caller may block.
-  ///   - committedEnd: behind all that was committed before the call. It is called after the listing, so that no other leader's
+  ///   - committedEnd: behind all that was committed before the call. It is called after a listing, so that no other leader's
   ///     upload can be beyond it.
   package init(
     _ log: Log, cluster: String, store: any ObjectStore, retention: Duration, threads: NIOThreadPool?,
-    limits: Limits = Limits(), committedEnd: () async throws -> LogIndex,
+    limits: Limits = Limits(), committedEnd: @escaping @Sendable () async throws -> LogIndex,
     report: @escaping @Sendable (ArchiveFinding) -> Void
   ) async throws {
     (self.log, self.cluster, self.store, self.retention, self.threads) = (log, cluster, store, retention, threads)
-    (self.limits, self.report) = (limits, report)
-    let listing = try await store.list(cluster)
-    let folder = ArchiveFolder(newestOf: cluster, in: listing)
-    state = Mutex(State(index: ArchiveIndex(cluster: folder.name, listing: listing)))
+    (self.limits, self.committedEnd, self.report) = (limits, committedEnd, report)
+    state = Mutex(State(index: ArchiveIndex(cluster: cluster, listing: [:])))
+    try await chooseFolder(in: store.list(cluster))
     if let hole = index.holeAfterNewestBase { report(.hole(hole)) }
-    if !PlantedNodeFault.archiveHistoryUnchecked.isPlanted { try await compareHistory(before: committedEnd()) }
     try await checkNewestBase()
   }
 
   package var index: ArchiveIndex { state.withLock { $0.index } }
 
-  var folder: ArchiveFolder { state.withLock { $0.index.folder } }
+  package var folder: ArchiveFolder { state.withLock { $0.index.folder } }
+
+  /// Files wait for this, since only a piece proves to the next leader whose folder it is.
+  package var hasPieces: Bool { state.withLock { !$0.index.runs.isEmpty } }
 
   /// The first entry of the log that the archive lacks.
   package var wantedFrom: LogIndex { state.withLock { $0.index.gap(from: log.start.nextIndex).lowerBound } }
@@ -156,12 +163,14 @@ package final class Archiver: Sendable {
   func put(_ piece: ArchiveIndex.Piece, _ entries: [RecordBatch], to folder: ArchiveFolder) async throws {
     let key = folder.key(piece.name)
     let content = ArchiveObject.encoded(key) { for entry in entries { $0.writeImmutableBuffer(entry.buffer) } }
+    update(folder) { if $0.unanswered.count < Self.maximumUnanswered { $0.unanswered.insert(key) } }
     try await store.put(key, content)
     var stored = piece
     stored.bytes = UInt64(content.readableBytes)
     update(folder) {
       $0.index.add(stored)
       $0.unusable.remove(key)
+      $0.unanswered.remove(key)
     }
   }
 }

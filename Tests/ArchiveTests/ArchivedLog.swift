@@ -47,17 +47,21 @@ final class ArchivedLog {
 
   func write(_ values: [String]) throws {
     for value in values {
-      wait(.milliseconds(100))
       var builder = RecordBatch.Builder()
       builder.append(ByteBuffer(string: value), timestamp: now)
-      let end = log.acceptedEnd
-      let entry = builder.finish().stamped(
-        index: end.nextIndex, term: max(Term(1), end.lastTerm), baseOffset: end.nextOffset, appendTime: now)
-      try log.append([entry])
-      history.append(entry)
+      try commit(builder.finish())
     }
-    try log.flush()
     wait(.milliseconds(100))
+  }
+
+  func commit(_ unstamped: RecordBatch) throws {
+    wait(.milliseconds(100))
+    let end = log.acceptedEnd
+    let entry = unstamped.stamped(
+      index: end.nextIndex, term: max(Term(1), end.lastTerm), baseOffset: end.nextOffset, appendTime: now)
+    try log.append([entry])
+    try log.flush()
+    history.append(entry)
   }
 
   /// The next call begins with a listing, as a new leader does.
@@ -67,7 +71,8 @@ final class ArchivedLog {
     if let current { return current }
     let made = try await Archiver(
       log, cluster: "c", store: store, retention: .seconds(7 * 86_400), threads: nil, limits: limits,
-      committedEnd: { end }, report: { [reported] finding in reported.all.withLock { $0.append(finding) } })
+      committedEnd: { [log] in log.flushedEnd.nextIndex },
+      report: { [reported] finding in reported.all.withLock { $0.append(finding) } })
     current = made
     return made
   }

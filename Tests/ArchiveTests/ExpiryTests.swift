@@ -34,7 +34,7 @@ import Testing
       for _ in 0..<hours {
         node.wait(Self.hour)
         try await node.upload()
-        if collecting { try await node.archiver().collect(before: node.end, now: node.now) }
+        if collecting { try await node.archiver().collect(now: node.now) }
       }
     }
     try await pass(hours: 4, collecting: true)

@@ -86,7 +86,7 @@ import Testing
     let store = try GoldenArchiveTests.store()
     let archiver = try await Archiver(
       node.log, cluster: GoldenArchiveTests.cluster, store: store, retention: .seconds(60), threads: nil,
-      committedEnd: { node.end }, report: { Issue.record("\($0)") })
+      committedEnd: { [end = node.end] in end }, report: { Issue.record("\($0)") })
     try node.write(["later"])
     #expect(try await archiver.uploadEntries(before: node.end, asOf: node.now))
     let restored = try await store.restore()

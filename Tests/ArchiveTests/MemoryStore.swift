@@ -8,6 +8,7 @@ final class MemoryStore: ObjectStore {
 
   private let contents: Mutex<[String: ByteBuffer]>
   private let hook = Mutex<@Sendable (_ method: String, _ key: String) async throws -> Void>({ _, _ in })
+  private let dropsAnswers = Mutex(false)
   private let calls = Mutex<[String]>([])
 
   init(_ objects: [String: ByteBuffer] = [:]) { contents = Mutex(objects) }
@@ -15,6 +16,12 @@ final class MemoryStore: ObjectStore {
   var objects: [String: ByteBuffer] {
     get { contents.withLock { $0 } }
     set { contents.withLock { $0 = newValue } }
+  }
+
+  /// Uploads have their effect, and fail.
+  var losesAnswers: Bool {
+    get { dropsAnswers.withLock { $0 } }
+    set { dropsAnswers.withLock { $0 = newValue } }
   }
 
   func keys(_ prefix: String) -> [String] { objects.keys.filter { $0.hasPrefix(prefix) }.sorted() }
@@ -44,6 +51,7 @@ final class MemoryStore: ObjectStore {
     try await request("PUT", key)
     let content = try await read(0..<bytes)
     contents.withLock { $0[key] = content }
+    if losesAnswers { throw Refused() }
   }
 
   func get(_ key: String, _ range: Range<UInt64>) async throws -> ByteBuffer {

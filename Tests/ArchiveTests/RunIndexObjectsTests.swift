@@ -91,7 +91,7 @@ import Testing
     let node = try await tiered()
     #expect(try await restore(node) == 0)
     try await node.checkAndUpload()
-    try await node.archiver().collect(before: node.end, now: node.now)
+    try await node.archiver().collect(now: node.now)
     #expect(node.findings.isEmpty && node.store.keys("c/runs/").count == 1)
   }
 
@@ -114,7 +114,7 @@ import Testing
     let node = try await tiered()
     let (kept, stale) = (node.store.keys("c/runs/"), "c/runs/00000000000000000001-00000000000000000002-2-7")
     node.store.objects[stale] = ByteBuffer(string: "old")
-    try await node.archiver().collect(before: node.end, now: node.now)
+    try await node.archiver().collect(now: node.now)
     #expect(node.store.keys("c/runs/") == kept)
   }
 }

@@ -15,7 +15,7 @@ package struct LogEnd: Hashable, Sendable {
     batch.index == nextIndex && batch.baseOffset == nextOffset && batch.term >= lastTerm
   }
 
-  func after(_ batch: RecordBatch) -> LogEnd {
+  package func after(_ batch: RecordBatch) -> LogEnd {
     LogEnd(nextIndex: batch.index.advanced(by: 1), nextOffset: batch.nextOffset, lastTerm: batch.term)
   }
 }

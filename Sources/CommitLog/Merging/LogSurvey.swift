@@ -165,6 +165,21 @@ extension Log {
     let segment = segments.last { $0.base.nextIndex <= index } ?? segments[0]
     return (segment.base, try withStore(of: segment) { store throws(LogError) in try store.checkpoint() })
   }
+
+  /// The state after the entries before `index`, which must be flushed and not before the log's start.
+  package func state(before index: LogIndex) throws(LogError) -> (end: LogEnd, state: DerivedState) {
+    var (end, state) = try checkpoint(before: index)
+    guard end.nextIndex <= index else {
+      throw .indexOutOfRange(requested: index, start: end.nextIndex, end: flushedEnd.nextIndex)
+    }
+    while end.nextIndex < index {
+      for entry in try read(from: end.nextIndex, maximumBytes: StoreCursor.scanWindow) where entry.index < index {
+        state.apply(entry)
+        end = end.after(entry)
+      }
+    }
+    return (end, state)
+  }
 }
 
 /// What follows from the entries that are committed, and flushed in one replica's log.

@@ -150,7 +150,7 @@ package final class Archiving: Sendable {
     return try await Archiver(
       files.log, cluster: cluster, store: store, retention: files.settings.archiveRetention, threads: threads,
       limits: limits,
-      committedEnd: {
+      committedEnd: { [self] in
         guard let view = try await view(of: cluster) else { throw ArchiveError("this node has left the cluster") }
         return view.committed.end.nextIndex
       },
@@ -194,7 +194,7 @@ package final class Archiving: Sendable {
   private func uploadBases(_ archiver: Archiver) async {
     var (check, collection) = (now + checkInterval, now + TimeAmount(archiver.collectionInterval))
     await files.repeating("archive merged files") {
-      guard let view = try await view(of: archiver.cluster) else { return }
+      guard archiver.hasPieces, let view = try await view(of: archiver.cluster) else { return }
       let end = view.committed.end.nextIndex
       // Before the base, which replaces what the check finds missing.
       if check <= now {
@@ -205,7 +205,7 @@ package final class Archiving: Sendable {
       // A base may have taken hours, so the hold is looked up again.
       if collection <= now, try await files.replica.fileView()?.status.mayDelete == true {
         collection = now + checkInterval  // If it fails.
-        try await reporting(.collection) { try await archiver.collect(before: end, now: view.now) }
+        try await reporting(.collection) { try await archiver.collect(now: view.now) }
         collection = now + TimeAmount(archiver.collectionInterval)
       }
       try await environment.sleep(for: files.settings.archiveInterval)

@@ -25,7 +25,7 @@ struct Storing {
   }
 
   mutating func storeFiles() async throws {
-    while let view = try await files.replica.fileView(), view.leads, view.committed.state.clusterVersion >= .version3 {
+    while archiver.hasPieces, let view = try await files.replica.fileView(), view.leads, view.committed.state.clusterVersion >= .version3 {
       let (state, folder) = (view.committed.state, archiver.remoteFolder(at: url))
       try await findLostFiles(of: state.manifest, in: folder)
       let wanted = try await localFiles(in: state) + borrowedFiles(of: state.manifest, beside: folder)

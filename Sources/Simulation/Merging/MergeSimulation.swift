@@ -38,7 +38,7 @@ package final class MergeSimulation {
   var archiver: Archiver?
   private let findings = Findings()
   /// Moments that the archive has said it can restore.
-  var promised: [Timestamp] = []
+  var promised: [(time: Timestamp, folder: String)] = []
   /// In a quarter of the runs: a replica with a damaged segment keeps all other faults from happening.
   private let damagesSegments: Bool
 
@@ -189,10 +189,11 @@ package final class MergeSimulation {
       }
       while try await !archiver.uploadEntries(before: replica.log.flushedEnd.nextIndex, asOf: now) {}
       if let period = archiver.index.periods.last {
-        promised += [period.upperBound, max(period.lowerBound, period.upperBound.advanced(by: .seconds(-3)))]
+        let times = [period.upperBound, max(period.lowerBound, period.upperBound.advanced(by: .seconds(-3)))]
+        promised += times.map { ($0, archiver.folder.name) }
       }
       note("uploads", "\(archiver.index.periods)")
-      try await archiver.collect(before: replica.log.flushedEnd.nextIndex, now: now)
+      try await archiver.collect(now: now)
       if replica.isCurrent, !replica.mayLack {
         try await archiver.check(before: replica.log.flushedEnd.nextIndex, now: now)
       }
@@ -200,6 +201,7 @@ package final class MergeSimulation {
     for finding in findings.all.withLock({ exchange(&$0, with: []) }) {
       switch finding {
       case .gap, .hole: note("gaps in the archive")
+      case .unproven: note("new folders after gaps")
       // A late listing together with a failed request looks like a loss.
       case .lost(let keys) where Set(keys).isSubset(of: store.keys): break
       default: throw BrokenPromise("\(finding)")
@@ -233,29 +235,30 @@ package final class MergeSimulation {
       for _ in 0..<2 { while try await !archiver.uploadEntries(before: end.nextIndex, asOf: now) {} }
     }
     let log = try MergingReplica(name: "repaired", seed: random.next()).log
-    try await Restore(ArchiveIndex(cluster: "c", listing: store.list("c/")), in: store, to: nil).run(into: log)
+    let index = ArchiveIndex(cluster: archiver.folder.name, listing: try store.list("c"))
+    try await Restore(index, in: store, to: nil).run(into: log)
     guard log.derivedState == model.state else { throw BrokenPromise("a repaired archive restores another state") }
   }
 
   /// A restore has the entries up to its time and no others, and so has a restore of the restored log's own archive.
   private func restore() async throws {
-    guard let time = promised.filter({ $0.advanced(by: Self.archiveRetention) >= now }).randomElement(using: &random)
-    else { return }
+    let recent = promised.filter { $0.time.advanced(by: Self.archiveRetention) >= now }
+    guard let (time, folder) = recent.randomElement(using: &random) else { return }
     store.isReliable = true
     var then = RecordModel()
     for entry in history where entry.appendTime <= time { try then.apply(entry) }
-    for cluster in ["c", "restored"] {
+    for cluster in [folder, "restored"] {
       note("restores", "of \(cluster) to \(time.milliseconds % 10_000_000)")
       let log = try MergingReplica(name: cluster, seed: random.next()).log
       let outcome = try await Restore(
-        ArchiveIndex(cluster: cluster, listing: store.list(cluster)), in: store, to: cluster == "c" ? time : nil
+        ArchiveIndex(cluster: cluster, listing: store.list(cluster)), in: store, to: cluster == folder ? time : nil
       ).run(into: log)
       if let fault = outcome.faults.first { throw BrokenPromise(fault) }
       guard log.derivedState == then.state else {
         throw BrokenPromise("a restore ends at \(log.flushedEnd), with another state")
       }
       for partition in then.partitions { try then.compare(partition, in: log, now: now, readBytes: 1 << 20) }
-      guard cluster == "c", below(4) == 0 else { return }
+      guard cluster == folder, below(4) == 0 else { return }
       let second = try await makeArchiver(of: log, cluster: "restored")
       try await second.uploadBase(CommittedState(then.state, end: log.flushedEnd), now: now)
       while try await !second.uploadEntries(before: log.flushedEnd.nextIndex, asOf: now) {}
