@@ -23,6 +23,9 @@ extension SharedSettings {
       })
     // For `logctl cluster status` only: the digest stays as earlier releases have it.
     values[SettingKey.eraseWithin.rawValue] = text(configuration.files.erasure?.deadline ?? .zero)
+    values[SettingKey.archiveURL.rawValue] =
+      configuration.files.archiveURL.map { RemoteFolder(url: $0, name: "").url } ?? "none"
+    values[SettingKey.localBytes.rawValue] = "\(configuration.files.localBytes)"
     // No setting: it tells the operator that this release knows narrow actions, valid certificates and separate limits.
     values["acl-version"] = "2"
     self.init(values: values)
