@@ -500,7 +500,8 @@ let allTargets: [Target] =
       ], exclude: ["Upgrades/Golden"] + (buildsTraces ? ["Traces"] : []), swiftSettings: swiftSettings),
     // Real processes on loopback.
     .testTarget(
-      name: "ClusterTests", dependencies: ["Logd", "Logctl", "ProgLogAPI", "ProgLogClient", "TestSupport"],
+      name: "ClusterTests",
+      dependencies: ["Archive", "Logd", "Logctl", "ProgLogAPI", "ProgLogClient", "TestSupport", nioCore],
       exclude: ["Go", "Golden", "KafkaPrograms", "Python"], swiftSettings: swiftSettings),
     // A real API server, real pods; run by `make test` with a cluster.
     .testTarget(

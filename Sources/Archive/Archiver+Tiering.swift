@@ -8,7 +8,8 @@ extension Archiver {
   /// The folder that this log is archived in, as a manifest names it.
   package func remoteFolder(at url: String) -> RemoteFolder { RemoteFolder(url: url, name: folder.name) }
 
-  /// Puts files into the folder from the disk, or from the folder that they are borrowed from, and reads their directories back.
+  /// Puts files into the folder from the disk, or from the folder that they are borrowed from, and reads them back: the directory of
+  /// a file that stays on the disks for now, and all of a borrowed one, whose lender may go.
   ///
   /// - Returns: those that are there now, and why others are not. One bad file holds up no other.
   package func store(
@@ -30,10 +31,11 @@ extension Archiver {
   /// - Returns: false if a merge has replaced the file.
   private func store(_ file: MergedFile, in target: RemoteFolder) async throws -> Bool {
     let folder = ArchiveFolder(name: target.name)
+    let lender = log.merged.folder(of: file).flatMap { $0 == target ? nil : $0 }
     if !has(file, in: folder) {
       if let opened = try await open(file) {
         try await putOnce(file, opened, to: folder)
-      } else if let lender = log.merged.folder(of: file), lender != target {
+      } else if let lender {
         let source = try store.store(at: lender.url)
         try await store.copy(lender.key(file), from: source, to: folder.key(file), bytes: file.bytes)
         update(folder) { $0.index.files[file.name] = file.bytes }
@@ -42,7 +44,10 @@ extension Archiver {
         return false
       }
     }
-    do { _ = try await RemoteFiles(store).directory(of: file, in: target) } catch let fault as ObjectFault {
+    do {
+      let remote = RemoteFiles(store)
+      if lender == nil { try await remote.probe(file, in: target) } else { try await remote.verify(file, in: target) }
+    } catch let fault as ObjectFault {
       update(folder) { $0.index.files[file.name] = nil }
       throw fault
     }
@@ -63,22 +68,30 @@ extension Archiver {
     }
   }
 
-  /// Uploads the stored files again that the folder lacks, if they are on the disk.
-  ///
-  /// - Returns: those that are not.
-  package func replaceLostFiles(of manifest: Manifest, in target: RemoteFolder) async throws -> [MergedFile] {
-    let (folder, listed) = (ArchiveFolder(name: target.name), index.files)
-    var lost: [MergedFile] = []
-    for file in manifest.files where manifest.stored[file] == target && listed[file.name] != file.bytes {
-      // The listing may be late.
-      if lost.count < Self.maximumProbes, try await exists(folder.key(file), bytes: file.bytes) {
-        update(folder) { $0.index.files[file.name] = file.bytes }
-      } else if let opened = try await open(file) {
-        try await putOnce(file, opened, to: folder)
-      } else {
-        lost.append(file)
-      }
-    }
-    return lost
+  // MARK: Repairing
+
+  /// The stored files that the last listing of the folder did not have. It may have been late.
+  package func unlistedFiles(of manifest: Manifest, in target: RemoteFolder) -> [MergedFile] {
+    let listed = index.files
+    return manifest.files.filter { manifest.stored[$0] == target && listed[$0.name] != $0.bytes }
+  }
+
+  /// The file's object has just been read in that folder.
+  package func found(_ file: MergedFile, in target: RemoteFolder) {
+    update(ArchiveFolder(name: target.name)) { $0.index.files[file.name] = file.bytes }
+  }
+
+  /// Uploads the file over whatever the folder has under its name.
+  package func replace(_ file: MergedFile, by content: any File, in target: RemoteFolder) async throws {
+    try await put(file, content, to: ArchiveFolder(name: target.name))
+  }
+
+  /// Makes a file again from the entries in the folder that the manifest names for it.
+  package func rebuild(_ file: MergedFile, from source: RemoteFolder, at url: String) async throws -> any File {
+    let other = try store.store(at: source.url)
+    let index =
+      source == remoteFolder(at: url)
+      ? index : ArchiveIndex(cluster: source.name, listing: try await other.list(source.name + "/"))
+    return try await Rebuild(index, in: other, at: source.url, threads: threads).make(file, beside: log)
   }
 }

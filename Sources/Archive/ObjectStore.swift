@@ -41,8 +41,12 @@ extension ObjectStore {
 
 package struct ArchiveError: Error, Equatable, CustomStringConvertible {
   package var description: String
+  /// The service's words, if it has answered in a way that no retry changes.
+  var refusal: String?
 
-  package init(_ description: String) { self.description = description }
+  package init(_ description: String, refusal: String? = nil) {
+    (self.description, self.refusal) = (description, refusal)
+  }
 }
 
 extension NIOThreadPool? {

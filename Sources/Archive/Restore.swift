@@ -22,26 +22,37 @@ package struct Restore: Sendable {
     package var faults: [String] = []
     /// Places where a piece does not begin with the entry before it, so that only offsets and terms could be checked.
     package var unchained = 0
+    /// The records that the restored log lacks. Empty unless ``skipsMissing`` is set.
+    package var missing: [PartitionOffsets] = []
+  }
+
+  /// The merged files whose objects have turned out to be faulty.
+  struct Faults {
+    /// These were made again, and stay on the disk.
+    var rebuilt: [MergedFile: ObjectFault] = [:]
+    var lost: [MergedFile: ObjectFault] = [:]
+    /// A merge could not be repeated, so its results may be taken from the archive instead.
+    var hasSkippedMerge = false
   }
 
   /// A file of this name in a data directory says that a restore into it has not finished.
   package static let markerName = "restoring"
 
-  /// Of one entry that says where files are: 100 KB.
-  private static let filesInEntry = 4096
   /// Pieces that are fetched at a time, and their bytes together.
   private static let (width, windowBytes): (Int, UInt64) = (16, 32 << 20)
-  /// Run indexes that are fetched at a time. Each has about 10 MiB at most.
-  private static let runIndexWidth = 4
+  /// An error names no more objects, or ranges of offsets.
+  private static let namedInError = 10
   /// More elections than the old cluster will have had since. Kafka's clients ignore a leader whose epoch they have seen passed.
   private static let termLeap = 1_000_000
 
   /// Whether stored files stay in object storage. Otherwise the disk must hold them all.
   package var borrows = true
+  /// Whether to leave out the records of merged files that are lost. Otherwise the restore fails, and names them.
+  package var skipsMissing = false
 
-  private let url: String
-  private let index: ArchiveIndex
-  private let store: WaitingStore
+  let url: String
+  let index: ArchiveIndex
+  let store: WaitingStore
   private let time: Timestamp?
   private let backup: ArchiveIndex.Backup
 
@@ -60,12 +71,6 @@ package struct Restore: Sendable {
 
   package var remoteFiles: RemoteFiles { RemoteFiles(store) }
 
-  /// The archive's own copy if it has one, since the archive may have been copied elsewhere, or have stopped borrowing since.
-  private func folder(of file: MergedFile, named: RemoteFolder?) -> RemoteFolder {
-    let own = RemoteFolder(url: url, name: index.cluster)
-    return index.files[file.name] == file.bytes ? own : named ?? own
-  }
-
   /// All that was acknowledged before it will be there.
   package var until: Timestamp { backup.until }
 
@@ -74,30 +79,65 @@ package struct Restore: Sendable {
   ///   - progress: told of the bytes so far, and of all.
   @discardableResult
   package func run(into log: Log, progress: (UInt64, UInt64) -> Void = { _, _ in }) async throws -> Outcome {
-    var (outcome, index, backup) = (Outcome(), index, backup)
-    var fileBytes: UInt64?
-    while fileBytes == nil {
-      do { fileBytes = try await begin(backup, in: log, progress) } catch let fault as ObjectFault {
+    var (outcome, faults) = (Outcome(), Faults())
+    let (backup, fileBytes) = try await beginWithSoundBase(in: log, &outcome, &faults, progress)
+    let keeper = FileKeeper(log)
+    for file in faults.lost.keys { keeper.giveUp(file) }
+    try await replay(backup, into: log, keeper, &outcome, &faults) { progress(fileBytes + $0, fileBytes + $1) }
+    // A file that a merge has replaced since does not matter any more.
+    let files = log.derivedState.manifest.files
+    let (lost, rebuilt) = (files.compactMap { faults.lost[$0] }, files.compactMap { faults.rebuilt[$0] })
+    outcome.faults += rebuilt.map { "\($0), and its file was made again from the archive's entries" }
+    guard !lost.isEmpty else { return outcome }
+    outcome.faults += lost.map(\.description)
+    outcome.missing = try log.replace(lost: files.filter { faults.lost[$0] != nil })
+    guard skipsMissing || outcome.missing.isEmpty else {
+      throw ArchiveError(
+        lost.prefix(Self.namedInError).map { "\($0); " }.joined()
+          + (lost.count > Self.namedInError ? "so are \(lost.count - Self.namedInError) more objects; " : "")
+          + "the backup lacks \(outcome.missing.summary(limit: Self.namedInError)). Put the objects back from the bucket's "
+          + "versions, or restore all other records with --skip-missing")
+    }
+    try await settle(log, keeper, &faults)
+    return outcome
+  }
+
+  /// Goes back through the bases until one can be read and has its files.
+  ///
+  /// - Returns: the backup of that base, and the bytes of its files.
+  private func beginWithSoundBase(
+    in log: Log, _ outcome: inout Outcome, _ faults: inout Faults, _ progress: (UInt64, UInt64) -> Void
+  ) async throws -> (ArchiveIndex.Backup, UInt64) {
+    var (index, candidate) = (index, Optional(backup))
+    var incomplete: ArchiveIndex.Backup?
+    while let backup = candidate {
+      do {
+        return (backup, try await begin(backup, in: log, needsAllFiles: true, &faults, progress))
+      } catch let fault as ObjectFault {
+        let key = index.key(backup.base.name)
+        if fault.key != key { incomplete = incomplete ?? backup }
         outcome.faults.append(fault.description)
-        index.remove([index.key(backup.base.name)])
-        guard let earlier = try? index.backup(at: time), earlier.until == until else {
-          throw ArchiveError(
-            outcome.faults.joined(separator: "; ") + "; no earlier base reaches \(until.rfc3339): choose another time")
-        }
-        store.note("\(fault); going on with the base before")
-        backup = earlier
+        index.remove([key])
+        candidate = (try? index.backup(at: time)).flatMap { $0.until == until ? $0 : nil }
+        if candidate != nil { store.note("\(fault); going on with the base before") }
       }
     }
-    let before = fileBytes ?? 0
-    try await replay(backup, into: log, &outcome) { progress(before + $0, before + $1) }
-    return outcome
+    guard skipsMissing, let incomplete else {
+      throw ArchiveError(
+        outcome.faults.joined(separator: "; ") + "; no earlier base reaches \(until.rfc3339): choose another time"
+          + (incomplete == nil ? "" : ", or restore all other records with --skip-missing"))
+    }
+    outcome.faults = []
+    return (incomplete, try await begin(incomplete, in: log, needsAllFiles: false, &faults, progress))
   }
 
   /// Gives the log the state and the files of the base.
   ///
+  /// - Parameter needsAllFiles: whether to throw for a file that is not stored and cannot be had.
   /// - Returns: the bytes of the files.
   private func begin(
-    _ backup: ArchiveIndex.Backup, in log: Log, _ progress: (UInt64, UInt64) -> Void
+    _ backup: ArchiveIndex.Backup, in log: Log, needsAllFiles: Bool, _ faults: inout Faults,
+    _ progress: (UInt64, UInt64) -> Void
   ) async throws -> UInt64 {
     let base = try await BaseContents(backup.base, from: index.folder, in: store)
     let located = base.files.map { (file: $0, folder: folder(of: $0, named: base.stored[$0])) }
@@ -105,12 +145,19 @@ package struct Restore: Sendable {
     let copied = located.filter { !borrows || base.stored[$0.file] == nil }
     let all = (copied.map(\.file.bytes) + backup.pieces.map(\.bytes)).reduce(0, &+)
     var done: UInt64 = 0
-    try await indexStoredFiles(borrowed, in: log) { progress(0, all) }
+    faults = Faults()
+    for (file, fault) in try await indexStoredFiles(borrowed, in: log, progress: { progress(0, all) }) {
+      try await rebuild(file, after: fault, into: log, &faults)
+    }
     for (file, folder) in copied {
       do {
         try await remoteFiles.download(file, in: folder, to: log.merged) { progress(done + $0, all) }
-      } catch let fault as ObjectFault where base.stored[file] == nil {
-        throw ObjectFault(key: index.folder.key(file), damage: fault.damage)
+      } catch var fault as ObjectFault {
+        guard base.stored[file] != nil || !needsAllFiles else {
+          fault.key = index.folder.key(file)
+          throw fault
+        }
+        try await rebuild(file, after: fault, into: log, &faults)
       }
       done += file.bytes
     }
@@ -119,52 +166,11 @@ package struct Restore: Sendable {
     return done
   }
 
-  /// From the archive's run indexes as far as they go, and otherwise from the object of each file.
-  private func indexStoredFiles(
-    _ files: [(file: MergedFile, folder: RemoteFolder)], in log: Log, progress: () -> Void
-  ) async throws {
-    // The listing shows that these objects exist. For the others, reading the directory shows it.
-    let listed = Set(files.map(\.file).filter { index.files[$0.name] == $0.bytes })
-    let listing = listed.isEmpty ? [:] : try await store.list(index.key(RunIndexObjects.prefix))
-    let objects = RunIndexObjects(in: index.folder, listing: listing, stored: listed).useful
-    var unindexed = Set(files.map(\.file))
-    for first in stride(from: 0, to: objects.count, by: Self.runIndexWidth) {
-      for case let bytes? in try await objects[first...].prefix(Self.runIndexWidth).map(
-        width: Self.runIndexWidth, fetch)
-      {
-        unindexed.subtract(try log.merged.adoptIndex(bytes, for: listed).filter(listed.contains))
-      }
-      progress()
-    }
-    let rest = files.filter { unindexed.contains($0.file) }
-    for first in stride(from: 0, to: rest.count, by: MergedFiles.filesInIndex) {
-      try log.merged.index(await remoteFiles.directories(of: Array(rest[first...].prefix(MergedFiles.filesInIndex))))
-      progress()
-    }
-  }
-
-  /// nil if it is missing or damaged.
-  private func fetch(_ object: RunIndexObjects.Object) async throws -> ByteBuffer? {
-    let key = index.key(object.name)
-    do {
-      guard 1...UInt64(MergedFiles.maximumIndexBytes) ~= object.bytes else {
-        throw ObjectFault(key: key, damage: "it has \(object.bytes) bytes")
-      }
-      let bytes = try await store.read(key, 0..<object.bytes, of: object.bytes)
-      guard CRC32C.checksum(of: bytes) == object.checksum else {
-        throw ObjectFault(key: key, damage: "it fails its checksum")
-      }
-      return bytes
-    } catch let fault as ObjectFault {
-      store.note("\(fault); reading the directories of its files instead")
-      return nil
-    }
-  }
-
   private func replay(
-    _ backup: ArchiveIndex.Backup, into log: Log, _ outcome: inout Outcome, _ progress: (UInt64, UInt64) -> Void
+    _ backup: ArchiveIndex.Backup, into log: Log, _ keeper: FileKeeper, _ outcome: inout Outcome,
+    _ fileFaults: inout Faults,
+    _ progress: (UInt64, UInt64) -> Void
   ) async throws {
-    let keeper = FileKeeper(log)
     var chain = PieceChain(backup, to: time)
     var (rest, unusable) = (chain.route(through: backup.pieces)[...], Set<String>())
     var (done, all): (UInt64, UInt64) = (0, rest.map(\.bytes).reduce(0, &+))
@@ -192,12 +198,12 @@ package struct Restore: Sendable {
           break
         }
         let entries = try chain.accept(result.get(), of: index.key(piece.name))
-        try await append(entries[...], to: log, keeper, from: backup.base)
+        try await append(entries[...], to: log, keeper, from: backup.base, &fileFaults)
         done += piece.bytes
         progress(done, all)
       }
     }
-    try await settle(log, keeper)
+    try await settle(log, keeper, &fileFaults)
     outcome.faults += faults.filter { $0.damage != nil }.map(\.description)
     outcome.unchained = chain.unchained
   }
@@ -210,47 +216,6 @@ package struct Restore: Sendable {
     }
   }
 
-  /// Appends to a restored log where its stored files are to be read, if that is not where the old cluster had them.
-  package func relocateStoredFiles(of log: Log) throws(LogError) {
-    let manifest = log.derivedState.manifest
-    let moved = manifest.files.compactMap { file -> (file: MergedFile, folder: RemoteFolder?)? in
-      guard let named = manifest.stored[file] else { return nil }
-      let found = borrows ? folder(of: file, named: named) : nil
-      return found == named ? nil : (file, found)
-    }
-    // All go to the same place: the archive's own folder, or the disk.
-    for first in stride(from: 0, to: moved.count, by: Self.filesInEntry) {
-      let (end, time) = (log.acceptedEnd, log.derivedState.maximumAppendTime)
-      let change = MergeChange.stored(moved[0].folder, moved[first...].prefix(Self.filesInEntry).map(\.file))
-      try log.append([
-        RecordBatch.mergeChange(change, timestamp: time).stamped(
-          index: end.nextIndex, term: end.lastTerm, baseOffset: end.nextOffset, appendTime: time)
-      ])
-    }
-    try log.flush()
-    log.serveMergedFiles(of: log.derivedState)
-  }
-
-  /// Downloads each borrowed file of a restored log in turn, checks every byte, and evicts it again.
-  ///
-  /// - Parameter progress: told of the bytes so far, and of all.
-  /// - Returns: the objects that are missing or damaged.
-  package func verifyStoredFiles(of log: Log, progress: (UInt64, UInt64) -> Void) async throws -> [String] {
-    let manifest = log.derivedState.manifest
-    let files = manifest.files.filter(log.merged.isEvicted)
-    let all = files.reduce(0) { $0 + $1.bytes }
-    var (faults, done) = ([String](), UInt64(0))
-    for file in files {
-      do {
-        let folder = folder(of: file, named: manifest.stored[file])
-        try await remoteFiles.download(file, in: folder, to: log.merged) { progress(done + $0, all) }
-        try log.merged.evict(file)
-      } catch let fault as ObjectFault { faults.append(fault.description) }
-      done += file.bytes
-    }
-    return faults
-  }
-
   /// Makes a restored log the start of another cluster, whose only member will be the node that opens it.
   package static func beginCluster(_ id: String, in log: Log) throws(LogError) {
     try log.saveVote(HardState(term: log.flushedEnd.lastTerm.advanced(by: termLeap)).encoded())
@@ -258,7 +223,8 @@ package struct Restore: Sendable {
   }
 
   private func append(
-    _ entries: ArraySlice<RecordBatch>, to log: Log, _ keeper: FileKeeper, from base: ArchiveIndex.Base
+    _ entries: ArraySlice<RecordBatch>, to log: Log, _ keeper: FileKeeper, from base: ArchiveIndex.Base,
+    _ faults: inout Faults
   ) async throws {
     var rest = entries
     while !rest.isEmpty {
@@ -266,37 +232,43 @@ package struct Restore: Sendable {
       let last = rest.firstIndex { $0.kind == .mergeChange } ?? rest.endIndex - 1
       try log.append(Array(rest[...last]))
       rest = rest[(last + 1)...]
-      if log.acceptedEnd.nextIndex >= base.entries.upperBound { try await settle(log, keeper) }
+      if log.acceptedEnd.nextIndex >= base.entries.upperBound { try await settle(log, keeper, &faults) }
     }
   }
 
   /// Does what a replica does with the entries so far.
-  private func settle(_ log: Log, _ keeper: FileKeeper) async throws {
+  private func settle(_ log: Log, _ keeper: FileKeeper, _ faults: inout Faults) async throws {
     try log.flush()
     let state = log.derivedState
     let chore = try keeper.keep(state)
-    if borrows, state.manifest.pending == nil { for file in log.merged.evictableFiles { try log.merged.evict(file) } }
+    if borrows, state.manifest.pending == nil { try await evictVerifiedFiles(of: log, &faults) }
     switch chore {
     case .download(let files):
-      do {
-        for file in files {
-          let folder = folder(of: file, named: state.manifest.stored[file])
-          try await remoteFiles.download(file, in: folder, to: log.merged) { _ in }
-        }
-      } catch let fault as ObjectFault {
+      for file in files {
+        guard try await !obtain(file, into: log, &faults), let point = state.manifest.pending else { continue }
         // The cluster may have abandoned the merge for the same reason.
-        if let point = state.manifest.pending { keeper.fail(point, why: fault.description) }
+        keeper.fail(point, why: "an input is lost")
+        faults.hasSkippedMerge = true
       }
-      try await settle(log, keeper)
-    case .removeEntries(let end) where end.rawValue > 0:
-      try log.removeSegments(before: Offset(.max), committed: LogIndex(end.rawValue - 1))
-    case .removeEntries:
-      if state.clusterVersion < .topics, state.retainedFrom > log.startOffset {
-        try log.removeSegments(before: state.retainedFrom)
-      }
+      return try await settle(log, keeper, &faults)
     case .fetch(let files):
-      let why = if case .failed(let why) = keeper.report.outcome { why } else { "its checksum differs" }
-      throw ArchiveError("cannot make \(files[0].name) again: \(why)")
+      let new = files.filter { faults.lost[$0] == nil }
+      guard new.isEmpty else {
+        guard faults.hasSkippedMerge || !faults.lost.isEmpty else {
+          let why = if case .failed(let why) = keeper.report.outcome { why } else { "its checksum differs" }
+          throw ArchiveError("cannot make \(new[0].name) again: \(why)")
+        }
+        for file in new where try await !obtain(file, into: log, &faults) { keeper.giveUp(file) }
+        return try await settle(log, keeper, &faults)
+      }
+      try keeper.removeObsolete(by: state)
+    case .removeEntries: break
+    }
+    let needed = state.topics.neededFrom
+    if needed.rawValue > 0 {
+      try log.removeSegments(before: Offset(.max), committed: LogIndex(needed.rawValue - 1))
+    } else if state.clusterVersion < .topics, state.retainedFrom > log.startOffset {
+      try log.removeSegments(before: state.retainedFrom)
     }
   }
 }

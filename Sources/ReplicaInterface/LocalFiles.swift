@@ -13,7 +13,7 @@ package protocol LocalFiles: Sendable {
   /// Only what is committed.
   func read(_ request: LogPart.Request) -> EventLoopFuture<LogPart>
 
-  /// Reads every byte of a merged file, and says what is wrong with it; nil: nothing, or a merge has replaced it.
+  /// Reads every byte of a merged file or of its object, and says what is wrong with it; nil: nothing, or a merge has replaced it.
   func verifyFile(named name: String) -> EventLoopFuture<String?>
 
   /// The checksum of as many of these entries as take a moment to read, and the index after the last of them.

@@ -25,18 +25,27 @@ package enum MemberFile: Sendable {
   case merged(MergedFile)
   /// The index that has the directory of a stored file, and of others.
   case index(of: MergedFile)
+  /// The objects that the member has found faulty.
+  case findings
 
   package static let indexSuffix = ".index"
+  /// A member gives no more in one part.
+  package static let partBytes = 1 << 20
 
   package var name: String {
     switch self {
     case .merged(let file): file.name
     case .index(let file): file.name + Self.indexSuffix
+    case .findings: "findings"
     }
   }
 
   package var maximumBytes: UInt64 {
-    if case .merged(let file) = self { file.bytes } else { UInt64(MergedFiles.maximumIndexBytes) }
+    switch self {
+    case .merged(let file): file.bytes
+    case .index: UInt64(MergedFiles.maximumIndexBytes)
+    case .findings: UInt64(Self.partBytes)
+    }
   }
 }
 
@@ -52,7 +61,7 @@ package struct MemberReport: Sendable {
   /// Of the merged files on its disk.
   package var fileCount = 0
   package var fileBytes: UInt64 = 0
-  /// Of the merged files; empty unless they were asked for.
+  /// Empty unless they were asked for. A leader adds each stored file with ``MergedFile/objectSuffix``.
   package var fileNames: [String] = []
   package var lackingFileCount = 0
   package var segmentCount = 0

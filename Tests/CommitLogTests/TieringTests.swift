@@ -127,6 +127,43 @@ import Testing
     #expect(try tiered.offsets(in: 1) == Array(0..<7))
   }
 
+  @Test(arguments: [false, true])
+  func `A follower leaves stored files to the leader, unless the result has to stay on the disks`(compacts: Bool) throws
+  {
+    let tiered = try log(files: 2)
+    var compacted = TopicSettings()
+    compacted.cleanup = .compact
+    try tiered.change(
+      compacts
+        ? .alter(id: TopicID(high: 0, low: 2), partitions: nil, settings: compacted)
+        : .delete(id: TopicID(high: 0, low: 2)))
+    tiered.limits.erasure = Erasure.Target(
+      index: tiered.log.flushedEnd.nextIndex, topics: tiered.log.derivedState.topics)
+    try tiered.append(MergePlanner(try tiered.surveyed(), tiered.limits, now: tiered.now).plan.entries)
+    let (keeper, inputs) = (FileKeeper(tiered.log), try #require(tiered.manifest.pending).job.files)
+    let chore = try keeper.keep(tiered.log.derivedState, leads: false)
+    #expect((chore == .download(inputs)) == compacts && (keeper.report.outcome == .leftToLeader) != compacts)
+    // It has become the leader.
+    #expect(try keeper.keep(tiered.log.derivedState) == .download(inputs))
+  }
+
+  @Test func `During a hold records leave the disk, and none expires or is compacted`() throws {
+    var compacted = TopicSettings()
+    compacted.cleanup = .compact
+    let tiered = try TieredLog([TopicSettings(retentionMilliseconds: 1), compacted])
+    tiered.limits.isHeld = true
+    for _ in 0..<3 {
+      for number in [1, 2, 2] as [UInt32] { try tiered.write(to: number) }
+      try tiered.seal()
+    }
+    #expect(tiered.manifest.stored.count == 3 && tiered.log.segmentCount == 1)
+    #expect(try tiered.offsets(in: 1) == Array(0..<3) && tiered.offsets(in: 2) == Array(0..<6))
+    tiered.limits.isHeld = false
+    tiered.now = tiered.now.advanced(by: .seconds(1))
+    try tiered.settle()
+    #expect(try tiered.offsets(in: 1).isEmpty && tiered.offsets(in: 2) == [5])
+  }
+
   @Test func `A compacted topic stays on the disk, and one that becomes compacted comes back first`() throws {
     var compacted = TopicSettings()
     compacted.cleanup = .compact

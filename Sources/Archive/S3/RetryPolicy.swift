@@ -40,7 +40,7 @@ struct RetryPolicy: Sendable {
       do { return try await attempt(watchdog) } catch let failure as AttemptFailure {
         waited += watchdog.longestSilence
         guard failure.mayPass, let pause = pause(afterAttempt: number, waited: waited) else {
-          throw ArchiveError("\(what): \(failure)")
+          throw ArchiveError("\(what): \(failure)", refusal: failure.mayPass ? nil : failure.description)
         }
         try await Task.sleep(for: pause * Double.random(in: 0.5...1))
       }

@@ -1,4 +1,7 @@
 extension MergedFile {
+  /// Behind a file's name, this asks a member about the file's object instead of its own copy.
+  package static let objectSuffix = ".object"
+
   package var name: String { Store.name(point, suffix: "-\(number)-\(String(checksum, radix: 16))\(Self.suffix)") }
 
   /// nil for the name of any other file.

@@ -201,11 +201,11 @@ struct MergedFileReader {
   /// Checks every byte.
   func verify(as expected: MergedFile) throws(LogError) -> [StoredRun] {
     let runs = try runs(of: expected)
-    for run in runs {
-      for block in try blocks(of: run) {
-        _ = try file.read(at: block.position, count: Int(block.bytes), checksum: block.checksum)
-      }
-    }
+    for run in runs { try verify(blocks(of: run)) }
     return runs
+  }
+
+  func verify(_ blocks: [Block]) throws(LogError) {
+    for block in blocks { _ = try file.read(at: block.position, count: Int(block.bytes), checksum: block.checksum) }
   }
 }

@@ -26,6 +26,22 @@ extension MergedFiles {
     state.withLock { $0.catalog.isIndexed(file) && !$0.copies.contains(file) }
   }
 
+  /// Whether some records can only be read from object storage here.
+  package var hasEvictedFiles: Bool {
+    let (catalog, copies) = state.withLock { ($0.catalog, $0.copies) }
+    return catalog.unindexed.count + copies.count(where: catalog.isIndexed) < catalog.files.count
+  }
+
+  /// The live records of these files, as far as their directories are known here. Blocks on the disk.
+  package func offsets(in files: Set<MergedFile>, of topics: TopicTable) -> [PartitionOffsets] {
+    let indexes = state.withLock { $0.indexes }
+    let indexed = indexes.all.filter { $0.members.contains { files.contains($0.file) } }.flatMap {
+      (try? directories(in: $0, where: files.contains)) ?? []
+    }
+    let runs = indexed.flatMap(\.runs) + files.filter { indexes[$0] == nil }.flatMap { (try? localRuns(of: $0)) ?? [] }
+    return topics.named(runs.filter { $0.run.bytes > 0 }.map { ($0.run.partition, $0.run.offsets) })
+  }
+
   // MARK: Storing and evicting
 
   /// The sound local files that may be stored, the oldest first. Compaction would have to download the others again.

@@ -16,6 +16,9 @@ package final class MergedFiles: Sendable {
     var catalog = MergedCatalog([], runs: [:], stored: [:], indexes: RunIndexes(), end: nil)
   }
 
+  /// A copy syncs after this many bytes anyway.
+  private static let copyBytes = 1 << 20
+
   let directory: Directory
   let state = Mutex(State())
   let chunks: Mutex<ChunkCache>
@@ -146,6 +149,15 @@ package final class MergedFiles: Sendable {
     let runs = try MergedFileReader(copy.name, in: directory).verify(as: file)
     try copy.finish(as: file)
     accept(file, runs)
+  }
+
+  /// Copies a file that was made in another directory.
+  package func copy(_ file: MergedFile, from source: any File) throws(LogError) {
+    let copy = try beginCopy(of: file)
+    for position in stride(from: 0, to: file.bytes, by: Self.copyBytes) {
+      try copy.write(source.read(at: position, count: Self.copyBytes), at: position)
+    }
+    try finish(copy, as: file)
   }
 
   /// Removes the files that the manifest has no use for, and that no later one can name.

@@ -15,8 +15,20 @@ package final class FileKeeper: Sendable {
     case removeEntries(before: LogIndex)
   }
 
+  /// The result of a merge that only the leader carries out, because all its inputs are in object storage.
+  package struct Rewrite: Hashable, Sendable {
+    package let point: LogIndex
+    package let files: [MergedFile]
+    /// nil until the files are uploaded.
+    package var folder: RemoteFolder?
+  }
+
   private struct State {
     var report = FileReport()
+    /// Set if the report's merge is such a merge, and this replica has carried it out.
+    var rewrite: Rewrite?
+    /// Merges leave these inputs out.
+    var lost: Set<MergedFile> = []
     /// The revision of the manifest by which obsolete files were last removed.
     var tidied: LogIndex?
     /// The revision of the manifest of which the stored files were last indexed.
@@ -38,24 +50,33 @@ package final class FileKeeper: Sendable {
 
   private var isComplete: Bool { log.merged.lacking.isEmpty && log.isContiguous }
 
+  package var rewrite: Rewrite? { state.withLock { $0.rewrite } }
+
   /// - Parameters:
   ///   - committed: a state that is committed, and flushed in this log.
+  ///   - leads: false leaves a ``Rewrite`` to the leader.
   ///   - pace: told of the bytes that a merge reads. It may wait, and makes the merge fail by throwing.
   package func keep(
-    _ committed: DerivedState, pace: @escaping (Int) throws -> Void = { _ in }
+    _ committed: DerivedState, leads: Bool = true, pace: @escaping (Int) throws -> Void = { _ in }
   ) throws(LogError) -> Chore {
     let manifest = committed.manifest
     try follow(committed)
-    if let point = manifest.point, report.point != point.index,
-      manifest.pending != nil || log.merged.lacking.contains(where: { $0.point == point.index })
-    {
-      let evicted = manifest.pending == nil ? [] : point.job.files.filter { isToDownload($0, for: point) }
-      guard evicted.isEmpty else { return .download(evicted) }
-      merge(point, manifest, pace)
-      if PlantedMergeFault.inputsGoBeforeSwitch.isPlanted {
-        return .removeEntries(before: point.job.entries.upperBound)
+    if let point = manifest.point, isToCarryOut(point, of: manifest, leads: leads) {
+      let inputs = manifest.pending == nil ? [] : liveStoredInputs(of: point, in: manifest)
+      let isRewrite =
+        !inputs.isEmpty && point.job.entries.isEmpty && point.job.files.allSatisfy { manifest.stored[$0] != nil }
+        && !inputs.contains(where: \.hasCompactedTopic)
+      if isRewrite, !leads {
+        state.withLock { ($0.report.point, $0.report.outcome, $0.rewrite) = (point.index, .leftToLeader, nil) }
+      } else {
+        let evicted = inputs.map(\.file).filter(log.merged.isEvicted)
+        guard evicted.isEmpty || PlantedTierFault.mergeSkipsRemoteInput.isPlanted else { return .download(evicted) }
+        merge(point, manifest, isRewrite: isRewrite, pace)
+        if PlantedMergeFault.inputsGoBeforeSwitch.isPlanted {
+          return .removeEntries(before: point.job.entries.upperBound)
+        }
+        try follow(committed)
       }
-      try follow(committed)
     }
     let lacking = log.merged.lacking
     return lacking.isEmpty ? .removeEntries(before: committed.topics.neededFrom) : .fetch(lacking)
@@ -63,15 +84,31 @@ package final class FileKeeper: Sendable {
 
   /// This replica cannot carry the merge out.
   package func fail(_ point: MergePoint, why: String) {
-    state.withLock { ($0.report.point, $0.report.outcome) = (point.index, .failed(why)) }
+    state.withLock { ($0.report.point, $0.report.outcome, $0.rewrite) = (point.index, .failed(why), nil) }
+  }
+
+  /// The files of the ``rewrite`` are in this folder.
+  package func rewriteWasUploaded(to folder: RemoteFolder) { state.withLock { $0.rewrite?.folder = folder } }
+
+  /// Later merges go on without this input. Their results then differ from the committed ones only if it had live records.
+  package func giveUp(_ file: MergedFile) { state.withLock { _ = $0.lost.insert(file) } }
+
+  private func isToCarryOut(_ point: MergePoint, of manifest: Manifest, leads: Bool) -> Bool {
+    let report = state.withLock { $0.report }
+    guard manifest.pending != nil else {
+      return report.point != point.index && log.merged.lacking.contains { $0.point == point.index }
+    }
+    return report.point != point.index || (leads && report.outcome == .leftToLeader)
   }
 
   /// A file without live records is dropped by its directory alone.
-  private func isToDownload(_ file: MergedFile, for point: MergePoint) -> Bool {
-    guard log.merged.isEvicted(file), !PlantedTierFault.mergeSkipsRemoteInput.isPlanted else { return false }
-    return ((try? log.merged.runs(of: file)) ?? []).contains { stored in
-      stored.run.bytes > 0
-        && point.partitions[stored.run.partition].flatMap { stored.run.suffix(from: $0.start) } != nil
+  private func liveStoredInputs(
+    of point: MergePoint, in manifest: Manifest
+  ) -> [(file: MergedFile, hasCompactedTopic: Bool)] {
+    point.job.files.filter { manifest.stored[$0] != nil }.compactMap { file in
+      let live = ((try? log.merged.runs(of: file)) ?? []).map(\.run).filter(point.keeps)
+      guard live.contains(where: { $0.bytes > 0 }) else { return nil }
+      return (file, live.contains { point.partitions[$0.partition]?.retentionClass == .compacted })
     }
   }
 
@@ -104,7 +141,10 @@ package final class FileKeeper: Sendable {
     state.withLock { $0.report.completeAt = committed.manifest.generation }
   }
 
-  private func merge(_ point: MergePoint, _ manifest: Manifest, _ pace: @escaping (Int) throws -> Void) {
+  private func merge(_ point: MergePoint, _ manifest: Manifest, isRewrite: Bool, _ pace: @escaping (Int) throws -> Void)
+  {
+    var point = point
+    point.job.files.removeAll(where: state.withLock { $0.lost }.contains)
     var merger = Merger(point, files: manifest.filesAtPoint, stored: manifest.stored, in: log, pace: pace)
     let outcome: FileReport.Outcome
     // Moved out: held twice, a table would be copied when it grows. A failure drops it.
@@ -119,7 +159,12 @@ package final class FileKeeper: Sendable {
       log.noteDamage(error)
       outcome = .failed("\(error)")
     }
-    state.withLock { ($0.report.point, $0.report.outcome, $0.tidied, $0.indexed) = (point.index, outcome, nil, nil) }
+    var rewrite: Rewrite?
+    if isRewrite, case .made(let files) = outcome { rewrite = Rewrite(point: point.index, files: files) }
+    state.withLock { [index = point.index, rewrite] in
+      ($0.report.point, $0.report.outcome, $0.rewrite) = (index, outcome, rewrite)
+      ($0.tidied, $0.indexed) = (nil, nil)
+    }
   }
 }
 
@@ -129,6 +174,8 @@ package struct FileReport: Hashable, Sendable {
     /// They are durable.
     case made([MergedFile])
     case failed(String)
+    /// See ``FileKeeper/Rewrite``.
+    case leftToLeader
   }
 
   /// The generation of the manifest of which it has every file; nil: it lacks some.

@@ -29,6 +29,8 @@ extension MemberReport {
     message.point = files.point.rawValue
     switch files.outcome {
     case .failed(let why): message.failure = why
+    // A leader of an earlier release needs a quorum for every merge, and abandons this one.
+    case .leftToLeader: message.failure = ""
     case .made(let made):
       var bytes = ByteBuffer()
       bytes.writeFiles(made)

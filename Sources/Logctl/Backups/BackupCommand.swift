@@ -77,9 +77,12 @@ struct BackupVerifyCommand: AsyncParsableCommand {
 
   func run() async throws {
     let directory = "\(Environment.process.value("TMPDIR") ?? "/var/tmp")/proglog-verify-\(UUID())"
-    try await self.backup.withRestore { restore in
+    try await self.backup.withRestore { strict in
+      // So that one lost object hides no other.
+      var restore = strict
+      restore.skipsMissing = true
       let result = Mutex<(contents: String, outcome: Restore.Outcome)?>(nil)
-      try await Interruption.stopping {
+      try await Interruption.stopping { [restore] in
         defer { try? FileManager.default.removeItem(atPath: directory) }
         try SmallFile.makeDirectory(directory)
         let log = try Log(directory: directory)
@@ -91,7 +94,10 @@ struct BackupVerifyCommand: AsyncParsableCommand {
         throw ArchiveError("interrupted: the backup was not verified")
       }
       guard outcome.faults.isEmpty else {
-        throw ArchiveError("the backup restores \(contents), but \(outcome.faults.joined(separator: "; "))")
+        for range in outcome.missing { try Console.say("missing: \(range)") }
+        throw ArchiveError(
+          "the backup restores \(contents)\(outcome.missing.isEmpty ? "" : " only with --skip-missing"), but "
+            + outcome.faults.joined(separator: "; "))
       }
       if outcome.unchained > 0 {
         Console.complain(

@@ -16,6 +16,9 @@ struct RestoreCommand: AsyncParsableCommand {
 
       With --topic, one topic is copied into a running cluster instead, with its offsets. That needs cluster version 3.
 
+      A lost or damaged object is made again if the archive still has its entries. Otherwise the restore fails and names \
+      the records that are missing; --skip-missing then restores all others.
+
       A restore waits up to an hour for a store that is out of reach. One that was interrupted begins anew when you \
       repeat the command. \(ArchiveOptions.access)
 
@@ -24,6 +27,9 @@ struct RestoreCommand: AsyncParsableCommand {
         logctl restore s3://backups/orders --data-dir data --to 15m
         logctl restore s3://backups/orders --topic orders --to 15m --as orders.old
       """)
+
+  /// An init container has no flags of its own, but it has the pod's variables.
+  private static let skipMissingVariable = "PROGLOG_RESTORE_SKIP_MISSING"
 
   @OptionGroup var backup: BackupOptions
 
@@ -38,6 +44,12 @@ struct RestoreCommand: AsyncParsableCommand {
 
   @Flag(help: "Copy the records that were only in object storage too.")
   var full = false
+
+  @Flag(
+    help:
+      "Leave out the records of objects that are lost, and list their offsets. Default: $\(skipMissingVariable) is true."
+  )
+  var skipMissing = false
 
   @Option(help: ArgumentHelp("Bring only this topic into a running cluster.", valueName: "name"))
   var topic: String?
@@ -62,9 +74,12 @@ struct RestoreCommand: AsyncParsableCommand {
     if let dataDir { return try await self.restore(into: dataDir) }
     guard let topic else { return }
     try await TopicRestore(
-      backup: self.backup, connection: self.connection, topic: topic, newName: self.newName ?? topic
+      backup: self.backup, connection: self.connection, topic: topic, newName: self.newName ?? topic,
+      skipsMissing: self.skipsMissing
     ).run()
   }
+
+  private var skipsMissing: Bool { self.skipMissing || Environment.process.value(Self.skipMissingVariable) == "true" }
 
   /// Before the start of a node, the environment is that node's.
   private static var isTiered: Bool {
@@ -82,21 +97,25 @@ struct RestoreCommand: AsyncParsableCommand {
     try await self.backup.withRestore { borrowing in
       var restore = borrowing
       restore.borrows = !self.full && (self.onlyOn == nil || Self.isTiered)
+      restore.skipsMissing = self.skipsMissing
       try FileManager.default.createDirectory(
         atPath: dataDir, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o750])
       let claim = try DiskFile(marker, .kept)
       defer { withExtendedLifetime(claim) {} }
       guard try claim.lock() else { throw ArchiveError("another restore into \(dataDir) is running") }
       try DiskFileSystem().syncDirectory(dataDir)
-      for name in names where name != Restore.markerName { try SmallFile.remove("\(dataDir)/\(name)") }
+      for name in names where name != Restore.markerName {
+        try FileManager.default.removeItem(atPath: "\(dataDir)/\(name)")
+      }
       let (log, id) = (try Log(directory: dataDir), UUID().uuidString.lowercased().filter { $0 != "-" })
-      let contents = try await restore.run(showingProgressInto: log).contents
+      let (contents, outcome) = try await restore.run(showingProgressInto: log)
       try restore.relocateStoredFiles(of: log)
       let borrowed = log.derivedState.manifest.stored.keys.reduce(0) { $0 + $1.bytes }
       try Restore.beginCluster(id, in: log)
       try log.close()
       try SmallFile.replace("\(dataDir)/\(RetentionNote.fileName)", with: RetentionNote.restored.encoded)
       try SmallFile.remove(marker)
+      for range in outcome.missing { try Console.say("missing: \(range)") }
       try Console.say("restored \(contents); 'logd --data-dir \(dataDir)' starts cluster \(id)")
       guard borrowed > 0 else { return }
       try Console.say(

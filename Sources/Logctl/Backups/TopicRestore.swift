@@ -15,6 +15,7 @@ struct TopicRestore {
   let connection: ConnectionOptions
   let topic: String
   let newName: String
+  let skipsMissing: Bool
 
   func run() async throws {
     try await self.connection.withClient { client in
@@ -48,12 +49,22 @@ struct TopicRestore {
     defer { try? FileManager.default.removeItem(atPath: directory) }
     try SmallFile.makeDirectory(directory)
     let log = try Log(directory: directory)
-    _ = try await restore.run(showingProgressInto: log)
+    // The records of other topics do not matter.
+    var lenient = restore
+    lenient.skipsMissing = true
+    let outcome = try await lenient.run(showingProgressInto: log).outcome
     try restore.relocateStoredFiles(of: log)
     let time = restore.until.rfc3339
     let found: Topic
     do { found = try log.derivedState.topics.existingTopic(named: TopicName(self.topic)) } catch {
       throw ArchiveError("in the backup of \(time), \(error)")
+    }
+    let missing = outcome.missing.filter { found.partitions.contains($0.partition) }
+    for range in missing { try Console.say("missing: \(range)") }
+    guard missing.isEmpty || self.skipsMissing else {
+      throw ArchiveError(
+        "\(outcome.faults.joined(separator: "; ")). Put the objects back from the bucket's versions, or restore the topic's "
+          + "other records with --skip-missing")
     }
     var options = MirrorOptions(name: Self.mirror, address: self.backup.archive.url, topics: .names([self.newName]))
     options.note = { Console.complain($0) }

@@ -1,4 +1,5 @@
 import ArgumentParser
+import CommitLog
 import ProgLogAPI
 import ProgLogClient
 
@@ -31,6 +32,7 @@ struct LogStatusCommand: AsyncParsableCommand {
 struct ClusterFiles {
   /// For a member to read its largest file.
   private static let verifyTimeout = Duration.seconds(600)
+  private static let progressInterval = Duration.seconds(5)
 
   private let client: AdminClient
   private let members: [(name: String, address: NodeAddress)]
@@ -58,11 +60,15 @@ struct ClusterFiles {
     if statuses.contains(where: { $0.error != nil }) { throw ExitCode(FailureCode.other.rawValue) }
   }
 
-  func verify() async throws {
+  /// - Parameter readsObjects: whether the leader reads the files in object storage too.
+  func verify(readsObjects: Bool) async throws {
     let reader = AdminClient(timeout: Self.verifyTimeout, security: self.client.security)
     var isSound = true
+    var stored: (objects: [String], leader: NodeAddress)?
     for (name, address) in self.members {
-      let files = try await self.client.files(at: address, withNames: true).names
+      let names = try await self.client.files(at: address, withNames: true).names
+      let (objects, files) = (names.filter(Self.isObject), names.filter { !Self.isObject($0) })
+      if !objects.isEmpty { stored = (objects, address) }
       try Console.say("\(name): reading \(files.count) merged files")
       for file in files {
         guard let damage = try await reader.verifyFile(file, at: address) else { continue }
@@ -70,8 +76,38 @@ struct ClusterFiles {
         try Console.say("  DAMAGE: \(file): \(damage); the member fetches it again")
       }
     }
+    if readsObjects, let stored, try await !self.verify(stored.objects, at: stored.leader, reader) { isSound = false }
+    var hasUnreadObjects = false
+    for (name, address) in self.members {
+      guard let remote = try await self.client.status(of: address).remote else { continue }
+      hasUnreadObjects = !readsObjects || stored == nil
+      guard let problem = remote.problem else { continue }
+      isSound = false
+      try Console.say("\(name): \(problem)")
+    }
+    if hasUnreadObjects {
+      try Console.say("the files in object storage were not read; 'logctl backup verify' reads them")
+    }
     guard try await self.compareEntries(reader), isSound else { throw ExitCode(FailureCode.other.rawValue) }
     try Console.say("all \(self.members.count) members have the same files and entries")
+  }
+
+  private static func isObject(_ name: String) -> Bool { name.hasSuffix(MergedFile.objectSuffix) }
+
+  /// - Returns: whether all are sound.
+  private func verify(_ objects: [String], at leader: NodeAddress, _ reader: AdminClient) async throws -> Bool {
+    try Console.say("reading \(objects.count) files in object storage")
+    var (isSound, shown) = (true, ContinuousClock.now)
+    for (count, object) in objects.enumerated() {
+      if .now - shown > Self.progressInterval {
+        Console.complain("read \(count) of \(objects.count)")
+        shown = .now
+      }
+      guard let damage = try await reader.verifyFile(object, at: leader) else { continue }
+      isSound = false
+      try Console.say("  DAMAGE: \(damage); the leader tries to repair it")
+    }
+    return isSound
   }
 
   private func compareEntries(_ reader: AdminClient) async throws -> Bool {

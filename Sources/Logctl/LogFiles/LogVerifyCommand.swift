@@ -1,6 +1,8 @@
+import Archive
 import ArgumentParser
 import Basics
 import CommitLog
+import NIOCore
 
 /// Reads all of a log and says what is wrong.
 struct LogVerifyCommand: AsyncParsableCommand {
@@ -20,18 +22,24 @@ struct LogVerifyCommand: AsyncParsableCommand {
         logctl log verify /var/lib/proglog
 
       Without a directory, every member of a running cluster reads its merged files and entries, and their checksums \
-      are compared. A member that finds a merged file damaged fetches it again.
+      are compared. A member that finds a merged file damaged fetches it again. The leader then reads all files in \
+      object storage, which --disks-only leaves out.
         logctl log verify --addr node-1:8400
       """)
 
   @Argument(help: ArgumentHelp("The data directory of the server.", valueName: "directory"))
   var directory: String?
 
+  @Flag(help: "In a running cluster, do not read the files in object storage.")
+  var disksOnly = false
+
   @OptionGroup var connection: ConnectionOptions
 
   func run() async throws {
     if let directory { return try verify(directory) }
-    try await connection.withServers { try await ClusterFiles($0, timeout: .seconds(connection.timeout)).verify() }
+    try await connection.withServers {
+      try await ClusterFiles($0, timeout: .seconds(connection.timeout)).verify(readsObjects: !disksOnly)
+    }
   }
 
   private func verify(_ directory: String) throws {
@@ -57,6 +65,14 @@ struct LogVerifyCommand: AsyncParsableCommand {
       if !evicted.isEmpty {
         try output.write(
           line: "\(evicted.count) merged files are in object storage only; 'logctl backup verify' reads them")
+      }
+      let findings = (try? SmallFile.read("\(directory)/\(ObjectFindings.fileName)")).flatMap {
+        ObjectFindings(decoding: ByteBuffer(bytes: $0))
+      }
+      for file in manifest?.files ?? [] {
+        guard let fault = findings?.faults[file] else { continue }
+        try output.write(line: "  \(LogFinding.Kind.damage.label): when the server last looked, \(fault)")
+        worst = .damage
       }
       for file in manifest?.files ?? [] where !evicted.contains(file) {
         try output.write(line: "\(directory)/\(file.name): \(file.bytes) bytes")

@@ -68,8 +68,10 @@ struct MemberFilesView: Encodable {
         ]
       }
     }
+    // Only the leader knows at once that the cluster has gone on in another folder.
+    let remote = members.compactMap(\.remote).max { $0.borrowedBytes < $1.borrowedBytes }
     return TextTable.text([["NAME", "SEGMENTS", "FILES", "MERGED", "LACKING", "FREE", "DOING"]] + rows)
-      + (members.lazy.compactMap(\.remote).first.map { "object storage has \($0.text)\n" } ?? "")
+      + (remote.map { "object storage has \($0.text)\n" } ?? "")
       + members.flatMap(\.notes).map { "\($0)\n" }.joined()
   }
 

@@ -13,8 +13,6 @@ package final class Archiving: Sendable {
   /// Calls `body` with a store, which may be closed afterwards.
   package typealias StoreFactory = @Sendable (_ body: (any ObjectStore) async throws -> Void) async throws -> Void
 
-  /// Intervals between two checks of the archive: a minute by default, which keeps an idle cluster's requests few.
-  private static let intervalsPerCheck = 6
   /// Within the five seconds that a stop may take beyond `--shutdown-timeout`.
   private static let lastUploadTimeout = Duration.seconds(4)
   private static let statusInterval = Duration.seconds(1)
@@ -69,21 +67,27 @@ package final class Archiving: Sendable {
   /// On every member.
   private func serveStoredFiles() async throws {
     try await withStore { store in
-      let remote = RemoteFiles(store)
-      files.remoteFiles.withLock { $0 = remote }
+      let verifier = verifier(of: store)
+      files.remoteFiles.withLock { $0 = verifier.remote }
       defer { files.remoteFiles.withLock { $0 = nil } }
-      await withTaskGroup { tasks in
-        tasks.addTask { await self.files.replica.remote.run(with: remote) }
+      await withTaskGroup { [files] tasks in
+        tasks.addTask { await files.replica.remote.run(with: verifier.remote) }
         tasks.addTask {
-          var reporting = RemoteReporting(files: self.files)
-          repeat {
-            try? await reporting.publish()
-          } while (try? await self.environment.sleep(for: Self.statusInterval)) != nil
+          var checking = ObjectChecking(verifier)
+          await files.repeating("check stored files") { try await checking.checkAfterInterval() }
         }
-        var evicting = Evicting(files: files, remote: remote)
+        tasks.addTask {
+          var scrubbing = ObjectScrubbing(verifier)
+          await files.repeating("scrub stored files") { try await scrubbing.scrubAfterInterval() }
+        }
+        let evicting = Evicting(verifier)
         await files.repeating("evict stored files") { try await evicting.evictOldest() }
       }
     }
+  }
+
+  private func verifier(of store: any ObjectStore) -> ObjectVerifier {
+    ObjectVerifier(files: files, remote: RemoteFiles(store, partBytes: files.settings.remotePartBytes))
   }
 
   private func awaitLastUpload() async {
@@ -137,10 +141,12 @@ package final class Archiving: Sendable {
   private func archive(_ cluster: String, to store: any ObjectStore) async throws {
     let archiver = try await reporting(.listing) { try await makeArchiver(cluster, store) }
     tenure.withLock { $0?.archiver = archiver }
+    files.archiver.withLock { $0 = archiver }
+    defer { files.archiver.withLock { $0 = nil } }
     await withTaskGroup { tasks in
       tasks.addTask { await self.uploadEntries(archiver) }
       tasks.addTask { await self.uploadBases(archiver) }
-      tasks.addTask { await self.storeFiles(archiver) }
+      tasks.addTask { await self.storeFiles(archiver, verifier: self.verifier(of: store)) }
     }
   }
 
@@ -182,16 +188,21 @@ package final class Archiving: Sendable {
     }
   }
 
-  private var checkInterval: TimeAmount { TimeAmount(files.settings.archiveInterval * Self.intervalsPerCheck) }
-
-  private func storeFiles(_ archiver: Archiver) async {
+  private func storeFiles(_ archiver: Archiver, verifier: ObjectVerifier) async {
     guard let url = files.settings.archiveURL, files.tierPolicy != nil || !files.log.merged.storedFiles.isEmpty
     else { return }
-    var storing = Storing(files: files, archiver: archiver, url: url, checkInterval: checkInterval)
-    await files.repeating("store files") { try await reporting(.tiering) { try await storing.storeFiles() } }
+    await withTaskGroup { [files] tasks in
+      tasks.addTask {
+        var repairing = ObjectRepairing(verifier, archiver: archiver, url: url)
+        await files.repeating("repair stored files") { try await repairing.repairObjects() }
+      }
+      var storing = Storing(verifier, archiver: archiver, url: url)
+      await files.repeating("store files") { try await reporting(.tiering) { try await storing.storeFiles() } }
+    }
   }
 
   private func uploadBases(_ archiver: Archiver) async {
+    let checkInterval = files.settings.checkInterval
     var (check, collection) = (now + checkInterval, now + TimeAmount(archiver.collectionInterval))
     await files.repeating("archive merged files") {
       guard archiver.hasPieces, let view = try await view(of: archiver.cluster) else { return }
@@ -258,7 +269,8 @@ package final class Archiving: Sendable {
       if progress?.isWhole == true { tenure.health.foundWhole(at: age) }
       let problem = tenure.health.problem(at: age)
       let status = ArchiveStatus(
-        until: progress?.until, wantedFrom: tenure.archiver?.wantedFrom ?? LogIndex(0), problem: problem?.text)
+        until: progress?.until, wantedFrom: tenure.archiver?.wantedFrom ?? LogIndex(0), problem: problem?.text,
+        folder: tenure.archiver?.folder.name)
       let isOverdue = tenure.archiver?.isErasureOverdue(now: environment.time) == true
       files.replica.updateFiles {
         ($0.archive, $0.retention.archiveProblem) = (status, isOverdue ? Self.erasureProblem : nil)

@@ -1,4 +1,6 @@
+import Archive
 package import CommitLog
+import NIOCore
 
 /// How a node merges, scrubs and archives.
 package struct FileSettings: Hashable, Sendable {
@@ -15,10 +17,18 @@ package struct FileSettings: Hashable, Sendable {
   package var archiveRetention = Duration.seconds(7 * 86_400)
   /// What segments and merged files should take on the disk; 0: no file is stored or evicted.
   package var localBytes = 0
+  /// One request of a download or a verification gets this much.
+  package var remotePartBytes = RemoteFiles.partBytes
   /// nil: the default of ``ErasureSchedule``; zero: there is no deadline.
   package var eraseWithin: Duration?
 
   package init() {}
+
+  /// An hour by default: a node that has just started has enough to read.
+  var firstScrubDelay: Duration { scrubInterval / 24 }
+
+  /// Between two checks of the archive: a minute by default, which keeps an idle cluster's requests few.
+  var checkInterval: TimeAmount { TimeAmount(archiveInterval * 6) }
 
   package var erasure: ErasureSchedule? {
     guard eraseWithin != .zero else { return nil }

@@ -54,6 +54,10 @@ package struct MergeLeader: Sendable {
     /// The leader's own: the last merge that it has carried out, and the merged files that it lacks.
     package var lastMerge = LogIndex(0)
     package var lackingFiles: [MergedFile] = []
+    /// The leader's result of its last merge, if no other member carries that one out.
+    package var rewrite: FileKeeper.Rewrite?
+    /// The leader has no archive, and so cannot read the files that it has only an index of.
+    package var lacksArchive = false
     /// Where the leader's segments begin, if its merged files do not reach that far.
     package var startAfterGap: LogIndex?
 
@@ -147,7 +151,9 @@ package struct MergeLeader: Sendable {
     let copies = members.members.filter { observation.reports[$0.peer]?.files.isCopy(of: state.manifest) == true }
     // What a full disk made this node remove early is in no file: the next plan moves the start past it.
     let awaitsFiles = observation.startAfterGap.map { $0 <= state.topics.neededFrom } ?? false
-    if !observation.lackingFiles.isEmpty || awaitsFiles, let other = copies.first(where: { $0.role == .voter }) {
+    if !observation.lackingFiles.isEmpty || awaitsFiles || observation.lacksArchive,
+      let other = copies.first(where: { $0.role == .voter })
+    {
       return estimate + [.handOver(to: other.peer)]
     }
 
@@ -158,7 +164,7 @@ package struct MergeLeader: Sendable {
       // It may have begun just before the hold, or in the cluster that this one was restored from.
       let isForbidden = retention.isHeld && !(state.tiering(by: settings.tiering) != nil && point.job.onlyMovesSegments)
       let verdict =
-        isForbidden ? [.conclude(.abandon)] : judge(point, by: voters.map(\.files), observation, at: now)
+        isForbidden ? [.conclude(.abandon)] : judge(point, by: voters.map(\.files), observation, time: time, at: now)
       return estimate + verdict + confirmErasure(observation, time: time)
     }
 
@@ -186,12 +192,18 @@ package struct MergeLeader: Sendable {
 
   /// Not before this node is done itself: it would lack the files, and have to hand over.
   private mutating func judge(
-    _ point: MergePoint, by reports: [FileReport], _ observation: Observation, at now: NIODeadline
+    _ point: MergePoint, by reports: [FileReport], _ observation: Observation, time: Timestamp, at now: NIODeadline
   ) -> [Action] {
     guard observation.lastMerge == point.index else { return [] }
     if done?.point != point.index { done = (point.index, now) }
     let waited = now - (done?.since ?? now)
     nextRound = now + min(.nanoseconds(waited.nanoseconds / 2), Self.busyInterval)
+    if let rewrite = observation.rewrite, rewrite.point == point.index {
+      guard let folder = rewrite.folder else { return [] }
+      // Together, so that the other members need only the directories.
+      let changes: [MergeChange] = [.finish(point: point.index, rewrite.files), .stored(folder, rewrite.files)]
+      return [.commit(changes.map { .mergeChange($0, timestamp: time) })]
+    }
     let verdict = point.verdict(
       on: reports, quorum: observation.members.quorum, waitsForAll: waited < Self.slowMemberTimeout)
     guard let verdict else { return [] }

@@ -36,12 +36,18 @@ struct MergeLeading {
     try await carryOut(leader.decide(observe(view, members, reports), at: files.now), view)
   }
 
+  /// A merge that this node has left to the previous leader is its own to carry out now.
+  private var lastMerge: LogIndex {
+    let report = files.keeper.report
+    return report.outcome == .leftToLeader ? LogIndex(0) : report.point
+  }
+
   private func trigger(in view: Replica.FileView) -> MergeLeader.Trigger {
     let status = view.status
     return MergeLeader.Trigger(
       term: status.raft.role.term, configuration: status.raft.configuration?.index,
       manifestRevision: view.committed.state.manifest.revision, segmentCount: files.log.segmentCount,
-      lastMerge: files.keeper.report.point, hasSpace: status.raft.hasRoom, knowsHold: status.knowsHold,
+      lastMerge: lastMerge, hasSpace: status.raft.hasRoom, knowsHold: status.knowsHold,
       isHeld: status.retention.isHeld, erasureRequest: status.retention.requestedIndex)
   }
 
@@ -76,7 +82,8 @@ struct MergeLeading {
       observation.wantedFrom.append(observation.archivedBefore)
     }
     observation.retention = status.knowsHold ? status.retention : nil
-    (observation.lastMerge, observation.lackingFiles) = (files.keeper.report.point, log.merged.lacking)
+    (observation.lastMerge, observation.lackingFiles) = (lastMerge, log.merged.lacking)
+    (observation.rewrite, observation.lacksArchive) = (files.keeper.rewrite, files.lacksArchive)
     observation.startAfterGap = log.isContiguous ? nil : log.start.nextIndex
     return observation
   }

@@ -11,8 +11,6 @@ import Synchronization
 struct MergeWorker {
   /// After this, a file that nobody gives no longer keeps what was replaced from going.
   private static let unavailableFileTimeout = TimeAmount.seconds(60)
-  /// Of one part of a file.
-  private static let fetchTimeout = Duration.seconds(30)
   /// The merges of a backlog follow each other at once, and those of a busy topic within minutes.
   private static let keyLifetime = TimeAmount.seconds(600)
 
@@ -38,14 +36,20 @@ struct MergeWorker {
     defer { files.activity.withLock { $0 = "" } }
     while let view = try await files.replica.fileView(), view.hasTopics {
       rate.observe(appendedBytes: files.log.appendedBytes, at: files.now)
-      switch try await keep(view.committed.state) {
+      switch try await keep(view.committed.state, leads: view.leads) {
       case .removeEntries(let end):
         failingSince = nil
         report(lacking: 0)
         try await removeEntries(before: end)
+        try await uploadRewrite(of: view.committed.state.manifest)
         return try await keepReserve(view.committed.state)
       case .fetch(let lacking):
-        report(lacking: lacking.count)
+        // After each rewrite, a follower lacks the new directories for a moment. That is no reason to be unready.
+        let manifest = view.committed.state.manifest
+        let isBrief =
+          failingSince == nil && lacking.allSatisfy { $0.point == manifest.generation && manifest.stored[$0] != nil }
+        report(lacking: isBrief ? 0 : lacking.count)
+        try await uploadRewrite(of: manifest)
         // Another one after each failure, so that one that is lost does not hold up the rest.
         try await fetch(lacking[failures % lacking.count], view)
       case .download(let inputs): try await download(inputs, for: view.committed.state.manifest)
@@ -53,30 +57,54 @@ struct MergeWorker {
     }
   }
 
-  private mutating func keep(_ state: DerivedState) async throws -> FileKeeper.Chore {
-    let before = files.keeper.report.point
+  private mutating func keep(_ state: DerivedState, leads: Bool) async throws -> FileKeeper.Chore {
+    let before = files.keeper.report
     let chore = try await files.runBlocking { [files, rate] in
       if state.manifest.pending != nil { try files.makeSpace(for: 0) }
       var pace = MergePace(files, bytesPerSecond: rate.bytesPerSecond)
-      return try files.keeper.keep(state) { try pace.read($0) }
+      return try files.keeper.keep(state, leads: leads) { try pace.read($0) }
     }
     try Task.checkCancellation()
     count.record(state.manifest.files.count)
     bytes.record(state.manifest.bytes)
     let report = files.keeper.report
-    guard report.point != before else {
+    guard report.point != before.point || report.outcome != before.outcome else {
       if files.now - lastMerge > Self.keyLifetime { files.keeper.forgetKeys() }
       return chore
     }
     lastMerge = files.now
     switch report.outcome {
     case .made(let made): written.increment(by: made.reduce(0) { $0 + $1.bytes })
+    case .leftToLeader: break
     case .failed(let why):
       failed.increment()
       files.logger.notice(
         "this node could not carry out a merge", metadata: ["index": "\(report.point)", "why": "\(why)"])
     }
     return chore
+  }
+
+  /// The other members never get these files, so the merge can only be finished once they are stored.
+  private func uploadRewrite(of manifest: Manifest) async throws {
+    guard let point = manifest.pending, let rewrite = files.keeper.rewrite, rewrite.point == point.index,
+      rewrite.folder == nil
+    else { return }
+    do {
+      guard let archiver = files.archiver.withLock({ $0 }), archiver.hasPieces, let url = files.settings.archiveURL
+      else {
+        throw Unfetched(description: "the archive is not open for writing")
+      }
+      files.activity.withLock { $0 = "uploading the result of a merge" }
+      let folder = archiver.remoteFolder(at: url)
+      let (stored, failures) = try await archiver.store(rewrite.files, in: folder)
+      guard stored == rewrite.files else { throw failures.first?.error ?? Unfetched(description: "its result is gone") }
+      files.keeper.rewriteWasUploaded(to: folder)
+    } catch {
+      try Task.checkCancellation()
+      failed.increment()
+      files.keeper.fail(point, why: "\(error)")
+      throw error
+    }
   }
 
   /// If the state at the new start cannot be saved, the log removes as much as it can without that.
@@ -107,7 +135,10 @@ struct MergeWorker {
 
   private func report(lacking: Int) {
     lackingCount.record(lacking)
-    let lack = lacking == 0 ? nil : "it lacks \(lacking) of the merged files, and asks other members for them"
+    let lack =
+      files.lacksArchive
+      ? "it has no --archive-url, and cannot read the records that are only in object storage"
+      : lacking == 0 ? nil : "it lacks \(lacking) of the merged files, and asks other members for them"
     files.replica.updateFiles { $0.lack = lack }
   }
 
@@ -134,6 +165,7 @@ struct MergeWorker {
     }
     do {
       if isStored { return try await indexFromStore(beginningWith: file, manifest) }
+      if let folder = view.status.archive?.folder { return try await downloadUnstored(file, from: folder) }
     } catch { reasons.append("object storage: \(error)") }
     (failingSince, failures) = (failingSince ?? files.now, failures + 1)
     throw Unfetched(
@@ -143,11 +175,8 @@ struct MergeWorker {
 
   private func copyIndex(of file: MergedFile, from address: String) async throws {
     let merged = files.log.merged
-    let index = Mutex(ByteBuffer())
-    try await files.members.read(.index(of: file), from: address, timeout: Self.fetchTimeout) { part, _ in
-      index.withLock { _ = $0.writeImmutableBuffer(part) }
-    }
-    try await files.runBlocking { [bytes = index.withLock { $0 }] in try merged.importIndex(bytes) }
+    let bytes = try await files.read(.index(of: file), from: address)
+    try await files.runBlocking { try merged.importIndex(bytes) }
     guard !merged.lacking.contains(file) else { throw Unfetched(description: "its index lacks the file") }
   }
 
@@ -156,14 +185,26 @@ struct MergeWorker {
     return remote
   }
 
-  /// With the other lacking ones unless that has failed before: one of them may be lost.
+  /// Takes the other lacking ones along.
   private mutating func indexFromStore(beginningWith file: MergedFile, _ manifest: Manifest) async throws {
     let merged = files.log.merged
-    let others = failingSince == nil ? merged.lacking.filter { $0 != file } : []
-    let wanted = ([file] + others).compactMap { file in manifest.stored[file].map { (file: file, folder: $0) } }
-    let directories = try await remoteFiles().directories(of: Array(wanted.prefix(MergedFiles.filesInIndex)))
-    try await files.runBlocking { try merged.index(directories) }
+    let wanted = ([file] + merged.lacking.filter { $0 != file }).compactMap { file in
+      manifest.stored[file].map { (file: file, folder: $0) }
+    }
+    let results = try await remoteFiles().directories(of: Array(wanted.prefix(MergedFiles.filesInIndex)))
+    try await files.runBlocking { try merged.index(results.compactMap { try? $0.get() }) }
+    _ = try results[0].get()
     failingSince = nil
+  }
+
+  /// The archive has the files of its bases. It also has a rewrite whose leader failed between its two entries.
+  private mutating func downloadUnstored(_ file: MergedFile, from folder: String) async throws {
+    guard let url = files.settings.archiveURL else { return }
+    try await remoteFiles().download(
+      file, in: RemoteFolder(url: url, name: folder), to: files.log.merged,
+      blocking: { [files] in try await files.runBlocking($0) }, progress: { _ in })
+    failingSince = nil
+    files.logger.info("fetched a merged file", metadata: ["file": "\(file.name)", "from": "the archive"])
   }
 
   /// A failure ends this node's part in the merge, so that the leader can go on with others.
@@ -183,7 +224,7 @@ struct MergeWorker {
       } catch {
         try Task.checkCancellation()
         if error is ObjectFault {
-          files.replica.remote.withFaults { $0.note(.failure(error), of: file, at: files.now) }
+          files.replica.remote.withFaults { $0.note(.failure(error), of: file) }
         }
         failed.increment()
         files.keeper.fail(point, why: "\(error)")
@@ -194,15 +235,11 @@ struct MergeWorker {
 
   private func copy(_ file: MergedFile, from address: String) async throws {
     let (files, fetched, start, rate) = (files, fetched, files.now, rate.bytesPerSecond)
-    let copy = try await files.runBlocking { try files.log.merged.beginCopy(of: file) }
-    try await files.members.read(.merged(file), from: address, timeout: Self.fetchTimeout) { part, position in
-      files.activity.withLock { $0 = "fetching from \(address): \(position >> 20) of \(file.bytes >> 20) MiB" }
-      try await files.runBlocking { try copy.write(part, at: position) }
-      fetched.increment(by: part.readableBytes)
-      let allowedTime = Duration.seconds(position + UInt64(part.readableBytes)) / rate
-      try await files.replica.environment.sleep(until: start + TimeAmount(allowedTime))
+    try await files.copy(file, from: address) { part, total in
+      files.activity.withLock { $0 = "fetching from \(address): \(total >> 20) of \(file.bytes >> 20) MiB" }
+      fetched.increment(by: part)
+      try await files.replica.environment.sleep(until: start + TimeAmount(Duration.seconds(total) / rate))
     }
-    try await files.runBlocking { try files.log.merged.finish(copy, as: file) }
   }
 }
 

@@ -1,3 +1,4 @@
+import Archive
 package import CommitLog
 package import NIOCore
 import Raft
@@ -5,7 +6,7 @@ package import ReplicaInterface
 import Synchronization
 
 extension NodeFiles: LocalFiles {
-  private static let partBytes = 1 << 20
+  private static let partBytes = MemberFile.partBytes
   /// What one call of ``verifyEntries(from:before:)`` reads: a second of a slow disk.
   private static let verifiedBytes = 64 << 20
 
@@ -14,6 +15,7 @@ extension NodeFiles: LocalFiles {
     var report = MemberReport(
       incarnation: replica.peer.incarnation.hexadecimal, time: time, freeBytes: disk.free, diskBytes: disk.all)
     report.files = keeper.report
+    if lacksArchive { report.files.completeAt = nil }
     (report.fileCount, report.fileBytes) = (files.count, files.reduce(0) { $0 + $1.bytes })
     (report.lackingFileCount, report.segmentCount) = (log.merged.lacking.count, log.segmentCount)
     (report.damagedSegmentCount, report.firstSegment) = (log.damage.count, log.firstSegment)
@@ -22,15 +24,22 @@ extension NodeFiles: LocalFiles {
   }
 
   package func report(withNames: Bool) -> EventLoopFuture<MemberReport> {
-    let time = retentionTime
+    let (time, leads) = (retentionTime, replica.state.isLeader)
     return environment.runBlocking { [self] in
       var report = report(at: time)
-      if withNames { report.fileNames = log.merged.localFiles.map(\.name) }
+      guard withNames else { return report }
+      let objects = leads ? log.merged.storedFiles.keys.inMergeOrder : []
+      report.fileNames = log.merged.localFiles.map(\.name) + objects.map { $0.name + MergedFile.objectSuffix }
       return report
     }
   }
 
   package func readFile(named name: String, at position: UInt64) -> EventLoopFuture<ByteBuffer> {
+    if name == MemberFile.findings.name {
+      // The first part has them all.
+      let findings = position == 0 ? replica.remote.withFaults { $0.findings }.encoded : ByteBuffer()
+      return replica.eventLoop.makeSucceededFuture(findings)
+    }
     guard name.hasSuffix(MemberFile.indexSuffix) else {
       return withFile(named: name) { [log] in try log.merged.read($0, at: position, count: Self.partBytes) }
     }
@@ -45,7 +54,12 @@ extension NodeFiles: LocalFiles {
   }
 
   package func verifyFile(named name: String) -> EventLoopFuture<String?> {
-    withFile(named: name) { [log] file in
+    if name.hasSuffix(MergedFile.objectSuffix) {
+      let file = withFile(named: String(name.dropLast(MergedFile.objectSuffix.count))) { $0 }
+      // The call has no task to be a child of. This one ends with the store's own timeouts.
+      return replica.eventLoop.makeFutureWithTask { try await self.verifyObject(of: file.get()) }
+    }
+    return withFile(named: name) { [log] file in
       guard !log.merged.isEvicted(file) else { return nil }
       do throws(LogError) { try log.merged.verify(file) } catch {
         let damage =
@@ -54,6 +68,15 @@ extension NodeFiles: LocalFiles {
       }
       return nil
     }
+  }
+
+  private func verifyObject(of file: MergedFile) async throws -> String? {
+    guard let remote = remoteFiles.withLock({ $0 }) else { throw ArchiveError("this node has no archive open") }
+    do { try await ObjectVerifier(files: self, remote: remote).verify(file) } catch let fault as ObjectFault {
+      let topics = try await replica.fileView()?.committed.state.topics ?? TopicTable()
+      return fault.description(with: try await runBlocking { self.log.merged.offsets(in: [file], of: topics) })
+    }
+    return nil
   }
 
   package func verifyEntries(

@@ -28,9 +28,11 @@ package final class NodeFiles: Sendable {
   let activity = Mutex("")
   /// Set while ``Archiving`` runs.
   let remoteFiles = Mutex<RemoteFiles?>(nil)
+  /// Set while this node leads and has chosen its folder.
+  let archiver = Mutex<Archiver?>(nil)
   let isStopping = Atomic(false)
 
-  /// Reads the hold from the disk, which blocks, and tells the replica. Call it before the replica's retention starts.
+  /// Reads the hold and the findings from the disk, which blocks, and tells the replica. Call it before the replica's retention starts.
   package init(
     _ replica: Replica, settings: FileSettings, retention: RetentionPolicy, retentionInterval: Duration,
     environment: any FileEnvironment, members: any MemberFiles, logger: Logger
@@ -40,6 +42,9 @@ package final class NodeFiles: Sendable {
     (self.environment, self.members) = (environment, members)
     (keeper, reserve) = (FileKeeper(replica.log), MergeReserve(in: replica.log))
     noteFile = RetentionNoteFile(in: replica.log.path, environment, now: replica.environment.time, logger: logger)
+    if let findings = ObjectFindingsFile(in: replica.log.path, environment).read(logger) {
+      replica.remote.withFaults { $0.findings = findings }
+    }
     replica.updateFiles { [note = noteFile.initial] in $0.retention.note = note }
   }
 
@@ -62,6 +67,14 @@ package final class NodeFiles: Sendable {
 
   var tierPolicy: TierPolicy? {
     settings.localBytes > 0 ? TierPolicy(localBytes: UInt64(settings.localBytes), segmentBytes: segmentBytes) : nil
+  }
+
+  /// Such a member is no copy: it is not promoted, is not ready, and hands leadership over.
+  var lacksArchive: Bool { settings.archiveURL == nil && log.merged.hasEvictedFiles }
+
+  /// A scrub goes in a random order, so that a node that restarts more often than a pass takes still gets to every file.
+  func shuffled<Element>(_ elements: [Element]) -> [Element] {
+    elements.map { (replica.environment.random(), $0) }.sorted { $0.0 < $1.0 }.map(\.1)
   }
 
   /// Gives the reserve up unless the disk has space for that many bytes beside it. Blocks on the disk.
@@ -93,7 +106,13 @@ package final class NodeFiles: Sendable {
 
   /// - Parameter stop: returns when the node is to stop.
   package func run(until stop: () async -> Void) async {
+    // The next rebuild removes them if this fails.
+    try? await runBlocking { try MergeReplay.removeLeftovers(beside: self.log) }
     await withTaskGroup { tasks in
+      tasks.addTask {
+        var reporting = RemoteReporting(files: self)
+        await reporting.run()
+      }
       tasks.addTask {
         var worker = MergeWorker(files: self)
         await self.repeating("keep the merged files") { try await worker.applyManifest() }

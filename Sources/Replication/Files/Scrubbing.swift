@@ -6,9 +6,6 @@ import ReplicaInterface
 
 /// Reads all segments and merged files, slowly and again and again, so that damage is repaired before a second copy has some too.
 struct Scrubbing {
-  /// The first pass begins after this share of the interval, an hour by default: a node that has just started has enough to read.
-  private static let firstDelayDivisor = 24
-
   private let files: NodeFiles
   private var nextPass: NIODeadline
   private let read = Counter(label: "proglog_scrub_read_bytes_total")
@@ -17,16 +14,14 @@ struct Scrubbing {
 
   init(files: NodeFiles) {
     self.files = files
-    nextPass = files.now + TimeAmount(files.settings.scrubInterval / Self.firstDelayDivisor)
+    nextPass = files.now + TimeAmount(files.settings.firstScrubDelay)
     damaged.increment(by: 0)
   }
 
   mutating func scrubAfterInterval() async throws {
     try await files.replica.environment.sleep(until: nextPass)
     nextPass = files.now + TimeAmount(files.settings.scrubInterval)
-    // In a random order, so that a node that restarts more often than a pass takes still gets to every file.
-    let shuffled = try files.log.dataFiles.map { (files.replica.environment.random(), $0) }.sorted { $0.0 < $1.0 }
-    for (_, file) in shuffled {
+    for file in files.shuffled(try files.log.dataFiles) {
       let damage = try await files.runBlocking { [files, read] in
         try files.log.verify(file) { (bytes) throws(LogError) in
           read.increment(by: bytes)

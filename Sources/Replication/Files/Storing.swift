@@ -11,28 +11,33 @@ struct Storing {
   private static let retryPause = TimeAmount.seconds(5)
 
   private let files: NodeFiles
+  private let verifier: ObjectVerifier
   private let archiver: Archiver
   private let url: String
-  private let checkInterval: TimeAmount
-  private var nextCheck = NIODeadline.distantPast
   private var failed: [MergedFile: (error: any Error, until: NIODeadline)] = [:]
   /// In this revision of the manifest, no file was borrowed.
   private var ownedAt: (revision: LogIndex, folder: RemoteFolder)?
 
-  /// - Parameter checkInterval: between two searches for lost objects.
-  init(files: NodeFiles, archiver: Archiver, url: String, checkInterval: TimeAmount) {
-    (self.files, self.archiver, self.url, self.checkInterval) = (files, archiver, url, checkInterval)
+  init(_ verifier: ObjectVerifier, archiver: Archiver, url: String) {
+    (files, self.verifier, self.archiver, self.url) = (verifier.files, verifier, archiver, url)
   }
 
   mutating func storeFiles() async throws {
-    while archiver.hasPieces, let view = try await files.replica.fileView(), view.leads, view.committed.state.clusterVersion >= .version3 {
+    while archiver.hasPieces, let view = try await files.replica.fileView(), view.leads,
+      view.committed.state.clusterVersion >= .version3
+    {
       let (state, folder) = (view.committed.state, archiver.remoteFolder(at: url))
-      try await findLostFiles(of: state.manifest, in: folder)
       let wanted = try await localFiles(in: state) + borrowedFiles(of: state.manifest, beside: folder)
       if !failed.isEmpty { failed = failed.filter { wanted.contains($0.key) } }
-      let next = wanted.lazy.filter { [failed, now = files.now] in failed[$0].map { $0.until <= now } ?? true }
+      let next = wanted.lazy.filter { [failed, verifier, now = files.now] file in
+        verifier.finding(for: file) == nil && failed[file].map { $0.until <= now } ?? true
+      }
       let (stored, failures) = try await archiver.store(Array(next.prefix(Self.filesAtOnce)), in: folder)
-      for (file, error) in failures { failed[file] = (error, files.now + Self.retryPause) }
+      for (file, error) in failures {
+        failed[file] = (error, files.now + Self.retryPause)
+        // The lender's object may be to blame, and then ``ObjectRepairing`` can help.
+        if error is ObjectFault, state.manifest.stored[file] != nil { try? await verifier.verify(file) }
+      }
       for file in stored {
         failed[file] = nil
         try files.log.merged.removeUnstored(file)
@@ -57,14 +62,5 @@ struct Storing {
     let borrowed = manifest.files.filter { manifest.stored[$0].map { $0 != folder } ?? false }
     if borrowed.isEmpty { ownedAt = (manifest.revision, folder) }
     return borrowed
-  }
-
-  private mutating func findLostFiles(of manifest: Manifest, in folder: RemoteFolder) async throws {
-    guard nextCheck <= files.now, !manifest.stored.isEmpty else { return }
-    nextCheck = files.now + checkInterval
-    let lost = try await archiver.replaceLostFiles(of: manifest, in: folder)
-    files.replica.remote.withFaults { faults in
-      for file in lost { faults.foundMissing(file, url: folder.url(of: file)) }
-    }
   }
 }

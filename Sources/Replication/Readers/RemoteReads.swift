@@ -74,7 +74,10 @@ final class RemoteReads: Sendable {
       guard let wakeUp = state.wakeUp else { return .failure(.remoteUnavailable(why: "this node has no archive open")) }
       switch merged.withChunks({ $0.demand(chunks, at: now) }) {
       case .failed(let chunk, let why, let isDamage):
-        if isDamage { state.faults.found(why, in: chunk.file, at: now) }
+        if isDamage, state.faults.findings.faults[chunk.file] == nil, let folder = merged.folder(of: chunk.file) {
+          state.faults.findings.faults[chunk.file] = ObjectFault(
+            key: folder.url(of: chunk.file), damage: "a reader has found wrong bytes", position: chunk.range.lowerBound)
+        }
         return .failure(.remoteUnavailable(why: why))
       case .busy:
         return now < deadline ? .success(nil) : .failure(.remoteUnavailable(why: "too many readers are waiting for it"))
@@ -134,7 +137,7 @@ final class RemoteReads: Sendable {
         result = .failure(error)
         failures.increment()
       }
-      withFaults { [result] in $0.note(result.map { _ in }, of: chunk.file, at: environment.now) }
+      withFaults { [result] in $0.note(result.map { _ in }, of: chunk.file) }
     }
     let waiters = state.withLock { [result] state in
       merged.withChunks { cache in

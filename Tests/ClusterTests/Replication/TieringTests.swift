@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 extension ReplicationTests.MergeTests {
-  private static let tiered = [
+  static let tiered = [
     "--max-store-bytes", "128KiB", "--max-record-bytes", "32KiB", "--local-bytes", "512KiB",
     "--archive-interval", "1s", "--retention-interval", "1s",
   ]

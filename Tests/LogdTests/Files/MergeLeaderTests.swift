@@ -67,7 +67,8 @@ import Testing
       case .conclude(let change): change == .abandon ? "abandon" : "finish"
       case .reportDisagreement: "disagreement"
       case .plan: "plan"
-      case .commit, .reportErasure: nil
+      case .commit(let entries): entries.isEmpty ? nil : "commit \(entries.count)"
+      case .reportErasure: nil
       }
     }
   }
@@ -208,6 +209,25 @@ import Testing
     let (actions, limits) = (decide(merging), try request(idle).limits)
     #expect(actions == ["abandon"])
     #expect(limits.isHeld)
+  }
+
+  @Test("a merge of stored files waits for the leader's upload, and for no other member")
+  mutating func rewrite() throws {
+    var observation = try observeMerge([.made([Self.file]), .failed(""), .failed("")])
+    observation.rewrite = FileKeeper.Rewrite(point: Self.point, files: [Self.file])
+    let waiting = decide(observation, after: 60)
+    observation.rewrite?.folder = RemoteFolder(url: "s3://b", name: "c")
+    let uploaded = decide(observation, after: 60)
+    #expect(waiting.isEmpty && uploaded == ["commit 2"])
+  }
+
+  @Test("a leader without an archive hands over to a member that has one")
+  mutating func withoutArchive() throws {
+    var observation = try observe(after: [Self.begin, .finish(point: Self.point, [Self.file])])
+    observation.lacksArchive = true
+    for peer in Self.peers.prefix(2) { observation.reports[peer]?.files.completeAt = nil }
+    let actions = decide(observation)
+    #expect(actions == ["hand over to c"])
   }
 
   @Test("an empty plan is not made again until the log changes or the node has stepped down")
