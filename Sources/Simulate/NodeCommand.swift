@@ -39,6 +39,9 @@ struct NodeCommand: AsyncParsableCommand {
   @Option(help: "In a debug build, plant this fault in the nodes.")
   var plant: PlantedNodeFault?
 
+  @Option(help: "In a debug build, plant this fault in tiering. Implies --tiered.")
+  var plantInTiers: PlantedTierFault?
+
   @Option(
     help: "In a debug build, the pairs of producer and partition that a node remembers, so that clients fill the table."
   )
@@ -52,7 +55,7 @@ struct NodeCommand: AsyncParsableCommand {
     guard producerPairs ?? 1 > 0 else { throw ValidationError("--producer-pairs must be at least 1") }
     #if !DEBUG
     guard debugArguments.isEmpty else {
-      throw ValidationError("--plant and --producer-pairs need a debug build: see hack/quick")
+      throw ValidationError("--plant, --plant-in-tiers and --producer-pairs need a debug build: see hack/quick")
     }
     #endif
   }
@@ -71,12 +74,15 @@ struct NodeCommand: AsyncParsableCommand {
   private var runArguments: [String] { (tiered ? ["--tiered"] : []) + debugArguments }
 
   private var debugArguments: [String] {
-    (plant.map { ["--plant", $0.rawValue] } ?? []) + (producerPairs.map { ["--producer-pairs", "\($0)"] } ?? [])
+    (plant.map { ["--plant", $0.rawValue] } ?? []) + (plantInTiers.map { ["--plant-in-tiers", $0.rawValue] } ?? [])
+      + (producerPairs.map { ["--producer-pairs", "\($0)"] } ?? [])
   }
 
   private func run(seed: UInt64, transcript: Transcript? = nil) throws -> World.Outcome {
     #if DEBUG
-    try World.run(seed: seed, isTiered: tiered, planting: plant, producerPairs: producerPairs, transcript: transcript)
+    if let plantInTiers { return try World.run(seed: seed, plantingInTiers: plantInTiers, transcript: transcript) }
+    return try World.run(
+      seed: seed, isTiered: tiered, planting: plant, producerPairs: producerPairs, transcript: transcript)
     #else
     try World.run(seed: seed, isTiered: tiered, transcript: transcript)
     #endif
@@ -146,3 +152,4 @@ struct NodeCommand: AsyncParsableCommand {
 }
 
 extension PlantedNodeFault: ExpressibleByArgument {}
+extension PlantedTierFault: ExpressibleByArgument {}

@@ -83,7 +83,10 @@ struct NodeSimulationTests {
   func tiering() throws {
     var missing: Set = [
       "records are read from object storage", "index of stored files fetched", "a stored file is written again",
-      "producers go on without the store", "a stored object is lost", "a stored object is damaged",
+      "producers go on without the store", "a stored object is lost", "a stored object is flipped",
+      "a faulty object is replaced from a disk", "a faulty object is rebuilt from the archive's entries",
+      "a faulty object cannot be rebuilt, and is put back", "records leave the disks during a hold",
+      "a copy runs beside its original",
       "a restore borrows stored files", "a restore reads run indexes",
     ]
     let least: UInt64 = TestLength.isFull ? 100 : 4

@@ -29,7 +29,7 @@ struct BackupDrill {
   /// The same state, which has the checksums of the merged files, and the same entries after those files.
   func restore() async throws {
     try await technician.wait { uploadObstacle ?? baseObstacle }
-    guard let source = cluster.leader?.server?.log, let index = newestFolder else { return }
+    guard let source = cluster.leader?.server?.log, let index = currentFolder else { return }
     let (state, end) = (source.derivedState, source.flushedEnd)
     let first = max(state.topics.neededFrom, source.start.nextIndex)
     let expected = try entries(of: source, from: first)
@@ -78,15 +78,15 @@ struct BackupDrill {
     return nil
   }
 
-  private var newestFolder: ArchiveIndex? {
-    ArchiveIndex.all(in: (try? store.list("")) ?? [:]).max { $0.folder.number < $1.folder.number }
+  private var currentFolder: ArchiveIndex? {
+    cluster.archive?.folder.map { ArchiveIndex(cluster: $0, listing: (try? store.list($0)) ?? [:]) }
   }
 
   /// Goes by what the leader tells its administrators.
   private var uploadObstacle: String? {
     if let obstacle = Agreement(cluster: cluster).unfinished { return obstacle }
     guard let leader = cluster.leader?.server else { return "no node leads" }
-    let status = leader.process.loop.enter { leader.replica.nodeStatus.archive }
+    let status = cluster.archive
     guard let status, status.until != nil, status.wantedFrom >= leader.log.flushedEnd.nextIndex else {
       return "the archive does not catch up: \(status.map { "\($0)" } ?? "it has no status")"
     }
@@ -96,7 +96,7 @@ struct BackupDrill {
   /// After a gap, the newest entries are of no use before the next base.
   private var baseObstacle: String? {
     do {
-      return try newestFolder?.backup(at: nil) == nil ? "the archive is empty" : nil
+      return try currentFolder?.backup(at: nil) == nil ? "the archive is empty" : nil
     } catch { return "\(error)" }
   }
 

@@ -9,13 +9,15 @@ import Simulation
 ///
 /// What loses records on purpose, or needs the disks to hold still, happens after the clients have left.
 final class FilesScenario: Scenario, @unchecked Sendable {  // Its tasks run on the scheduler's one thread.
-  private enum Fault: CaseIterable { case flippedBit, fullDisk, failingStore, storeOutage, hold, erasureRequest }
+  private enum Fault: CaseIterable {
+    case flippedBit, fullDisk, failingStore, storeOutage, spoiledObject, hold, erasureRequest
+  }
 
   static let archiveURL = "s3://simulated"
   private static let observationInterval = TimeAmount.milliseconds(50)
 
   private let cluster: Cluster
-  private let network: FileNetwork
+  private let services: FileServices
   private let technician: Technician
   private let rot: BitRot
   private let holds: HoldChecker
@@ -23,14 +25,18 @@ final class FilesScenario: Scenario, @unchecked Sendable {  // Its tasks run on 
   private let store: SimulatedStore?
   private let faults: [Fault]
   private let fillsDisks: Bool
-  private var settings = FileSettings()
+  private let drill: TieredDrill
   private var isHealed = false
+  /// The cluster on copies of the disks, once there is one.
+  private var copy: Cluster?
 
-  init(_ cluster: Cluster) {
+  private var network: FileNetwork { services.network }
+  private var settings: FileSettings { services.settings }
+
+  init(_ cluster: Cluster, drill: TieredDrill) {
+    self.drill = drill
     let scheduler = cluster.scheduler
     self.cluster = cluster
-    network = FileNetwork(cluster)
-    technician = Technician(cluster, network: network)
     (rot, holds) = (BitRot(cluster), HoldChecker(cluster))
     let isTiered = cluster.settings.localBytes > 0
     store = scheduler.chance(percent: 40) || isTiered ? SimulatedStore(seed: scheduler.dice.next()) : nil
@@ -43,7 +49,9 @@ final class FilesScenario: Scenario, @unchecked Sendable {  // Its tasks run on 
         ? cluster.settings.hasBitRot : scheduler.chance(percent: 40) && !($0 == .fullDisk && repeatsOffsets)
     }
     fillsDisks = scheduler.chance(percent: 12) && !isTiered
+    var settings = FileSettings()
     settings.localBytes = cluster.settings.localBytes
+    settings.remotePartBytes = [2048, 1 << 20][scheduler.dice.below(2)]
     settings.scrubInterval = .seconds(3)
     settings.archiveURL = store.map { _ in Self.archiveURL }
     settings.archiveInterval = .milliseconds(scheduler.dice.within(100...600))
@@ -52,6 +60,9 @@ final class FilesScenario: Scenario, @unchecked Sendable {  // Its tasks run on 
     if !fillsDisks, scheduler.chance(percent: 30) {
       settings.eraseWithin = ErasureSchedule.leastMargin + (store == nil ? .zero : settings.archiveRetention)
     }
+    services = FileServices(cluster, settings: settings, store: store)
+    technician = Technician(cluster, network: services.network)
+    services.onNoSpace = holds.noteIsNotStored
     observe()
   }
 
@@ -63,55 +74,11 @@ final class FilesScenario: Scenario, @unchecked Sendable {  // Its tasks run on 
   private func observe() {
     holds.observe()
     if settings.localBytes > 0 { TierChecker(cluster: cluster).observe(isHealed: isHealed) }
+    if let store, !isHealed { TierChecker(cluster: cluster).checkCopies(ofSpoiled: store.spoiledKeys) }
     cluster.scheduler.schedule(in: Self.observationInterval, observe)
   }
 
-  // MARK: Nodes
-
-  func nodeStarted(_ node: Node, _ server: Server) {
-    let process = server.process
-    let files = NodeFiles(
-      server.replica, settings: settings, retention: cluster.settings.retention,
-      retentionInterval: Duration(cluster.settings.retentionInterval),
-      environment: SimulatedFileEnvironment(process: process) { [self] in holds.noteIsNotStored($0) },
-      members: network.client(of: process, at: node.host),
-      logger: server.logger)
-    network.serve(files, of: process, at: node.host)
-    run(on: server, until: .beforeHandOver) { await files.run(until: $0) }
-    guard let store else { return }
-    let connection = StoreConnection(store: store, process: process) { [self] in
-      cluster.recorder.fail("an object never changes", $0)
-    } onDelete: { [self] in
-      TierChecker(cluster: cluster).deletes($0)
-    }
-    let archiving = Archiving(files: files, threads: nil) { try await $0(connection) }
-    run(on: server, until: .beforeLogCloses) { await archiving.run(until: $0) }
-  }
-
-  /// Tells the service to stop, as the server does, and does not cancel it: the archive has its last upload to make.
-  private func run(
-    on server: Server, until stage: Server.Stage,
-    _ service: @escaping @Sendable (_ stop: () async -> Void) async -> Void
-  ) {
-    let process = server.process
-    let (stop, ended) = (process.loop.makePromise(of: Void.self), process.loop.makePromise(of: Void.self))
-    process.spawn {
-      await service { try? await stop.futureResult.get() }
-      ended.succeed()
-    }
-    // The service may be waiting for a disk that has stopped, until the replica shuts down.
-    process.onDeath.append {
-      stop.succeed()
-      ended.succeed()
-    }
-    server.run(until: stage) {
-      await withTaskCancellationHandler {
-        try? await ended.futureResult.get()
-      } onCancel: {
-        stop.succeed()
-      }
-    }
-  }
+  func nodeStarted(_ node: Node, _ server: Server) { services.nodeStarted(node, server) }
 
   // MARK: Faults
 
@@ -139,6 +106,13 @@ final class FilesScenario: Scenario, @unchecked Sendable {  // Its tasks run on 
       scheduler.schedule(in: scheduler.duration(milliseconds: 100...1500)) { [self] in
         if !isHealed { store.isDown = false }
       }
+    case .spoiledObject:
+      // A flipped bit on the disk that has the last copy would be a second fault.
+      guard let store, settings.localBytes > 0, !faults.contains(.flippedBit),
+        let harm = scheduler.dice.pick(SimulatedStore.Harm.allCases)
+      else { return }
+      cluster.recorder.note("the next uploaded file is \(harm)")
+      store.spoilNextFile(by: harm)
     case .hold:
       guard let (server, files) = network.leader else { return }
       holds.changeHold(with: files, at: server)
@@ -150,12 +124,16 @@ final class FilesScenario: Scenario, @unchecked Sendable {  // Its tasks run on 
     }
   }
 
-  func survivesLoss(of node: Node) -> Bool { !faults.contains(.flippedBit) || rot.victims.contains { $0 === node } }
+  func survivesLoss(of node: Node) -> Bool {
+    guard store?.spoiledKeys.isEmpty != false else { return false }
+    return !faults.contains(.flippedBit) || rot.victims.contains { $0 === node }
+  }
 
   func heal() {
     isHealed = true
     store?.isReliable = true
     store?.isDown = false
+    store?.putBackSpoiled()
     for node in cluster.nodes { node.disk.capacityBytes = nil }
   }
 
@@ -166,16 +144,29 @@ final class FilesScenario: Scenario, @unchecked Sendable {  // Its tasks run on 
       try await technician.wait { rot.unrepaired }
       if fillsDisks { try await RunawayDrill(technician: technician).run() }
       guard let store else { return }
-      let drill = BackupDrill(technician: technician, store: store)
+      let backup = BackupDrill(technician: technician, store: store)
       guard settings.localBytes > 0 else {
-        if cluster.nodes.count == 1 { try await drill.rollBack(cluster.nodes[0]) }
-        return try await drill.restore()
+        if cluster.nodes.count == 1 { try await backup.rollBack(cluster.nodes[0]) }
+        return try await backup.restore()
       }
       let tiers = TierDrill(technician: technician, store: store)
-      if cluster.scheduler.chance(percent: 50) { try await tiers.run() }
-      try await drill.restore()
+      switch drill {
+      case .none: break
+      case .faultyStore: try await tiers.run()
+      case .spoiledUpload: try await tiers.spoilBeforeEviction()
+      case .hold: try await HoldDrill(tiers: tiers).run()
+      case .copy: try await CopyDrill(tiers: tiers, services: services).run { copy = $0 }
+      }
+      try await backup.restore()
       if settings.archiveRetention < .seconds(10) { try await tiers.awaitCollection() }
     }
+  }
+
+  func takeApart() {
+    services.onDelete = { _ in }
+    guard let copy else { return }
+    copy.onStart = nil
+    for node in copy.nodes { copy.end(node, .kill) }
   }
 
   var unfinished: String? { technician.activity ?? cluster.nodes.lazy.compactMap(unsettledFiles).first }
@@ -192,6 +183,7 @@ final class FilesScenario: Scenario, @unchecked Sendable {  // Its tasks run on 
     guard names == log.merged.localFiles.map(\.name).sorted(), log.merged.files == state.manifest.files,
       log.merged.lacking.isEmpty, log.isContiguous
     else { return "\(node.name) has \(names) instead of \(state.manifest.files.map(\.name))" }
+    if let problem = node.remoteProblem { return "\(node.name) still says: \(problem)" }
     return log.hasSegment(before: state.topics.neededFrom) ? "\(node.name) keeps segments that were merged" : nil
   }
 

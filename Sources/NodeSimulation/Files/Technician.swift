@@ -44,10 +44,12 @@ final class Technician: @unchecked Sendable {  // Its steps run on the scheduler
     }
   }
 
-  /// Creates a topic that keeps everything, in one partition.
-  func createTopic(_ name: String) async throws -> (id: TopicID, partition: PartitionNumber) {
+  /// Creates a topic of one partition.
+  func createTopic(
+    _ name: String, retentionMilliseconds: UInt64 = TopicSettings.unlimited
+  ) async throws -> (id: TopicID, partition: PartitionNumber) {
     let id = process.randomTopicID()
-    let settings = TopicSettings(retentionMilliseconds: TopicSettings.unlimited)
+    let settings = TopicSettings(retentionMilliseconds: retentionMilliseconds)
     try await change(.create(id: id, name: TopicName(name), partitions: 1, settings: settings), "creating \(name)")
     var partition: PartitionNumber?
     try await wait {

@@ -1,5 +1,7 @@
 import Archive
 import CommitLog
+import ReplicaInterface
+import Replication
 import Simulation
 
 /// What must hold at every moment while files leave the disks.
@@ -21,10 +23,38 @@ struct TierChecker {
     }
   }
 
+  /// These objects were spoiled before any member had verified them, so a disk must still have each file.
+  func checkCopies(ofSpoiled keys: [String]) {
+    guard !keys.isEmpty, let leader = cluster.leader?.server else { return }
+    // The leader's log may be ahead of what it serves, and the other way round.
+    let served = leader.log.merged.storedFiles
+    for (file, folder) in leader.log.derivedState.manifest.stored where served[file] == folder {
+      guard keys.contains(where: { folder.url(of: file).hasSuffix("/" + $0) }) else { continue }
+      cluster.recorder.cover("a stored object is faulty while disks have its file")
+      if cluster.nodes.allSatisfy({ $0.disk.content(of: "\(Node.directory)/\(file.name)") == nil }) {
+        cluster.recorder.fail("the last sound copy stays", "no disk has \(keys)")
+      }
+    }
+  }
+
   func deletes(_ key: String) {
     guard let stored = cluster.leader?.server?.log.derivedState.manifest.stored,
       stored.contains(where: { $1.url(of: $0).hasSuffix("/" + key) })
     else { return }
     cluster.recorder.fail("no needed object is deleted", key)
+  }
+}
+
+extension Node {
+  /// What its status says of object storage; nil while it is down.
+  var remoteProblem: String? {
+    server.flatMap { server in server.process.loop.enter { server.replica.nodeStatus.remote?.problem } }
+  }
+}
+
+extension Cluster {
+  /// What the leader's status says of the archive.
+  var archive: ArchiveStatus? {
+    leader?.server.flatMap { server in server.process.loop.enter { server.replica.nodeStatus.archive } }
   }
 }

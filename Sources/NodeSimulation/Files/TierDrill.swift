@@ -8,18 +8,18 @@ import Simulation
 
 /// Two topics leave the disks together. Then the store goes away, an object is lost or damaged, and the larger topic is deleted.
 struct TierDrill {
-  private static let recordBytes = 900
+  static let recordBytes = 900
   /// Its file is not a small one, which would wait on the disks for others while a backlog builds up.
-  private static let firstRecordBytes = 2000
+  static let firstRecordBytes = 2000
   /// Records of the larger topic for each of the smaller one: enough for their files to be written again without it.
   private static let ratio = 5
 
   let technician: Technician
   let store: SimulatedStore
 
-  private var cluster: Cluster { technician.cluster }
+  var cluster: Cluster { technician.cluster }
 
-  func run() async throws {
+  func prepare() async throws {
     try await technician.wait {
       cluster.leader?.server?.log.derivedState.clusterVersion == .version3 ? nil : "version 2"
     }
@@ -28,6 +28,36 @@ struct TierDrill {
     try await technician.wait {
       cluster.nodes.first { $0.server?.log.merged.lacking.isEmpty != true }.map { "\($0.name) lacks merged files" }
     }
+  }
+
+  /// Writes until every node has evicted the partition's first record.
+  func writeUntilEvicted(_ partition: PartitionNumber) async throws {
+    try await technician.produce(records: 1, bytes: Self.firstRecordBytes, to: partition)
+    while !cluster.nodes.allSatisfy({ isEvicted(partition, at: $0) }) {
+      try await technician.produce(records: Self.ratio, bytes: Self.recordBytes, to: partition)
+      try await technician.sleep(for: .milliseconds(100))
+    }
+  }
+
+  /// An object is damaged, lost or refused before any member has verified it. No record may be lost.
+  func spoilBeforeEviction() async throws {
+    try await prepare()
+    let partition = try await technician.createTopic("spoiled").partition
+    store.spoilNextFile(by: cluster.scheduler.dice.pick([.flipped, .flipped, .lost, .cold]) ?? .flipped)
+    try await technician.produce(records: 1, bytes: Self.firstRecordBytes, to: partition)
+    while !cluster.nodes.allSatisfy({ isEvicted(partition, at: $0) }) {
+      TierChecker(cluster: cluster).checkCopies(ofSpoiled: store.spoiledKeys)
+      try await technician.produce(records: Self.ratio, bytes: Self.recordBytes, to: partition)
+      try await technician.sleep(for: .milliseconds(100))
+    }
+    TierChecker(cluster: cluster).checkCopies(ofSpoiled: store.spoiledKeys)
+    if store.spoiledKeys.isEmpty { cluster.recorder.cover("a faulty object is replaced from a disk") }
+    // It may be a file of a base, which is never stored.
+    store.putBackSpoiled()
+  }
+
+  func run() async throws {
+    try await prepare()
     let (small, large) = try await (technician.createTopic("small"), technician.createTopic("large"))
     try await technician.produce(records: 1, bytes: Self.firstRecordBytes, to: small.partition)
     while !cluster.nodes.allSatisfy({ isEvicted(small.partition, at: $0) }) {
@@ -64,16 +94,17 @@ struct TierDrill {
   func awaitCollection() async throws {
     try await endHold()
     try await technician.wait {
-      guard let manifest = cluster.leader?.server?.log.derivedState.manifest else { return "no node leads" }
+      guard let manifest = cluster.leader?.server?.log.derivedState.manifest, let folder = cluster.archive?.folder
+      else { return "no node leads" }
       let names = Set(manifest.files.map(\.name))
       let left = store.objects.keys.filter {
-        $0.contains("/files/") && !names.contains(String($0.split(separator: "/")[2]))
+        $0.hasPrefix("\(folder)/files/") && !names.contains(String($0.split(separator: "/")[2]))
       }
       return left.min().map { "nothing deletes \($0)" }
     }
   }
 
-  private func endHold() async throws {
+  func endHold() async throws {
     try await technician.wait {
       guard let (server, files) = technician.network.leader else { return "no node leads" }
       return server.process.loop.enter {
@@ -100,15 +131,25 @@ struct TierDrill {
     store.isDown = false
   }
 
+  /// No disk has the file. The leader rebuilds it, or says that it cannot.
   private func spoilObject(of partition: PartitionNumber, at node: Node) async throws {
-    guard let file = firstFile(of: partition, at: node),
-      let (key, sound) = store.objects.first(where: { $0.key.hasSuffix(file.name) })
+    guard let file = firstFile(of: partition, at: node), let folder = node.server?.log.merged.folder(of: file),
+      let harm = cluster.scheduler.dice.pick(SimulatedStore.Harm.allCases)
     else { return }
-    let isLost = cluster.scheduler.chance(percent: 50)
-    store.objects[key] = isLost ? nil : ByteBuffer(bytes: sound.readableBytesView.map { ~$0 })
-    try await expectRefusal(of: partition, at: node, naming: file.name)
-    cluster.recorder.cover(isLost ? "a stored object is lost" : "a stored object is damaged")
-    store.objects[key] = sound
+    store.spoil("\(folder.name)/files/\(file.name)", by: harm)
+    cluster.recorder.cover("a stored object is \(harm)")
+    // A read from the cache tells no node of it, and the scrub has to.
+    try await expectRefusal(of: partition, at: node, naming: "topic small partition 0 offsets 0 to")
+    try await technician.wait {
+      store.spoiledKeys.isEmpty || cluster.leader?.remoteProblem?.contains("cannot repair") == true
+        ? nil : "the leader neither repairs \(file.name) nor says why it cannot"
+    }
+    if store.spoiledKeys.isEmpty {
+      cluster.recorder.cover("a faulty object is rebuilt from the archive's entries")
+    } else {
+      cluster.recorder.cover("a faulty object cannot be rebuilt, and is put back")
+      store.putBackSpoiled()
+    }
   }
 
   private func expectRefusal(of partition: PartitionNumber, at node: Node, naming name: String = "") async throws {
@@ -120,10 +161,8 @@ struct TierDrill {
       }
     } catch LogError.remoteUnavailable {
       try await technician.wait {
-        let problem = node.server.flatMap { server in
-          server.process.loop.enter { server.replica.nodeStatus.remote?.problem }
-        }
-        return problem.map { name.isEmpty || $0.contains(name) } == true
+        let isRepaired = !name.isEmpty && store.spoiledKeys.isEmpty
+        return isRepaired || node.remoteProblem.map { name.isEmpty || $0.contains(name) } == true
           ? nil : "the status of \(node.name) hides a faulty store"
       }
     }
@@ -147,7 +186,7 @@ struct TierDrill {
     }.get()
   }
 
-  private func records(of partition: PartitionNumber, at node: Node) async throws -> [TopicBatch] {
+  func records(of partition: PartitionNumber, at node: Node) async throws -> [TopicBatch] {
     var batches: [TopicBatch] = []
     while true {
       do {

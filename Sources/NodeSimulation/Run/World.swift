@@ -53,7 +53,7 @@ package final class World {
     scheduler = Scheduler(seed: seed)
     recorder = Recorder(scheduler, transcript: transcript)
     cluster = Cluster(NodeSettings(&scheduler.dice, isTiered: isTiered), scheduler, recorder)
-    files = FilesScenario(cluster)
+    files = FilesScenario(cluster, drill: TieredDrill(seed: seed))
     scenarios = [files]
     members = MemberAdministrator(cluster)
     nemesis = Nemesis(cluster, members: members, scenarios: scenarios)
@@ -150,6 +150,7 @@ package final class World {
     scheduler.hasEnded = true
     (cluster.onStart, cluster.onExit, cluster.onUnusableVolume) = (nil, nil, nil)
     for node in cluster.nodes { cluster.end(node, .kill) }
+    files.takeApart()
     while scheduler.runNext() {}
     (workload, unfinished) = (nil, { nil })
   }

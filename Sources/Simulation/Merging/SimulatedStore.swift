@@ -7,12 +7,42 @@ import TestSupport
 package final class SimulatedStore: ObjectStore {
   package struct Unavailable: Error { package init() {} }
 
+  package enum Harm: CaseIterable, Sendable {
+    case lost
+    /// One bit flips in the first record.
+    case flipped
+    /// It is listed, and reads are refused.
+    case cold
+  }
+
   private struct State {
     var random: SeededGenerator
     var objects: [String: ByteBuffer] = [:]
     var unlisted: [String] = []
+    /// The objects that ``spoil(_:by:)`` has changed, as they were.
+    var sound: [String: ByteBuffer] = [:]
+    var refused: Set<String> = []
+    var spoilsNextFile: Harm?
     var isReliable = false
     var isDown = false
+
+    mutating func spoil(_ key: String, by harm: Harm) {
+      guard let content = objects[key], sound[key] == nil else { return }
+      sound[key] = content
+      switch harm {
+      case .lost: objects[key] = nil
+      case .cold: refused.insert(key)
+      case .flipped:
+        var bytes = Array(content.readableBytesView)
+        bytes[0] ^= 1
+        objects[key] = ByteBuffer(bytes: bytes)
+      }
+    }
+
+    mutating func set(_ key: String, to content: ByteBuffer?) {
+      (objects[key], sound[key]) = (content, nil)
+      refused.remove(key)
+    }
   }
 
   private let state: Mutex<State>
@@ -30,10 +60,23 @@ package final class SimulatedStore: ObjectStore {
     set { state.withLock { $0.isDown = newValue } }
   }
 
-  /// As somebody with the bucket's console sees and changes them.
-  package var objects: [String: ByteBuffer] {
-    get { state.withLock { $0.objects } }
-    set { state.withLock { $0.objects = newValue } }
+  /// As somebody with the bucket's console sees them.
+  package var objects: [String: ByteBuffer] { state.withLock { $0.objects } }
+
+  package func spoil(_ key: String, by harm: Harm) { state.withLock { $0.spoil(key, by: harm) } }
+
+  /// The next merged file that is uploaded is spoiled at once.
+  package func spoilNextFile(by harm: Harm) { state.withLock { $0.spoilsNextFile = harm } }
+
+  /// The objects that were spoiled, and have not been written or deleted since.
+  package var spoiledKeys: [String] { state.withLock { $0.sound.keys.sorted() } }
+
+  /// As an administrator would from the bucket's versions.
+  package func putBackSpoiled() {
+    state.withLock { state in
+      for (key, content) in state.sound { state.set(key, to: content) }
+      state.spoilsNextFile = nil
+    }
   }
 
   /// A reliable store with the objects that this one has now.
@@ -48,15 +91,19 @@ package final class SimulatedStore: ObjectStore {
   package func put(_ key: String, bytes: UInt64, read: (Range<UInt64>) async throws -> ByteBuffer) async throws {
     let content = try await read(0..<bytes)
     try call { state in
-      guard state.objects[key] ?? content == content else { throw BrokenPromise("\(key) gets another content") }
-      if state.objects.updateValue(content, forKey: key) == nil, !state.isReliable, Bool.random(using: &state.random) {
+      let earlier = state.sound[key] ?? state.objects[key]
+      guard earlier ?? content == content else { throw BrokenPromise("\(key) gets another content") }
+      state.set(key, to: content)
+      if earlier == nil, !state.isReliable, Bool.random(using: &state.random) {
         state.unlisted = state.unlisted.suffix(2) + [key]
       }
+      if earlier == nil, key.contains("/files/"), let harm = state.spoilsNextFile.take() { state.spoil(key, by: harm) }
     }
   }
 
   package func get(_ key: String, _ range: Range<UInt64>) async throws -> ByteBuffer {
     try call { state in
+      guard !state.refused.contains(key) else { throw ArchiveError(key, refusal: "403 InvalidObjectState") }
       guard let part = state.objects[key]?.slice().getSlice(at: Int(range.lowerBound), length: range.count) else {
         throw BrokenPromise("\(key) is needed, and not in the archive")
       }
@@ -72,7 +119,7 @@ package final class SimulatedStore: ObjectStore {
     }
   }
 
-  package func delete(_ key: String) throws { try call { $0.objects[key] = nil } }
+  package func delete(_ key: String) throws { try call { $0.set(key, to: nil) } }
 
   /// One call in ten fails, before its effect or after.
   private func call<Result: Sendable>(_ effect: (inout State) throws -> Result) throws -> Result {
