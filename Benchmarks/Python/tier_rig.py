@@ -43,12 +43,21 @@ def metric(ops_port: int, name: str) -> float:
         return sum(float(line.split()[-1]) for line in answer.read().decode().splitlines() if line.split(" ")[0] == name)
 
 
+class Exchange:
+    """The last request on one connection."""
+
+    is_answered, is_for_file = True, False
+
+
 class Store:
     """SeaweedFS as the nodes reach it. The proxy delays each request, counts it, and can be away."""
 
     def __init__(self, folder: str) -> None:
         self.delay, self.is_away = 0.0, False
         self.requests: collections.Counter[str] = collections.Counter()
+        # The bytes of requests for merged files and of their answers, by "read" and "written".
+        self.file_bytes: collections.Counter[str] = collections.Counter()
+        self.lock = threading.Lock()
         ports = {part: free_port() for part in SEAWEED_PARTS}
         self.port, self.filer = ports["s3"], f"http://127.0.0.1:{ports['filer']}/buckets"
         os.makedirs(folder)
@@ -82,22 +91,26 @@ class Store:
             if self.is_away:
                 client.close()
                 continue
-            server, is_answered = socket.create_connection(("127.0.0.1", self.port)), [True]
+            server, exchange = socket.create_connection(("127.0.0.1", self.port)), Exchange()
             # Before a thread can close one.
             for end in client, server:
                 end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             for source, sink in (client, server), (server, client):
-                threading.Thread(target=self.forward, args=(source, sink, source is client, is_answered), daemon=True).start()
+                threading.Thread(target=self.forward, args=(source, sink, source is client, exchange), daemon=True).start()
 
-    def forward(self, source: socket.socket, sink: socket.socket, is_request: bool, is_answered: list[bool]) -> None:
+    def forward(self, source: socket.socket, sink: socket.socket, is_request: bool, exchange: Exchange) -> None:
         buffer = memoryview(bytearray(1 << 20))
         with contextlib.suppress(OSError):
             while (count := source.recv_into(buffer)) and not self.is_away:
-                if is_request and is_answered[0]:
+                if is_request and exchange.is_answered:
                     line = bytes(buffer[:min(count, 300)]).split(b"\r")[0].decode(errors="replace")
                     self.requests["LIST" if "list-type" in line else line.split(" ")[0]] += 1
+                    exchange.is_for_file = "/files/" in line
                     time.sleep(self.delay)
-                is_answered[0] = not is_request
+                exchange.is_answered = not is_request
+                if exchange.is_for_file:
+                    with self.lock:
+                        self.file_bytes["written" if is_request else "read"] += count
                 sink.sendall(buffer[:count])
         with contextlib.suppress(OSError):
             sink.shutdown(socket.SHUT_RDWR)
