@@ -203,6 +203,13 @@ struct ClusterViewTests {
     #expect(ClusterView([try answer(leader)]).problems == ["a leads, but producers are refused"])
   }
 
+  @Test("a follower that keeps up says what it knows of")
+  func troubledFollower() throws {
+    let leader = report("a", [member("a", isLeader: true), member("b", lag: 0)], state: .leader, leader: "a")
+    let follower = report("b", [], leader: "a") { $0.problem = "it has voted without c" }
+    #expect(ClusterView([try answer(leader), try answer(follower)]).problems.contains("b: it has voted without c"))
+  }
+
   @Test("what is wrong with a member is said in words")
   func memberProblems() throws {
     let members = [

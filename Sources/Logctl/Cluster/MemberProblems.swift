@@ -14,7 +14,7 @@ struct MemberProblems {
   private var own: NodeReport? { self.answers.compactMap(\.known).first { $0.identity == self.member.identity } }
 
   var list: [String] {
-    [self.absence, self.silence, self.lag, self.moved, self.room, self.leading].compactMap { $0 }
+    [self.absence, self.silence, self.lag, self.moved, self.room, self.leading, self.following].compactMap { $0 }
   }
 
   /// It does not answer here, or another node does in its place.
@@ -68,6 +68,13 @@ struct MemberProblems {
   private var leading: String? {
     guard let own, own.state == .leader, own.hasRoom, let problem = own.problem else { return nil }
     return "\(self.name) leads, but \(problem)"
+  }
+
+  /// A member may keep up with the leader, or have none, and still know of a problem.
+  private var following: String? {
+    guard let own, own.state != .leader, own.hasRoom, let problem = own.problem, self.lag?.contains(problem) != true
+    else { return nil }
+    return "\(self.name): \(problem)"
   }
 
   private var room: String? {
