@@ -32,6 +32,8 @@ package enum PlantedNodeFault: String, CaseIterable, Sendable {
   case rightsOfLogin
   /// The condition of an append is compared with the committed records, and not with all that were proposed.
   case conditionOnCommitted
+  /// After a loss of power, a node votes as if its disk had kept all that it acknowledged.
+  case tailTrustedAfterPowerLoss
 
   #if DEBUG
   @TaskLocal package static var planted: PlantedNodeFault?

@@ -94,6 +94,8 @@ struct CutIntentTests {
     #expect(log.recovery.removedFiles.allSatisfy { $0.hasSuffix(".index") })
     #expect(!(try Files.list(directory.path).contains("cut")))
     try log.add(["again"])
+    // The copy had no end mark.
+    log.noteVerifiedTail()
     try log.close()
     let again = try Log(directory: directory.path, configuration: small)
     #expect(again.recovery == RecoveryReport())

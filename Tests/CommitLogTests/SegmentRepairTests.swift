@@ -88,6 +88,19 @@ import Testing
     #expect(try replicas.damaged.values() == Replicas.values)
   }
 
+  @Test func `Damage to every copy costs the entries up to the next one in an index`() throws {
+    let replicas = try Replicas()
+    for log in [replicas.damaged, replicas.sound] { try flip("value 7", in: log.path) }
+    #expect(try scrub(replicas.damaged).count == 1)
+    #expect(throws: LogError.self) { try replicas.repair() }
+    let unreadable = (0..<40 as Range<UInt64>).filter {
+      (try? replicas.damaged.read(from: Offset($0), maximumBytes: 1)) == nil
+    }
+    // These segments are too small for a second entry in their indexes.
+    let next = try replicas.damaged.view().segments[1].base.nextOffset.rawValue
+    #expect(next < 40 && unreadable == Array(7..<next))
+  }
+
   @Test func `A checkpoint is repaired from the segment before it, without another member`() throws {
     let replicas = try Replicas()
     try flip(replicas.stores[1], at: StoreHeader.bytes + 3)

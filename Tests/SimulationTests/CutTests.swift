@@ -33,6 +33,21 @@ struct CutTests {
     return log
   }
 
+  @Test("an opening that is stopped while it cuts a torn tail does not forget the cut")
+  func stoppedOpening() throws {
+    let disk = SimulatedDisk(seed: 1)
+    let before = try log(on: disk, batches: 2, bytes: 100)
+    try before.append([batch("torn", after: before.acceptedEnd)])
+    let torn = disk.afterKill(seed: 1)
+    let position = try #require(torn.content(of: Self.store)?.lastIndex { $0 != 0 })
+    torn.flip(bit: 0, ofByte: position, in: Self.store)
+    torn.recordMoments()
+    #expect(try log(on: torn).recovery.tornTail != nil)
+    for moment in torn.takeMoments() {
+      #expect(try log(on: SimulatedDisk(seed: 1, image: moment.image)).recovery.isTailUnverified, "\(moment.operation)")
+    }
+  }
+
   @Test("a cut whose zeroed block came before its length is finished, not taken for damage")
   func zeroedBlock() throws {
     let disk = SimulatedDisk(seed: 1)

@@ -23,7 +23,7 @@ struct DamagedTail {
     store = try Store.open(in: directory, base: last, incarnation: incarnation)
   }
 
-  /// - Returns: false if nothing was changed, because the log has no other copy or too little is known of it.
+  /// - Returns: false if nothing was changed, because the log has no other copy.
   func resolve(
     _ isReplicated: (DerivedState.Configuration?) -> Bool, _ report: inout RecoveryReport
   ) throws(LogError) -> Bool {
@@ -32,11 +32,16 @@ struct DamagedTail {
     while case .batch = try replay.next() {}
     let (last, configuration) = try searchBehindDamage()
     let incarnation = store.header.incarnation
+    guard isReplicated(configuration ?? replay.derived.configuration) else { return false }
     // The mark is written for whole syncs, so one that is past the damage covers all that followed it without a sync mark.
-    guard let lost = [last, try EndMark.read(in: directory, incarnation)].compactMap(\.self).max(),
-      lost > replay.end.lastEntry, isReplicated(configuration ?? replay.derived.configuration)
-    else { return false }
-    _ = try EndMark.open(in: directory, incarnation, at: replay.end, lostThrough: lost)
+    var lost = max(last ?? .none, try EndMark.read(in: directory, incarnation) ?? .none)
+    if lost <= replay.end.lastEntry {
+      // The damage is in the last write before a loss of power. Its sync mark shows that it had one entry at least.
+      lost = EntryID(index: replay.end.nextIndex, term: replay.end.lastTerm)
+      report.isTailUnverified = true
+    }
+    _ = try EndMark.open(
+      in: directory, incarnation, at: replay.end, lostThrough: lost, isTailUnverified: report.isTailUnverified)
     if !directory.has(Self.copyName) { try keepCopy() }
     try store.cut(at: position)
     report.discardedTail = error

@@ -159,6 +159,11 @@ package final class Log: Sendable {
     writer.withLock { $0.mark() }
   }
 
+  /// Notes that the log has every committed entry that it may have lost; see ``RecoveryReport/isTailUnverified``. Blocks on the disk.
+  package func noteVerifiedTail() {
+    writer.withLock { state in if state.failure == nil { state.endMark?.noteVerifiedTail() } }
+  }
+
   /// Removes the batch with that index and all after it, which another leader's log contradicts. Durable on return. When it
   /// throws and the log has not failed, nothing was removed.
   ///

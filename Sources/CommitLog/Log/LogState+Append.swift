@@ -360,7 +360,7 @@ extension LogState {
       mark()
       try failing { (state) throws(LogError) in
         try state.active.store.file.sync()
-        try state.endMark?.sync()
+        try state.endMark?.close()
       }
     }
     failure = .closed

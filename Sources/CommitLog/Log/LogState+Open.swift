@@ -43,6 +43,7 @@ extension LogState {
       report.finishedCut = RecoveryReport.Cut(
         file: directory.path(of: Store.name(intent.base)), position: intent.position)
     }
+    if !report.created { report.isTailUnverified = try EndMark.isTailUnverified(in: directory, metadata.incarnation) }
     var state: LogState
     do throws(LogError) {
       state = try openSegments(in: directory, configuration, metadata.incarnation, isReplicated, &report)
@@ -58,7 +59,8 @@ extension LogState {
     }
     if report.lostThrough == nil, directory.has(DamagedTail.copyName) { try directory.remove(DamagedTail.copyName) }
     state.endMark = try EndMark.open(
-      in: directory, metadata.incarnation, at: state.flushed, lostThrough: report.lostThrough)
+      in: directory, metadata.incarnation, at: state.flushed, lostThrough: report.lostThrough,
+      isTailUnverified: report.isTailUnverified)
     let committed = state.openReserve()
     return Opened(state: state, vote: vote, metadata: metadata, report: report, committed: committed)
   }
@@ -210,6 +212,8 @@ extension LogState {
     case .unused: return
     case .damaged(let what): throw store.damaged(at: position, what)
     case .torn(let bytes):
+      try EndMark.noteUnverifiedTail(in: store.directory, store.header.incarnation)
+      report.isTailUnverified = true
       // No mark follows, so that zeros from here on without the new length are a torn tail again: no note is needed.
       try store.file.truncate(to: position.rawValue)
       report.tornTail = RecoveryReport.TornTail(file: store.file.path, position: position, bytes: bytes)

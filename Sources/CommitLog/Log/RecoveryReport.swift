@@ -15,8 +15,11 @@ package struct RecoveryReport: Hashable, Sendable {
 
   /// The directory was empty before.
   package internal(set) var created = false
-  /// A write that was under way when the process or the machine stopped; it was never acknowledged.
+  /// A write that was under way when the process or the machine stopped, or a last write that was damaged: they look the same.
   package internal(set) var tornTail: TornTail?
+  /// The log may lack a last write that was synced, because the power was lost or a torn tail was cut. Every opening says so until
+  /// ``Log/noteVerifiedTail()``.
+  package internal(set) var isTailUnverified = false
   /// The log had been flushed up to this entry, and now ends before it.
   package internal(set) var lostThrough: EntryID?
   /// A cut from the back that was under way.
@@ -25,7 +28,7 @@ package struct RecoveryReport: Hashable, Sendable {
   package internal(set) var healedVote: String?
   /// Where the log starts that an unfinished reset replaced the old one by.
   package internal(set) var finishedReset: LogEnd?
-  /// The damage at which the last segment of a replicated log was cut; ``lostThrough`` says how far it had reached.
+  /// The damage at which the last segment of a replicated log was cut; ``lostThrough`` says how far it had reached at least.
   package internal(set) var discardedTail: LogError?
   /// The last store, if its checkpoint was damaged and was computed again from the segment before it.
   package internal(set) var rebuiltCheckpoint: String?

@@ -200,7 +200,7 @@ final class Store: Sendable {
   enum Tail {
     /// Zeros: room not yet used.
     case unused
-    /// What a crash left of a write that nobody was told of.
+    /// A crash has interrupted a write, or the last write was damaged and its mark lost.
     case torn(bytes: UInt64)
     /// They were synced once, for a sync mark follows.
     case damaged(String)

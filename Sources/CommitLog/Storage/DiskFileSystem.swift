@@ -5,7 +5,19 @@ import Synchronization
 
 /// The real disk: every system call on names is here.
 package struct DiskFileSystem: FileSystem {
-  package init() {}
+  package let bootID: UInt64?
+
+  package init() { bootID = Self.kernelBootID }
+
+  /// For a test that stands in for a restart of the machine.
+  init(bootID: UInt64?) { self.bootID = bootID }
+
+  /// The first half of the random UUID that the kernel draws when it starts. Containers see their host's.
+  private static let kernelBootID: UInt64? = {
+    let (path, uuidCharacters, halfDigits) = ("/proc/sys/kernel/random/boot_id", 36, 16)
+    guard let text = try? DiskFile(path, .reading).read(at: 0, count: uuidCharacters) else { return nil }
+    return UInt64(String(buffer: text).filter(\.isHexDigit).prefix(halfDigits), radix: 16)
+  }()
 
   package func makeDirectory(_ path: String) throws(LogError) -> DirectoryCreation {
     if mkdir(path, 0o750) == 0 { return .made }

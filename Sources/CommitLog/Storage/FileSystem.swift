@@ -9,6 +9,8 @@ package import NIOCore
 ///
 /// Errors are those of ``LogError``: `noSpace` when the disk or the quota is full, `syncFailed` from a sync, else `io`.
 package protocol FileSystem: Sendable {
+  /// Changes whenever the page cache may have been lost, as when the machine restarts; nil: not known.
+  var bootID: UInt64? { get }
   /// Makes one directory.
   func makeDirectory(_ path: String) throws(LogError) -> DirectoryCreation
   /// The names in a directory, sorted, without `.` and `..`.

@@ -19,6 +19,8 @@ private struct DefectiveFileSystem: FileSystem {
   let base: any FileSystem
   let defect: PlantedDefect
 
+  var bootID: UInt64? { base.bootID }
+
   func makeDirectory(_ path: String) throws(LogError) -> DirectoryCreation { try base.makeDirectory(path) }
   func names(inDirectory path: String) throws(LogError) -> [String] { try base.names(inDirectory: path) }
   func hasFile(_ path: String) -> Bool { base.hasFile(path) }

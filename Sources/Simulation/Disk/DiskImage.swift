@@ -4,6 +4,8 @@ package struct DiskImage: Sendable {
   var files: [FileImage] = []
   /// By absolute path.
   var directories: [String: DirectoryImage] = ["/": DirectoryImage()]
+  /// Counts the starts of the machine.
+  var bootID: UInt64 = 1
 
   static func split(_ path: String) -> (directory: String, name: String) {
     guard let slash = path.utf8.lastIndex(of: UInt8(ascii: "/")) else { return ("/", path) }
@@ -48,6 +50,7 @@ package struct DiskImage: Sendable {
 
   func afterCrash(_ outcome: inout CrashOutcome) -> DiskImage {
     var found = DiskImage()
+    found.bootID = bootID + 1
     // In order: the outcome is drawn along the way. A directory comes after the one that holds it.
     for (path, directory) in directories.sorted(by: { $0.key < $1.key }) {
       let (parent, name) = Self.split(path)

@@ -80,6 +80,12 @@ package final class SimulatedDisk: FileSystem {
     SimulatedDisk(seed: seed, image: image.afterCrash(seed: seed), transcript: transcript)
   }
 
+  /// The same when the kernel has written nothing back by itself, as within half a minute of a write.
+  package func afterCrashWithoutWriteBack(seed: UInt64) -> SimulatedDisk {
+    var outcome = CrashOutcome(keeping: .nothing, seed: seed)
+    return SimulatedDisk(seed: seed, image: image.afterCrash(&outcome), transcript: transcript)
+  }
+
   /// What the next process finds when this one is killed now: everything, synced or not.
   package func afterKill(seed: UInt64) -> SimulatedDisk {
     SimulatedDisk(seed: seed, image: image, transcript: transcript)
@@ -100,6 +106,8 @@ package final class SimulatedDisk: FileSystem {
   }
 
   // MARK: FileSystem
+
+  package var bootID: UInt64? { state.withLock { $0.image.bootID } }
 
   func perform(_ operation: DiskOperation) throws(LogError) {
     try state.withLock { (state) throws(LogError) in try perform(operation, in: &state) }

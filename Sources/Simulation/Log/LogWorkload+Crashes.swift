@@ -2,6 +2,9 @@ import CommitLog
 import TestSupport
 
 extension LogWorkload {
+  /// See docs/formats.md.
+  private static let endMarkBytes = 24
+
   /// Stops the machine as it is, opens the log, works on, and stops it again, perhaps in the middle of either.
   mutating func stopAndLiveOn() throws(Interruption) {
     if Int.random(in: 0..<6, using: &random) == 0 { kill() } else { losePower() }
@@ -43,26 +46,31 @@ extension LogWorkload {
     // What holds nothing of the log is made anew.
     let kept = paths.filter { !$0.hasSuffix(".index") && !$0.hasSuffix(".partitions") && !$0.hasSuffix(".new") }
     let before = kept.map { disk.content(of: $0) }
-    guard let error = try readAll() else { return }
+    guard let (error, isOpened) = try readAll() else { return }
     transcript?.add("  \(error)")
     guard case .damaged(path, let reported, _) = error, reported.rawValue <= UInt64(position) else {
       throw .broken("bit \(bit) of byte \(position) of \(path) was flipped, which is told as: \(error)")
     }
-    guard kept.map({ disk.content(of: $0) }) == before else {
+    let isUnchanged = zip(kept, before).allSatisfy { path, content in
+      // An opening that succeeds notes behind the end mark that the log is open.
+      let compared = isOpened && path.hasSuffix("/end") ? Self.endMarkBytes : Int.max
+      return disk.content(of: path)?.prefix(compared) == content?.prefix(compared)
+    }
+    guard isUnchanged else {
       throw .broken("damage of \(path) at byte \(position) was reported, and files were changed all the same")
     }
     statistics.damageReports += 1
   }
 
   /// Opens the log and compares all of it.
-  /// - Returns: the error that this met.
-  private mutating func readAll() throws(Interruption) -> LogError? {
+  /// - Returns: the error that this met, and whether that was after the opening.
+  private mutating func readAll() throws(Interruption) -> (error: LogError, isOpened: Bool)? {
     model.crash()
     let log: Log
     do throws(LogError) {
       log = try Log(directory: Self.directory, configuration: configuration, fileSystem: disk)
     } catch {
-      return error
+      return (error, false)
     }
     if let difference = model.reopen(log) { throw .broken("after a bit flip, \(difference)") }
     do throws(LogCheck.Failure) {
@@ -71,7 +79,7 @@ extension LogWorkload {
     } catch {
       switch error {
       case .differs(let what): throw .broken("after a bit flip, \(what)")
-      case .error(let error): return error
+      case .error(let error): return (error, true)
       }
     }
   }

@@ -57,7 +57,12 @@ extension MergeSimulation {
     (next.mayLack, next.segmentDamage) = (before.mayLack || !before.isCurrent, before.segmentDamage)
     if next.log.recovery.discardedTail != nil {
       note("discarded tails", next.name)
-      guard next.log.recovery.lostThrough == before.log.flushedEnd.lastEntry else {
+      // Damage in the last write hides how many entries it had.
+      let (recovery, end) = (next.log.recovery, next.log.flushedEnd)
+      let isLowerBound =
+        recovery.isTailUnverified && recovery.lostThrough == EntryID(index: end.nextIndex, term: end.lastTerm)
+        && end.nextIndex < before.log.flushedEnd.nextIndex
+      guard recovery.lostThrough == before.log.flushedEnd.lastEntry || isLowerBound else {
         throw BrokenPromise("\(next.name) does not know how far its log had reached")
       }
     }
