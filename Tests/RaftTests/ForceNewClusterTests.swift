@@ -38,6 +38,22 @@ struct ForceNewClusterTests {
     #expect(cluster["b"].status.commitIndex == cluster["b"].status.lastIndex)
   }
 
+  @Test("exactly the records that it had not received are lost")
+  func loss() {
+    var cluster = TestCluster(voters: ["a", "b", "c"])
+    cluster.elect("a")
+    cluster.propose("received", at: "a")
+    cluster.deliver()
+    cluster.isolate("b")
+    cluster.propose("missed", at: "a")
+    cluster.run(for: .seconds(5))
+    #expect(cluster.values(of: "c") == ["received", "missed"] && cluster.commit(of: "a") == 4)
+    force("b", &cluster)
+    cluster.propose("new", at: "b")
+    #expect(cluster.values(of: "b") == ["received", "new"])
+    #expect(cluster["b"].status.commitIndex == cluster["b"].status.lastIndex)
+  }
+
   @Test("after a crash with the entry on the disk it leads again by itself")
   func restart() {
     var cluster = TestCluster(voters: ["a", "b", "c"])

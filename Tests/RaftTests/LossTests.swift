@@ -68,6 +68,16 @@ struct LossTests {
     #expect(cluster.violations == [])
   }
 
+  @Test("a disk that was put back unnoticed while the leader is away loses exactly the records that only the two had")
+  func unnoticed() throws {
+    var cluster = withOneBehind()
+    cluster.isolate("a")
+    try shorten("b", by: 1, keepsMark: false, in: &cluster)
+    cluster.run(for: .seconds(10))
+    #expect(cluster.violations.first == "b leads in term 3 without 4@2")
+    #expect(cluster.values(of: "b") == ["x"] && cluster.values(of: "c") == ["x"])
+  }
+
   @Test("a disk that was put back does not commit the entries of a former leader that it has again")
   func staleTail() throws {
     var cluster = TestCluster(voters: ["a", "b", "c"])

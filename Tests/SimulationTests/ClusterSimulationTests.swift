@@ -47,9 +47,19 @@ struct ClusterSimulationTests {
     let rare: [CoveragePoint] = [
       .crash, .pause, .wipe, .hungDisk, .refusedWrite, .bridge, .oneWayPartition, .truncation, .rejection,
       .snapshotInstalled, .transferDone, .preVoteRefused, .checkQuorumStepDown, .deduplicated, .removed, .promoted,
-      .shortenedLog, .rolledBackLog, .lossFound, .lossEnded,
+      .shortenedLog, .rolledBackLog, .lossFound, .lossEnded, .tailVerified,
     ]
     for point in rare { #expect(coverage[point] > 0, "\(point.label)") }
+  }
+
+  /// Longer runs, because the wait has to outlast its timeout.
+  @Test("after a loss of power there is progress without a member that stays away")
+  func absentMember() throws {
+    let plans = (0..<300 as Range<UInt64>).lazy.map { ClusterPlan(seed: $0, events: Self.events * 6) }
+    for plan in plans where plan.crashesLosePower {
+      if try ClusterSimulation.run(plan).coverage[.membersSkipped] > 0 { return }
+    }
+    Issue.record("no node votes without a member")
   }
 
   /// Seeds that found them; those whose bug the core's own invariants find first, by ending the process, are left to

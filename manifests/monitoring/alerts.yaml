@@ -219,6 +219,16 @@ groups:
           summary: "The disk of {{ $labels.namespace }}/{{ $labels.pod }} has lost entries that were acknowledged."
           description: "The server gets them back from the others, but its volume cannot be trusted."
           runbook_url: "docs/operations.md#proglogdisklostentries"
+      - alert: ProgLogUnverifiedVote
+        expr: |
+          proglog_raft_unverified_votes_total > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.namespace }}/{{ $labels.pod }} has voted without a member after a loss of power."
+          description: "That member may have the only copy of the last records. Copy its volume before it starts again."
+          runbook_url: "docs/operations.md#proglogunverifiedvote"
       - alert: ProgLogDataDamaged
         expr: |
           proglog_damaged_segments > 0

@@ -73,6 +73,7 @@ enum MetricDescriptions {
     .init("proglog_raft_leader_changes_total", "Times this node found a leader, a new one or the same again."),
     .init("proglog_raft_commit_duration_seconds", "Time from a proposal to its commit, on the leader."),
     .init("proglog_raft_entry_losses_total", "Times this node found that its disk had lost acknowledged entries."),
+    .init("proglog_raft_unverified_votes_total", "Times this node stopped waiting for a member after a power loss."),
     .init("proglog_raft_truncations_total", "Times entries that the leader does not have were cut off."),
     .init("proglog_raft_snapshots_installed_total", "Times the log was replaced with the start of the leader's."),
     .init("proglog_raft_last_index", "The last entry of this node's log."),

@@ -49,6 +49,7 @@ extension RaftCore {
   mutating func electionTimedOut() {
     guard canCampaign else {
       resetElectionTimer()
+      announceWithoutCampaign()
       return forgetSilentLeader()
     }
     retrySoon()
@@ -82,6 +83,8 @@ extension RaftCore {
     role = .preCandidate
     forgetLeader()
     ballot = Ballot(granted: [peer])
+    // The only voter is a quorum without hearing anybody.
+    if configuration?.voters == [peer] { unverifiedTail?.noteContact(with: peer, at: now.instant) }
     ask(VoteRequest(term: Term(term.rawValue + 1), last: log.last, isPreVote: true, isTransfer: false))
     countVotes()
   }
@@ -91,6 +94,7 @@ extension RaftCore {
     forgetLeader()
     term = Term(term.rawValue + 1)
     vote = peer
+    noteVote(forLogEndingAt: log.last)
     // Its own vote counts when it is on the disk (openraft ee460f37).
     ballot = Ballot(isTransfer: isTransfer)
     resetElectionTimer()
@@ -98,7 +102,8 @@ extension RaftCore {
   }
 
   private mutating func ask(_ request: VoteRequest) {
-    for voter in configuration?.voters ?? [] where voter != peer { send(.voteRequest(request), to: voter) }
+    let asked = request.isPreVote && unverifiedTail != nil ? witnesses : configuration?.voters ?? []
+    for member in asked where member != peer { send(.voteRequest(request), to: member) }
   }
 
   mutating func countOwnVote() {
@@ -112,7 +117,8 @@ extension RaftCore {
   private mutating func countVotes() {
     guard let configuration else { return }
     if configuration.hasQuorum({ ballot.granted.contains($0) }) {
-      role == .preCandidate ? startElection(isTransfer: false) : becomeLeader()
+      guard role == .preCandidate else { return becomeLeader() }
+      if awaitedMembers(beyond: log.last).isEmpty { startElection(isTransfer: false) }
     } else if configuration.hasQuorum({ ballot.rejected.contains($0) }) {
       becomeFollower(term: term, leader: nil)
     }
@@ -125,9 +131,10 @@ extension RaftCore {
     // A node that does not know that it is a voter votes all the same: its configuration may be behind (thesis §4.2.1).
     if has(.learnerRefusesVote), configuration?.isVoter(peer) != true { return }
     let isFree = vote == sender || (vote == nil && leader == nil)
-    let isGranted = isFree && isElectable(request.last)
+    let isGranted = isFree && isElectable(request.last) && awaitedMembers(beyond: request.last).isEmpty
     if isGranted {
       vote = sender
+      noteVote(forLogEndingAt: request.last)
       resetElectionTimer()
     }
     send(.voteResponse(VoteResponse(term: term, isPreVote: false, isGranted: isGranted)), to: sender)
@@ -141,7 +148,9 @@ extension RaftCore {
     }
     let isUpToDate = isElectable(request.last)
     if !isUpToDate { following.blocksElection = true }
-    let isGranted = request.term > term && isUpToDate && !goesBefore(sender, request)
+    let isGranted =
+      request.term > term && isUpToDate && !goesBefore(sender, request)
+      && awaitedMembers(beyond: request.last).isEmpty
     send(
       .voteResponse(VoteResponse(term: isGranted ? request.term : term, isPreVote: true, isGranted: isGranted)),
       to: sender)
@@ -171,6 +180,8 @@ extension RaftCore {
   mutating func handleTimeoutNow(from sender: Peer) {
     // Who hands over wants somebody who takes records.
     guard role == .follower, leader == sender, space == .available, canCampaign else { return }
+    // The leader may go by an acknowledgement from before a loss of power.
+    guard awaitedMembers(beyond: log.last).isEmpty else { return }
     startElection(isTransfer: true)
   }
 

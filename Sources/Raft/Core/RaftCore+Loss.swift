@@ -18,11 +18,13 @@ extension RaftCore {
 
   /// A log that is at least as up to date has all that was committed of the lost entries (paper §5.4.3).
   mutating func endLossIfCaughtUp() {
-    guard let lost = lostThrough, let term = log.term(at: durability.flushed.index),
-      EntryID(index: durability.flushed.index, term: term).isUpToDate(with: lost)
-    else { return }
+    guard let lost = lostThrough, lastFlushed?.isUpToDate(with: lost) == true else { return }
     lostThrough = nil
     actions.append(.lossEnded)
+  }
+
+  var lastFlushed: EntryID? {
+    log.term(at: durability.flushed.index).map { EntryID(index: durability.flushed.index, term: $0) }
   }
 
   /// Whether a candidate whose log ends there may have this node's vote (paper §5.4.1).

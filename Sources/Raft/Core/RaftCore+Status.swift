@@ -31,6 +31,12 @@ package struct Status: Hashable, Sendable {
   package var hasRoom: Bool
   /// How far the log had come before the disk lost its end; nil: nothing is known to be missing.
   package var lostThrough: LogIndex?
+  /// The node has lost power, and no leader has confirmed since that its log has all that it acknowledged.
+  package var isTailUnverified = false
+  /// While there is no leader: the members that it wants to hear from, or to see elected, before it votes for a log like its own.
+  package var awaitedMembers: [Peer] = []
+  /// The members that it has voted without after a timeout, as long as they are members.
+  package var skippedMembers: [Peer] = []
   /// Of a leader only.
   package var followers: [Follower]
 }
@@ -49,6 +55,8 @@ extension RaftCore {
       isConfigurationCommitted: configurations.newest.map { $0.index <= commitIndex } ?? false,
       hasCommittedInTerm: hasCommittedInTerm, uncommittedBytes: leadership?.uncommittedBytes ?? 0,
       transferTarget: transfer?.target, hasRoom: space == .available, lostThrough: lostThrough?.index,
+      isTailUnverified: unverifiedTail != nil, awaitedMembers: delayingMembers,
+      skippedMembers: skippedMembers.filter { configurations.newest?.configuration[$0] != nil },
       followers: leadership?.followers.map { follower in
         Status.Follower(
           peer: follower.peer, match: follower.match, next: follower.next, inflightBytes: follower.inflightBytes,

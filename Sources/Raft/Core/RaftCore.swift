@@ -42,6 +42,10 @@ package struct RaftCore: Sendable {
   var refusedReset: Snapshot?
   /// How far the log had come before the disk lost its end; nil: nothing is known to be missing.
   var lostThrough: EntryID?
+  /// nil: the log is known to have every committed entry that this node has acknowledged, apart from `lostThrough`.
+  var unverifiedTail: UnverifiedTail?
+  /// This node has voted without them after a timeout, though they may have had entries that it had acknowledged.
+  var skippedMembers: [Peer] = []
 
   var electionDeadline: Instant
   /// Messages that wait for term and vote to be on the disk.
@@ -62,10 +66,12 @@ package struct RaftCore: Sendable {
     package var committed: LogIndex?
     /// The last entry that was on the disk, by a note outside the log; nil: not known.
     package var lastFlushed: EntryID?
+    /// The power was lost, so the log may lack a last write that was acknowledged.
+    package var isTailUnverified: Bool
 
     package init(
       hardState: HardState, start: LogEnd, end: LogEnd, terms: TermHistory, configurations: ConfigurationHistory,
-      committed: LogIndex? = nil, lastFlushed: EntryID? = nil
+      committed: LogIndex? = nil, lastFlushed: EntryID? = nil, isTailUnverified: Bool = false
     ) {
       self.hardState = hardState
       self.start = start
@@ -74,6 +80,7 @@ package struct RaftCore: Sendable {
       self.configurations = configurations
       self.committed = committed
       self.lastFlushed = lastFlushed
+      self.isTailUnverified = isTailUnverified
     }
   }
 
@@ -101,6 +108,7 @@ package struct RaftCore: Sendable {
     electionDeadline = now.instant
     reportedRole = RoleSummary(role: .follower, term: term, leader: nil)
     if let last = restored.lastFlushed { noteLoss(through: last) }
+    if restored.isTailUnverified { unverifiedTail = UnverifiedTail(term: term, settings: settings) }
     resetElectionTimer()
     hurryIfAlone()
   }
@@ -143,6 +151,7 @@ package struct RaftCore: Sendable {
   private mutating func settle() {
     saveHardState()
     endLossIfCaughtUp()
+    verifyTail()
     countOwnVote()
     advanceCommitIndex()
     reportCommittedConfiguration()
@@ -210,6 +219,7 @@ package struct RaftCore: Sendable {
 extension RaftCore {
   mutating func receive(_ message: Message, from sender: Peer) {
     guard sender != peer else { return }
+    if unverifiedTail != nil { learnOfTail(from: message, of: sender) }
     if message.term > term {
       guard raisesTerm(message, from: sender) else { return handleAhead(message, from: sender) }
       becomeFollower(term: message.term, leader: nil)

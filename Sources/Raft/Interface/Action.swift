@@ -33,6 +33,12 @@ package enum Action: Sendable {
   /// The disk has lost entries that were on it. Until ``lossEnded`` this node does not lead, and votes only for a node that has them.
   case entriesLost(after: LogIndex, through: LogIndex)
   case lossEnded
+  /// The log has every committed entry that this node may have acknowledged before it lost power. The next start need not ask again.
+  case tailVerified
+  /// After a loss of power, this node has withheld its vote for some time because these members may have entries that it lacks.
+  case electionDelayed(awaiting: [Peer])
+  /// That wait has timed out, and this node has voted for a log that ends at that index.
+  case membersSkipped([Peer], after: LogIndex)
 }
 
 /// Who leads.

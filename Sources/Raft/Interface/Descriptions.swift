@@ -60,6 +60,9 @@ extension Action: CustomStringConvertible {
     case .probeStorage: "probe storage"
     case .entriesLost(let last, let lost): "lost entries \(last.following) to \(lost)"
     case .lossEnded: "caught up with the lost entries"
+    case .tailVerified: "tail verified"
+    case .electionDelayed(let members): "waits for \(members)"
+    case .membersSkipped(let members, let last): "votes without \(members) for a log that ends at \(last)"
     }
   }
 }

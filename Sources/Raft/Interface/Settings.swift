@@ -17,6 +17,10 @@ package struct Settings: Hashable, Sendable {
   package var maximumPendingReads = 16_384
   /// Entries that a learner may lack and be made a voter: at 10,000 entries a second, what it receives in 0.1 s.
   package var maximumPromotionLag: UInt64 = 1024
+  /// How long a node that has lost power waits for absent members before it votes without them, in election timeouts. A minute by
+  /// default: machines that get their power back together start within that of each other, and one that is gone for good costs
+  /// that much downtime.
+  package var absentMemberElectionTimeouts = 60
 
   #if PLANTED_BUGS
   package var plantedBugs: Set<PlantedBug> = []
@@ -27,4 +31,10 @@ package struct Settings: Hashable, Sendable {
   /// After so long without an acknowledgement, what is on its way to a follower is taken for lost. Connections that break
   /// are told at once; this is for what is lost without it.
   var retransmissionTimeout: Duration { electionTimeout * 2 }
+
+  package var absentMemberTimeout: Duration { electionTimeout * absentMemberElectionTimeouts }
+
+  /// A member without a leader that has been silent for this long is absent. It is twice the longest pause between two of its
+  /// requests for votes.
+  var contactTimeout: Duration { electionTimeout * 10 }
 }

@@ -28,6 +28,7 @@ extension RaftCore.Restored {
     self.init(
       hardState: hardState, start: log.start, end: log.flushedEnd, terms: derived.terms,
       configurations: ConfigurationHistory(configurations), committed: log.committedWhenFull,
-      lastFlushed: log.recovery.lostThrough)
+      lastFlushed: log.recovery.lostThrough,
+      isTailUnverified: log.recovery.isTailUnverified && !PlantedNodeFault.tailTrustedAfterPowerLoss.isPlanted)
   }
 }

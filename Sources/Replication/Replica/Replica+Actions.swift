@@ -40,8 +40,26 @@ extension Replica {
       logger.notice("the node has caught up with the entries that its disk had lost")
       // The next start removes it if this fails.
       _ = environment.runBlocking { [log] in try log.removeDamagedTail() }
+    case .tailVerified: _ = environment.runBlocking { [log] in log.noteVerifiedTail() }
+    case .electionDelayed(let members):
+      logger.warning(
+        "after a loss of power, this node waits for other members before it votes",
+        metadata: ["members": "\(members.names)", "what_to_do": "\(delayRemedy)"])
+    case .membersSkipped(let members, let last):
+      metrics.unverifiedVotes.increment()
+      logger.error(
+        "after a loss of power, this node has voted without members that may have acknowledged entries",
+        metadata: ["members": "\(members.names)", "last_index": "\(last)", "what_to_do": "\(Self.skipRemedy)"])
     }
   }
+
+  var delayRemedy: String {
+    "start them. Otherwise it votes without them after \(configuration.raft.absentMemberTimeout.components.seconds) s"
+  }
+
+  static let skipRemedy =
+    "copy their data directories before they start again, because they will truncate what the leader lacks; "
+    + "'logctl log dump' prints it. Records are missing only if this node's disk has damaged or dropped its last write"
 
   static let lossRemedy =
     "check the disk. The node gets them back from a leader and cannot lead until then; if no other member has them, "
@@ -123,6 +141,11 @@ extension Replica {
       housekeeping.startMoved(to: start, committed: index)
     }
   }
+}
+
+extension [Peer] {
+  /// For a message.
+  var names: String { map(\.description).joined(separator: ", ") }
 }
 
 extension WriteTicket {

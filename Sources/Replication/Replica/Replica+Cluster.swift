@@ -13,6 +13,7 @@ extension Replica: ClusterControl {
       leaderless: state.cluster.leaderlessSince.map { Duration(environment.now - $0) })
     status.problem =
       loss(status.raft) ?? problem ?? producerRefusal?.description ?? state.files.damage ?? state.files.lack
+    if status.problem == nil { status.problem = powerLoss(status.raft) }
     if state.files.space.shortage != nil { status.raft.hasRoom = false }
     status.archive = state.isLeader ? state.files.archive : nil
     status.remote = state.files.remote
@@ -33,6 +34,15 @@ extension Replica: ClusterControl {
 
   private func loss(_ status: Raft.Status) -> String? {
     status.lostThrough.map { "its disk has lost acknowledged entries, up to index \($0): \(Self.lossRemedy)" }
+  }
+
+  private func powerLoss(_ status: Raft.Status) -> String? {
+    if !status.awaitedMembers.isEmpty {
+      return "after a loss of power, it waits for \(status.awaitedMembers.names) before it votes: \(delayRemedy)"
+    }
+    guard !status.skippedMembers.isEmpty else { return nil }
+    return "after a loss of power, it has voted without \(status.skippedMembers.names), which may have acknowledged "
+      + "entries that the leader lacks: \(Self.skipRemedy)"
   }
 
   private var problem: String? {

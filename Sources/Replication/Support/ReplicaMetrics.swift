@@ -24,6 +24,7 @@ package struct ReplicaMetrics: Sendable {
   let elections = Counter(label: "proglog_raft_elections_total")
   let leaderChanges = Counter(label: "proglog_raft_leader_changes_total")
   let losses = Counter(label: "proglog_raft_entry_losses_total")
+  let unverifiedVotes = Counter(label: "proglog_raft_unverified_votes_total")
   let truncations = Counter(label: "proglog_raft_truncations_total")
   let snapshotsInstalled = Counter(label: "proglog_raft_snapshots_installed_total")
   let term = Gauge(label: "proglog_raft_term")

@@ -39,6 +39,11 @@ extension ClusterSimulation {
       if hasRoomAgain(node) { answerLater(.event(.roomReturned), node) }
     case .entriesLost: try lossFound(on: node)
     case .lossEnded: coverage.hit(.lossEnded)
+    case .tailVerified:
+      coverage.hit(.tailVerified)
+      node.storage.isTailUnverified = false
+    case .electionDelayed: coverage.hit(.electionDelayed)
+    case .membersSkipped: coverage.hit(.membersSkipped)
     }
   }
 

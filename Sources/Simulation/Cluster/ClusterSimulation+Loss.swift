@@ -1,3 +1,4 @@
+import Basics
 import CommitLog
 import Raft
 
@@ -23,7 +24,9 @@ extension ClusterSimulation {
     }
     coverage.hit(isSilent ? .rolledBackLog : .shortenedLog)
     note("\(node.id)'s disk loses entries \(first) to \(end - 1)")
-    node.loss = .init(before: node.storage, isSilent: isSilent)
+    // After a loss of power the node waits for the others. Its clock may be fast, so only half of that time is relied on.
+    let protection: UInt64 = plan.crashesLosePower ? settings.absentMemberTimeout.nanoseconds / 2 : 0
+    node.loss = .init(before: node.storage, unsafeFrom: isSilent ? now + protection : nil)
     node.storage.lose(from: LogIndex(first), keepsMark: !isSilent)
     node.configuration = node.storage.restored.configurations.newest
     // Unlike a moment of the network, the work on a disk outlasts every message that was on its way.
@@ -55,10 +58,14 @@ extension ClusterSimulation {
     node.loss?.isMended = true
   }
 
-  /// The window that docs/operations.md states: a silent loss is safe only if no election counts on the node before it has caught up.
+  /// The window that docs/operations.md states: a silent loss is safe only if no election counts on the node before it has caught up,
+  /// or if it came with a loss of power and the node still waits for the others.
   func isInUnsafeWindow(_ message: Message, between nodes: SimulatedNode...) -> Bool {
     guard case .voteRequest = message else { return false }
-    return nodes.contains { $0.loss?.isSilent == true && $0.loss?.isMended == false }
+    return nodes.contains { node in
+      guard let loss = node.loss, let unsafeFrom = loss.unsafeFrom else { return false }
+      return unsafeFrom <= now && !loss.isMended
+    }
   }
 
   func lossFound(on node: SimulatedNode) throws(Violation) {

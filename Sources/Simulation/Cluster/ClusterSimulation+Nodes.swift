@@ -25,6 +25,7 @@ extension ClusterSimulation {
     coverage.hit(.crash)
     let writes = Array(node.disk.waiting)
     let (whole, hasPart) = node.storage.crash(during: writes, keeping: diskDice.next())
+    if plan.crashesLosePower { node.storage.isTailUnverified = true }
     noteMending(of: node)
     if whole < writes.count { coverage.hit(.lostWrites) }
     if hasPart { coverage.hit(.tornAppend) }

@@ -61,6 +61,50 @@ extension ReplicationTests {
       }
     }
 
+    /// Leaves what a loss of power and one flipped bit leave: the marks of the last sync have not reached the disk.
+    private func damageLastWrite(in directory: String, at value: String, endMark: Data) throws {
+      let name = try FileManager.default.contentsOfDirectory(atPath: directory).filter { $0.hasSuffix(".store") }.max()
+      let store = URL(filePath: directory).appending(path: try #require(name))
+      var bytes = try Data(contentsOf: store)
+      let position = try #require(bytes.firstRange(of: Data(value.utf8))).lowerBound
+      bytes[position] ^= 1
+      if let mark = bytes[position...].firstRange(of: Data("PLY\u{1}".utf8)) {
+        bytes.resetBytes(in: mark.lowerBound..<bytes.endIndex)
+      }
+      try bytes.write(to: store)
+      try endMark.write(to: URL(filePath: directory).appending(path: "end"))
+    }
+
+    @Test("a bit that flips in a follower's last write at a loss of power does not cost the leader's copy")
+    func damagedLastWrite() async throws {
+      try await LogdCluster.with(3) { cluster in
+        let leader = try await cluster.leader()
+        let (behind, damaged) = (cluster.others(than: leader)[0], cluster.others(than: leader)[1])
+        try await logctl("produce", "--addr", leader.rpcAddress, "everywhere")
+        for node in cluster.nodes { try await awaitRecords("everywhere\n", at: node) }
+        try await behind.crash()
+        let endMark = try Data(contentsOf: URL(filePath: damaged.dataDirectory).appending(path: "end"))
+        try await logctl("produce", "--addr", leader.rpcAddress, "on two disks")
+        for node in [damaged, leader] { try await node.crash() }
+        try damageLastWrite(in: damaged.dataDirectory, at: "on two disks", endMark: endMark)
+
+        // The second start finds no torn tail any more.
+        try await cluster.restart(damaged)
+        #expect(damaged.log.contains("of an unfinished write"))
+        try await damaged.crash()
+        for node in [damaged, behind] { try await cluster.restart(node) }
+        let refused = try await run(
+          Products.path("logctl"), ["produce", "--addr", cluster.addresses, "--timeout", "4", "in its place"])
+        #expect(refused.status != 0)
+        let status = try await run(Products.path("logctl"), ["cluster", "status", "--addr", damaged.rpcAddress])
+        #expect((status.output + status.errors).contains("it waits for \(leader.name) before"), "\(status.output)")
+
+        try await cluster.restart(leader)
+        for node in cluster.nodes { try await awaitRecords("everywhere\non two disks\n", at: node) }
+        #expect(try await damaged.metric("proglog_raft_unverified_votes_total") == 0)
+      }
+    }
+
     @Test("a follower whose disk was put back from a snapshot catches up with the same leader")
     func rolledBackFollower() async throws {
       try await LogdCluster.with(3) { cluster in

@@ -116,6 +116,8 @@ struct TestCluster {
       case .fetch, .fetchSnapshot: node.fetches.append(action)
       case .commit(let index): node.committed = index
       case .accepted, .refusedProposal, .changed, .readIndex, .entriesLost, .lossEnded: node.answers.append("\(action)")
+      case .electionDelayed, .membersSkipped: node.answers.append("\(action)")
+      case .tailVerified: (node.disk.isTailUnverified, node.accepted.isTailUnverified) = (false, false)
       case .roleChanged, .configurationChanged, .probeStorage: break
       }
     }

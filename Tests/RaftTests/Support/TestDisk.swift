@@ -12,6 +12,7 @@ struct TestDisk {
   var startConfiguration: ConfigurationHistory.Entry?
   /// What the note of the log's end says after a loss.
   var lastFlushed: EntryID?
+  var isTailUnverified = false
 
   init(batches: [RecordBatch] = [], term: Term = Term(0)) {
     self.batches = batches
@@ -36,7 +37,7 @@ struct TestDisk {
     for batch in batches { terms.append(batch.term, at: batch.index) }
     return RaftCore.Restored(
       hardState: hardState, start: start, end: end, terms: terms, configurations: configurations,
-      lastFlushed: lastFlushed)
+      lastFlushed: lastFlushed, isTailUnverified: isTailUnverified)
   }
 
   var snapshot: Snapshot? {

@@ -231,6 +231,16 @@ spec:
             summary: {{ `The disk of {{ $labels.namespace }}/{{ $labels.pod }} has lost entries that were acknowledged.` | quote }}
             description: {{ `The server gets them back from the others, but its volume cannot be trusted.` | quote }}
             runbook_url: {{ print $runbooks "#proglogdisklostentries" | quote }}
+        - alert: ProgLogUnverifiedVote
+          expr: |
+            proglog_raft_unverified_votes_total > 0
+          for: 1m
+          labels:
+            severity: warning
+          annotations:
+            summary: {{ `{{ $labels.namespace }}/{{ $labels.pod }} has voted without a member after a loss of power.` | quote }}
+            description: {{ `That member may have the only copy of the last records. Copy its volume before it starts again.` | quote }}
+            runbook_url: {{ print $runbooks "#proglogunverifiedvote" | quote }}
         - alert: ProgLogDataDamaged
           expr: |
             proglog_damaged_segments > 0

@@ -3,7 +3,7 @@ package enum CoveragePoint: Int, CaseIterable, Sendable {
   // Faults.
   case crash, crashOfAll, restart, lostWrites, tornAppend, pause, resume, wipe, slowDisk, hungDisk, fullDisk
   case symmetricPartition, oneWayPartition, bridge, isolation, lossBurst, disconnection, clockJump, retention
-  case minorityDown, shortenedLog, rolledBackLog, lossFound, lossEnded
+  case minorityDown, shortenedLog, rolledBackLog, lossFound, lossEnded, tailVerified, electionDelayed, membersSkipped
   case lost, doubled, overtaken, brokenInFlight
   // Paths of the core.
   case bootstrap, election, preVoteRefused, voteRefused, checkQuorumStepDown, truncation, rejection, hintSkips,

@@ -10,6 +10,7 @@ struct MemoryStorage: ReplicaStorage {
   private var configurationAtStart: ConfigurationHistory.Entry?
   private(set) var stateAtStart = DerivedState()
   var committed: LogIndex?
+  var isTailUnverified = false
   /// Where the log ended before a loss, as the file `end` keeps it.
   private var lostThrough: EntryID?
 
@@ -36,7 +37,8 @@ struct MemoryStorage: ReplicaStorage {
     }
     return RaftCore.Restored(
       hardState: hardState, start: start, end: end, terms: terms,
-      configurations: ConfigurationHistory(configurations), committed: committed, lastFlushed: lostThrough)
+      configurations: ConfigurationHistory(configurations), committed: committed, lastFlushed: lostThrough,
+      isTailUnverified: isTailUnverified)
   }
 
   var byteCount: Int { batches.reduce(0) { $0 + $1.byteCount } }

@@ -20,6 +20,8 @@ package protocol ReplicaStorage: Sendable {
   var byteCount: Int { get }
   /// Up to where the log is known to be committed, noted on a full disk.
   var committed: LogIndex? { get set }
+  /// The power was lost, and the core has not verified the end of the log since.
+  var isTailUnverified: Bool { get set }
   /// The first offset that retention keeps when it keeps that many bytes.
   func start(keeping bytes: Int) -> Offset
   /// The last entry of those whose records are all before the offset.

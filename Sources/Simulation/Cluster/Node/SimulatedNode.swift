@@ -30,8 +30,8 @@ final class SimulatedNode {
   struct Loss {
     /// The disk before.
     var before: any ReplicaStorage
-    /// Nothing on the disk tells of it.
-    var isSilent: Bool
+    /// From then on an election that counts on the node is not safe; nil: the disk tells of the loss.
+    var unsafeFrom: VirtualTime?
     var isMended = false
   }
 

@@ -42,6 +42,8 @@ package struct ClusterPlan: Sendable {
   /// After everything was well, or at once.
   let leavesMinorityDown: Bool
   let recoversWithMinorityDown: Bool
+  /// A node that starts after a crash cannot tell whether its disk has kept its last write.
+  package let crashesLosePower: Bool
 
   /// About so many events happen in a second of such a run.
   private static let eventsPerSecond: UInt64 = 200
@@ -74,11 +76,15 @@ package struct ClusterPlan: Sendable {
     leavesMinorityDown = dice.chance(perMille: 400)
     recoversWithMinorityDown = dice.chance(perMille: 300)
     // Drawn separately, so that they change nothing else of a seed's plan.
+    var powerDice = Dice(seed: seed ^ 0x504F_5752)
+    crashesLosePower = powerDice.chance(perMille: 300)
     faults += Self.drawLosses(until: horizon, after: faults.count, Dice(seed: seed ^ 0x4C4F_5353))
   }
 
   private static func drawSettings(_ dice: inout Dice) -> Settings {
     var settings = Settings()
+    // Twice this wait must fit into the time in which a run has to make progress.
+    settings.absentMemberElectionTimeouts = 15
     settings.heartbeatInterval = .milliseconds(dice.pick([100, 200, 300]) ?? 100)
     // Small enough that the bounds are met.
     if dice.chance(perMille: 500) {
