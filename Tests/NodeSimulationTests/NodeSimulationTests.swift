@@ -18,6 +18,7 @@ struct NodeSimulationTests {
     (.leaderKnowsCommittedOnly, 1), (.startWithoutState, 0), (.archiveHistoryUnchecked, 10),
     (.fullDiskFreesNothing, 38),
     (.assignedBeforeRelease, 10), (.newLeaderReassigns, 22), (.rightsOfLogin, 38), (.conditionOnCommitted, 3),
+    (.tailTrustedAfterPowerLoss, 90),
   ]
 
   @Test("no promise to a client is broken, and the runs meet the situations that could break one")
@@ -36,6 +37,7 @@ struct NodeSimulationTests {
       "a member of the consumer protocol is fenced", "a group has members of both protocols",
       "a stable group gets a new leader", "a transaction ends with a new epoch",
       "a producer aborts after its timeout and goes on",
+      "bit flipped in the last write at a loss of power", "last write dropped at a loss of power",
     ]
     let least: UInt64 = TestLength.isFull ? 200 : 8
     for seed in 0..<least + 100 where seed < least || !missing.isEmpty {

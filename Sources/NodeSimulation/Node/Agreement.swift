@@ -16,6 +16,7 @@ struct Agreement {
       guard [status.lastIndex, status.flushedIndex, status.commitIndex].allSatisfy({ $0 == last }) else {
         return "\(node.name) has flushed \(status.flushedIndex) and committed \(status.commitIndex) of \(last) entries"
       }
+      guard !status.isTailUnverified else { return "\(node.name) has not verified the end of its log" }
       guard server.broker.gate.accessTable != nil else { return "\(node.name) has not confirmed its ACLs" }
     }
     return nil
@@ -24,9 +25,16 @@ struct Agreement {
   func check() {
     var entries: [LogIndex: RecordBatch] = [:]
     guard let expected = cluster.leader?.server?.log.derivedState else { return }
+    for entry in cluster.committedAtPowerLoss where expected.terms.term(at: entry.index) != entry.term {
+      cluster.recorder.fail("a committed entry survives a loss of power", "entry \(entry) was replaced")
+    }
     for node in cluster.nodes {
       guard let server = node.server else { continue }
       compareEntries(of: node, server.log, with: &entries)
+      // The faults end before the timeout, so the wait may fail only for a member that has been replaced since.
+      if let skipped = server.status.skippedMembers.first {
+        cluster.recorder.fail("after a loss of power a node waits for every member", "\(node.name) skipped \(skipped)")
+      }
       let stored = server.log.derivedState
       func compare<Table: Equatable>(_ name: String, _ table: KeyPath<DerivedState, Table>, served: Table?) {
         for (view, found) in [("stored", stored[keyPath: table]), ("served", served)]

@@ -16,10 +16,10 @@ final class Node {
   fileprivate(set) var server: Server?
   /// How many processes have begun to serve.
   fileprivate(set) var lives = 0
+  /// Bits may flip on this machine's disk.
+  var mayRot = false
   /// A bit has flipped on this machine's disk.
   var hasBadDisk = false
-  /// Since the log was last opened, so that its end mark may be out of date.
-  fileprivate(set) var hasLostPower = false
   /// False if the last opening found damage, and no entry before it that names another voter.
   fileprivate(set) var knowsOtherVoters = true
 
@@ -50,6 +50,10 @@ final class Cluster {
   var onExit: ((Node) -> Void)?
   /// The node refuses to start with damage for which the manual says to replace it.
   var onUnusableVolume: ((Node) -> Void)?
+  /// All nodes have just lost power.
+  var onPowerLossEverywhere: (() -> Void)?
+  /// The last entry that the leader had committed, each time that all nodes lost power.
+  private(set) var committedAtPowerLoss: [EntryID] = []
 
   init(_ settings: NodeSettings, _ scheduler: Scheduler, _ recorder: Recorder) {
     self.scheduler = scheduler
@@ -78,7 +82,6 @@ final class Cluster {
     recorder.note("\(node.name) starts")
     do {
       let log = try openLog(of: node)
-      node.hasLostPower = false
       try process.loop.enter {
         let server = try Server(
           host: node.host, process: process, log: log, settings: settings, peers: peers,
@@ -97,7 +100,6 @@ final class Cluster {
     } catch {
       guard node.disk.isStopped else { return refusedToStart(node, error) }
       recorder.cover("crash during recovery")
-      node.hasLostPower = true
       node.disk = node.disk.afterCrash(seed: scheduler.dice.next())
       onExit?(node)
     }
@@ -119,7 +121,7 @@ final class Cluster {
     switch error as? LogError {
     case .noSpace(let file) where file.contains("damaged-tail"):
       recorder.cover("start refused until the disk has space")
-    case .damaged where node.hasBadDisk && (node.hasLostPower || !node.knowsOtherVoters):
+    case .damaged where node.hasBadDisk && !node.knowsOtherVoters:
       recorder.cover("start refused for damage")
       onUnusableVolume?(node)
     default: return recorder.fail("a node starts", "\(node.name): \(error)")
@@ -157,17 +159,30 @@ final class Cluster {
     }
   }
 
+  func losePowerEverywhere(writesBack: Bool) {
+    if let status = leader?.server?.status, status.hasCommittedInTerm {
+      committedAtPowerLoss.append(EntryID(index: status.commitIndex, term: status.role.term))
+    }
+    for node in nodes { end(node, .powerLoss, writesBack: writesBack) }
+    onPowerLossEverywhere?()
+  }
+
   /// Ends the node's process now.
-  func end(_ node: Node, _ exit: Exit) {
+  ///
+  /// - Parameter writesBack: false: a loss of power keeps nothing that was not synced.
+  func end(_ node: Node, _ exit: Exit, writesBack: Bool = true) {
     guard let server = node.server.take() else { return }
     recorder.note("\(node.name) is down: \(exit.rawValue)")
     recorder.cover(exit.rawValue)
     let (seed, isSilent) = (scheduler.dice.next(), exit == .powerLoss)
     if !scheduler.hasEnded {
       let capacity = node.disk.capacityBytes
-      node.disk = isSilent ? node.disk.afterCrash(seed: seed) : node.disk.afterKill(seed: seed)
+      if !isSilent {
+        node.disk = node.disk.afterKill(seed: seed)
+      } else {
+        node.disk = writesBack ? node.disk.afterCrash(seed: seed) : node.disk.afterCrashWithoutWriteBack(seed: seed)
+      }
       node.disk.capacityBytes = capacity
-      node.hasLostPower = isSilent
     }
     peers.detach(node.host, noticedAfter: scheduler.duration(milliseconds: isSilent ? 100...600 : 0...10))
     clients.hosts[node.host].listener = nil

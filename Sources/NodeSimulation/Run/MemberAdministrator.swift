@@ -78,7 +78,12 @@ final class MemberAdministrator {
         return done()
       }
       if let change = nextChange(for: missing, in: entry.configuration) {
-        leader.process.loop.enter { leader.replica.change(change) { _ in } }
+        let hasSkipped = !status.skippedMembers.isEmpty
+        leader.process.loop.enter {
+          leader.replica.change(change) { [cluster] result in
+            if hasSkipped, case .success = result { cluster.recorder.cover("election without a member that is gone") }
+          }
+        }
       }
     }
     cluster.scheduler.schedule(in: Self.pollInterval) { self.reconcile(then: done) }

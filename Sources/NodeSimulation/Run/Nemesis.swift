@@ -79,6 +79,7 @@ final class Nemesis {
       let anyNode = cluster.nodes[scheduler.dice.below(cluster.nodes.count)]
       let target = scheduler.chance(percent: 65) ? cluster.leader ?? anyNode : anyNode
       if let fault = scheduler.dice.pick(kinds) { inject(fault, at: target) }
+      if cluster.settings.hasBitRot, scheduler.chance(percent: 10) { inject(.powerLossEverywhere, at: target) }
       scheduleNext()
     }
   }
@@ -91,7 +92,7 @@ final class Nemesis {
     switch fault {
     case .kill: cluster.end(node, .kill)
     case .powerLoss: cluster.end(node, .powerLoss)
-    case .powerLossEverywhere: for node in cluster.nodes { cluster.end(node, .powerLoss) }
+    case .powerLossEverywhere: losePowerEverywhere()
     case .stopDuringWrite: planStop(of: node)
     case .lostVolume: if scenarios.allSatisfy({ $0.survivesLoss(of: node) }) { members.replaceVolume(of: node) }
     case .restart: cluster.stop(node)
@@ -121,6 +122,26 @@ final class Nemesis {
       guard let server = cluster.leader?.server else { return }
       let target = scheduler.dice.pick(others).map { NodeID(Server.name(of: $0)) }
       server.process.loop.runOnLoop(at: scheduler.now) { server.replica.transferLeadership(to: target) { _ in } }
+    }
+  }
+
+  /// Mostly at the worst moment: a minority has just been cut off, so that the last records are on no more disks than a quorum, and
+  /// the sound disks among those are the last to be reached again.
+  private func losePowerEverywhere() {
+    guard let leader = cluster.leader, scheduler.chance(percent: 70) else {
+      return cluster.losePowerEverywhere(writesBack: true)
+    }
+    let (hosts, sound) = (cluster.nodes.map(\.host), cluster.nodes.filter { !$0.mayRot }.map(\.host))
+    var followers = sound.filter { $0 != leader.host }
+    let behind = (0..<hosts.count / 2).map { _ in followers.remove(at: scheduler.dice.below(followers.count)) }
+    // Shorter than an election timeout, so that the leader stays.
+    let lead = scheduler.duration(milliseconds: 30...140)
+    separate([leader.host], from: behind, for: lead)
+    scheduler.schedule(in: lead) { [self] in
+      guard isActive else { return }
+      cluster.losePowerEverywhere(writesBack: scheduler.chance(percent: 25))
+      let late = sound.filter { !behind.contains($0) }
+      separate(late, from: hosts.filter { !late.contains($0) }, for: scheduler.duration(milliseconds: 200...2000))
     }
   }
 
