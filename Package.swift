@@ -447,7 +447,9 @@ let allTargets: [Target] =
       name: "SimulationTests", dependencies: ["Simulation", "Raft", "CommitLog", nioCore], swiftSettings: swiftSettings),
     .testTarget(
       name: "NodeSimulationTests",
-      dependencies: ["CommitLog", "NodeSimulation", "Raft", "Replication", "Simulation", "TestSupport", nioCore],
+      dependencies: [
+        "CommitLog", "NodeSimulation", "Raft", "ReplicaInterface", "Replication", "Simulation", "TestSupport", nioCore,
+      ],
       swiftSettings: swiftSettings),
     .testTarget(
       name: "RPCServerTests",

@@ -34,6 +34,8 @@ package enum PlantedNodeFault: String, CaseIterable, Sendable {
   case conditionOnCommitted
   /// After a loss of power, a node votes as if its disk had kept all that it acknowledged.
   case tailTrustedAfterPowerLoss
+  /// A node serves a compacted topic without asking the leader whether it has missed a compaction.
+  case compactedReadsUnconfirmed
 
   #if DEBUG
   @TaskLocal package static var planted: PlantedNodeFault?

@@ -36,7 +36,7 @@ struct NodeSimulationTests {
       "a deleted topic is restored", "a member releases a partition and keeps reading",
       "a member of the consumer protocol is fenced", "a group has members of both protocols",
       "a stable group gets a new leader", "a transaction ends with a new epoch",
-      "a producer aborts after its timeout and goes on",
+      "a producer aborts after its timeout and goes on", "a table is loaded within the tombstone age",
       "bit flipped in the last write at a loss of power", "last write dropped at a loss of power",
     ]
     let least: UInt64 = TestLength.isFull ? 200 : 8

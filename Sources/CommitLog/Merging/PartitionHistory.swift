@@ -118,6 +118,7 @@ struct PartitionHistory {
   /// Tombstones that were marked by then have stayed long enough.
   private func tombstoneDeadline(now: Timestamp) -> Timestamp {
     now.earlier(milliseconds: settings.tombstoneMilliseconds ?? TopicSettings.defaultTombstoneMilliseconds)
+      .earlier(milliseconds: settings.readLeaseMilliseconds)
   }
 
   func tombstoneEnd(by mark: CleanMark?, now: Timestamp) -> Offset {

@@ -58,6 +58,7 @@ final class KafkaWorkload: ClientWorkload {
     startMembers(context.pick([0, 0, 1, 2, 3]))
     if context.hasVersion3 { startVersion3Clients() }
     if context.owners.claims.isEmpty || context.oneIn(3) { SoloConsumer(context).start() }
+    for _ in 0..<context.pick([0, 2, 3]) { TableReader(context).start() }
     // Readers that come late find their first records in object storage.
     for _ in 0..<(context.world.isTiered ? 3 : 0) {
       context.world.schedule(in: context.milliseconds(2000...6000)) { [context] in

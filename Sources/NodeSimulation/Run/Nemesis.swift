@@ -99,7 +99,8 @@ final class Nemesis {
     case .pause:
       guard let loop = node.server?.process.loop else { return }
       loop.pause()
-      after(duration, loop.resume)
+      // Some pauses outlast a tombstone.
+      after(scheduler.chance(percent: 50) ? duration + 2 * WorkloadTopic.tombstoneAge : duration, loop.resume)
     case .isolation: separate([node.host], from: others, for: duration)
     case .split:
       let side = [node.host] + others.filter { _ in scheduler.chance(percent: 30) }

@@ -15,6 +15,8 @@ extension World: ClientWorld {
 
   var purgesEarly: Bool { files.purgesEarly }
 
+  var clockSkew: TimeAmount { .milliseconds(2 * Int64(cluster.settings.clockErrorMilliseconds)) }
+
   var lastArrival: NIODeadline { cluster.clients.lastArrival }
 
   var commitIndex: LogIndex { cluster.nodes.compactMap(\.server?.status.commitIndex).max() ?? LogIndex(0) }

@@ -15,6 +15,8 @@ protocol ClientWorld: AnyObject {
   var isTiered: Bool { get }
   /// Whether a full disk or an erasure may purge a deleted topic before its day is over.
   var purgesEarly: Bool { get }
+  /// The wall clocks of two nodes differ by no more.
+  var clockSkew: TimeAmount { get }
   /// By then, everything that clients have sent so far has arrived.
   var lastArrival: NIODeadline { get }
   /// The newest entry that a running node knows to be committed.

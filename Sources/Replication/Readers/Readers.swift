@@ -47,6 +47,9 @@ final class Readers {
   private(set) var unconfirmedSince: NIODeadline?
   /// Entries that the leader has committed and this node does not get.
   private(set) var missing: UInt64?
+  var lease = ReadLease()
+  /// The question to the leader that will renew the lease; its value is nil if it has.
+  var leaseRenewal: EventLoopFuture<EndUnconfirmed?>?
 
   init(views: StateViews, deliveries: Deliveries, environment: any NodeEnvironment, logger: Logger) {
     self.views = views

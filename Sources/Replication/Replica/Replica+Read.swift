@@ -7,8 +7,9 @@ package import ReplicaInterface
 
 /// Reading what is committed.
 extension Replica: ReplicatedLog {
-  /// A node switches to the files of a merge within ``NodeFiles/pollInterval`` unless it is behind. A reader waits for that in steps.
-  private static let (outdatedFilesPause, outdatedFilesAttempts) = (TimeAmount.milliseconds(50), 40)
+  /// A node switches to the files of a merge within ``NodeFiles/pollInterval`` unless it is behind, and an election takes a second or
+  /// two. A reader of a compacted topic waits for both in steps.
+  private static let (outdatedPause, outdatedTimeout) = (TimeAmount.milliseconds(50), TimeAmount.seconds(2))
 
   package var termAsLeader: Term? { state.isLeader ? state.cluster.role.term : nil }
 
@@ -51,12 +52,63 @@ extension Replica: ReplicatedLog {
   {
     guard let end = extent(of: partition, .readUncommitted)?.end else { return nil }
     if partition == .log { return log.readCached(from: offset, maximumBytes: maximumBytes)?.readable(before: end) }
-    guard !isOutdated(at: offset, of: partition) else { return nil }
+    guard hasLease(for: partition, at: environment.now), !isOutdated(at: offset, of: partition) else { return nil }
     return log.readCached(partition, from: offset, maximumBytes: maximumBytes)?.readable(before: end)
   }
 
   private func isOutdated(at offset: Offset, of partition: PartitionNumber) -> Bool {
     log.merged.isOutdated(at: offset, of: partition, by: state.views.committed.manifest)
+  }
+
+  private func hasLease(for partition: PartitionNumber, at arrival: NIODeadline) -> Bool {
+    guard let settings = topics?.topic(of: partition)?.settings else { return true }
+    return state.readers.lease.coversRead(of: settings, arrivedAt: arrival)
+      || PlantedNodeFault.compactedReadsUnconfirmed.isPlanted
+  }
+
+  /// Succeeds when a read cannot get a value whose tombstone it might then miss; nil: that is so already.
+  private func awaitCompaction(
+    at offset: Offset, of partition: PartitionNumber, arrivedAt arrival: NIODeadline
+  ) -> EventLoopFuture<Void>? {
+    let again: @Sendable () -> EventLoopFuture<Void> = { [self] in
+      awaitCompaction(at: offset, of: partition, arrivedAt: arrival) ?? eventLoop.makeSucceededVoidFuture()
+    }
+    let retry: @Sendable (String) -> EventLoopFuture<Void> = { [self] why in
+      // A request with many partitions must not wait anew for each of them.
+      guard environment.now < min(arrival, state.cluster.leaderlessSince ?? arrival) + Self.outdatedTimeout else {
+        return eventLoop.makeFailedFuture(LogError.elsewhere(why: why))
+      }
+      return eventLoop.flatScheduleTask(in: Self.outdatedPause, again).futureResult
+    }
+    guard !hasLease(for: partition, at: arrival) else {
+      return isOutdated(at: offset, of: partition) ? retry("it is behind with compaction") : nil
+    }
+    return renewLease().flatMap { [self] failure in
+      let why = "it cannot confirm with the leader that it is up to date with compaction"
+      switch failure {
+      case nil: return again()
+      case .noLeader?, .overloaded?: return retry(why)
+      case .behind?, .shuttingDown?: return eventLoop.makeFailedFuture(LogError.elsewhere(why: why))
+      }
+    }
+  }
+
+  /// All readers share one question, since one entry may wake thousands of them.
+  private func renewLease() -> EventLoopFuture<EndUnconfirmed?> {
+    if let renewal = state.readers.leaseRenewal { return renewal }
+    let renewal = eventLoop.makePromise(of: EndUnconfirmed?.self)
+    state.readers.leaseRenewal = renewal.futureResult
+    // A reader may be running within a step of the core.
+    eventLoop.execute { [self] in
+      let asked = environment.now
+      confirmEnd { [self] result in
+        state.readers.leaseRenewal = nil
+        if case .failure(let error) = result { return renewal.succeed(error) }
+        state.readers.lease.confirm(asOf: asked)
+        renewal.succeed(nil)
+      }
+    }
+    return renewal.futureResult
   }
 
   package func batches(
@@ -76,24 +128,33 @@ extension Replica: ReplicatedLog {
   }
 
   private func batches(
-    of partition: PartitionNumber, from offset: Offset, maximumBytes: Int, waitsForStore: Bool, attempt: Int = 1
+    of partition: PartitionNumber, from offset: Offset, maximumBytes: Int, waitsForStore: Bool, readsAhead: Bool = true
+  ) -> EventLoopFuture<[StoredRecords]> {
+    let read: @Sendable () -> EventLoopFuture<[StoredRecords]> = { [self] in
+      readLog(
+        of: partition, from: offset, maximumBytes: maximumBytes, waitsForStore: waitsForStore, readsAhead: readsAhead)
+    }
+    guard partition != .log, let current = awaitCompaction(at: offset, of: partition, arrivedAt: environment.now) else {
+      return read()
+    }
+    return current.flatMap { [self] in
+      readTailCache(of: partition, from: offset, maximumBytes: maximumBytes).map { eventLoop.makeSucceededFuture($0) }
+        ?? read()
+    }
+  }
+
+  private func readLog(
+    of partition: PartitionNumber, from offset: Offset, maximumBytes: Int, waitsForStore: Bool, readsAhead: Bool
   ) -> EventLoopFuture<[StoredRecords]> {
     guard let extent = extent(of: partition, .readUncommitted), partition != .log || extent.contains(offset) else {
       return eventLoop.makeSucceededFuture([])
     }
-    if isOutdated(at: offset, of: partition) {
-      guard attempt < Self.outdatedFilesAttempts else {
-        return eventLoop.makeFailedFuture(LogError.elsewhere(why: "it is behind with compaction"))
-      }
-      return eventLoop.flatScheduleTask(in: Self.outdatedFilesPause) {
-        self.batches(
-          of: partition, from: offset, maximumBytes: maximumBytes, waitsForStore: waitsForStore, attempt: attempt + 1)
-      }.futureResult
-    }
     // The disk may make a read wait: never on the loop.
     return remote.read(waits: waitsForStore) { [log, remote] in
       var batches: [StoredRecords] = []
-      defer { remote.readAhead(partition, from: batches.last?.nextOffset ?? offset, readBytes: maximumBytes) }
+      defer {
+        if readsAhead { remote.readAhead(partition, from: batches.last?.nextOffset ?? offset, readBytes: maximumBytes) }
+      }
       batches =
         partition == .log
         ? try log.read(from: offset, maximumBytes: maximumBytes).readable(before: extent.end)

@@ -65,6 +65,16 @@ package struct TopicSettings: Hashable, Sendable {
 
   package var needsKeys: Bool { cleanup != .delete }
 
+  /// A member serves a compacted topic for this long after the leader has confirmed that it is up to date. Tombstones stay that much
+  /// longer, so it is a small share of their age. It is never long, because the age may have been lowered since.
+  package var readLeaseMilliseconds: UInt64 {
+    min(
+      (tombstoneMilliseconds ?? Self.defaultTombstoneMilliseconds) / Self.leasesInTombstoneAge,
+      Self.longestLeaseMilliseconds)
+  }
+
+  private static let (leasesInTombstoneAge, longestLeaseMilliseconds): (UInt64, UInt64) = (8, 1000)
+
   /// What each partition can grow to, in bytes; nil: the topic sets no bound.
   package var keptBytes: UInt64? { cleanup == .compact || retentionBytes == Self.unlimited ? nil : retentionBytes }
 

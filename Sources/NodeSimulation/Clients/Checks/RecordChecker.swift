@@ -157,7 +157,7 @@ final class RecordChecker {
 
   // MARK: The end of a run
 
-  /// One node's whole partition, read after all writes have ended.
+  /// A whole partition, read within the tombstone age.
   func audit(_ partition: PartitionKey, offsets: Range<Int64>, present: Set<Int64>) {
     let history = self[partition]
     reporter.require(

@@ -12,6 +12,7 @@ enum WorkloadTopic: String, CaseIterable {
   case events
 
   static let retention = TimeAmount.milliseconds(1200)
+  static let tombstoneAge = TimeAmount.milliseconds(800)
 
   var initialPartitions: Int32 { self == .orders ? 2 : 1 }
 
@@ -22,7 +23,7 @@ enum WorkloadTopic: String, CaseIterable {
     case .prices:
       [
         .with { ($0.name, $0.value) = ("cleanup.policy", "compact") }, ConfigEntry("max.compaction.lag.ms", 200),
-        ConfigEntry("delete.retention.ms", 800),
+        ConfigEntry("delete.retention.ms", Self.tombstoneAge.milliseconds),
       ]
     case .events: [ConfigEntry("retention.ms", Self.retention.milliseconds)]
     }

@@ -22,6 +22,8 @@ final class ClientContext {
   var hasVersion3 = false
   /// Of ``WorkloadTopic``, by name.
   var topicIDs: [String: KafkaID] = [:]
+  /// The keys that producers write to the compacted topic at present.
+  var priceKeys: [UInt8] = [0, 1, 2, 3, 4]
   /// A partition may exist that ``records`` does not list yet.
   var isAddingPartition = false
   private(set) var isFinishing = false

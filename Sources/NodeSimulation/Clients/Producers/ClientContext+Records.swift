@@ -3,11 +3,18 @@ extension ClientContext {
   func makeRecords(
     for partition: PartitionKey, count: Int, producer: Int64? = nil, transaction: SentTransaction? = nil
   ) -> [SentRecord] {
-    let isCompacted = partition.belongs(to: .prices)
-    return (0..<count).map { _ in
-      records.makeRecord(
-        for: partition, key: isCompacted ? UInt8(random(in: 0...4)) : nil, isTombstone: isCompacted && oneIn(5),
-        producer: producer, transaction: transaction)
+    (0..<count).map { _ in
+      let (key, isTombstone) = partition.belongs(to: .prices) ? nextPrice() : (nil, false)
+      return records.makeRecord(
+        for: partition, key: key, isTombstone: isTombstone, producer: producer, transaction: transaction)
     }
+  }
+
+  /// Half of the deleted keys are not written again, because a newer value would hide a lost tombstone.
+  private func nextPrice() -> (key: UInt8?, isTombstone: Bool) {
+    let slot = random(in: 0...priceKeys.count - 1)
+    let (key, isTombstone) = (priceKeys[slot], oneIn(5))
+    if isTombstone, oneIn(2) { priceKeys[slot] &+= UInt8(priceKeys.count) }
+    return (key, isTombstone)
   }
 }
