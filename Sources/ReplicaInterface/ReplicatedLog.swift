@@ -100,6 +100,12 @@ package protocol ReplicatedLog: AnyObject, Sendable {
   /// The first offset that was appended at `time` or later; the partition's end if none was.
   func offset(in partition: PartitionNumber, at time: Timestamp) -> EventLoopFuture<Offset>
 
+  /// Where a search by the records' own timestamps goes on.
+  func nextStep(of search: TimeSearch, in partition: PartitionNumber) -> EventLoopFuture<TimeSearch.Step>
+
+  /// As ``batches(of:from:maximumBytes:)``, for a reader that will not go on behind the range.
+  func batches(of partition: PartitionNumber, in range: TimedRange) -> EventLoopFuture<[StoredRecords]>
+
   /// Runs `action` when the record at `offset` can be read or the partition is gone: at once if that is so already.
   ///
   /// - Parameter giveUp: runs instead when this node does not receive the leader's entries, so that the client can go elsewhere.

@@ -7,21 +7,27 @@ import Testing
 /// A real log whose leader stores and evicts every file, with the objects in a dictionary.
 final class TieredLog {
   static let folder = RemoteFolder(url: "s3://bucket", name: "c")
+  static let chunkBytes = 4096
 
   let directory: TemporaryDirectory
   private(set) var log: Log
   var objects: [MergedFile: ByteBuffer] = [:]
   var now = Timestamp.now.advanced(by: .seconds(-100_000))
   var limits = MergePlanner.Limits(retention: RetentionPolicy(), segmentBytes: 1)
+  var term = Term(1)
+  /// false: merged files stay on the disk.
+  var storesFiles = true
   private(set) var (downloads, loads) = (0, 0)
   private var configuration = Log.Configuration(preallocationBytes: 4096, zeroedAheadBytes: 0, tailCacheBytes: 0)
   private var survey = LogSurvey()
+  private let fileSystem: any FileSystem
 
   /// Topic and partition `n` have the settings at `n - 1`.
-  init(_ topics: [TopicSettings]) throws {
+  init(_ topics: [TopicSettings], fileSystem: any FileSystem = DiskFileSystem()) throws {
+    self.fileSystem = fileSystem
     directory = try TemporaryDirectory()
-    configuration.remoteCache.chunkBytes = 4096
-    log = try Log(directory: directory.path, configuration: configuration)
+    configuration.remoteCache.chunkBytes = Self.chunkBytes
+    log = try Log(directory: directory.path, configuration: configuration, fileSystem: fileSystem)
     limits.tiering = TierPolicy(localBytes: 1 << 30, segmentBytes: 1 << 20)
     limits.pressure = .low
     try append([RecordBatch(clusterVersion: .version3)])
@@ -35,13 +41,13 @@ final class TieredLog {
 
   func reopen() throws {
     try log.close()
-    log = try Log(directory: directory.path, configuration: configuration)
+    log = try Log(directory: directory.path, configuration: configuration, fileSystem: fileSystem)
   }
 
   func append(_ entries: [RecordBatch]) throws {
     for entry in entries {
       let index = log.acceptedEnd.nextIndex
-      try log.append([entry.stamped(index: index, term: Term(1), baseOffset: Offset(0), appendTime: now)])
+      try log.append([entry.stamped(index: index, term: term, baseOffset: Offset(0), appendTime: now)])
     }
     try log.flush()
   }
@@ -89,7 +95,7 @@ final class TieredLog {
         try append([.mergeChange(.finish(point: point.index, files), timestamp: now)])
       }
       _ = try keeper.keep(log.derivedState)
-      let storable = log.merged.storableFiles(in: log.derivedState)
+      let storable = storesFiles ? log.merged.storableFiles(in: log.derivedState) : []
       for file in storable { objects[file] = try log.merged.read(file, at: 0, count: Int(file.bytes)) }
       if !storable.isEmpty { try append([.mergeChange(.stored(Self.folder, storable), timestamp: now)]) }
       guard case .removeEntries(let end) = try keeper.keep(log.derivedState) else { throw LogError.notFetchedYet }

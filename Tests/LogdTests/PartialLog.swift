@@ -90,6 +90,14 @@ extension PartialLog {
     eventLoop.makeSucceededFuture(Offset(0))
   }
 
+  func nextStep(of search: TimeSearch, in partition: PartitionNumber) -> EventLoopFuture<TimeSearch.Step> {
+    eventLoop.makeSucceededFuture(.finished)
+  }
+
+  func batches(of partition: PartitionNumber, in range: TimedRange) -> EventLoopFuture<[StoredRecords]> {
+    batches(of: partition, from: range.offsets.lowerBound, maximumBytes: range.bytes)
+  }
+
   func wait(
     for offset: Offset, in partition: PartitionNumber, _ isolation: Isolation,
     orElse giveUp: ((EndUnconfirmed) -> Void)?, _ action: @escaping () -> Void

@@ -38,6 +38,7 @@ struct NodeSimulationTests {
       "a stable group gets a new leader", "a transaction ends with a new epoch",
       "a producer aborts after its timeout and goes on", "a table is loaded within the tombstone age",
       "bit flipped in the last write at a loss of power", "last write dropped at a loss of power",
+      "a record is found by its timestamp",
     ]
     let least: UInt64 = TestLength.isFull ? 200 : 8
     for seed in 0..<least + 100 where seed < least || !missing.isEmpty {

@@ -23,7 +23,7 @@ import Testing
       (settings.diskMicroseconds, settings.networkMicroseconds) = (100...200, 100...200)
       (settings.clockErrorMilliseconds, settings.log.tailCacheBytes) = (0, 1 << 20)
       cluster = Cluster(settings, scheduler, Recorder(scheduler, transcript: nil))
-      let files = FilesScenario(cluster)
+      let files = FilesScenario(cluster, drill: .none)
       cluster.onStart = { files.nodeStarted($0, $1) }
       for node in cluster.nodes { cluster.start(node) }
       var isFormed = false

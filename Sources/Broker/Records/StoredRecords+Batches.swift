@@ -28,14 +28,16 @@ extension StoredRecords {
     }
   }
 
-  /// Whether a record for consumers may pass a test that every time from some point on passes.
-  package func mayHaveRecord(timed isLateEnough: (Timestamp) -> Bool) -> Bool {
+  /// Whether a record for consumers may be a better answer than the search has.
+  package func mayImprove(_ search: TimeSearch) -> Bool {
     switch self {
-    // sarama leaves the maximum unset.
     case .topic(let batch):
-      !batch.isControl && (batch.maximumTimestamp < batch.firstTimestamp || isLateEnough(batch.maximumTimestamp))
-    case .aborted: false
-    case .log(let batch): isLateEnough(batch.appendTime)
+      // sarama leaves the maximum unset.
+      let isUnset = batch.maximumTimestamp < batch.firstTimestamp
+      let latest = isUnset ? .distantFuture : batch.maximumTimestamp
+      return !isHidden && search.isImproved(by: latest, at: batch.baseOffset)
+    case .aborted: return false
+    case .log(let batch): return search.isImproved(by: batch.appendTime, at: batch.baseOffset)
     }
   }
 }

@@ -83,6 +83,16 @@ package struct Partition: Sendable {
     log.offset(in: number, at: time).map { min($0, extent?.end ?? $0) }
   }
 
+  /// Where a search by the records' own timestamps goes on.
+  package func nextStep(of search: TimeSearch) -> EventLoopFuture<TimeSearch.Step> {
+    log.nextStep(of: search, in: number)
+  }
+
+  /// As ``read(from:maximumBytes:)``, without read-ahead.
+  package func read(_ range: TimedRange) -> EventLoopFuture<[StoredRecords]> {
+    markingAborted(log.batches(of: number, in: range))
+  }
+
   /// Completes when everything that was acknowledged before this call can be read here.
   package func confirmEnd(completion: @escaping (Result<Void, EndUnconfirmed>) -> Void) {
     log.confirmEnd(completion: completion)

@@ -8,6 +8,9 @@ package struct Timestamp: Comparable, Hashable, Sendable, CustomStringConvertibl
     self.microseconds = microseconds
   }
 
+  static let distantPast = Timestamp(microseconds: .min)
+  package static let distantFuture = Timestamp(microseconds: .max)
+
   package static var now: Timestamp {
     var time = timespec()
     clock_gettime(CLOCK_REALTIME, &time)

@@ -149,13 +149,11 @@ extension LogState {
   }
 
   private func addLocations(of run: Run) {
-    var locations: [PartitionIndex.Location] = []
+    var locations: [StoredBatch] = []
     var position = FilePosition(run.end.rawValue - run.batches.reduce(0) { $0 + UInt64($1.byteCount) })
-    locations.reserveCapacity(run.batches.reduce(0) { $0 + $1.topicPartCount })
+    locations.reserveCapacity(run.batches.reduce(0) { $0 + max(1, $1.topicPartCount) })
     for entry in run.batches {
-      for part in entry.topicParts {
-        locations.append((part.partition, part.batch.baseOffset, position.advanced(by: part.position)))
-      }
+      entry.forEachStoredBatch(at: position) { locations.append($0) }
       position = position.advanced(by: entry.byteCount)
     }
     if !locations.isEmpty { active.partitions.append(locations) }
@@ -247,6 +245,10 @@ extension LogState {
       in: directory, configuration, incarnation, base: accepted,
       previous: StoreHeader.SealedSegment(base: sealed.base.nextIndex, bytes: bytes), state: derived, format: format,
       omitsLargeTables: omitsLargeTables)
+    if sealed.header.format >= .topics {
+      active.partitions.saveTimes(
+        of: TimeIndex.Owner(segment: sealed.header, before: files.store.header), in: directory)
+    }
     sealedSinceFlush.append((sealed, end))
     cache.used(sealed)
     segments.append(
@@ -297,7 +299,7 @@ extension LogState {
       try active.store.cut(at: end)
       allocated = end
       active.index.truncate(from: end)
-      active.partitions.truncate(from: end)
+      active.partitions.truncate(from: end, logEnd: accepted.nextOffset)
       derived = try Replay.state(of: active.store, at: end)
     } catch {
       failure = error

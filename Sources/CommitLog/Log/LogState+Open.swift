@@ -156,7 +156,7 @@ extension LogState {
   ) throws(LogError) {
     let bases = Set(stores)
     for name in try directory.names() {
-      let base = [Index.suffix, PartitionIndex.suffix, StateFile.suffix].lazy.compactMap {
+      let base = [Index.suffix, PartitionIndex.suffix, TimeIndex.suffix, StateFile.suffix].lazy.compactMap {
         Store.baseIndex(ofName: name, suffix: $0)
       }
       .first

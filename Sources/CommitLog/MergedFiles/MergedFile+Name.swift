@@ -10,6 +10,13 @@ extension MergedFile {
   }
 }
 
+extension Manifest {
+  /// Whether this is the name of a merged file that no later manifest can add.
+  func hasPassed(fileNamed name: String) -> Bool {
+    MergedFile.point(inName: name).map { $0 <= revision && $0 != pending?.index } ?? false
+  }
+}
+
 extension [MergedFile] {
   /// Those with one of these names. Few of many files are on a disk, so only likely ones get their names spelled.
   func named(in names: [String]) -> [MergedFile] {

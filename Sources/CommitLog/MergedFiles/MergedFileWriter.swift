@@ -28,6 +28,9 @@ struct MergedFileWriter {
   private var blockEnd = Offset(0)
   /// What the batches that are being added belong to.
   private var source: Run?
+  /// For the ``TimeIndex``: the open run's ranges, and those of the file's earlier runs.
+  private var runTimes = TimedRangeBuilder(from: Offset(0))
+  private var fileTimes: [PartitionNumber: [TimedRange]] = [:]
 
   init(_ point: MergePoint, in directory: Directory) { (self.point, self.directory) = (point, directory) }
 
@@ -57,6 +60,7 @@ struct MergedFileWriter {
     run.bytes += UInt64(
       block.writeInteger(time.microseconds, endianness: .little) + block.writeImmutableBuffer(batch.buffer))
     run.firstTombstone = run.firstTombstone ?? tombstone
+    runTimes.add(batch)
     blockEnd = batch.offsets.upperBound
     run.offsets = run.offsets.lowerBound..<blockEnd
     open = run
@@ -89,7 +93,7 @@ struct MergedFileWriter {
     let run = Run(
       partition: source.partition, offsets: start..<start, times: source.times,
       cleanedThrough: max(start, source.cleanedThrough))
-    open = run
+    (open, runTimes) = (run, TimedRangeBuilder(from: start))
     return run
   }
 
@@ -116,6 +120,8 @@ struct MergedFileWriter {
     ).encode(into: &rows)
     try write(table)
     table.clear()
+    runTimes.cover(upTo: run.offsets.upperBound)
+    fileTimes[run.partition, default: []] += runTimes.ranges
     open = nil
     if position >= point.job.fileBytes { try endFile() }
   }
@@ -130,7 +136,8 @@ struct MergedFileWriter {
       checksum: CRC32C.checksum(of: rows))
     try file?.finish(as: merged)
     finished.append(merged)
-    (file, position) = (nil, 0)
+    TimeIndex.save(TimeIndex.encoded(fileTimes, of: .merged(merged)), of: .merged(merged), in: directory)
+    (file, position, fileTimes) = (nil, 0, [:])
     rows.clear()
   }
 

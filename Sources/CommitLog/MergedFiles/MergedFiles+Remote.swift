@@ -67,7 +67,9 @@ extension MergedFiles {
   /// Does nothing unless the file is stored and indexed.
   package func evict(_ file: MergedFile) throws(LogError) {
     let isCopy = state.withLock { $0.catalog.isIndexed(file) && $0.copies.remove(file) != nil }
-    if isCopy { try directory.remove(file.name) }
+    guard isCopy else { return }
+    try? times.complete(file)
+    try directory.remove(file.name)
   }
 
   /// Only for ``PlantedTierFault/evictedBeforeCommit``.

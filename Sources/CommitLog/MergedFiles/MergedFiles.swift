@@ -22,10 +22,12 @@ package final class MergedFiles: Sendable {
   let directory: Directory
   let state = Mutex(State())
   let chunks: Mutex<ChunkCache>
+  let times: TimeIndexes
 
   init(in directory: Directory, cache: ChunkCache.Limits) throws(LogError) {
     self.directory = directory
     chunks = Mutex(ChunkCache(cache))
+    times = TimeIndexes(in: directory)
     try openIndexes()
   }
 
@@ -164,10 +166,7 @@ package final class MergedFiles: Sendable {
   func removeObsolete(by manifest: Manifest) throws(LogError) {
     let names = try directory.names()
     let needed = Set(manifest.files.named(in: names).map(\.name))
-    let obsolete = names.filter { name in
-      guard let point = MergedFile.point(inName: name) else { return false }
-      return !needed.contains(name) && point <= manifest.revision && point != manifest.pending?.index
-    }
+    let obsolete = names.filter { manifest.hasPassed(fileNamed: $0) && !needed.contains($0) }
     // Whoever named the files that replace them may have been killed before it synced.
     try directory.sync()
     let gone = Set(obsolete)
@@ -177,6 +176,7 @@ package final class MergedFiles: Sendable {
       state.copies = state.copies.filter { !gone.contains($0.name) }
     }
     for name in obsolete { try directory.remove(name) }
+    try times.removeObsolete(by: manifest, names: names)
     try tidyIndexes(by: manifest, names: names)
   }
 }

@@ -28,6 +28,13 @@ struct BatchLocations: Equatable {
   /// Those that a newer one of the same partition has followed: offsets may jump.
   private var earlier: [Run] = []
   private(set) var count = 0
+  /// These cover topic `log` too, whose batches the segment's ``Index`` locates.
+  var times = SegmentTimeRanges()
+
+  mutating func append(_ batch: StoredBatch) {
+    times.add(batch)
+    if batch.partition != .log { append(batch.partition, offset: batch.offsets.lowerBound, position: batch.position) }
+  }
 
   mutating func append(_ partition: PartitionNumber, offset: Offset, position: FilePosition) {
     guard let narrowPosition = UInt32(exactly: position.rawValue) else {
@@ -45,8 +52,12 @@ struct BatchLocations: Equatable {
   /// Forgets the batches from that position on.
   mutating func truncate(from position: FilePosition) {
     var all = sortedRuns
-    for index in all.indices { all[index].entries.removeAll { UInt64($0.position) >= position.rawValue } }
-    self = BatchLocations()
+    for (index, run) in all.enumerated() {
+      guard let first = run.entries.firstIndex(where: { UInt64($0.position) >= position.rawValue }) else { continue }
+      times.truncate(run.partition, from: run.base.advanced(by: run.entries[first].offset))
+      all[index].entries.removeSubrange(first...)
+    }
+    (runs, earlier, count) = ([:], [], 0)
     for run in all where !run.entries.isEmpty {
       if let before = runs.updateValue(run, forKey: run.partition) { earlier.append(before) }
       count += run.entries.count

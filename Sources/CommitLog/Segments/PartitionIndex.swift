@@ -11,18 +11,18 @@ final class PartitionIndex: Sendable {
   /// "PLP" and the format version.
   private static let magic: UInt32 = 0x01_50_4C_50
 
-  /// 192 KiB of locations: several for each of a thousand partitions.
+  /// 400 KiB of locations: several for each of a thousand partitions.
   private static let maximumUnsorted = 8192
-
-  typealias Location = (partition: PartitionNumber, offset: Offset, position: FilePosition)
 
   private let content: Mutex<Content>
   /// Not in `content` yet. One at a time, each would miss the processor's cache on the way to its partition. Locked first.
-  private let unsorted = Mutex<[Location]>([])
+  private let unsorted = Mutex<[StoredBatch]>([])
 
   private enum Content {
     case growing(BatchLocations)
     case sealed(any MemoryMap, runs: Int)
+    /// A sealed segment of the first format has no partitions.
+    case absent
   }
 
   private init(_ content: sending Content) {
@@ -34,7 +34,7 @@ final class PartitionIndex: Sendable {
     self.init(.growing(locations))
   }
 
-  func append(_ batches: [Location]) {
+  func append(_ batches: [StoredBatch]) {
     unsorted.withLock { $0 += batches }
     sortIn(atLeast: Self.maximumUnsorted)
   }
@@ -43,15 +43,19 @@ final class PartitionIndex: Sendable {
     unsorted.withLock { batches in
       guard batches.count >= count else { return }
       change { locations in
-        for batch in batches { locations.append(batch.partition, offset: batch.offset, position: batch.position) }
+        for batch in batches { locations.append(batch) }
       }
       batches = []
     }
   }
 
-  func truncate(from position: FilePosition) {
+  /// - Parameter logEnd: the next offset of topic `log` at that position.
+  func truncate(from position: FilePosition, logEnd: Offset) {
     sortIn()
-    change { $0.truncate(from: position) }
+    change { locations in
+      locations.truncate(from: position)
+      locations.times.truncate(.log, from: logEnd)
+    }
   }
 
   private func change(_ body: (inout BatchLocations) -> Void) {
@@ -74,7 +78,25 @@ final class PartitionIndex: Sendable {
       case .sealed(let memory, let runs):
         SealedLocations(bytes: UnsafeRawBufferPointer(memory.bytes), runs: runs)
           .batches(of: partition, from: offset, limit: limit)
+      case .absent: []
       }
+    }
+  }
+
+  /// nil for a sealed segment, whose ``TimeIndex`` has them.
+  func timedRanges(of partition: PartitionNumber) -> [TimedRange]? { withTimes { $0[partition] } }
+
+  func saveTimes(of owner: TimeIndex.Owner, in directory: Directory) {
+    guard let times = withTimes({ $0 }) else { return }
+    TimeIndex.save(
+      TimeIndex.encoded(times.all, of: owner, hasUnknownBounds: times.hasUnknownBounds), of: owner, in: directory)
+  }
+
+  private func withTimes<Value: Sendable>(_ body: (SegmentTimeRanges) -> Value) -> Value? {
+    sortIn()
+    return content.withLock { content -> Value? in
+      guard case .growing(let locations) = content else { return nil }
+      return body(locations.times)
     }
   }
 
@@ -110,7 +132,7 @@ final class PartitionIndex: Sendable {
   /// Opens the index of a sealed segment, or makes it from the store.
   static func open(of store: Store, in directory: Directory, rebuilds: IndexRebuilds) throws(LogError) -> PartitionIndex
   {
-    guard store.header.format >= .topics else { return PartitionIndex() }
+    guard store.header.format >= .topics else { return PartitionIndex(.absent) }
     if let present = try openFile(of: store, in: directory) { return present }
     rebuilds.add()
     return try make(of: store, in: directory)
@@ -235,8 +257,6 @@ final class PartitionIndex: Sendable {
 extension BatchLocations {
   /// The batches of an entry that stands there in a store.
   mutating func add(_ entry: RecordBatch, at position: FilePosition) {
-    for part in entry.topicParts {
-      append(part.partition, offset: part.batch.baseOffset, position: position.advanced(by: part.position))
-    }
+    entry.forEachStoredBatch(at: position) { append($0) }
   }
 }

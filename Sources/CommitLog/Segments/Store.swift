@@ -83,6 +83,7 @@ final class Store: Sendable {
   static func removeIndexes(base: LogIndex, in directory: Directory) throws(LogError) {
     try directory.remove(name(base, suffix: Index.suffix))
     try directory.remove(name(base, suffix: PartitionIndex.suffix))
+    try directory.remove(name(base, suffix: TimeIndex.suffix))
   }
 
   /// Ends the file here, durably. A file that is shorter in the page cache already may be longer on the disk.

@@ -10,6 +10,8 @@ extension Replica: ReplicatedLog {
   /// A node switches to the files of a merge within ``NodeFiles/pollInterval`` unless it is behind, and an election takes a second or
   /// two. A reader of a compacted topic waits for both in steps.
   private static let (outdatedPause, outdatedTimeout) = (TimeAmount.milliseconds(50), TimeAmount.seconds(2))
+  /// While an index of timestamps is rebuilt from object storage, read-ahead is that of a consumer that takes this much at once.
+  private static let rebuildReadBytes = 1 << 20
 
   package var termAsLeader: Term? { state.isLeader ? state.cluster.role.term : nil }
 
@@ -127,6 +129,11 @@ extension Replica: ReplicatedLog {
     log.merged.isStored(offset, of: partition)
   }
 
+  package func batches(of partition: PartitionNumber, in range: TimedRange) -> EventLoopFuture<[StoredRecords]> {
+    batches(
+      of: partition, from: range.offsets.lowerBound, maximumBytes: range.bytes, waitsForStore: true, readsAhead: false)
+  }
+
   private func batches(
     of partition: PartitionNumber, from offset: Offset, maximumBytes: Int, waitsForStore: Bool, readsAhead: Bool = true
   ) -> EventLoopFuture<[StoredRecords]> {
@@ -187,6 +194,14 @@ extension Replica: ReplicatedLog {
         partition == .log
         ? try log.offset(at: time, now: now) : try log.offset(of: partition, at: time, now: now) ?? extent.end
       return min(max(found, extent.start), extent.end)
+    }.flatMapErrorThrowing { throw self.readError($0) }
+  }
+
+  package func nextStep(of search: TimeSearch, in partition: PartitionNumber) -> EventLoopFuture<TimeSearch.Step> {
+    remote.read(waits: true) { [log, remote] in
+      try log.nextStep(of: search, in: partition) {
+        remote.readAhead(partition, from: $0, readBytes: Self.rebuildReadBytes)
+      }
     }.flatMapErrorThrowing { throw self.readError($0) }
   }
 

@@ -35,7 +35,7 @@ extension KafkaHandlers {
             in: try partition(wanted.1.index, of: wanted.0, isolation, for: .consume, operation: .describe, call), call,
             done)
         } catch { done(.failure(error)) }
-      } then: { (found: [TimeSearch.Found]) in
+      } then: { (found: [TimeSearchCall.Found]) in
         var rest = found[...]
         let topics = request.topics.map { topic in
           topic.map { wanted in
@@ -56,15 +56,14 @@ extension KafkaHandlers {
   }
 
   private func find(
-    _ time: Int64, in partition: Partition, _ call: KafkaCall, _ done: @escaping (TimeSearch.Found) -> Void
+    _ time: Int64, in partition: Partition, _ call: KafkaCall, _ done: @escaping (TimeSearchCall.Found) -> Void
   ) {
     guard let extent = partition.extent else { return done(.failure(KafkaFailure(ProduceError.partitionDeleted))) }
     switch time {
     case ListOffsetsRequest.earliest: done(.success((extent.start, -1)))
     case ListOffsetsRequest.latest: done(.success((extent.end, -1)))
-    case ListOffsetsRequest.newest: TimeSearch(partition, extent, for: nil, call, done).start(now: environment.time)
-    case 0...:
-      TimeSearch(partition, extent, for: Timestamp(milliseconds: time), call, done).start(now: environment.time)
+    case ListOffsetsRequest.newest: TimeSearchCall(partition, extent, for: nil, call, done).advance()
+    case 0...: TimeSearchCall(partition, extent, for: Timestamp(milliseconds: time), call, done).advance()
     default: done(.failure(KafkaFailure(.unsupportedVersion, "timestamp \(time) is not supported")))
     }
   }

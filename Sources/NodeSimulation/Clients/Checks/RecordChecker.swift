@@ -46,6 +46,9 @@ final class RecordChecker {
 
   func knownEnd(of partition: PartitionKey) -> Int64 { self[partition].end }
 
+  /// The records before it may be deleted at any moment, since a request may arrive late.
+  func requestedStart(of partition: PartitionKey) -> Int64 { self[partition].deletion.requested }
+
   // MARK: Writes
 
   func makeRecord(

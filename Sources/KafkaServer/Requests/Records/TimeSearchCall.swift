@@ -1,0 +1,73 @@
+import Broker
+import CommitLog
+import KafkaProtocol
+import NIOCore
+import ReplicaInterface
+
+/// The shell of ``TimeSearch``, for one partition of a ListOffsets request.
+final class TimeSearchCall {
+  /// The time is in milliseconds; nil: there is no such record.
+  typealias Found = Result<(offset: Offset, time: Int64)?, KafkaFailure>
+
+  private let partition: Partition
+  private let call: KafkaCall
+  private let completion: (Found) -> Void
+  private var search: TimeSearch
+
+  /// - Parameter time: the first record of then or later is wanted; nil: the one with the largest time.
+  init(
+    _ partition: Partition, _ extent: LogExtent, for time: Timestamp?, _ call: KafkaCall,
+    _ completion: @escaping (Found) -> Void
+  ) {
+    self.partition = partition
+    self.call = call
+    self.completion = completion
+    search = TimeSearch(for: time, in: extent.start..<extent.end)
+  }
+
+  func advance() {
+    guard let extent = partition.extent else {
+      return completion(.failure(KafkaFailure(ProduceError.partitionDeleted)))
+    }
+    // Retention goes on while an index is rebuilt.
+    search.markRead(Offset(0)..<extent.start)
+    guard !search.isFinished else { return finish() }
+    after(partition.nextStep(of: search)) { step in
+      switch step {
+      case .read(let range): self.read(range)
+      case .askAgain: self.advance()
+      case .finished: self.finish()
+      }
+    }
+  }
+
+  private func after<Value: Sendable>(_ work: EventLoopFuture<Value>, _ next: @escaping (Value) -> Void) {
+    work.assumeIsolated().whenComplete { result in
+      switch result {
+      case .success(let value): if !self.call.isEnded { next(value) }
+      case .failure(let error): self.completion(.failure(KafkaFailure(.storageError, "\(error)")))
+      }
+    }
+  }
+
+  private func finish() { completion(.success(search.best.map { ($0.offset, $0.time.milliseconds) })) }
+
+  private func read(_ range: TimedRange) {
+    after(partition.read(range)) { batches in
+      guard let next = batches.last?.nextOffset, next > range.offsets.lowerBound else {
+        return self.completion(.failure(KafkaFailure(.storageError, "the records were removed during the search")))
+      }
+      self.search.markRead(range.offsets.lowerBound..<next)
+      self.inspect(batches[...])
+    }
+  }
+
+  private func inspect(_ batches: ArraySlice<StoredRecords>) {
+    guard let index = batches.firstIndex(where: { $0.mayImprove(search) }) else { return advance() }
+    after(partition.open(batches[index])) { [self] records in
+      var records = records
+      while let (offset, record) = records.next() { search.take(record.timestamp, at: offset) }
+      inspect(batches[(index + 1)...])
+    }
+  }
+}
