@@ -21,6 +21,14 @@ struct NodeSimulationTests {
     (.tailTrustedAfterPowerLoss, 90),
   ]
 
+  /// The same for tiering. The search keeps to the seed's drill.
+  private static let plantedTierFaults: [PlantedTierFault: UInt64] = [
+    .evictedBeforeCommit: 0, .baseWithoutRemoteFiles: 0, .missingObjectIsAHole: 1, .deletesBorrowedObject: 0,
+    .mergeSkipsRemoteInput: 1, .folderTakenOnTrust: 7, .holdStopsTiering: 4, .evictedUnverified: 2,
+  ]
+  /// These meet the rare situations of tiering, until a change of the code shifts the runs.
+  private static let tieredSeeds: [UInt64] = [1]
+
   @Test("no promise to a client is broken, and the runs meet the situations that could break one")
   func promises() throws {
     var missing: Set = [
@@ -93,8 +101,7 @@ struct NodeSimulationTests {
       "a restore borrows stored files", "a restore reads run indexes",
     ]
     let least: UInt64 = TestLength.isFull ? 100 : 4
-    // About one seed in 40 writes a stored file again. Seed 96 does, until a change of the code shifts the runs.
-    missing.subtract(try World.run(seed: 96, isTiered: true).coverage.keys)
+    for seed in Self.tieredSeeds { missing.subtract(try World.run(seed: seed, isTiered: true).coverage.keys) }
     for seed in 0..<least + 200 where seed < least || !missing.isEmpty {
       missing.subtract(try World.run(seed: seed, isTiered: true).coverage.keys)
     }
@@ -103,7 +110,8 @@ struct NodeSimulationTests {
 
   @Test("a fault planted in tiering is found", arguments: PlantedTierFault.allCases)
   func planted(fault: PlantedTierFault) throws {
-    for seed in 0..<200 as Range<UInt64> {
+    let first = try #require(Self.plantedTierFaults[fault])
+    for seed in (first..<first + 800).lazy.filter({ TieredDrill(seed: $0) == TieredDrill(seed: first) }) {
       do { _ = try World.run(seed: seed, plantingInTiers: fault) } catch {
         print("\(fault) is found by \(error)")
         // Otherwise the failure says nothing about the fault.
