@@ -12,7 +12,7 @@ final class CountingFileSystem: FileSystem {
 
   var readBytes: Int { count.load(ordering: .relaxed) }
 
-  var bootID: UInt64? { disk.bootID }
+  var bootID: UInt64? { base.bootID }
 
   func makeDirectory(_ path: String) throws(LogError) -> DirectoryCreation { try base.makeDirectory(path) }
   func names(inDirectory path: String) throws(LogError) -> [String] { try base.names(inDirectory: path) }
