@@ -1,6 +1,6 @@
 import CommitLog
+import CoreMetrics
 import Logging
-import Metrics
 import NIOCore
 package import ReplicaInterface
 

@@ -1,5 +1,5 @@
 import CommitLog
-import Metrics
+import CoreMetrics
 
 /// Use and limit of the tables that have ``StateLimits``. Only a leader has these series: it alone counts active producers.
 struct TableGauges {
