@@ -177,6 +177,19 @@ struct PowerLossTests {
     }
   }
 
+  @Test("a new voter does not wait for a member that still takes it for a learner")
+  func unknownPromotion() throws {
+    var cluster = cluster(of: ["a", "b", "c", "d"], learners: ["l"])
+    cluster.isCut = { $0.receiver.id.name == "d" }
+    cluster.change(.promote(NodeID("l")), at: "a")
+    cluster.deliver()
+    cluster.nodes["a"] = nil
+    try losePower(["b", "c", "d", "l"], in: &cluster)
+    cluster.heal()
+    cluster.run(for: Self.election)
+    #expect(cluster["l"].status.awaitedMembers.map(\.id.name) == ["a"])
+  }
+
   @Test("a node that has lost a learner's promotion does not take itself for the only voter")
   func lostPromotion() throws {
     var cluster = cluster(of: ["a"], learners: ["b"])

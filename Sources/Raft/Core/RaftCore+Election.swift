@@ -102,7 +102,7 @@ extension RaftCore {
   }
 
   private mutating func ask(_ request: VoteRequest) {
-    let asked = request.isPreVote && unverifiedTail != nil ? witnesses : configuration?.voters ?? []
+    let asked = request.isPreVote && unverifiedTail != nil ? membersToInform : configuration?.voters ?? []
     for member in asked where member != peer { send(.voteRequest(request), to: member) }
   }
 

@@ -10,6 +10,13 @@ extension RaftCore {
     return (voters.count > 2 ? voters : configuration.members.map(\.peer)).filter { $0 != peer }
   }
 
+  /// The members that are told where this node's log ends. One that has asked may be a voter by an entry that this node lacks, and
+  /// would otherwise wait for it until the timeout.
+  var membersToInform: [Peer] {
+    let known = witnesses
+    return known + (unverifiedTail?.heardMembers ?? []).filter { !known.contains($0) }
+  }
+
   /// The members for which a candidate whose log ends at `last` does not get this node's vote yet.
   func awaitedMembers(beyond last: EntryID) -> [Peer] {
     unverifiedTail?.awaited(beyond: last, among: witnesses, at: now.instant) ?? []
@@ -41,7 +48,7 @@ extension RaftCore {
       member.role == .learner || lostThrough != nil
     else { return }
     let request = VoteRequest(term: Term(term.rawValue + 1), last: .none, isPreVote: true, isTransfer: false)
-    for witness in witnesses { send(.voteRequest(request), to: witness) }
+    for member in membersToInform { send(.voteRequest(request), to: member) }
   }
 
   /// This node votes for a candidate, or for itself, whose log ends at `last`.

@@ -59,6 +59,8 @@ struct UnverifiedTail: Hashable, Sendable {
     wait = next
   }
 
+  var heardMembers: [Peer] { reports.keys.sorted { $0.id < $1.id } }
+
   /// The members that may have an acknowledged entry which a log that ends at `last` lacks.
   func possibleHolders(beyond last: EntryID, among members: [Peer]) -> [Peer] {
     guard last < bound else { return [] }
