@@ -13,11 +13,10 @@ struct NodeSimulationTests {
 
   /// Seeds that find each fault. A change of the server changes every run, so the search goes on from there.
   private static let plantedFaults: [(fault: PlantedNodeFault, seed: UInt64)] = [
-    (.retryOfAbortedBatch, 2), (.producerNotRemembered, 9), (.staleSettings, 10), (.epochWithoutLeader, 2),
-    (.offsetsOfCommittedRecords, 0), (.writesToDeletedTopics, 51), (.retriesOfCommittedBatchesOnly, 0),
-    (.leaderKnowsCommittedOnly, 1), (.startWithoutState, 0), (.archiveHistoryUnchecked, 10),
-    (.fullDiskFreesNothing, 38),
-    (.assignedBeforeRelease, 10), (.newLeaderReassigns, 22), (.rightsOfLogin, 38), (.conditionOnCommitted, 3),
+    (.retryOfAbortedBatch, 19), (.producerNotRemembered, 4), (.staleSettings, 3), (.epochWithoutLeader, 0),
+    (.offsetsOfCommittedRecords, 0), (.writesToDeletedTopics, 48), (.retriesOfCommittedBatchesOnly, 0),
+    (.leaderKnowsCommittedOnly, 0), (.startWithoutState, 0), (.archiveHistoryUnchecked, 10), (.fullDiskFreesNothing, 6),
+    (.assignedBeforeRelease, 5), (.newLeaderReassigns, 5), (.rightsOfLogin, 12), (.conditionOnCommitted, 3),
     (.tailTrustedAfterPowerLoss, 90),
   ]
 

@@ -1,6 +1,7 @@
 import Archive
 import CommitLog
 import NIOCore
+import ReplicaInterface
 import Replication
 import Simulation
 
@@ -20,7 +21,7 @@ struct CopyDrill {
     try await tiers.prepare()
     let partition = try await tiers.technician.createTopic("copied").partition
     try await tiers.writeUntilEvicted(partition)
-    let (scheduler, fork) = (original.scheduler, original.leader?.server?.log.flushedEnd.nextIndex ?? LogIndex(0))
+    let (scheduler, fork) = (original.scheduler, original.leader?.server?.log.acceptedEnd.nextIndex ?? LogIndex(0))
     let copy = Cluster(original.settings, scheduler, original.recorder)
     started(copy)
     let copyServices = FileServices(copy, settings: services.settings, store: tiers.store)
@@ -40,8 +41,7 @@ struct CopyDrill {
       try await tiers.technician.sleep(for: .milliseconds(scheduler.dice.within(0...1500)))
       guard scheduler.chance(percent: 50) else { continue }
       original.recorder.note("the \(side.cluster === copy ? "copy" : "original") restarts")
-      for node in side.cluster.nodes { side.cluster.end(node, .kill) }
-      for node in side.cluster.nodes { side.cluster.start(node) }
+      try await restart(side.cluster, besides: side.cluster === copy ? original : copy, fork: fork)
     }
     try await awaitChecks()
     for side in sides { try await checkRecords(of: partition, side) }
@@ -49,6 +49,21 @@ struct CopyDrill {
     // The original may not have seen the copy's last pieces yet.
     try await awaitChecks()
     original.recorder.cover("a copy runs beside its original")
+  }
+
+  /// It must not go on in a folder that has the other's entries.
+  private func restart(_ cluster: Cluster, besides other: Cluster, fork: LogIndex) async throws {
+    let foreign = other.archive?.folder.flatMap { name in
+      let backup = try? ArchiveIndex(cluster: name, listing: tiers.store.list(name)).backup(at: nil)
+      return name != cluster.archive?.folder && backup?.pieces.contains { $0.entries.upperBound > fork } == true
+        ? name : nil
+    }
+    for node in cluster.nodes { cluster.end(node, .kill) }
+    for node in cluster.nodes { cluster.start(node) }
+    guard let foreign else { return }
+    try await tiers.technician.wait { cluster.archive?.folder == nil ? "no folder is chosen" : nil }
+    original.recorder.cover("a leader chooses between its own folder and another log's")
+    if cluster.archive?.folder == foreign { original.recorder.fail("no folder is taken without proof", foreign) }
   }
 
   /// Long enough for a check of the archive, and for a collection if objects expire in this run.

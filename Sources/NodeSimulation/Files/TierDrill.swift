@@ -136,23 +136,30 @@ struct TierDrill {
     guard let file = firstFile(of: partition, at: node), let folder = node.server?.log.merged.folder(of: file),
       let harm = cluster.scheduler.dice.pick(SimulatedStore.Harm.allCases)
     else { return }
-    store.spoil("\(folder.name)/files/\(file.name)", by: harm)
+    let key = "\(folder.name)/files/\(file.name)"
+    var isRepaired: Bool { !store.spoiledKeys.contains(key) }
+    store.spoil(key, by: harm)
+    // As when the file's entries have expired.
+    if cluster.scheduler.chance(percent: 30) {
+      for base in store.objects.keys where base.contains("/bases/") { store.spoil(base, by: .lost) }
+    }
     cluster.recorder.cover("a stored object is \(harm)")
     // A read from the cache tells no node of it, and the scrub has to.
-    try await expectRefusal(of: partition, at: node, naming: "topic small partition 0 offsets 0 to")
+    try await expectRefusal(of: partition, at: node, naming: "topic small partition 0 offsets 0 to") { isRepaired }
     try await technician.wait {
-      store.spoiledKeys.isEmpty || cluster.leader?.remoteProblem?.contains("cannot repair") == true
+      isRepaired || cluster.leader?.remoteProblem?.contains("cannot repair") == true
         ? nil : "the leader neither repairs \(file.name) nor says why it cannot"
     }
-    if store.spoiledKeys.isEmpty {
-      cluster.recorder.cover("a faulty object is rebuilt from the archive's entries")
-    } else {
-      cluster.recorder.cover("a faulty object cannot be rebuilt, and is put back")
-      store.putBackSpoiled()
-    }
+    cluster.recorder.cover(
+      isRepaired
+        ? "a faulty object is rebuilt from the archive's entries" : "a faulty object cannot be rebuilt, and is put back"
+    )
+    store.putBackSpoiled()
   }
 
-  private func expectRefusal(of partition: PartitionNumber, at node: Node, naming name: String = "") async throws {
+  private func expectRefusal(
+    of partition: PartitionNumber, at node: Node, naming name: String = "", isRepaired: () -> Bool = { false }
+  ) async throws {
     do {
       let found = try await read(partition, from: Offset(0), at: node)
       // The cache may have had them.
@@ -161,8 +168,7 @@ struct TierDrill {
       }
     } catch LogError.remoteUnavailable {
       try await technician.wait {
-        let isRepaired = !name.isEmpty && store.spoiledKeys.isEmpty
-        return isRepaired || node.remoteProblem.map { name.isEmpty || $0.contains(name) } == true
+        isRepaired() || node.remoteProblem.map { name.isEmpty || $0.contains(name) } == true
           ? nil : "the status of \(node.name) hides a faulty store"
       }
     }
