@@ -190,6 +190,22 @@ struct PowerLossTests {
     #expect(cluster["l"].status.awaitedMembers.map(\.id.name) == ["a"])
   }
 
+  @Test("nobody waits for a voter whose log has lost the entry that adds it")
+  func lostAddition() throws {
+    var cluster = cluster()
+    cluster.start("d", disk: TestDisk())
+    cluster.change(.addLearner(TestCluster.peer("d"), address: "d"), at: "a")
+    cluster.run(for: Self.election)
+    cluster.change(.promote(NodeID("d")), at: "a")
+    cluster.run(for: Self.election)
+    try #require(cluster["a"].status.configuration?.configuration.voters.count == 4)
+    cluster.nodes["d"]?.disk.batches.removeLast(2)
+    cluster.nodes["a"] = nil
+    try losePower(["b", "c", "d"], in: &cluster)
+    cluster.run(for: Self.election)
+    #expect(cluster["b"].status.awaitedMembers.map(\.id.name) == ["a"])
+  }
+
   @Test("a node that has lost a learner's promotion does not take itself for the only voter")
   func lostPromotion() throws {
     var cluster = cluster(of: ["a"], learners: ["b"])

@@ -44,11 +44,13 @@ extension RaftCore {
   /// A learner, or a node that has lost entries, cannot lead and asks for no votes, so the others would wait for it until their
   /// timeout. It asks with an empty log instead, which nobody grants.
   mutating func announceWithoutCampaign() {
-    guard unverifiedTail != nil, let member = configurations.newest?.configuration[peer],
-      member.role == .learner || lostThrough != nil
-    else { return }
+    guard let tail = unverifiedTail else { return }
+    let member = configurations.newest?.configuration[peer]
+    guard member?.role != .voter || lostThrough != nil else { return }
+    // A log may have lost the entry that adds its node. One that was removed stays silent, since nobody asks it.
+    let receivers = member == nil ? tail.heardMembers : membersToInform
     let request = VoteRequest(term: Term(term.rawValue + 1), last: .none, isPreVote: true, isTransfer: false)
-    for member in membersToInform { send(.voteRequest(request), to: member) }
+    for receiver in receivers { send(.voteRequest(request), to: receiver) }
   }
 
   /// This node votes for a candidate, or for itself, whose log ends at `last`.
