@@ -17,16 +17,16 @@ struct NodeSimulationTests {
     (.offsetsOfCommittedRecords, 0), (.writesToDeletedTopics, 48), (.retriesOfCommittedBatchesOnly, 0),
     (.leaderKnowsCommittedOnly, 0), (.startWithoutState, 0), (.archiveHistoryUnchecked, 10), (.fullDiskFreesNothing, 6),
     (.assignedBeforeRelease, 5), (.newLeaderReassigns, 5), (.rightsOfLogin, 12), (.conditionOnCommitted, 3),
-    (.tailTrustedAfterPowerLoss, 90),
+    (.tailTrustedAfterPowerLoss, 62),
   ]
 
   /// The same for tiering. The search keeps to the seed's drill.
   private static let plantedTierFaults: [PlantedTierFault: UInt64] = [
-    .evictedBeforeCommit: 0, .baseWithoutRemoteFiles: 0, .missingObjectIsAHole: 1, .deletesBorrowedObject: 0,
-    .mergeSkipsRemoteInput: 1, .folderTakenOnTrust: 7, .holdStopsTiering: 4, .evictedUnverified: 2,
+    .evictedBeforeCommit: 16, .baseWithoutRemoteFiles: 40, .missingObjectIsAHole: 1, .deletesBorrowedObject: 16,
+    .mergeSkipsRemoteInput: 1, .folderTakenOnTrust: 23, .holdStopsTiering: 4, .evictedUnverified: 42,
   ]
   /// These meet the rare situations of tiering, until a change of the code shifts the runs.
-  private static let tieredSeeds: [UInt64] = [1]
+  private static let tieredSeeds: [UInt64] = [4, 6, 7, 14, 27, 73]
 
   @Test("no promise to a client is broken, and the runs meet the situations that could break one")
   func promises() throws {
