@@ -12,16 +12,21 @@ kafka='^ClusterTests\.ReplicationTests/KafkaTests'
 files='^(ArchiveTests|ClusterTests\.ReplicationTests/MergeTests)'
 # Half of what speaks over sockets: all of it at once would keep each other waiting for longer than a client waits.
 servers='^(RPCServerTests|KubernetesClientTests|LogdTests)'
+# Even these are over 600. Begun together on a slow machine, they keep a test from its first connection for 25 seconds.
+dozens_at_a_time=(--experimental-maximum-parallelization-width "$((24 * $(nproc)))")
 # They wait out real time-outs of a few seconds, and expect a server's answer within them.
 client='^ProgLogClientTests'
 # They have a minute or less, and among tests that compute each of their steps would wait for a thread about as long.
 timed='^(OperatorTests\.(ControllerTests|LeaderTests)|AuthorizationTests\.ReloadTests|ArchiveTests\.CredentialIssuerTests)'
 # An operator that dies at each of its writes: minutes of computing, in which nothing else would get on.
 crashes='^OperatorTests\.OperatorCrashTests'
+# They compute for long and have no time limit, so they can use the processor time that real processes leave.
+simulations='^(SimulationTests|NodeSimulationTests|RaftTests|MirrorTests)'
 gossip='^GossipTests\.(GossipNodeTests|RefusalTests|SerfInteroperationTests|StockAgentTests)'
 
-# each_part RUN: calls RUN with a part's name and the arguments that choose its tests, part after part. RUN notes a failure and
+# each_part RUN [BEGIN]: calls RUN with a part's name and the arguments that choose its tests, part after part. RUN notes a failure and
 # returns, for one failure must not hide the next. With FILTER in the environment, the tests that match it are one part.
+# BEGIN is called instead for the parts that may run beside the later ones.
 each_part() {
   if [ -n "${FILTER:-}" ]; then
     "$1" unit --skip '^KubernetesTests' --filter "$FILTER"
@@ -30,14 +35,16 @@ each_part() {
   say "unit tests, over sockets too"
   "$1" unit --skip '^KubernetesTests' --skip "$computing" --skip "$processes" --skip "$servers" --skip "$files" --skip "$client"
   "$1" client --filter "$client"
-  "$1" servers --filter "$servers"
+  "$1" servers --filter "$servers" "${dozens_at_a_time[@]}"
+  say "simulations, and an operator that crashes"
+  "${2:-$1}" simulations --filter "$simulations"
+  "${2:-$1}" crashes --filter "$crashes"
   each_part_of_processes "$1"
   say "gossip, and agents of Serf"
   "$1" gossip --filter "$gossip"
-  say "logic, simulations and the corpus of the fuzzers"
+  say "logic and the corpus of the fuzzers"
   "$1" timed --filter "$timed"
-  "$1" logic --filter "$computing" --skip "$gossip" --skip "$timed" --skip "$crashes"
-  "$1" crashes --filter "$crashes"
+  "$1" logic --filter "$computing" --skip "$gossip" --skip "$timed" --skip "$crashes" --skip "$simulations"
 }
 
 each_part_of_processes() {
