@@ -134,7 +134,7 @@ import Testing
       cluster.update { $0.nodesWithoutRoom = ["b"] }
       let stranger = try await cluster.start("x")
       let view = try await ClusterStatusCommand.view(
-        seeds: [members[1].seed, stranger.seed], timeout: .seconds(30))
+        seeds: [members[1].seed, stranger.seed], timeout: .seconds(30), connectionTimeout: .seconds(30))
       #expect(view.clusterID == "alpha" && view.leader == "a" && view.term == 3 && view.isWorking)
       #expect(view.rows.map(\.name) == ["a", "b", "c", "x"])
       #expect(view.rows.map(\.state) == [.leader, .follower, .follower, .follower])
