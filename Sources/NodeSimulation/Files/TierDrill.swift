@@ -13,6 +13,8 @@ struct TierDrill {
   static let firstRecordBytes = 2000
   /// Records of the larger topic for each of the smaller one: enough for their files to be written again without it.
   private static let ratio = 5
+  /// These write eight times the largest local bytes. More would only slow down a run in which tiering has stopped.
+  private static let maximumRounds = 60
 
   let technician: Technician
   let store: SimulatedStore
@@ -31,12 +33,18 @@ struct TierDrill {
   }
 
   /// Writes until every node has evicted the partition's first record.
-  func writeUntilEvicted(_ partition: PartitionNumber) async throws {
+  ///
+  /// - Parameter check: runs before each round.
+  func writeUntilEvicted(_ partition: PartitionNumber, check: () -> Void = {}) async throws {
+    var isEvictedEverywhere: Bool { cluster.nodes.allSatisfy { isEvicted(partition, at: $0) } }
     try await technician.produce(records: 1, bytes: Self.firstRecordBytes, to: partition)
-    while !cluster.nodes.allSatisfy({ isEvicted(partition, at: $0) }) {
+    for _ in 0..<Self.maximumRounds where !isEvictedEverywhere {
+      check()
       try await technician.produce(records: Self.ratio, bytes: Self.recordBytes, to: partition)
       try await technician.sleep(for: .milliseconds(100))
     }
+    try await technician.wait { isEvictedEverywhere ? nil : "records stay on the disks" }
+    check()
   }
 
   /// An object is damaged, lost or refused before any member has verified it. No record may be lost.
@@ -44,13 +52,7 @@ struct TierDrill {
     try await prepare()
     let partition = try await technician.createTopic("spoiled").partition
     store.spoilNextFile(by: cluster.scheduler.dice.pick([.flipped, .flipped, .lost, .cold]) ?? .flipped)
-    try await technician.produce(records: 1, bytes: Self.firstRecordBytes, to: partition)
-    while !cluster.nodes.allSatisfy({ isEvicted(partition, at: $0) }) {
-      TierChecker(cluster: cluster).checkCopies(ofSpoiled: store.spoiledKeys)
-      try await technician.produce(records: Self.ratio, bytes: Self.recordBytes, to: partition)
-      try await technician.sleep(for: .milliseconds(100))
-    }
-    TierChecker(cluster: cluster).checkCopies(ofSpoiled: store.spoiledKeys)
+    try await writeUntilEvicted(partition) { TierChecker(cluster: cluster).checkCopies(ofSpoiled: store.spoiledKeys) }
     if store.spoiledKeys.isEmpty { cluster.recorder.cover("a faulty object is replaced from a disk") }
     // It may be a file of a base, which is never stored.
     store.putBackSpoiled()
