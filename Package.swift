@@ -225,7 +225,9 @@ let allTargets: [Target] =
     // Reads from a Kafka cluster, for mirrors.
     .target(
       name: "KafkaClient",
-      dependencies: ["Basics", "KafkaProtocol", nioCore, nioPosix, nioSSL, crypto, cryptoExtras, asn1],
+      dependencies: [
+        "Basics", "Certificates", "KafkaProtocol", nioCore, nioPosix, nioSSL, crypto, cryptoExtras, asn1, x509,
+      ],
       swiftSettings: swiftSettings),
     .target(
       name: "Raft", dependencies: ["Basics", "CommitLog", nioCore, collections],

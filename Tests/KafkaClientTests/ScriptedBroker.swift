@@ -2,6 +2,7 @@ import KafkaClient
 import KafkaProtocol
 import NIOCore
 import NIOPosix
+import NIOSSL
 import Synchronization
 
 /// A broker on loopback that answers as a test says, or else as a cluster of one without topics.
@@ -18,13 +19,15 @@ final class ScriptedBroker: Sendable {
   let requests = Atomic(0)
 
   static func with(
-    properties: String = "", _ script: @escaping Script, test: (KafkaSource, ScriptedBroker) async throws -> Void
+    properties: String = "", tls: NIOSSLContext? = nil, _ script: @escaping Script,
+    test: (KafkaSource, ScriptedBroker) async throws -> Void
   ) async throws {
     let broker = ScriptedBroker()
     let listener = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton).childChannelInitializer {
       channel in
       channel.eventLoop.makeCompletedFuture {
         let number = broker.connections.add(1, ordering: .relaxed).newValue
+        if let tls { try channel.pipeline.syncOperations.addHandler(NIOSSLServerHandler(context: tls)) }
         try channel.pipeline.syncOperations.addHandler(Handler(broker: broker, number: number, script: script))
       }
     }.bind(host: "127.0.0.1", port: 0).get()

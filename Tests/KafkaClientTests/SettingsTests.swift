@@ -30,6 +30,7 @@ func settings(_ text: String, bootstrap: String? = "localhost:9092") throws -> K
     ("sasl.jaas.config=a.Module required \\\n username=\"ann\" \\\n password=\"p; =w\";", "p; =w"),
     (#"sasl.jaas.config=a.Module required username = ann password='p"w' ;"#, #"p"w"#),
     (#"sasl.jaas.config=a.Module required username="ann" password="p\\"w";"#, #"p"w"#),
+    (#"sasl.jaas.config=a.Module required /* old: "x"; */ username="ann" password="p//w"; // rotated"#, "p//w"),
     ("sasl.username=ann\nsasl.password=p\\uw ", #"p\uw"#),
   ])
   func findsTheLogin(text: String, password: String) throws {
@@ -77,6 +78,37 @@ func settings(_ text: String, bootstrap: String? = "localhost:9092") throws -> K
     #expect(try settings(text + "sesame").tls?.hasIdentity == true)
     let error = try #require(throws: KafkaClientError.self) { try settings(text + "wrong") }
     #expect(error.says("correct ssl.truststore.password"))
+  }
+
+  @Test func resolvesKafkasConfigProviders() async throws {
+    let directory = try TemporaryDirectory()
+    #expect(
+      try await run("/bin/sh", ["-ec", #"cd "$1"; echo word=sesame >file; printf ann >name"#, "sh", directory.path])
+        .status == 0)
+    let providers = ["f": "File", "d": "Directory", "e": "EnvVar"].map {
+      "config.providers.\($0).class=org.apache.kafka.common.config.provider.\($1)ConfigProvider\n"
+    }
+    let text =
+      Self.sasl + "config.providers=f, d,e\n" + providers.joined()
+      + "sasl.username=${d:\(directory.path):name}\nsasl.password="
+    let resolved = try settings(text + "${f:\(directory.file("file")):word}-${other:x}")
+    #expect(
+      resolved.login?.user == "ann" && resolved.login?.password == "sesame-${other:x}" && resolved.ignoredKeys == [])
+    #expect(try settings(text + "${e:PATH}").login?.password.contains("/") == true)
+    let error = try #require(throws: KafkaClientError.self) { try settings(text + "${e:PROGLOG_UNSET}") }
+    #expect(error.says("sasl.password: the environment variable PROGLOG_UNSET is not set"))
+  }
+
+  @Test(arguments: ["PBE-SHA1-RC2-40", "PBE-SHA1-3DES"])
+  func readsOldTruststores(cipher: String) async throws {
+    let files = try await PublicCertificate(names: "DNS:localhost")
+    let script = #"openssl pkcs12 -export -legacy -certpbe "$1" -passout pass:sesame -nokeys -in "$2" -out "$2.p12""#
+    #expect(try await run("/bin/sh", ["-ec", script, "sh", cipher, files.chain]).status == 0)
+    let bytes = try SmallFile.read(files.chain + ".p12")
+    #expect(try KeyStore(bytes, password: "sesame", keyPassword: nil, wantsKey: false).certificates.count == 2)
+    #expect(throws: KeyStore.Problem.password) {
+      try KeyStore(bytes, password: "wrong", keyPassword: nil, wantsKey: false)
+    }
   }
 
   @Test func readsKeysWhosePasswordIsNotASCII() async throws {

@@ -4,6 +4,8 @@ package struct PublicCertificate: Sendable {
 
   /// Paths of PEM files. `chain` has the leaf and the intermediate.
   package var root: String { directory.file("root.crt") }
+  package var intermediate: String { directory.file("ca.crt") }
+  package var leaf: String { directory.file("leaf.crt") }
   package var chain: String { directory.file("tls.crt") }
   package var key: String { directory.file("tls.key") }
 

@@ -6,9 +6,10 @@ package import X509
 package struct ServerVerifier: Sendable {
   /// `nil`: the system's.
   private let authorities: [Certificate]?
-  private let name: ServerName
+  /// `nil`: the caller checks the name.
+  private let name: ServerName?
 
-  package init(authorities: [Certificate]?, name: ServerName) {
+  package init(authorities: [Certificate]?, name: ServerName?) {
     self.authorities = authorities
     self.name = name
   }
@@ -22,7 +23,7 @@ package struct ServerVerifier: Sendable {
       throw .invalid("\(leaf.subject) is not a server certificate: its extended key usage has no serverAuth")
     }
     let names = (try? leaf.extensions.subjectAlternativeNames).map { $0.compactMap { AlternativeName($0) } }
-    try await name.check(leaf, names ?? [])
+    try await name?.check(leaf, names ?? [])
     return path
   }
 

@@ -56,8 +56,7 @@ struct BrokerConnection: Sendable {
           if let tls = settings.tls {
             // An address is no server name; the certificate is then checked against the peer's address.
             let name = (try? SocketAddress(ipAddress: host, port: port)) == nil ? host : nil
-            try channel.pipeline.syncOperations.addHandler(
-              NIOSSLClientHandler(context: tls.context, serverHostname: name), position: .first)
+            try channel.pipeline.syncOperations.addHandler(tls.handler(serverName: name), position: .first)
           }
         } catch {
           channel.close(promise: nil)

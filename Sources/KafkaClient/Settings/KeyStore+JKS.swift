@@ -60,7 +60,7 @@ extension KeyStore {
     return key
   }
 
-  private static func javaBytes(_ password: String) -> [UInt8] {
+  static func javaBytes(_ password: String) -> [UInt8] {
     password.utf16.flatMap { [UInt8($0 >> 8), UInt8(truncatingIfNeeded: $0)] }
   }
 }

@@ -4,12 +4,12 @@ import FoundationEssentials
 import NIOSSL
 import SwiftASN1
 
-/// RFC 7292, as keytool since Java 11.0.12 and OpenSSL 3 write it.
+/// RFC 7292. keytool since Java 11.0.12 and OpenSSL 3 encrypt it with PBES2.
 ///
 /// NIOSSL's reader stops the process on a file without a key, which every truststore is. The file's MAC is not checked: a wrong password
 /// shows in what does not decrypt.
 extension KeyStore {
-  private enum ID {
+  enum ID {
     static let data: ASN1ObjectIdentifier = [1, 2, 840, 113_549, 1, 7, 1]
     static let keyBag: ASN1ObjectIdentifier = [1, 2, 840, 113_549, 1, 12, 10, 1, 1]
     static let shroudedKeyBag: ASN1ObjectIdentifier = [1, 2, 840, 113_549, 1, 12, 10, 1, 2]
@@ -32,19 +32,21 @@ extension KeyStore {
   private static let maximumIterations = 5_000_000
 
   mutating func readPKCS12(_ bytes: [UInt8], password: String, keyPassword: String, wantsKey: Bool) throws {
-    var (bags, hasOldEncryption) = ([ASN1Node](), false)
+    var (bags, oldParts) = ([ASN1Node](), [ASN1Node]())
     for part in try BER.parse(BER.parse(bytes).child(1, 1, 0).octets()).children {
       if try part.child(0).objectID() == ID.data {
         bags += try BER.parse(part.child(1, 0).octets()).children
       } else if try part.child(1, 0, 1, 1, 0).objectID() == ID.pbes2 {
         bags += try Self.decrypt(part.child(1, 0, 1, 2), by: part.child(1, 0, 1, 1), password: password).children
       } else {
-        hasOldEncryption = true
+        oldParts.append(part)
       }
     }
-    if hasOldEncryption {
+    if !oldParts.isEmpty, !wantsKey {
+      certificates = try Self.certificates(inOld: oldParts, password: password)
+    } else if !oldParts.isEmpty {
       // A key has this ID only if its certificate is there too, so NIOSSL finds both.
-      guard wantsKey, try bags.contains(where: { try $0.child(0).objectID() == ID.shroudedKeyBag && Self.isPaired($0) })
+      guard try bags.contains(where: { try $0.child(0).objectID() == ID.shroudedKeyBag && Self.isPaired($0) })
       else { throw Problem.oldPKCS12 }
       guard let bundle = try? NIOSSLPKCS12Bundle(buffer: bytes, passphrase: Array(password.utf8)) else {
         throw Problem.password

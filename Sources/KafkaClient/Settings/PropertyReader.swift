@@ -19,11 +19,11 @@ struct PropertyReader {
 
   let file: String
   private var unread: [String: JavaProperties.Entry]
-  private let hasProviders: Bool
+  private let providers: ConfigProviders
 
   init(_ properties: JavaProperties, file: String) {
-    (self.file, unread) = (file, properties.entries)
-    hasProviders = properties.entries["config.providers"] != nil
+    (self.file, providers, unread) = (file, ConfigProviders(properties), properties.entries)
+    for key in providers.keys { unread[key] = nil }
   }
 
   /// The first of the spellings that has a value; the others stay unread. It is trimmed, as Kafka trims all values.
@@ -34,10 +34,7 @@ struct PropertyReader {
       guard let text = Self.literalKeys.contains(key) ? entry.literal : entry.value else {
         throw value.refused(#"\u is not followed by four hexadecimal digits: write a backslash as \\"#)
       }
-      value.text = String(text.drop(while: \.isWhitespace).reversed().drop(while: \.isWhitespace).reversed())
-      if hasProviders, value.text.firstRange(of: "${") != nil {
-        throw value.refused("config providers are not supported: write the value in place of ${...}")
-      }
+      do { value.text = try providers.resolve(text).trimmed } catch { throw value.refused(error.description) }
       if allowsEmpty || !value.text.isEmpty { return value }
     }
     return nil

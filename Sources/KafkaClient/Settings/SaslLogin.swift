@@ -43,11 +43,25 @@ extension SaslLogin {
     }
   }
 
-  /// Of `Module flag name="value" name=value;`. nil: it has another shape.
+  /// Parses `Module flag name="value" name=value;`, with Java's comments. nil: it has another shape.
   private static func options(ofJAAS text: String) -> [String: String]? {
     var rest = text.unicodeScalars[...]
+    func skipBlanksAndComments() {
+      while true {
+        rest = rest.drop(while: \.properties.isWhitespace)
+        if rest.starts(with: "//".unicodeScalars) {
+          rest = rest.drop { $0 != "\n" && $0 != "\r" }
+        } else if rest.starts(with: "/*".unicodeScalars) {
+          rest = rest.dropFirst(2)
+          while !rest.isEmpty, !rest.starts(with: "*/".unicodeScalars) { rest = rest.dropFirst() }
+          rest = rest.dropFirst(2)
+        } else {
+          return
+        }
+      }
+    }
     func skip(_ sign: Unicode.Scalar) -> Bool {
-      rest = rest.drop(while: \.properties.isWhitespace)
+      skipBlanksAndComments()
       return rest.first == sign && rest.popFirst() != nil
     }
     func word() -> String? {
@@ -70,6 +84,7 @@ extension SaslLogin {
       guard let name = word(), skip("="), let value = word() else { return nil }
       options[name] = value
     }
-    return rest.allSatisfy(\.properties.isWhitespace) ? options : nil
+    skipBlanksAndComments()
+    return rest.isEmpty ? options : nil
   }
 }

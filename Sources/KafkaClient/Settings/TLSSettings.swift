@@ -1,13 +1,20 @@
 import Basics
+import Certificates
+import FoundationEssentials
+import NIOCore
 import NIOSSL
+import SwiftASN1
+import X509
 
 /// Whom to trust, and which certificate to show.
 struct TLSSettings: Sendable {
   /// A JDK's `cacerts` has 200 kB.
   private static let maximumStoreBytes = 8 << 20
 
-  let context: NIOSSLContext
   let hasIdentity: Bool
+  private let context: NIOSSLContext
+  /// Java trusts every certificate of a store, and BoringSSL only chains that end in a root. nil: the store has only roots.
+  private var verifier: ServerVerifier?
 
   init(_ reader: inout PropertyReader, security: PropertyReader.Value) throws(KafkaClientError) {
     var tls = TLSConfiguration.makeClientConfiguration()
@@ -24,6 +31,12 @@ struct TLSSettings: Sendable {
     // A store's first bytes tell its type, and Java too reads a JKS file that is declared as PKCS12.
     _ = (try reader.take("ssl.truststore.type"), try reader.take("ssl.keystore.type"))
     if let roots = try Self.trustRoots(&reader) { tls.trustRoots = roots }
+    if case .certificates(let store)? = tls.trustRoots {
+      let trusted = store.compactMap(Self.parsed)
+      if trusted.contains(where: { $0.issuer != $0.subject }) {
+        verifier = ServerVerifier(authorities: trusted, name: nil)
+      }
+    }
     let identity = try Self.identity(&reader)
     if let identity {
       (tls.certificateChain, tls.privateKey) = (identity.chain.map { .certificate($0) }, .privateKey(identity.key))
@@ -33,6 +46,23 @@ struct TLSSettings: Sendable {
       throw (identity?.source ?? security).refused(
         "TLS cannot be set up (\(error)): check that the key belongs to the first certificate")
     }
+  }
+
+  /// NIOSSL checks the broker's name in both cases.
+  func handler(serverName: String?) throws -> NIOSSLClientHandler {
+    guard let verifier else { return try NIOSSLClientHandler(context: context, serverHostname: serverName) }
+    return try NIOSSLClientHandler(context: context, serverHostname: serverName) { shown, verdict in
+      let chain = shown.prefix(CertificateVerifier.maximumChain).map(Self.parsed)
+      // BoringSSL has authenticated the first one, so no other may take its place.
+      guard case _?? = chain.first else { return verdict.succeed(.failed) }
+      verdict.completeWithTask {
+        (try? await verifier.verify(chain.compactMap(\.self), now: .now)) == nil ? .failed : .certificateVerified
+      }
+    }
+  }
+
+  private static func parsed(_ certificate: NIOSSLCertificate) -> Certificate? {
+    try? Certificate(derEncoded: certificate.toDERBytes())
   }
 
   private static func trustRoots(_ reader: inout PropertyReader) throws(KafkaClientError) -> NIOSSLTrustRoots? {
