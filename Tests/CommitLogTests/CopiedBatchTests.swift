@@ -53,7 +53,8 @@ import Testing
   }
 
   /// Does what a leader and its replica would, until nothing is left to do.
-  private func settle() throws {
+  private func settle(afterDays days: Int64 = 0) throws {
+    let now = Timestamp(milliseconds: now.milliseconds + days * Self.day)
     let keeper = FileKeeper(log)
     for _ in 0..<6 {
       try append(
@@ -87,7 +88,7 @@ import Testing
     #expect(planner.liveBytes == log.derivedState.topics.partition(Self.partition)?.bytes)
   }
 
-  @Test func `Retention spares a mirror, and after its promotion goes by the source's timestamps`() throws {
+  @Test func `Retention spares a mirror, and after its promotion keeps all copies as long as the newest`() throws {
     try append([.mergeChange(.endSegment, timestamp: now)])
     try settle()
     #expect(!log.derivedState.manifest.files.isEmpty)
@@ -96,15 +97,27 @@ import Testing
     #expect(try log.offset(of: Self.partition, at: threeDaysAgo) == Offset(Self.first + 70))
 
     try submit(.promote(ends: [Self.topic: [Offset(Self.first + 100)]], []))
-    try settle()
-    // Retention removes whole runs, which span a quarter of their age.
-    #expect(["6543210", "76543210"].contains(try ages()))
+    try settle(afterDays: 6)
+    #expect(try ages() == "9876543210")
+    try settle(afterDays: 7)
+    #expect(try ages() == "")
   }
 
   @Test func `A promotion ends the segment, so that a small mirror gets its age too`() throws {
     try submit(.promote(ends: [Self.topic: [Offset(Self.first + 100)]], []))
     try settle()
-    #expect(["6543210", "76543210"].contains(try ages()))
+    #expect(!log.derivedState.manifest.files.isEmpty)
+    #expect(try ages() == "9876543210")
+  }
+
+  @Test func `Copies may exceed a limit in bytes by a segment of Kafka`() throws {
+    try submit(.promote(ends: [Self.topic: [Offset(Self.first + 100)]], []))
+    try append([
+      RecordBatch(
+        topics: [], changes: [.topic(.alter(id: Self.topic, partitions: nil, settings: .init(retentionBytes: 1)))])
+    ])
+    try settle()
+    #expect(try ages() == "9876543210")
   }
 
   /// A group whose offset is in the hole would otherwise be out of range, and skip to the end.

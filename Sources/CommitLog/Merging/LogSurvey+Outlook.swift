@@ -36,7 +36,8 @@ extension LogSurvey {
           let shared = source == .tail ? own : sharedBytes[Self.end(of: run, in: source)] ?? own
           ratio = Double(shared) / Double(max(limit, 1))
         }
-        outlooks[number, default: [:]][offset] = RecordOutlook(appended: run.times, maximumAge: age, sizeRatio: ratio)
+        outlooks[number, default: [:]][offset] = RecordOutlook(
+          appended: history.retentionTimes(of: run), maximumAge: age, sizeRatio: ratio)
       }
     }
     return outlooks

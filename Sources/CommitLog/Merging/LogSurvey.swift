@@ -125,7 +125,8 @@ extension LogSurvey.Segment {
     for partition in after.topics.partitions {
       let earlier = before.topics.partition(partition.number)
       let first = max(
-        earlier?.nextOffset ?? Offset(0), after.mirrors.firstOffset(of: partition.number, in: after.topics) ?? Offset(0)
+        earlier?.nextOffset ?? Offset(0),
+        after.mirrors.partition(partition.number, in: after.topics)?.firstOffset ?? Offset(0)
       )
       add(
         partition.number, min(first, partition.nextOffset)..<partition.nextOffset,

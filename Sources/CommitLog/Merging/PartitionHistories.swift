@@ -2,6 +2,9 @@
 ///
 /// One is made at a time: all of them together would take several times the memory of the survey.
 struct PartitionHistories: Sequence, IteratorProtocol {
+  /// Kafka's default for `segment.bytes`.
+  private static let kafkaSegmentBytes: UInt64 = 1 << 30
+
   private let survey: LogSurvey
   /// Those that are yet to come, without their runs.
   private var rest: ArraySlice<(key: PartitionNumber, value: PartitionHistory)>
@@ -21,7 +24,14 @@ struct PartitionHistories: Sequence, IteratorProtocol {
         if survey.state.mirrors.owner(of: topic.id) != nil {
           (settings.retentionMilliseconds, settings.retentionBytes) = (TopicSettings.unlimited, TopicSettings.unlimited)
         }
-        return PartitionHistory(settings, start: partition.startOffset)
+        let copiedEnd = survey.state.mirrors.partition(partition.number, in: topics)?.promotedEnd ?? Offset(0)
+        if partition.startOffset < copiedEnd, let limit = settings.keptBytes {
+          // Kafka exceeds the limit by up to a segment, and none of that may be deleted because it was moved.
+          let segment = settings.written["segment.bytes"].flatMap { UInt32($0) } ?? 0
+          let allowance = Swift.max(UInt64(segment), Self.kafkaSegmentBytes)
+          settings.retentionBytes = Swift.min(limit, TopicSettings.unlimited - allowance) + allowance
+        }
+        return PartitionHistory(settings, start: partition.startOffset, copiedEnd: copiedEnd)
       }
     }
     for (index, file) in survey.files.enumerated() {

@@ -21,7 +21,14 @@ struct PartitionHistory {
   /// Behind the last run in object storage; nil: there is none.
   private(set) var storedEnd: Offset?
 
-  init(_ settings: TopicSettings, start: Offset) { (self.settings, self.start) = (settings, start) }
+  /// Behind the records that a mirror has copied.
+  private let copiedEnd: Offset
+  /// When the newest of those counts as appended; nil: none is left.
+  private var newestCopy: Timestamp?
+
+  init(_ settings: TopicSettings, start: Offset, copiedEnd: Offset = Offset(0)) {
+    (self.settings, self.start, self.copiedEnd) = (settings, start, copiedEnd)
+  }
 
   var bytes: UInt64 { bytesBefore[runs.count] }
 
@@ -31,6 +38,9 @@ struct PartitionHistory {
     guard let live = run.suffix(from: end) else { return }
     isWhole = isWhole && isSound && live.offsets.lowerBound == end
     if isStored { storedEnd = live.offsets.upperBound }
+    if live.offsets.lowerBound < copiedEnd, live.bytes > 0 {
+      newestCopy = max(newestCopy ?? live.times.upperBound, live.times.upperBound)
+    }
     bytesBefore.append(bytes + live.bytes)
     runs.append((live, source))
   }
@@ -43,12 +53,20 @@ struct PartitionHistory {
     return settings.retentionMilliseconds.map(now.earlier) ?? cluster.maximumAge.map { now.advanced(by: .zero - $0) }
   }
 
+  /// The times from which retention counts for a run. Kafka keeps a segment as long as its newest record, and does not tell where
+  /// its segments end. So all copied records expire with the newest.
+  func retentionTimes(of run: Run) -> ClosedRange<Timestamp> {
+    guard let newestCopy, run.offsets.lowerBound < copiedEnd else { return run.times }
+    return newestCopy...newestCopy
+  }
+
   /// Where it is to start. As in Kafka, a limit in bytes removes a run only if the rest still has that many.
   func start(expiry: Timestamp?) -> Offset {
     var start = start
     for (index, (run, source)) in runs.enumerated() where run.bytes > 0 {
       let isSurplus = settings.keptBytes.map { bytes - bytesBefore[index + 1] >= $0 } ?? false
-      guard source != .tail, isSurplus || expiry.map({ run.times.upperBound < $0 }) == true else { break }
+      let isExpired = expiry.map { retentionTimes(of: run).upperBound < $0 } ?? false
+      guard source != .tail, isSurplus || isExpired else { break }
       start = run.offsets.upperBound
     }
     return start

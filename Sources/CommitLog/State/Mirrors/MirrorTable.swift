@@ -34,10 +34,11 @@ package struct MirrorTable: Hashable, Sendable {
     }
   }
 
-  func firstOffset(of partition: PartitionNumber, in table: TopicTable) -> Offset? {
-    guard !topics.isEmpty, let topic = table.topic(of: partition), let mirrored = topics[topic.id] else { return nil }
-    let index = topic.partitions.sortedIndex { $0 < partition }
-    return index < mirrored.partitions.count ? mirrored.partitions[index].firstOffset : nil
+  /// nil: nothing was copied to it.
+  func partition(_ number: PartitionNumber, in table: TopicTable) -> MirroredPartition? {
+    guard !topics.isEmpty, let topic = table.topic(of: number), let mirrored = topics[topic.id] else { return nil }
+    let index = topic.partitions.sortedIndex { $0 < number }
+    return index < mirrored.partitions.count ? mirrored.partitions[index] : nil
   }
 
   /// A change that does not fit what is there changes nothing.
