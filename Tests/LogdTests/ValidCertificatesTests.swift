@@ -34,6 +34,14 @@ struct ValidCertificatesTests {
     }
   }
 
+  @Test("only the operator's pattern says anything about passwords")
+  func managedNames() throws {
+    let valid = try ValidCertificates(bytes: Array((Self.yaml + "\n  \"*\": none").utf8))
+    let names = ["shop/till", "shop/gone", "ops/a-eu", "mallory", "ann"]
+    #expect(
+      names.filter(valid.isManaged) == ["shop/till", "shop/gone"] && names.filter(valid.isWithdrawn) == ["shop/gone"])
+  }
+
   @Test(
     "an entry in another normalization refuses a subject, but does not exempt it",
     arguments: [("all", "none", [true, false]), ("none", "all", [false, false]), ("all", "all", [true, true])])

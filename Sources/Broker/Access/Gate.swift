@@ -163,6 +163,17 @@ package final class Gate: Sendable {
   /// Why the certificate of a caller is no longer accepted, which is counted; nil if it is.
   package func revocation(of identity: Identity) -> String? { access?.revocation(of: identity) }
 
+  /// Why a user cannot get a password in the log; nil if it can. That password would outlive the user.
+  func refusal(ofPasswordFor user: String) -> AccessRefusal? {
+    guard access?.validCertificates?.contents.isManaged(user) == true else { return nil }
+    return .invalid(
+      "user \"\(user)\" is managed by \(ValidCertificates.fileName), and cannot have a password in the log: for a ProgLogUser, "
+        + "set spec.authentication to Password, and use the key password of its Secret")
+  }
+
+  /// Whether a user is gone, so that a password that it still has in the log must not work.
+  package func isWithdrawn(user: String) -> Bool { access?.validCertificates?.contents.isWithdrawn(user) ?? false }
+
   // MARK: Limits
 
   /// Counts bytes of records that are about to be served. Throws if the caller is too far over a limit or a quota to be served.

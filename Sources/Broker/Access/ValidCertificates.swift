@@ -40,6 +40,15 @@ package struct ValidCertificates: Sendable, Hashable {
     return Self.refusal(by: patterns.first { Self.matches(subject, $0.text) }?.rule ?? .all, of: subject, from: start)
   }
 
+  /// Whether the name is among those that only exist while the file lists them, as the operator's ProgLogUsers do. Other patterns say
+  /// nothing about passwords: `"*": none` only limits who may show a certificate.
+  func isManaged(_ subject: String) -> Bool {
+    !patterns.isEmpty && patterns.first { Self.matches(subject, $0.text) } == Pattern(text: "*/*", rule: .refused)
+  }
+
+  /// Whether it is a managed name that the file does not list.
+  func isWithdrawn(_ subject: String) -> Bool { isManaged(subject) && rules[subject] == nil }
+
   private static func refusal(by rule: Rule, of subject: String, from start: Int64) -> String? {
     switch rule {
     case .all: return nil

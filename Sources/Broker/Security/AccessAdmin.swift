@@ -83,17 +83,18 @@ package final class AccessAdmin: Sendable {
   /// Sets or, where one is nil, removes credentials.
   package typealias UserChange = (user: String, credentials: [ScramMechanism: ScramCredential?])
 
-  /// - Parameter completion: gets for each user why it stays as it is: it lacks a credential that is to be removed.
+  /// - Parameter completion: gets for each user why it stays as it is: it lacks a credential that is to be removed, or may have none.
   package func changeUsers(
     _ wanted: [UserChange], for caller: Caller, _ completion: @escaping Completion<[AccessRefusal?]>
   ) {
-    change(.users, for: caller, completion) { table in
+    change(.users, for: caller, completion) { [gate] table in
       var changes: [AccessChange] = []
       let refusals = wanted.map { user, credentials -> AccessRefusal? in
         let ordered = ScramMechanism.allCases.compactMap { mechanism in credentials[mechanism].map { (mechanism, $0) } }
         for (mechanism, credential) in ordered where credential == nil && table.credential(of: user, mechanism) == nil {
           return .noCredential(user: user, mechanism)
         }
+        if ordered.contains(where: { $0.1 != nil }), let refusal = gate.refusal(ofPasswordFor: user) { return refusal }
         changes += Self.removalsLast(ordered.map { .credential(user: ExactText(user), $0, $1) })
         return nil
       }
@@ -108,7 +109,8 @@ package final class AccessAdmin: Sendable {
   ) {
     change(.users, for: caller) { (result: Result<Bool, BrokerError>) in
       completion(result.flatMap { $0 ? .success(()) : .failure(.access(.noCredential(user: user, nil))) })
-    } plan: { table in
+    } plan: { [gate] table throws(AccessRefusal) in
+      if !credentials.isEmpty, let refusal = gate.refusal(ofPasswordFor: user) { throw refusal }
       let changes = ScramMechanism.allCases.filter { credentials[$0] != nil || table.credential(of: user, $0) != nil }
         .map { AccessChange.credential(user: ExactText(user), $0, credentials[$0]) }
       return (Self.removalsLast(changes), !changes.isEmpty)

@@ -15,6 +15,8 @@ struct Accounts {
   var table: AccessTable? = AccessTable()
   /// Those of `table`; nil: each use searches it.
   var firstCredentials: FirstCredentials?
+  /// Knows the users whose passwords in the log no longer count; nil: there are none.
+  var gate: Gate?
 
   private func firstCredential(_ mechanism: ScramMechanism) -> ScramCredential? {
     (firstCredentials ?? FirstCredentials(of: table))[mechanism]
@@ -36,7 +38,8 @@ struct Accounts {
   private func userInLog(
     _ name: String, _ mechanism: ScramMechanism
   ) -> (credential: ScramCredential, login: KafkaLogin)? {
-    guard let credential = table?.credential(of: name, mechanism), let basis = basis(ofUserInLog: name),
+    guard let credential = table?.credential(of: name, mechanism), gate?.isWithdrawn(user: name) != true,
+      let basis = basis(ofUserInLog: name),
       let identity = Identity(subject: Subject(name), profile: .client)
     else { return nil }
     return (credential, KafkaLogin(identity: identity, basis: basis))
@@ -81,6 +84,7 @@ struct Accounts {
     case .log(let incarnation, let salts):
       // While the table is unknown, so are the user's rights, and its requests are told to try again.
       guard let table else { return login }
+      if gate?.isWithdrawn(user: name) == true { return nil }
       // Each request asks, and nearly always nothing has changed.
       if table.incarnation(of: name) == incarnation, has(name, exactly: salts) { return login }
       if table.incarnation(of: name) != incarnation,

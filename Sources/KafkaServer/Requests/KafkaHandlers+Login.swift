@@ -16,7 +16,9 @@ extension KafkaHandlers {
   private var takesPasswords: Bool { users != nil || broker.gate.hasAccessRules }
 
   var accounts: Accounts {
-    Accounts(file: users?.contents, table: broker.gate.accessTable, firstCredentials: broker.gate.firstCredentials)
+    Accounts(
+      file: users?.contents, table: broker.gate.accessTable, firstCredentials: broker.gate.firstCredentials,
+      gate: broker.gate)
   }
 
   /// Whether the client has shown as much as this node asks for.
