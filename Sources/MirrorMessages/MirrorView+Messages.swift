@@ -7,6 +7,7 @@ extension MirrorView {
     .with {
       ($0.topics, $0.offsets) = (topics.map(\.message), offsets.map(\.message))
       $0.maximumBatchBytes = UInt64(clamping: maximumBatchBytes)
+      ($0.maximumRecordBytes, $0.deletedTopics) = (UInt64(clamping: maximumRecordBytes ?? 0), deletedTopics)
     }
   }
 
@@ -14,6 +15,8 @@ extension MirrorView {
     try self.init(
       topics: message.topics.map(Topic.init), offsets: message.offsets.map(MirroredOffset.init),
       maximumBatchBytes: Int(clamping: message.maximumBatchBytes))
+    maximumRecordBytes = message.maximumRecordBytes == 0 ? nil : Int(clamping: message.maximumRecordBytes)
+    deletedTopics = message.deletedTopics + message.report.scope.deletedTopics
   }
 }
 
@@ -49,15 +52,29 @@ extension MirrorView.Topic {
 
 extension MirrorReport {
   package var message: Proglog_Admin_V1_MirrorReport {
-    .with {
-      ($0.lag, $0.lateOffsets) = (lag, lateOffsets)
-      ($0.stalledPartitions, $0.problem) = (UInt32(clamping: stalledPartitions), problem ?? "")
+    var message = Proglog_Admin_V1_MirrorReport()
+    (message.lag, message.lateOffsets) = (lag, lateOffsets)
+    (message.stalledPartitions, message.problem) = (UInt32(clamping: stalledPartitions), problem ?? "")
+    if let lagAge { message.lagAgeMilliseconds = UInt64(max(0, lagAge / .milliseconds(1))) }
+    if let scope {
+      message.scope = .with {
+        ($0.topics, $0.groups) = (scope.topics ?? "", scope.groups ?? "")
+        ($0.copiesAcls, $0.deletedTopics) = (scope.copiesACLs, scope.deletedTopics)
+      }
     }
+    return message
   }
 
   package init(_ message: Proglog_Admin_V1_MirrorReport) {
     self.init()
     (lag, lateOffsets) = (message.lag, message.lateOffsets)
     (stalledPartitions, problem) = (Int(message.stalledPartitions), message.problem.isEmpty ? nil : message.problem)
+    // 32 bits are 49 days, and keep every sum of ages in range.
+    if message.hasLagAgeMilliseconds { lagAge = .milliseconds(UInt32(clamping: message.lagAgeMilliseconds)) }
+    if message.hasScope {
+      let given = message.scope
+      scope = MirrorScope(
+        topics: given.topics, groups: given.groups, copiesACLs: given.copiesAcls, deletedTopics: given.deletedTopics)
+    }
   }
 }

@@ -44,13 +44,6 @@ package struct TopicWrite: Sendable {
 }
 
 extension TopicRecord {
-  /// Of what its producer wrote.
-  package var byteCount: Int {
-    headers.reduce((key?.readableBytes ?? 0) + (value?.readableBytes ?? 0)) { sum, header in
-      sum + header.name.utf8.count + (header.value?.readableBytes ?? 0)
-    }
-  }
-
   /// About what a record without headers takes in a batch beside that: lengths, time and offset, of one to five bytes each.
   package static let overheadBytes = 16
 }

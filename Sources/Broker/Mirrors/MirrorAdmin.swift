@@ -38,15 +38,19 @@ package final class MirrorAdmin: Sendable {
         return completion(.failure(refusal ?? .unconfirmed(.noLeader)))
       }
       let (groups, entryBytes) = (withOffsets ? log.groups : nil, log.batchLimits.maximumBatchBytes)
+      let recordBytes = log.batchLimits.maximumRecordBytes
       let report = known.value?[mirror].flatMap { standing in
         standing.report.map {
           ($0, Duration.microseconds(log.environment.time.microseconds - standing.time.microseconds))
         }
       }
-      log.environment.runBlocking { MirrorView(of: mirror, mirrors, topics, groups, entryBytes: entryBytes) }
-        .assumeIsolated().whenComplete { view in
-          completion(view.map { ($0, report) }.mapError { _ in .unconfirmed(.shuttingDown) })
-        }
+      log.environment.runBlocking {
+        var view = MirrorView(of: mirror, mirrors, topics, groups, entryBytes: entryBytes)
+        view.maximumRecordBytes = recordBytes
+        return view
+      }.assumeIsolated().whenComplete { view in
+        completion(view.map { ($0, report) }.mapError { _ in .unconfirmed(.shuttingDown) })
+      }
     }
   }
 

@@ -132,3 +132,8 @@ package final class Catalog: Sendable {
     throw unconfirmed ?? view.absence(of: index, in: topic)
   }
 }
+
+extension Catalog {
+  /// The mirror that alone may write to the topic.
+  package func mirror(of topic: CatalogTopic) -> String? { log.mirrors?.owner(of: topic.listedID) }
+}

@@ -36,7 +36,7 @@ extension TopicAdmin {
         completion(
           result.mapError { error in
             switch error {
-            case .topic(.exists): .undelete(.nameTaken(newName))
+            case .topic(.exists): .undelete(.nameTaken(newName, topic.id))
             case .topic(.unknownID), .topic(.idTaken): .undelete(.notDeleted(name))
             default: error
             }

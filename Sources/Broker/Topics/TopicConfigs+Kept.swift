@@ -56,6 +56,11 @@ extension TopicConfigs {
   /// Whether ``TopicSettings`` has had the setting since before version 3, so that gRPC can change it too.
   private static func hasField(_ name: String) -> Bool { TopicConfig.valueType(of: name) == nil }
 
+  /// The written settings that gRPC's older fields cannot express.
+  package static func withoutFields(of settings: TopicSettings) -> [String: String] {
+    settings.written.filter { !hasField($0.key) }
+  }
+
   /// nil if nothing was written, or gRPC has changed the setting since.
   private static func written(_ name: String, in settings: TopicSettings) -> String? {
     guard let text = settings.written[name] else { return nil }

@@ -90,6 +90,7 @@ package struct ForeignBatch: Sendable {
       if open == nil { open = JoinedRecords(beginningWith: frame, of: batch) }
       open?.append(frame, in: bytes, of: batch)
     }
-    return batches + (open.map { [$0.batch] } ?? [])
+    batches += open.map { [$0.batch] } ?? []
+    return batch.hasAppendTime ? batches.map { $0.withAppendTime(batch.maximumTimestamp) } : batches
   }
 }

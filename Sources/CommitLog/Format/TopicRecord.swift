@@ -36,3 +36,12 @@ extension Timestamp {
 
   package var milliseconds: Int64 { microseconds / 1000 }
 }
+
+extension TopicRecord {
+  /// The bytes that its producer wrote, which `max-record-bytes` bounds.
+  package var byteCount: Int {
+    headers.reduce((key?.readableBytes ?? 0) + (value?.readableBytes ?? 0)) { sum, header in
+      sum + header.name.utf8.count + (header.value?.readableBytes ?? 0)
+    }
+  }
+}

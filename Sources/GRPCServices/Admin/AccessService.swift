@@ -1,6 +1,7 @@
 package import Broker
 import CommitLog
 import FoundationEssentials
+import MirrorMessages
 import ProgLogAPI
 package import RPCServer
 import SwiftProtobuf
@@ -22,6 +23,7 @@ package struct AccessService: Sendable {
       .unary("/\(Self.name)/ListAcls", decoding: listACLs), .unary("/\(Self.name)/CreateAcls", decoding: createACLs),
       .unary("/\(Self.name)/DeleteAcls", decoding: deleteACLs), .unary("/\(Self.name)/ListUsers", decoding: listUsers),
       .unary("/\(Self.name)/SetUser", decoding: setUser), .unary("/\(Self.name)/DeleteUser", decoding: deleteUser),
+      .unary("/\(Self.name)/ListQuotas", decoding: listQuotas), .unary("/\(Self.name)/SetQuotas", decoding: setQuotas),
     ]
   }
 
@@ -81,6 +83,36 @@ package struct AccessService: Sendable {
     }
   }
 
+  @Sendable private func listQuotas(_ request: Proglog_Admin_V1_ListQuotasRequest, _ call: RPCCall) {
+    admin.read(.quotas, for: call.caller) { result in
+      answer(call, result, rows: \.rows) { table in
+        var response = Proglog_Admin_V1_ListQuotasResponse()
+        for (entity, values) in table.quotas {
+          for (key, value) in values { response.quotas.append(.init(entity, key, value)) }
+        }
+        return response
+      }
+    }
+  }
+
+  @Sendable private func setQuotas(_ request: Proglog_Admin_V1_SetQuotasRequest, _ call: RPCCall) throws(RPCStatus) {
+    var quotas: [(entity: QuotaEntity, key: QuotaKey, value: Double?)] = []
+    for message in request.quotas {
+      guard let entity = QuotaEntity(parts: message.parts) else {
+        throw RPCStatus(.invalidArgument, "entity: it takes the types user, client-id and ip, each at most once")
+      }
+      guard let key = QuotaKey(name: message.key) else {
+        throw RPCStatus(.invalidArgument, "key: use one of \(QuotaKey.allCases.map(\.name).joined(separator: ", "))")
+      }
+      let value = message.hasValue ? message.value : nil
+      if let problem = AccessChange.quota(entity, key, value).problem { throw RPCStatus(.invalidArgument, problem) }
+      quotas.append((entity, key, value))
+    }
+    admin.changeQuotas(quotas, onlyChecks: false, for: call.caller) {
+      answer(call, $0) { Proglog_Admin_V1_SetQuotasResponse() }
+    }
+  }
+
   /// - Parameter isChange: the call has had its effect, so it is not refused for the size of its answer.
   private func answer<Value: Sendable>(
     _ call: RPCCall, _ result: Result<Value, BrokerError>, rows: (Value) -> Int = { _ in 0 }, isChange: Bool = false,
@@ -126,17 +158,6 @@ extension ACLFilter {
     if message.patternType != .unspecified {
       pattern = message.patternType == .match ? .match : .only(try required(message.patternType, "pattern_type"))
     }
-  }
-}
-
-extension Proglog_Admin_V1_Acl {
-  fileprivate init(_ acl: ACL) {
-    self.init()
-    (name, principal, host) = (acl.name.text, acl.principal.text, acl.host.text)
-    resourceType = .init(rawValue: Int(acl.resourceType.rawValue)) ?? .unspecified
-    patternType = .init(rawValue: Int(acl.patternType.rawValue)) ?? .unspecified
-    operation = .init(rawValue: Int(acl.operation.rawValue)) ?? .unspecified
-    permission = .init(rawValue: Int(acl.permission.rawValue)) ?? .unspecified
   }
 }
 

@@ -31,6 +31,7 @@ package struct TopicAdminService: Sendable {
     [
       unary("ListTopics", list), unary("CreateTopic", create), unary("AlterTopic", alter), unary("DeleteTopic", delete),
       unary("ListDeletedTopics", listDeleted), unary("UndeleteTopic", undelete), unary("PurgeTopic", purge),
+      unary("SetTopicConfig", configure),
     ]
   }
 
@@ -150,6 +151,28 @@ package struct TopicAdminService: Sendable {
       topic, partitions: request.partitions == 0 ? nil : Int(request.partitions),
       settings: request.hasSettings || request.hasCleanup || request.hasOwner ? latest.replacing(settings) : nil)
     admin.perform(operation, for: call.caller) { result in
+      answer(call) { () throws(RPCStatus) in
+        var response = Proglog_Admin_V1_AlterTopicResponse()
+        response.topic = try message(for: name, after: result, call)
+        return response
+      }
+    }
+  }
+
+  @Sendable private func configure(_ request: Proglog_Admin_V1_SetTopicConfigRequest, _ call: RPCCall) throws(RPCStatus)
+  {
+    let name = try permittedName(request.name, to: [.changeTopicSettings], call)
+    guard broker.catalog.clusterVersion >= .version3 else {
+      throw RPCStatus(BrokerError.needsVersion3("Kafka's settings of a topic"))
+    }
+    let topic = try topic(named: name, for: call.caller)
+    var settings = admin.latestSettings(of: topic)
+    do throws(TopicConfigs.Refusal) {
+      for (key, value) in request.values.sorted(by: { $0.key < $1.key }) {
+        try TopicConfigs.keep(key, as: value, in: &settings)
+      }
+    } catch { throw RPCStatus(.invalidArgument, "values: \(error)") }
+    admin.perform(.configure(topic, settings), for: call.caller) { result in
       answer(call) { () throws(RPCStatus) in
         var response = Proglog_Admin_V1_AlterTopicResponse()
         response.topic = try message(for: name, after: result, call)
@@ -283,6 +306,10 @@ extension Proglog_Admin_V1_Topic {
     self.init(topic.settings)
     name = topic.name.rawValue
     id = "\(topic.listedID)"
+    if catalog.clusterVersion >= .version3 {
+      config = .with { $0.values = TopicConfigs.withoutFields(of: topic.settings) }
+      mirror = catalog.mirror(of: topic) ?? ""
+    }
     partitions = topic.partitions.enumerated().map { index, number in
       var message = Partition()
       message.partition = UInt32(index)

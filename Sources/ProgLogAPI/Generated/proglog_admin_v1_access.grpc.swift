@@ -1,8 +1,9 @@
-/// ACLs and SCRAM users that are stored in the log. They need cluster version 3: a cluster of an earlier version
+/// ACLs, SCRAM users and quotas that are stored in the log. They need cluster version 3: a cluster of an earlier version
 /// refuses every call with FAILED_PRECONDITION. Send changes to the leader; other nodes refuse them with FAILED_PRECONDITION and an ErrorInfo
 /// of reason NOT_LEADER. Every node lists, with all changes that were acknowledged before the call.
 ///
 /// Listing needs `admin` on `*`, or an ACL that allows Describe on the cluster. Changing needs `admin` on `*`, or Alter on the cluster.
+/// For quotas, the operations are DescribeConfigs and AlterConfigs.
 
 // DO NOT EDIT.
 // swift-format-ignore-file
@@ -104,6 +105,32 @@ package enum Proglog_Admin_V1_Access: Sendable {
                 type: .unary
             )
         }
+        /// Namespace for "ListQuotas" metadata.
+        package enum ListQuotas: Sendable {
+            /// Request type for "ListQuotas".
+            package typealias Input = Proglog_Admin_V1_ListQuotasRequest
+            /// Response type for "ListQuotas".
+            package typealias Output = Proglog_Admin_V1_ListQuotasResponse
+            /// Descriptor for "ListQuotas".
+            package static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "proglog.admin.v1.Access"),
+                method: "ListQuotas",
+                type: .unary
+            )
+        }
+        /// Namespace for "SetQuotas" metadata.
+        package enum SetQuotas: Sendable {
+            /// Request type for "SetQuotas".
+            package typealias Input = Proglog_Admin_V1_SetQuotasRequest
+            /// Response type for "SetQuotas".
+            package typealias Output = Proglog_Admin_V1_SetQuotasResponse
+            /// Descriptor for "SetQuotas".
+            package static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "proglog.admin.v1.Access"),
+                method: "SetQuotas",
+                type: .unary
+            )
+        }
         /// Descriptors for all methods in the "proglog.admin.v1.Access" service.
         package static let descriptors: [GRPCCore.MethodDescriptor] = [
             ListAcls.descriptor,
@@ -111,7 +138,9 @@ package enum Proglog_Admin_V1_Access: Sendable {
             DeleteAcls.descriptor,
             ListUsers.descriptor,
             SetUser.descriptor,
-            DeleteUser.descriptor
+            DeleteUser.descriptor,
+            ListQuotas.descriptor,
+            SetQuotas.descriptor
         ]
     }
 }
@@ -255,6 +284,48 @@ extension Proglog_Admin_V1_Access {
             deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_DeleteUserResponse>,
             options: GRPCCore.CallOptions,
             onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_DeleteUserResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "ListQuotas" method.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_ListQuotasRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_ListQuotasRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_ListQuotasResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func listQuotas<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_ListQuotasRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_ListQuotasRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_ListQuotasResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_ListQuotasResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "SetQuotas" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Sets or removes all of them, or none.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_SetQuotasRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_SetQuotasRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_SetQuotasResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func setQuotas<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_SetQuotasRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_SetQuotasRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_SetQuotasResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_SetQuotasResponse>) async throws -> Result
         ) async throws -> Result where Result: Sendable
     }
 
@@ -465,6 +536,70 @@ extension Proglog_Admin_V1_Access {
                 onResponse: handleResponse
             )
         }
+
+        /// Call the "ListQuotas" method.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_ListQuotasRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_ListQuotasRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_ListQuotasResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        package func listQuotas<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_ListQuotasRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_ListQuotasRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_ListQuotasResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_ListQuotasResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Proglog_Admin_V1_Access.Method.ListQuotas.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
+        /// Call the "SetQuotas" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Sets or removes all of them, or none.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_SetQuotasRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_SetQuotasRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_SetQuotasResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        package func setQuotas<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_SetQuotasRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_SetQuotasRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_SetQuotasResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_SetQuotasResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Proglog_Admin_V1_Access.Method.SetQuotas.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
     }
 }
 
@@ -628,6 +763,60 @@ extension Proglog_Admin_V1_Access.ClientProtocol {
             request: request,
             serializer: GRPCProtobuf.ProtobufSerializer<Proglog_Admin_V1_DeleteUserRequest>(),
             deserializer: GRPCProtobuf.ProtobufDeserializer<Proglog_Admin_V1_DeleteUserResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "ListQuotas" method.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Proglog_Admin_V1_ListQuotasRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func listQuotas<Result>(
+        request: GRPCCore.ClientRequest<Proglog_Admin_V1_ListQuotasRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_ListQuotasResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.listQuotas(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Proglog_Admin_V1_ListQuotasRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Proglog_Admin_V1_ListQuotasResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "SetQuotas" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Sets or removes all of them, or none.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Proglog_Admin_V1_SetQuotasRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func setQuotas<Result>(
+        request: GRPCCore.ClientRequest<Proglog_Admin_V1_SetQuotasRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_SetQuotasResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.setQuotas(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Proglog_Admin_V1_SetQuotasRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Proglog_Admin_V1_SetQuotasResponse>(),
             options: options,
             onResponse: handleResponse
         )
@@ -817,6 +1006,68 @@ extension Proglog_Admin_V1_Access.ClientProtocol {
             metadata: metadata
         )
         return try await self.deleteUser(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "ListQuotas" method.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func listQuotas<Result>(
+        _ message: Proglog_Admin_V1_ListQuotasRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_ListQuotasResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Proglog_Admin_V1_ListQuotasRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.listQuotas(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "SetQuotas" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Sets or removes all of them, or none.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func setQuotas<Result>(
+        _ message: Proglog_Admin_V1_SetQuotasRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_SetQuotasResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Proglog_Admin_V1_SetQuotasRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.setQuotas(
             request: request,
             options: options,
             onResponse: handleResponse

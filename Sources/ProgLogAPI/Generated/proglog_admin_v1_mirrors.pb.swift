@@ -221,6 +221,50 @@ package nonisolated struct Proglog_Admin_V1_MirrorReport: Sendable {
   /// Only in answers: how long ago the leader got the report.
   package var ageMilliseconds: UInt64 = 0
 
+  /// How old `lag` was when the copier reported it, because the source has not answered since. Absent: it never has.
+  package var lagAgeMilliseconds: UInt64 {
+    get {_lagAgeMilliseconds ?? 0}
+    set {_lagAgeMilliseconds = newValue}
+  }
+  /// Returns true if `lagAgeMilliseconds` has been explicitly set.
+  package var hasLagAgeMilliseconds: Bool {self._lagAgeMilliseconds != nil}
+  /// Clears the value of `lagAgeMilliseconds`. Subsequent reads from it will return its default value.
+  package mutating func clearLagAgeMilliseconds() {self._lagAgeMilliseconds = nil}
+
+  /// Absent from earlier releases.
+  package var scope: Proglog_Admin_V1_MirrorScope {
+    get {_scope ?? Proglog_Admin_V1_MirrorScope()}
+    set {_scope = newValue}
+  }
+  /// Returns true if `scope` has been explicitly set.
+  package var hasScope: Bool {self._scope != nil}
+  /// Clears the value of `scope`. Subsequent reads from it will return its default value.
+  package mutating func clearScope() {self._scope = nil}
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+
+  fileprivate var _lagAgeMilliseconds: UInt64? = nil
+  fileprivate var _scope: Proglog_Admin_V1_MirrorScope? = nil
+}
+
+/// The options of a copier, so that other commands need not be given them again.
+package nonisolated struct Proglog_Admin_V1_MirrorScope: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// Regular expressions of at most 8,192 bytes. Empty: the topics that the mirror has, and all groups.
+  package var topics: String = String()
+
+  package var groups: String = String()
+
+  package var copiesAcls: Bool = false
+
+  /// As in DescribeMirrorResponse. The copier also remembers those that were purged. At most 1,000 are kept.
+  package var deletedTopics: [String] = []
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -262,6 +306,12 @@ package nonisolated struct Proglog_Admin_V1_DescribeMirrorResponse: Sendable {
   package var hasReport: Bool {self._report != nil}
   /// Clears the value of `report`. Subsequent reads from it will return its default value.
   package mutating func clearReport() {self._report = nil}
+
+  /// The names of topics that were promoted and then deleted, until they are purged. A copier leaves them out.
+  package var deletedTopics: [String] = []
+
+  /// Of the largest record that a producer may send, decompressed. 0 from earlier releases.
+  package var maximumRecordBytes: UInt64 = 0
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -674,7 +724,7 @@ nonisolated extension Proglog_Admin_V1_MirroredOffset: SwiftProtobuf.Message, Sw
 
 nonisolated extension Proglog_Admin_V1_MirrorReport: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".MirrorReport"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}lag\0\u{3}stalled_partitions\0\u{1}problem\0\u{3}late_offsets\0\u{3}age_milliseconds\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}lag\0\u{3}stalled_partitions\0\u{1}problem\0\u{3}late_offsets\0\u{3}age_milliseconds\0\u{3}lag_age_milliseconds\0\u{1}scope\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -687,12 +737,18 @@ nonisolated extension Proglog_Admin_V1_MirrorReport: SwiftProtobuf.Message, Swif
       case 3: try { try decoder.decodeSingularStringField(value: &self.problem) }()
       case 4: try { try decoder.decodeSingularUInt64Field(value: &self.lateOffsets) }()
       case 5: try { try decoder.decodeSingularUInt64Field(value: &self.ageMilliseconds) }()
+      case 6: try { try decoder.decodeSingularUInt64Field(value: &self._lagAgeMilliseconds) }()
+      case 7: try { try decoder.decodeSingularMessageField(value: &self._scope) }()
       default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
     if self.lag != 0 {
       try visitor.visitSingularUInt64Field(value: self.lag, fieldNumber: 1)
     }
@@ -708,6 +764,12 @@ nonisolated extension Proglog_Admin_V1_MirrorReport: SwiftProtobuf.Message, Swif
     if self.ageMilliseconds != 0 {
       try visitor.visitSingularUInt64Field(value: self.ageMilliseconds, fieldNumber: 5)
     }
+    try { if let v = self._lagAgeMilliseconds {
+      try visitor.visitSingularUInt64Field(value: v, fieldNumber: 6)
+    } }()
+    try { if let v = self._scope {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -717,6 +779,53 @@ nonisolated extension Proglog_Admin_V1_MirrorReport: SwiftProtobuf.Message, Swif
     if lhs.problem != rhs.problem {return false}
     if lhs.lateOffsets != rhs.lateOffsets {return false}
     if lhs.ageMilliseconds != rhs.ageMilliseconds {return false}
+    if lhs._lagAgeMilliseconds != rhs._lagAgeMilliseconds {return false}
+    if lhs._scope != rhs._scope {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Proglog_Admin_V1_MirrorScope: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".MirrorScope"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}topics\0\u{1}groups\0\u{3}copies_acls\0\u{3}deleted_topics\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.topics) }()
+      case 2: try { try decoder.decodeSingularStringField(value: &self.groups) }()
+      case 3: try { try decoder.decodeSingularBoolField(value: &self.copiesAcls) }()
+      case 4: try { try decoder.decodeRepeatedStringField(value: &self.deletedTopics) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.topics.isEmpty {
+      try visitor.visitSingularStringField(value: self.topics, fieldNumber: 1)
+    }
+    if !self.groups.isEmpty {
+      try visitor.visitSingularStringField(value: self.groups, fieldNumber: 2)
+    }
+    if self.copiesAcls != false {
+      try visitor.visitSingularBoolField(value: self.copiesAcls, fieldNumber: 3)
+    }
+    if !self.deletedTopics.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.deletedTopics, fieldNumber: 4)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: Proglog_Admin_V1_MirrorScope, rhs: Proglog_Admin_V1_MirrorScope) -> Bool {
+    if lhs.topics != rhs.topics {return false}
+    if lhs.groups != rhs.groups {return false}
+    if lhs.copiesAcls != rhs.copiesAcls {return false}
+    if lhs.deletedTopics != rhs.deletedTopics {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -759,7 +868,7 @@ nonisolated extension Proglog_Admin_V1_DescribeMirrorRequest: SwiftProtobuf.Mess
 
 nonisolated extension Proglog_Admin_V1_DescribeMirrorResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DescribeMirrorResponse"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}topics\0\u{1}offsets\0\u{3}maximum_batch_bytes\0\u{1}report\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}topics\0\u{1}offsets\0\u{3}maximum_batch_bytes\0\u{1}report\0\u{3}deleted_topics\0\u{3}maximum_record_bytes\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -771,6 +880,8 @@ nonisolated extension Proglog_Admin_V1_DescribeMirrorResponse: SwiftProtobuf.Mes
       case 2: try { try decoder.decodeRepeatedMessageField(value: &self.offsets) }()
       case 3: try { try decoder.decodeSingularUInt64Field(value: &self.maximumBatchBytes) }()
       case 4: try { try decoder.decodeSingularMessageField(value: &self._report) }()
+      case 5: try { try decoder.decodeRepeatedStringField(value: &self.deletedTopics) }()
+      case 6: try { try decoder.decodeSingularUInt64Field(value: &self.maximumRecordBytes) }()
       default: break
       }
     }
@@ -793,6 +904,12 @@ nonisolated extension Proglog_Admin_V1_DescribeMirrorResponse: SwiftProtobuf.Mes
     try { if let v = self._report {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
     } }()
+    if !self.deletedTopics.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.deletedTopics, fieldNumber: 5)
+    }
+    if self.maximumRecordBytes != 0 {
+      try visitor.visitSingularUInt64Field(value: self.maximumRecordBytes, fieldNumber: 6)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -801,6 +918,8 @@ nonisolated extension Proglog_Admin_V1_DescribeMirrorResponse: SwiftProtobuf.Mes
     if lhs.offsets != rhs.offsets {return false}
     if lhs.maximumBatchBytes != rhs.maximumBatchBytes {return false}
     if lhs._report != rhs._report {return false}
+    if lhs.deletedTopics != rhs.deletedTopics {return false}
+    if lhs.maximumRecordBytes != rhs.maximumRecordBytes {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

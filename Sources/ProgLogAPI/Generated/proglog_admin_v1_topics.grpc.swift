@@ -62,6 +62,19 @@ package enum Proglog_Admin_V1_Topics: Sendable {
                 type: .unary
             )
         }
+        /// Namespace for "SetTopicConfig" metadata.
+        package enum SetTopicConfig: Sendable {
+            /// Request type for "SetTopicConfig".
+            package typealias Input = Proglog_Admin_V1_SetTopicConfigRequest
+            /// Response type for "SetTopicConfig".
+            package typealias Output = Proglog_Admin_V1_AlterTopicResponse
+            /// Descriptor for "SetTopicConfig".
+            package static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "proglog.admin.v1.Topics"),
+                method: "SetTopicConfig",
+                type: .unary
+            )
+        }
         /// Namespace for "DeleteTopic" metadata.
         package enum DeleteTopic: Sendable {
             /// Request type for "DeleteTopic".
@@ -132,6 +145,7 @@ package enum Proglog_Admin_V1_Topics: Sendable {
             ListTopics.descriptor,
             CreateTopic.descriptor,
             AlterTopic.descriptor,
+            SetTopicConfig.descriptor,
             DeleteTopic.descriptor,
             ListDeletedTopics.descriptor,
             UndeleteTopic.descriptor,
@@ -220,6 +234,29 @@ extension Proglog_Admin_V1_Topics {
         func alterTopic<Result>(
             request: GRPCCore.ClientRequest<Proglog_Admin_V1_AlterTopicRequest>,
             serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_AlterTopicRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_AlterTopicResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_AlterTopicResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "SetTopicConfig" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Changes settings by Kafka's names, as IncrementalAlterConfigs does. Needs cluster version 3.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_SetTopicConfigRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_SetTopicConfigRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_AlterTopicResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func setTopicConfig<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_SetTopicConfigRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_SetTopicConfigRequest>,
             deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_AlterTopicResponse>,
             options: GRPCCore.CallOptions,
             onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_AlterTopicResponse>) async throws -> Result
@@ -452,6 +489,40 @@ extension Proglog_Admin_V1_Topics {
             try await self.client.unary(
                 request: request,
                 descriptor: Proglog_Admin_V1_Topics.Method.AlterTopic.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
+        /// Call the "SetTopicConfig" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Changes settings by Kafka's names, as IncrementalAlterConfigs does. Needs cluster version 3.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_SetTopicConfigRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_SetTopicConfigRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_AlterTopicResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        package func setTopicConfig<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_SetTopicConfigRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_SetTopicConfigRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_AlterTopicResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_AlterTopicResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Proglog_Admin_V1_Topics.Method.SetTopicConfig.descriptor,
                 serializer: serializer,
                 deserializer: deserializer,
                 options: options,
@@ -721,6 +792,35 @@ extension Proglog_Admin_V1_Topics.ClientProtocol {
         )
     }
 
+    /// Call the "SetTopicConfig" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Changes settings by Kafka's names, as IncrementalAlterConfigs does. Needs cluster version 3.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Proglog_Admin_V1_SetTopicConfigRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func setTopicConfig<Result>(
+        request: GRPCCore.ClientRequest<Proglog_Admin_V1_SetTopicConfigRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_AlterTopicResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.setTopicConfig(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Proglog_Admin_V1_SetTopicConfigRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Proglog_Admin_V1_AlterTopicResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
     /// Call the "DeleteTopic" method.
     ///
     /// > Source IDL Documentation:
@@ -963,6 +1063,39 @@ extension Proglog_Admin_V1_Topics.ClientProtocol {
             metadata: metadata
         )
         return try await self.alterTopic(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "SetTopicConfig" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Changes settings by Kafka's names, as IncrementalAlterConfigs does. Needs cluster version 3.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func setTopicConfig<Result>(
+        _ message: Proglog_Admin_V1_SetTopicConfigRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_AlterTopicResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Proglog_Admin_V1_SetTopicConfigRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.setTopicConfig(
             request: request,
             options: options,
             onResponse: handleResponse

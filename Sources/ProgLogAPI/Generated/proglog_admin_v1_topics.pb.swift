@@ -194,6 +194,20 @@ package nonisolated struct Proglog_Admin_V1_Topic: Sendable {
   /// Clears the value of `traffic`. Subsequent reads from it will return its default value.
   package mutating func clearTraffic() {self._traffic = nil}
 
+  /// The settings by Kafka's names that were written and that `settings` and `cleanup` cannot express. Absent below cluster version 3,
+  /// and from releases without SetTopicConfig.
+  package var config: Proglog_Admin_V1_TopicConfig {
+    get {_config ?? Proglog_Admin_V1_TopicConfig()}
+    set {_config = newValue}
+  }
+  /// Returns true if `config` has been explicitly set.
+  package var hasConfig: Bool {self._config != nil}
+  /// Clears the value of `config`. Subsequent reads from it will return its default value.
+  package mutating func clearConfig() {self._config = nil}
+
+  /// The mirror that alone may write and change the topic. Empty: the topic is open.
+  package var mirror: String = String()
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated struct Partition: Sendable {
@@ -233,6 +247,19 @@ package nonisolated struct Proglog_Admin_V1_Topic: Sendable {
   fileprivate var _settings: Proglog_Admin_V1_TopicSettings? = nil
   fileprivate var _cleanup: Proglog_Admin_V1_TopicCleanup? = nil
   fileprivate var _traffic: Proglog_Admin_V1_TopicTraffic? = nil
+  fileprivate var _config: Proglog_Admin_V1_TopicConfig? = nil
+}
+
+package nonisolated struct Proglog_Admin_V1_TopicConfig: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var values: Dictionary<String,String> = [:]
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
 }
 
 /// What clients of all protocols have written and read through one node, since that node started. Add up all nodes for the cluster.
@@ -437,6 +464,21 @@ package nonisolated struct Proglog_Admin_V1_AlterTopicResponse: Sendable {
   package init() {}
 
   fileprivate var _topic: Proglog_Admin_V1_Topic? = nil
+}
+
+package nonisolated struct Proglog_Admin_V1_SetTopicConfigRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var name: String = String()
+
+  /// Other settings stay as they are.
+  package var values: Dictionary<String,String> = [:]
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
 }
 
 package nonisolated struct Proglog_Admin_V1_DeleteTopicRequest: Sendable {
@@ -724,7 +766,7 @@ nonisolated extension Proglog_Admin_V1_TopicCleanup.Policy: SwiftProtobuf._Proto
 
 nonisolated extension Proglog_Admin_V1_Topic: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Topic"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}id\0\u{1}partitions\0\u{1}settings\0\u{1}owner\0\u{1}cleanup\0\u{1}traffic\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}id\0\u{1}partitions\0\u{1}settings\0\u{1}owner\0\u{1}cleanup\0\u{1}traffic\0\u{1}config\0\u{1}mirror\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -739,6 +781,8 @@ nonisolated extension Proglog_Admin_V1_Topic: SwiftProtobuf.Message, SwiftProtob
       case 5: try { try decoder.decodeSingularStringField(value: &self.owner) }()
       case 6: try { try decoder.decodeSingularMessageField(value: &self._cleanup) }()
       case 7: try { try decoder.decodeSingularMessageField(value: &self._traffic) }()
+      case 8: try { try decoder.decodeSingularMessageField(value: &self._config) }()
+      case 9: try { try decoder.decodeSingularStringField(value: &self.mirror) }()
       default: break
       }
     }
@@ -770,6 +814,12 @@ nonisolated extension Proglog_Admin_V1_Topic: SwiftProtobuf.Message, SwiftProtob
     try { if let v = self._traffic {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
     } }()
+    try { if let v = self._config {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 8)
+    } }()
+    if !self.mirror.isEmpty {
+      try visitor.visitSingularStringField(value: self.mirror, fieldNumber: 9)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -781,6 +831,8 @@ nonisolated extension Proglog_Admin_V1_Topic: SwiftProtobuf.Message, SwiftProtob
     if lhs.owner != rhs.owner {return false}
     if lhs._cleanup != rhs._cleanup {return false}
     if lhs._traffic != rhs._traffic {return false}
+    if lhs._config != rhs._config {return false}
+    if lhs.mirror != rhs.mirror {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -835,6 +887,36 @@ nonisolated extension Proglog_Admin_V1_Topic.Partition: SwiftProtobuf.Message, S
     if lhs.endOffset != rhs.endOffset {return false}
     if lhs.appendedBytes != rhs.appendedBytes {return false}
     if lhs._keptBytes != rhs._keptBytes {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Proglog_Admin_V1_TopicConfig: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".TopicConfig"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}values\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeMapField(fieldType: SwiftProtobuf._ProtobufMap<SwiftProtobuf.ProtobufString,SwiftProtobuf.ProtobufString>.self, value: &self.values) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.values.isEmpty {
+      try visitor.visitMapField(fieldType: SwiftProtobuf._ProtobufMap<SwiftProtobuf.ProtobufString,SwiftProtobuf.ProtobufString>.self, value: self.values, fieldNumber: 1)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: Proglog_Admin_V1_TopicConfig, rhs: Proglog_Admin_V1_TopicConfig) -> Bool {
+    if lhs.values != rhs.values {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1131,6 +1213,41 @@ nonisolated extension Proglog_Admin_V1_AlterTopicResponse: SwiftProtobuf.Message
 
   package static func ==(lhs: Proglog_Admin_V1_AlterTopicResponse, rhs: Proglog_Admin_V1_AlterTopicResponse) -> Bool {
     if lhs._topic != rhs._topic {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Proglog_Admin_V1_SetTopicConfigRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".SetTopicConfigRequest"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}values\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.name) }()
+      case 2: try { try decoder.decodeMapField(fieldType: SwiftProtobuf._ProtobufMap<SwiftProtobuf.ProtobufString,SwiftProtobuf.ProtobufString>.self, value: &self.values) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.name.isEmpty {
+      try visitor.visitSingularStringField(value: self.name, fieldNumber: 1)
+    }
+    if !self.values.isEmpty {
+      try visitor.visitMapField(fieldType: SwiftProtobuf._ProtobufMap<SwiftProtobuf.ProtobufString,SwiftProtobuf.ProtobufString>.self, value: self.values, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: Proglog_Admin_V1_SetTopicConfigRequest, rhs: Proglog_Admin_V1_SetTopicConfigRequest) -> Bool {
+    if lhs.name != rhs.name {return false}
+    if lhs.values != rhs.values {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -11,6 +11,11 @@ package struct DeletedTopic: Sendable, Hashable {
   package var deletedMilliseconds: Int64
   /// Until it is purged, at most. Zero while a hold keeps it longer.
   package var remaining: Duration
+
+  package init(name: String, id: String, partitions: Int, deletedMilliseconds: Int64, remaining: Duration) {
+    (self.name, self.id, self.partitions) = (name, id, partitions)
+    (self.deletedMilliseconds, self.remaining) = (deletedMilliseconds, remaining)
+  }
 }
 
 /// Each call can be repeated without harm.

@@ -5,6 +5,8 @@ import SwiftProtobuf
 
 /// Of topics that are copied from another cluster. Only the leader answers, from cluster version 3 on.
 package typealias MirrorStub = Proglog_Admin_V1_Mirrors.Client<HTTP2ClientTransport.Posix>
+/// For the ACLs and quotas that a mirror copies.
+package typealias RightsStub = Proglog_Admin_V1_Access.Client<HTTP2ClientTransport.Posix>
 
 extension CallOptions {
   /// Of a request or an answer. The server has its own limit for requests, and a listing of all offsets fits.
@@ -38,6 +40,15 @@ extension ProgLogClient {
   ) async throws -> Result {
     try await self.routed(.leader) { node, options in
       try await call(MirrorStub(wrapping: node.connection), options.forMirrors)
+    }
+  }
+
+  /// As ``callMirrors(_:)``.
+  package func callRights<Result: Sendable>(
+    _ call: @escaping @Sendable (RightsStub, CallOptions) async throws -> Result
+  ) async throws -> Result {
+    try await self.routed(.leader) { node, options in
+      try await call(RightsStub(wrapping: node.connection), options.forMirrors)
     }
   }
 }

@@ -68,6 +68,13 @@ extension AdminClient {
     }
   }
 
+  /// Changes settings by Kafka's names. Only for a topic whose description has a `config`.
+  package func setConfig(_ values: [String: String], ofTopic name: String, at address: NodeAddress) async throws {
+    var request = Proglog_Admin_V1_SetTopicConfigRequest()
+    (request.name, request.values) = (name, values)
+    try await self.callTopics(address) { [request] in _ = try await $0.setTopicConfig(request, options: $1) }
+  }
+
   /// Deletes a topic with its records.
   ///
   /// - Parameter id: only the topic that has it: another one may have been created under the name. `nil`: whichever is

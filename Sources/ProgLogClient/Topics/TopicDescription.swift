@@ -56,6 +56,10 @@ public struct TopicDescription: Sendable, Hashable {
   public let owner: String?
   /// Of the server that answered. `nil`: not asked for, or the server does not say.
   public let traffic: Traffic?
+  /// Kafka's settings that ``retention`` and ``cleanup`` cannot express, as they were written. `nil`: the server does not say.
+  package var config: [String: String]?
+  /// The mirror that alone may write to it.
+  package var mirror: String?
 
   /// What all its partitions take on one server's disk. `nil`: not asked for, or the server does not say.
   public var keptBytes: UInt64? {
@@ -114,6 +118,8 @@ extension TopicDescription {
       name: topic.name, id: topic.id, partitions: partitions, retention: TopicRetention(topic.settings),
       cleanup: TopicCleanup(topic.cleanup),
       owner: topic.owner.isEmpty ? nil : topic.owner, traffic: topic.hasTraffic ? traffic : nil)
+    self.config = topic.hasConfig ? topic.config.values : nil
+    self.mirror = topic.mirror.isEmpty ? nil : topic.mirror
   }
 }
 

@@ -113,6 +113,7 @@ def topics():
     yield case("AlterTopic", partitions, topic="altered", meets=["for partitions"])
     yield case("AlterTopic", settings, topic="altered", meets=["for settings"])
     yield case("AlterTopic", partitions | settings, topic="altered", meets=["for partitions", "for settings"])
+    yield case("SetTopicConfig", dict(name="altered", values={"max.message.bytes": "5000"}), topic="altered")
     yield case("DeleteTopic", dict(name="doomed"), topic="doomed", prepare=lambda: administer("Topics/CreateTopic", name="doomed"))
     purge = dict(name="purged")
     yield case("PurgeTopic", purge, topic="purged", prepare=lambda: purge.update(id=bury("purged")))
@@ -139,7 +140,8 @@ def cluster():
         "Admin/Recover": (dict(cluster_id=cluster_id, new_cluster_id=cluster_id), invalid),
         "Access/ListAcls": (dict(filter=rule),), "Access/CreateAcls": (dict(acls=[rule]),), "Access/DeleteAcls": (dict(filters=[rule]),),
         "Access/ListUsers": (), "Access/SetUser": (dict(user=dict(name="nobody", credentials=[credential])),),
-        "Access/DeleteUser": (dict(name="missing"), "NOT_FOUND"),
+        "Access/DeleteUser": (dict(name="missing"), "NOT_FOUND"), "Access/ListQuotas": (),
+        "Access/SetQuotas": (dict(quotas=[dict(entity=[dict(type="user", name="nobody")], key="producer_byte_rate", value=1000)]),),
         "Mirrors/DescribeMirror": (mirror,), "Mirrors/CopyBatches": (mirror,), "Mirrors/CopyOffsets": (mirror,),
         "Mirrors/PromoteTopics": (mirror,), "Mirrors/ReportMirror": (mirror,),
         "Mirrors/DeclareTopic": (dict(name="copy", partitions=1, validate_only=True, source=source),),

@@ -31,6 +31,7 @@ enum RequestRights {
     "proglog.admin.v1.Topics/AlterTopic": when("for partitions", .addPartitions)
       + when("for settings", .changeTopicSettings),
     "proglog.admin.v1.Topics/DeleteTopic": all(.deleteTopic), "proglog.admin.v1.Topics/PurgeTopic": all(.deleteTopic),
+    "proglog.admin.v1.Topics/SetTopicConfig": all(.changeTopicSettings),
     "proglog.admin.v1.Topics/ListDeletedTopics": listing(.seeTopic),
     "proglog.admin.v1.Topics/UndeleteTopic": all(.undeleteTopic, .createTopic)
       + when("for the old name, if it gets another", .readTopic),
@@ -44,6 +45,7 @@ enum RequestRights {
     "proglog.admin.v1.Access/DeleteAcls": all(.administerCluster),
     "proglog.admin.v1.Access/SetUser": all(.administerCluster),
     "proglog.admin.v1.Access/DeleteUser": all(.administerCluster),
+    "proglog.admin.v1.Access/ListQuotas": all(.seeQuotas), "proglog.admin.v1.Access/SetQuotas": all(.changeQuotas),
   ]
 
   /// No right opens these methods.

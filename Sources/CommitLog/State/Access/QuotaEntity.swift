@@ -16,6 +16,27 @@ package struct QuotaEntity: PageKey {
     (self.user, self.clientID, self.ip) = (user, clientID, ip)
   }
 
+  /// nil if a type is unknown, or is there twice.
+  ///
+  /// - Parameter parts: by Kafka's names; one without a name is the default.
+  package init?(parts: [(type: String, name: String?)]) {
+    self.init()
+    for (type, name) in parts {
+      guard let path = Self.path(ofType: type), self[keyPath: path] == .absent else { return nil }
+      self[keyPath: path] = name.map { .named(ExactText($0)) } ?? .byDefault
+    }
+  }
+
+  /// nil if Kafka has no such type.
+  package static func path(ofType type: String) -> WritableKeyPath<QuotaEntity, Name>? {
+    switch type {
+    case "user": \.user
+    case "client-id": \.clientID
+    case "ip": \.ip
+    default: nil
+    }
+  }
+
   /// Its parts, by Kafka's names for them.
   package var parts: [(type: String, name: Name)] {
     [("user", user), ("client-id", clientID), ("ip", ip)].filter { $0.1 != .absent }
@@ -48,6 +69,11 @@ extension QuotaEntity: Comparable, CustomStringConvertible {
 package enum QuotaKey: UInt8, CaseIterable, Sendable {
   case producerByteRate = 1
   case consumerByteRate, requestPercentage, controllerMutationRate, connectionCreationRate
+
+  package init?(name: String) {
+    guard let key = Self.allCases.first(where: { $0.name == name }) else { return nil }
+    self = key
+  }
 
   /// As Kafka calls it.
   package var name: String {

@@ -177,13 +177,18 @@ extension MirrorTable {
     _ unusedID: TopicID, in table: TopicTable
   ) throws(MirrorRefusal) -> [StateChange] {
     if let problem = source.problem { throw .invalid(problem) }
+    guard name != .log else {
+      throw .invalid(
+        "every cluster has its own topic \"log\": copy this one with --rename log=NAME, or leave it out of --topics")
+    }
     var (id, change) = (
       unusedID, TopicChange.create(id: unusedID, name: name, partitions: partitions, settings: settings)
     )
     if let present = table.topic(named: name) {
       guard let mirrored = topics[present.id], mirrored.source.mirror == source.mirror else {
         throw .invalid(
-          "a topic \"\(name)\" exists here, and is not of this mirror: delete it, or leave it out of --topics")
+          "a topic \"\(name)\" exists here, and is not of this mirror: delete it, copy the source's with --rename, or leave it "
+            + "out of --topics")
       }
       guard !mirrored.isPromoted else { throw .outdated }
       guard mirrored.source.cluster == source.cluster, mirrored.source.isTopic(source.topic) else {

@@ -34,6 +34,10 @@ package struct MirrorView: Sendable {
   package var offsets: [MirroredOffset]
   /// Of the largest batch that an entry can hold.
   package var maximumBatchBytes: Int
+  /// The limit for producers' records; nil: the servers do not tell.
+  package var maximumRecordBytes: Int?
+  /// The names of topics that were promoted and then deleted.
+  package var deletedTopics: [String] = []
 
   package init(topics: [Topic], offsets: [MirroredOffset], maximumBatchBytes: Int) {
     (self.topics, self.offsets, self.maximumBatchBytes) = (topics, offsets, maximumBatchBytes)
@@ -59,6 +63,9 @@ package struct MirrorView: Sendable {
       if groups != nil { for index in partitions.indices { ids[topic.partitions[index]] = .init(id, index) } }
     }
     topics.sort { $0.name < $1.name }
+    deletedTopics = table.deletedTopics.filter { topic in
+      mirrors.topics[topic.id].map { $0.isPromoted && $0.source.mirror == mirror } ?? false
+    }.map(\.name.rawValue)
     for (name, group) in (groups ?? GroupTable()).groups {
       for (number, committed) in group.offsets {
         guard let id = ids[number] else { continue }
@@ -81,6 +88,41 @@ package struct MirrorReport: Hashable, Sendable {
   package var problem: String?
   /// Offsets that the source has given out in topics after they were promoted.
   package var lateOffsets: UInt64 = 0
+  /// How long the source had not told where all partitions end; nil: it never has, or the report is of an earlier release.
+  package var lagAge: Duration?
+  /// nil: the copier or the leader is of an earlier release.
+  package var scope: MirrorScope?
 
   package init() {}
+
+  /// How long ago ``lag`` was true; nil: that is not known.
+  ///
+  /// - Parameter age: of the report.
+  package func ageOfLag(reported age: Duration) -> Duration? {
+    (lagAge ?? (scope == nil && problem == nil ? .zero : nil)).map { $0 + age }
+  }
+}
+
+/// The options of a copier, so that other commands need not be given them again.
+package struct MirrorScope: Hashable, Sendable {
+  /// As in a ProgLogMirror.
+  package static let maximumPatternBytes = 8192
+  /// Their names take at most 250 kB of the leader's memory.
+  package static let maximumDeletedTopics = 1000
+
+  /// Regular expressions; nil: the topics that the mirror has, and all groups.
+  package var topics: String?
+  package var groups: String?
+  package var copiesACLs: Bool
+  /// As in ``MirrorView``. A copier also remembers those that were purged.
+  package var deletedTopics: [String]
+
+  /// Leaves out what exceeds the limits.
+  package init(topics: String?, groups: String?, copiesACLs: Bool, deletedTopics: [String]) {
+    func bounded(_ pattern: String?) -> String? {
+      pattern.flatMap { 1...Self.maximumPatternBytes ~= $0.utf8.count ? $0 : nil }
+    }
+    (self.topics, self.groups, self.copiesACLs) = (bounded(topics), bounded(groups), copiesACLs)
+    self.deletedTopics = deletedTopics.prefix(Self.maximumDeletedTopics).filter { (try? TopicName($0)) != nil }
+  }
 }

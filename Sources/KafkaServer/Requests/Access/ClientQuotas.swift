@@ -61,7 +61,7 @@ extension KafkaHandlers {
     if let problem = entity.problem { throw KafkaFailure(.invalidRequest, problem) }
     var keys = Set<QuotaKey>()
     return try entry.operations.map { operation throws(KafkaFailure) in
-      guard let key = QuotaKey.allCases.first(where: { $0.name == operation.key }) else {
+      guard let key = QuotaKey(name: operation.key) else {
         let known = QuotaKey.allCases.map(\.name).joined(separator: ", ")
         throw KafkaFailure(.invalidRequest, "\"\(operation.key.prefix(64))\" is no quota; there are \(known)")
       }
@@ -112,12 +112,9 @@ extension QuotaEntity {
   fileprivate static func path(
     of type: String, orElse code: KafkaErrorCode = .invalidRequest
   ) throws(KafkaFailure) -> WritableKeyPath<QuotaEntity, Name> {
-    switch type {
-    case "user": \.user
-    case "client-id": \.clientID
-    case "ip": \.ip
-    default:
+    guard let path = path(ofType: type) else {
       throw KafkaFailure(code, "\"\(type.prefix(64))\" is no entity type; there are user, client-id and ip")
     }
+    return path
   }
 }
