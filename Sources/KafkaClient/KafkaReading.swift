@@ -21,7 +21,7 @@ package protocol KafkaReading: Sendable {
   ) async throws -> [KafkaPartition: Result<(epoch: Int32, end: Int64), KafkaClientError>]
   /// The effective settings of topics, the broker's defaults too.
   func settings(of topics: [String]) async throws -> [String: Result<[KafkaSetting], KafkaClientError>]
-  /// The consumer groups of all brokers.
+  /// The consumer groups and share groups of all brokers.
   func groups() async throws -> [KafkaGroup]
   /// The committed offsets of groups. A group with offsets in an open transaction fails with UNSTABLE_OFFSET_COMMIT.
   func committedOffsets(
@@ -31,6 +31,7 @@ package protocol KafkaReading: Sendable {
   func sizes(of partitions: [KafkaPartition]) async throws -> [KafkaPartition: Int64]
   /// All ACLs; none if the cluster has no access control.
   func acls() async throws -> [KafkaACL]
+  func quotas() async throws -> [KafkaQuota]
 }
 
 package struct KafkaPartition: Hashable, Comparable, Sendable, CustomStringConvertible {
@@ -105,8 +106,12 @@ package struct KafkaSetting: Hashable, Sendable {
 package struct KafkaGroup: Hashable, Sendable {
   package var id: String
   package var hasMembers: Bool
+  /// Such a group has no committed offsets (KIP-932).
+  package var isShareGroup: Bool
 
-  package init(id: String, hasMembers: Bool) { (self.id, self.hasMembers) = (id, hasMembers) }
+  package init(id: String, hasMembers: Bool, isShareGroup: Bool = false) {
+    (self.id, self.hasMembers, self.isShareGroup) = (id, hasMembers, isShareGroup)
+  }
 }
 
 package struct KafkaCommittedOffset: Hashable, Sendable {
@@ -125,6 +130,26 @@ package struct KafkaACL: Hashable, Sendable {
   package var host: String
   package var operation: Int8
   package var permission: Int8
+
+  package init(
+    resourceType: Int8, name: String, patternType: Int8, principal: String, host: String, operation: Int8,
+    permission: Int8
+  ) {
+    (self.resourceType, self.name, self.patternType) = (resourceType, name, patternType)
+    (self.principal, self.host, self.operation, self.permission) = (principal, host, operation, permission)
+  }
+}
+
+/// With Kafka's names.
+package struct KafkaQuota: Sendable {
+  /// A part without a name is the default for its type.
+  package var entity: [(type: String, name: String?)]
+  package var key: String
+  package var value: Double
+
+  package init(entity: [(type: String, name: String?)], key: String, value: Double) {
+    (self.entity, self.key, self.value) = (entity, key, value)
+  }
 }
 
 package struct KafkaClientError: Error, Hashable, Sendable, CustomStringConvertible {

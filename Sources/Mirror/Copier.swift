@@ -19,11 +19,12 @@ package struct Copier: Sendable {
 
   let link: MirrorLink
   private let topics: TopicSync
+  private let rights: RightsSync
   private let first: Layout
 
   /// Creates the topics. Any failure ends it here, so that a wrong address is told at once.
   package init(_ link: MirrorLink) async throws {
-    (self.link, topics) = (link, TopicSync(link))
+    (self.link, topics, rights) = (link, TopicSync(link), RightsSync(link))
     first = try await topics.layout()
   }
 
@@ -36,11 +37,16 @@ package struct Copier: Sendable {
 
   /// Copies records and offsets, and reports to the leader and to `show` every few seconds.
   ///
+  /// - Parameter say: gets a line for each change of ACLs and quotas.
   /// - Throws: a failure that waiting cannot mend, such as a password that is no longer valid.
-  package func run(show: @escaping @Sendable (Progress) -> Void) async throws {
+  package func run(
+    show: @escaping @Sendable (Progress) -> Void, say: @escaping @Sendable (String) -> Void
+  ) async throws {
+    // Denials are in place before the records that they protect.
+    try await rights.sync().forEach(say)
     try await withThrowingTaskGroup(of: Void.self) { tasks in
       tasks.addTask { try await copyRecords() }
-      tasks.addTask { try await report(show) }
+      tasks.addTask { try await report(show, say) }
       try await tasks.next()
     }
   }
@@ -79,16 +85,18 @@ package struct Copier: Sendable {
     }
   }
 
-  private func report(_ show: (Progress) -> Void) async throws {
-    var (told, lastReport) = (Set<String>(), MirrorReport())
+  private func report(_ show: (Progress) -> Void, _ say: (String) -> Void) async throws {
+    var (told, known) = (Set<String>(), Survey())
     var last: (time: ContinuousClock.Instant, bytes: Int, lag: UInt64)?
     while true {
       let began = ContinuousClock.now
-      let groupProblems = try await copyOffsets()
+      try await rights.sync().forEach(say)
+      let otherProblems = try await copyOffsets() + rights.problems
       if last.map({ .now - $0.time >= Self.reportInterval }) ?? true {
-        let (report, problems) = try await survey(groupProblems, after: lastReport)
-        for problem in problems where !told.contains(problem) { link.options.note(problem) }
-        (told, lastReport) = (Set(problems), report)
+        known = try await survey(otherProblems, after: known)
+        let (report, lines) = (known.report, known.problems + known.deletedTopics.map(Self.note(onDeleted:)))
+        for line in lines where !told.contains(line) { link.options.note(line) }
+        told = Set(lines)
         var progress = Progress(report: report, copiedBytes: link.progress.bytes, bytesPerSecond: 0)
         if let last {
           let seconds = (.now - last.time) / .seconds(1)
@@ -108,7 +116,7 @@ package struct Copier: Sendable {
   private func copyOffsets() async throws -> [String] {
     do {
       return try await link.copyOffsets().groups.compactMap { group in
-        group.isProblemLasting ? group.problem.map { "group \(group.name): \($0)" } : nil
+        (group.isProblemLasting ? group.problem : group.conflict).map { "group \(group.name): \($0)" }
       }
     } catch {
       try Task.checkCancellation()
@@ -116,22 +124,41 @@ package struct Copier: Sendable {
     }
   }
 
-  private func survey(
-    _ groupProblems: [String], after last: MirrorReport
-  ) async throws -> (report: MirrorReport, problems: [String]) {
-    var (report, problems) = (last, [String]())
+  package static func note(onDeleted topic: String) -> String {
+    "topic \(topic) was promoted and then deleted here, so it is not copied again: a mirror with another name would copy it"
+  }
+
+  struct Survey {
+    var report = MirrorReport()
+    var problems: [String] = []
+    var deletedTopics: [String] = []
+    /// When the source was last asked and told where all partitions end.
+    var lagTime: Timestamp?
+  }
+
+  /// Asks both clusters, and reports to the leader.
+  func survey(_ otherProblems: [String], after last: Survey) async throws -> Survey {
+    var next = last
+    let options = link.options
     do {
+      let asked = options.clock()
       let status = try await status()
-      (report, problems) = (status.report, status.problems + groupProblems)
-      report.problem = report.problem ?? groupProblems.first
+      (next.report, next.problems) = (status.report, status.problems + otherProblems)
+      next.report.problem = next.report.problem ?? otherProblems.first
+      next.deletedTopics = status.deletedTopics
+      if status.isLagKnown { next.lagTime = asked } else { next.report.lag = max(next.report.lag, last.report.lag) }
     } catch  where error.mayPass {
       // The lag is no longer known, and nothing may look fine.
-      problems = ["\(error)"]
-      (report.problem, report.stalledPartitions) = (problems[0], max(1, link.progress.problems.count))
+      next.problems = ["\(error)"]
+      (next.report.problem, next.report.stalledPartitions) = (next.problems[0], max(1, link.progress.problems.count))
     }
-    do { try await link.target.report(report) } catch  where error.mayPass {
+    next.report.lagAge = next.lagTime.map { .microseconds(options.clock().microseconds - $0.microseconds) }
+    next.report.scope = MirrorScope(
+      topics: options.topics.pattern, groups: options.groups.pattern, copiesACLs: options.copiesACLs,
+      deletedTopics: next.deletedTopics)
+    do { try await link.target.report(next.report) } catch  where error.mayPass {
       // The leader shows that reports are missing.
     }
-    return (report, problems)
+    return next
   }
 }

@@ -7,6 +7,7 @@ final class CopyProgress: Sendable {
   private struct State {
     var bytes = 0
     var problems: [KafkaPartition: String] = [:]
+    var promotedTopics: Set<String> = []
     /// When all that was read so far is within the rate.
     var paidUntil = ContinuousClock.now
   }
@@ -26,6 +27,15 @@ final class CopyProgress: Sendable {
     state.withLock { state in
       guard problem != nil || !state.problems.isEmpty else { return }
       for partition in partitions { state.problems[partition] = problem }
+    }
+  }
+
+  /// The topics that were promoted and then deleted. The cluster forgets them when it purges them.
+  func deletedTopics(seeing view: MirrorView) -> Set<String> {
+    state.withLock { state in
+      state.promotedTopics.formUnion(view.deletedTopics + view.topics.filter(\.isPromoted).map(\.name))
+      state.promotedTopics.subtract(view.topics.filter { !$0.isPromoted }.map(\.name))
+      return state.promotedTopics.subtracting(view.topics.map(\.name))
     }
   }
 

@@ -10,19 +10,27 @@ package struct GroupSync: Sendable {
     package var hasMembersAtSource = false
     /// Whether it has committed an offset here.
     package var hasMoved = false
-    /// By how many offsets it is further at the source, in the partitions that are still copied for it.
+    /// By how many offsets it is further at the source.
     package var lag: UInt64 = 0
     /// Partitions in which a consumer here would not begin at the source's offset.
     package var differing = 0
     /// Why its offsets could not be read.
     package var problem: String?
     var isProblemLasting = false
+    /// Whether it has committed here, and is further at the source all the same.
+    package var isOvertaken = false
+    /// That, in a topic that is not promoted yet, with its remedy.
+    package var conflict: String?
+    /// Partitions in which its offset is beyond the end here.
+    var beyondEnd: [String] = []
   }
 
   /// Those with an offset in a mirrored topic or with a problem, by name.
   package private(set) var groups: [Group] = []
   /// What brings the offsets here up to date.
   private(set) var changes: [MirroredOffset] = []
+  /// Why the share groups that have members keep the topics from moving.
+  private(set) var shareGroupProblems: [String] = []
 
   init(
     _ listed: [KafkaGroup], _ answers: Answers,
@@ -32,6 +40,7 @@ package struct GroupSync: Sendable {
     var here: [String: [MirroredPartitionID: MirroredOffset]] = [:]
     for offset in stored { here[offset.group, default: [:]][offset.partition] = offset }
     for listing in listed.sorted(by: { $0.id < $1.id }) {
+      if let problem = Self.problem(ofShareGroup: listing) { shareGroupProblems.append(problem) }
       var (group, isMirrored) = (Group(name: listing.id, hasMembersAtSource: listing.hasMembers), false)
       if case .failure(let error)? = answers[listing.id] {
         (group.problem, group.isProblemLasting) = (error.description, !error.isTransient)
@@ -43,10 +52,19 @@ package struct GroupSync: Sendable {
         isMirrored = true
         let id = MirroredPartitionID(topic.id, Int(partition.index))
         let present = here[group.name]?[id]
-        if present?.isCommittedHere == true {
+        if let present, present.isCommittedHere {
           group.hasMoved = true
+          guard present.offset.rawValue < offset else { continue }
+          (group.isOvertaken, group.lag) = (true, group.lag + offset - present.offset.rawValue)
+          // Nothing tells a group that went back from one that was rewound here on purpose, so its offset stays.
+          if !topic.isPromoted, group.conflict == nil {
+            group.conflict =
+              "it has committed offset \(present.offset) of \(partition) here, and \(offset) at the source: to take the source's "
+              + "offsets, run 'logctl groups delete' for it; to keep those here, leave it out with --groups"
+          }
           continue
         }
+        if Offset(offset) > topic.partitions[id.index].end { group.beyondEnd.append("\(partition)") }
         if present?.offset != Offset(offset) { group.differing += 1 }
         group.lag += offset - min(offset, (present?.offset ?? topic.partitions[id.index].start).rawValue)
         // The leader bounds it by the end as it is then.
@@ -58,6 +76,13 @@ package struct GroupSync: Sendable {
       if isMirrored || group.problem != nil { groups.append(group) }
     }
   }
+
+  static func problem(ofShareGroup group: KafkaGroup) -> String? {
+    guard group.isShareGroup, group.hasMembers else { return nil }
+    return
+      "group \(group.id) is a share group with members, and those cannot move: stop it, or leave it out with --groups if it "
+      + "reads other topics"
+  }
 }
 
 extension MirrorLink {
@@ -67,7 +92,8 @@ extension MirrorLink {
   /// The selected groups of the source, and their offsets there.
   func sourceGroups() async throws -> (listed: [KafkaGroup], offsets: GroupSync.Answers) {
     let listed = options.groups.select(try await source.groups(), by: \.id)
-    return (listed, listed.isEmpty ? [:] : try await source.committedOffsets(of: listed.map(\.id)))
+    let names = listed.filter { !$0.isShareGroup }.map(\.id)
+    return (listed, names.isEmpty ? [:] : try await source.committedOffsets(of: names))
   }
 
   package func groups() async throws -> GroupSync { try await groups(beside: target.view(withOffsets: true)) }
@@ -75,7 +101,7 @@ extension MirrorLink {
   private func groups(beside view: MirrorView) async throws -> GroupSync {
     let (listed, answers) = try await sourceGroups()
     // Afterwards, so that no offset of a topic that was created again is taken for one of the old topic.
-    let pairs = try TopicPair.all(in: try await source.cluster(), view, options)
+    let pairs = try pairs(in: try await source.cluster(), view)
     return GroupSync(
       listed, answers, topics: pairs.filter { $0.problem == nil }.compactMap(\.here), stored: view.offsets)
   }

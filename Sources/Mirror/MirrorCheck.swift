@@ -1,7 +1,6 @@
 import CommitLog
 import KafkaClient
 import KafkaProtocol
-import NIOCore
 
 /// What a mirror would copy, and what would not fit. Making it changes nothing on either side.
 package struct MirrorCheck: Sendable {
@@ -21,6 +20,10 @@ package struct MirrorCheck: Sendable {
   package var groups = 0
   package var offsets = 0
   var groupProblems: [String] = []
+  package var groupNotes: [String] = []
+  package var readBytes = 0
+  /// The number of partitions that were not read to their end.
+  package var unreadPartitions = 0
   /// Of the topics that have a copy here already, by the share of their offsets.
   var copiedBytes: Int64 = 0
 
@@ -46,24 +49,24 @@ extension MirrorLink {
   private static let batchSlack = 1024
   /// A copier that is stopped for longer than `delete.retention.ms` may have to begin again.
   private static let shortTombstoneMilliseconds: Int64 = 3_600_000
-  /// Of each partition, for the format of its oldest batch.
-  private static let sampleBytes = 128
 
-  package func check() async throws -> MirrorCheck {
+  /// - Parameter readBytes: about how much of the records is read, in equal parts from the start of each partition.
+  package func check(readBytes: Int) async throws -> MirrorCheck {
     let (cluster, view) = (try await source.cluster(), try await target.view(withOffsets: false))
-    let pairs = try TopicPair.all(in: cluster, view, options).filter { $0.there != nil && $0.here?.isPromoted != true }
+    let pairs = try pairs(in: cluster, view).filter { $0.there != nil && $0.here?.isPromoted != true }
     let partitions = pairs.flatMap { pair in
       (pair.there?.leaders ?? []).indices.map { KafkaPartition(pair.name, Int32($0)) }
     }
     let sizes = (try? await source.sizes(of: partitions)) ?? [:]
-    let unreadable = try await sample(pairs, partitions, maximumBatchBytes: view.maximumBatchBytes)
+    let scan = try await scan(pairs.compactMap(\.there), bytes: readBytes, view)
     var check = MirrorCheck()
+    (check.readBytes, check.unreadPartitions) = (scan.bytes, scan.unfinished)
     for (pair, declaration) in zip(pairs, try await declarations(of: pairs, in: cluster)) {
       let count = pair.there?.leaders.count ?? 0
       let known = (0..<count).compactMap { sizes[KafkaPartition(pair.name, Int32($0))] }
       var topic = MirrorCheck.Topic(
         name: pair.name, partitions: count, bytes: known.count == count ? known.reduce(0, +) : nil)
-      topic.problems = [pair.problem, unreadable[pair.name]].compactMap(\.self)
+      topic.problems = [pair.problem, scan.problems[pair.name], scan.largeRecords[pair.name]].compactMap(\.self)
       do {
         let declaration = try declaration.get()
         topic.notes = Self.notes(on: declaration, maximumBatchBytes: view.maximumBatchBytes)
@@ -76,62 +79,38 @@ extension MirrorLink {
       let share = Double(partition.end.rawValue) / Double(partition.end.rawValue + partition.lag)
       check.copiedBytes += Int64(Double(sizes[partition.name] ?? 0) * share)
     }
-    try await checkGroups(of: Set(pairs.map(\.name)), &check)
+    try await checkGroups(of: partitions, view, &check)
     return check
   }
 
-  private func checkGroups(of topics: Set<String>, _ check: inout MirrorCheck) async throws {
-    for (name, answer) in try await sourceGroups().offsets.sorted(by: { $0.key < $1.key }) {
+  private func checkGroups(of partitions: [KafkaPartition], _ view: MirrorView, _ check: inout MirrorCheck) async throws
+  {
+    let (listed, answers) = try await sourceGroups()
+    // Afterwards, so that no group that keeps up seems to be beyond them.
+    let ends = partitions.isEmpty ? [:] : try await source.offsets(.end, of: partitions)
+    let copied = Set(partitions.map(\.topic) + view.topics.map(\.name))
+    check.groupProblems = listed.compactMap(GroupSync.problem(ofShareGroup:))
+    for (name, answer) in answers.sorted(by: { $0.key < $1.key }) {
       switch answer {
       case .failure(let error): if !error.isTransient { check.groupProblems.append("group \(name): \(error)") }
       case .success(let offsets):
-        let count = offsets.keys.count { topics.contains($0.topic) }
-        if count > 0 { check.groups += 1 }
-        check.offsets += count
-      }
-    }
-  }
-
-  /// Reads the oldest batch of each partition.
-  ///
-  /// - Returns: the first problem of each topic.
-  private func sample(
-    _ pairs: [TopicPair], _ partitions: [KafkaPartition], maximumBatchBytes: Int
-  ) async throws -> [String: String] {
-    let starts = partitions.isEmpty ? [:] : try await source.offsets(.start, of: partitions)
-    var (problems, positions) = ([String: String](), [Int32: [KafkaPosition]]())
-    func note(_ problem: String?, of partition: KafkaPartition) {
-      problems[partition.topic] = problems[partition.topic] ?? problem.map { "partition \(partition.index): \($0)" }
-    }
-    for there in pairs.compactMap(\.there) {
-      for (index, leader) in there.leaders.enumerated() {
-        let partition = KafkaPartition(there.name, Int32(index))
-        switch (leader, starts[partition]) {
-        case (let leader?, .success(let start)?):
-          positions[leader, default: []].append(KafkaPosition(partition, topicID: there.id, offset: start))
-        case (_, .failure(let error)?): note(error.description, of: partition)
-        default: note("it has no leader at the source", of: partition)
+        let count = offsets.keys.count { ends[$0] != nil }
+        guard count > 0 else { continue }
+        (check.groups, check.offsets) = (check.groups + 1, check.offsets + count)
+        let others = Set(offsets.keys.map(\.topic)).subtracting(copied).sorted()
+        if !others.isEmpty {
+          check.groupNotes.append(
+            "group \(name) also reads \(others.abridged), which this mirror does not copy: add them to --topics, or it cannot move "
+              + "as a whole")
+        }
+        let beyond = offsets.filter { $1.offset > (try? ends[$0]?.get()) ?? .max }.keys.sorted().map { "\($0)" }
+        if !beyond.isEmpty {
+          check.groupNotes.append(
+            "group \(name) stands beyond the end of \(beyond.abridged): here it goes on at the end, whatever its auto.offset.reset"
+          )
         }
       }
     }
-    for (broker, positions) in positions {
-      let answers = try await source.fetch(
-        positions, from: broker, maximumBytes: positions.count * Self.sampleBytes,
-        maximumPartitionBytes: Self.sampleBytes,
-        wait: .zero)
-      for position in positions {
-        switch answers[position.partition] {
-        case .failure(let error)? where error.code != .offsetOutOfRange: note(error.description, of: position.partition)
-        case .success(let fetched)?:
-          let start = Offset(UInt64(clamping: position.offset))
-          note(
-            FetchTranslation(fetched, from: start, budget: 1, maximumBatchBytes: maximumBatchBytes).problem,
-            of: position.partition)
-        default: break
-        }
-      }
-    }
-    return problems
   }
 
   static func notes(on topic: TopicDeclaration, maximumBatchBytes: Int) -> [String] {

@@ -1,3 +1,4 @@
+import CommitLog
 package import KafkaClient
 
 /// The two clusters of a mirror, and what is copied between them.
@@ -10,5 +11,11 @@ package struct MirrorLink: Sendable {
   package init(source: any KafkaReading, target: any MirrorTarget, options: MirrorOptions) {
     (self.source, self.target, self.options) = (source, target, options)
     progress = CopyProgress(bytesPerSecond: options.bytesPerSecond)
+  }
+
+  /// The selected topics, by name. One that was promoted and then deleted is not copied again.
+  func pairs(in cluster: KafkaClusterView, _ view: MirrorView) throws -> [TopicPair] {
+    let deleted = progress.deletedTopics(seeing: view)
+    return try TopicPair.all(in: cluster, view, options).filter { !deleted.contains($0.name) }
   }
 }

@@ -5,7 +5,13 @@ package struct MirrorOptions: Sendable {
   /// The source's bootstrap servers.
   package var address: String
   package var topics: NameSelection
+  /// Whether `topics` is known to be all that is to move. If not, a promotion cannot tell that no topic stays behind.
+  package var isSelectionKnown = true
   package var groups = NameSelection.all
+  /// Whether ACLs and quotas are copied.
+  package var copiesACLs = false
+  /// Whether a promotion compares them.
+  package var provesRights = true
   /// nil: as fast as both clusters allow.
   package var bytesPerSecond: Int?
   /// For the ages of tombstones.
@@ -24,6 +30,24 @@ package enum NameSelection: Sendable {
   /// A regular expression that matches a whole name, as in Kafka's tools.
   case pattern(String)
   case names(Set<String>)
+  /// Those that a pattern matches, and these too.
+  case patternOrNames(String, Set<String>)
+
+  package var pattern: String? {
+    switch self {
+    case .pattern(let pattern), .patternOrNames(let pattern, _): pattern
+    case .all, .names: nil
+    }
+  }
+
+  package func adding(_ more: some Sequence<String>) -> NameSelection {
+    switch self {
+    case .all: .all
+    case .pattern(let pattern): .patternOrNames(pattern, Set(more))
+    case .names(let names): .names(names.union(more))
+    case .patternOrNames(let pattern, let names): .patternOrNames(pattern, names.union(more))
+    }
+  }
 
   package init(pattern: String) throws(MirrorError) {
     do { _ = try Regex(pattern) } catch { throw MirrorError("'\(pattern)' is not a regular expression: \(error)") }
@@ -34,9 +58,10 @@ package enum NameSelection: Sendable {
     switch self {
     case .all: return all
     case .names(let names): return all.filter { names.contains(name($0)) }
-    case .pattern(let pattern):
+    case .pattern(let pattern): return Self.patternOrNames(pattern, []).select(all, by: name)
+    case .patternOrNames(let pattern, let names):
       let regex = try? Regex(pattern)
-      return all.filter { (try? regex?.wholeMatch(in: name($0))) != nil }
+      return all.filter { names.contains(name($0)) || (try? regex?.wholeMatch(in: name($0))) != nil }
     }
   }
 }

@@ -21,6 +21,13 @@ package struct MirrorStatus: Sendable {
   }
 
   package var partitions: [Partition] = []
+  /// The source's topics that are not selected.
+  var otherTopics: [String] = []
+  /// Those that were promoted and then deleted here.
+  package var deletedTopics: [String] = []
+
+  /// Whether the source has told where each partition ends that is still copied.
+  var isLagKnown: Bool { partitions.allSatisfy { $0.isPromoted || $0.sourceEnd != nil } }
 
   package var report: MirrorReport {
     var report = MirrorReport()
@@ -66,8 +73,14 @@ package struct MirrorStatus: Sendable {
 extension MirrorLink {
   package func status() async throws -> MirrorStatus {
     let view = try await target.view(withOffsets: false)
-    let pairs = try TopicPair.all(in: try await source.cluster(), view, options)
+    let cluster = try await source.cluster()
+    let pairs = try pairs(in: cluster, view)
     var (status, epochs) = (MirrorStatus(), [KafkaPartition: MirrorView.Partition]())
+    let (selected, deleted) = (Set(pairs.map(\.name)), progress.deletedTopics(seeing: view))
+    status.deletedTopics = deleted.sorted()
+    status.otherTopics = cluster.topics.filter {
+      !$0.isInternal && !selected.contains($0.name) && !deleted.contains($0.name)
+    }.map(\.name)
     for pair in pairs {
       let count = max(pair.here?.partitions.count ?? 0, pair.problem == nil ? pair.there?.leaders.count ?? 0 : 0)
       for index in 0..<count {
@@ -115,5 +128,13 @@ extension MirrorLink {
         }
       } catch { partition.problem = partition.problem ?? error.description }
     }
+  }
+}
+
+extension Collection<String> {
+  /// For a line of output: the first few, and how many more there are.
+  package var abridged: String {
+    let shown = 10
+    return prefix(shown).joined(separator: ", ") + (count > shown ? " and \(count - shown) more" : "")
   }
 }

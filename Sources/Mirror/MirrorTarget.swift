@@ -9,6 +9,10 @@ package protocol MirrorTarget: Sendable {
   func copy(_ offsets: [MirroredOffset]) async throws
   func promote(ends: [TopicID: [Offset]], offsets: [MirroredOffset]) async throws
   func report(_ report: MirrorReport) async throws
+  /// nil: the cluster checks no access.
+  func acls() async throws -> Set<ACL>?
+  func quotas() async throws -> Rights.Quotas
+  func change(_ rights: Rights.Changes) async throws
 }
 
 package struct MirrorError: Error, CustomStringConvertible {

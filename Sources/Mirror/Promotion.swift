@@ -10,9 +10,13 @@ struct Promotion {
   }
 
   private let quiet: Duration
+  private let isSelectionKnown: Bool
   private var still: (ends: [KafkaPartition: Offset?], since: Timestamp)?
 
-  init(quiet: Duration) { self.quiet = quiet }
+  /// - Parameter isSelectionKnown: as in ``MirrorOptions``.
+  init(quiet: Duration, isSelectionKnown: Bool = true) {
+    (self.quiet, self.isSelectionKnown) = (quiet, isSelectionKnown)
+  }
 
   /// - Parameter time: at which the source was asked.
   mutating func verdict(on status: MirrorStatus, at time: Timestamp) -> Verdict {
@@ -21,6 +25,11 @@ struct Promotion {
     let moved = closed.first { partition in still.map { $0.ends[partition.name] != ends[partition.name] } ?? false }
     if still?.ends != ends { still = (ends, time) }
     if let halted = closed.first(where: \.isHalted) { return .refuse("\(halted.name): \(halted.problem ?? "")") }
+    guard isSelectionKnown || status.otherTopics.isEmpty || closed.isEmpty else {
+      return .refuse(
+        "no copier has told this leader which topics are to move, and the source has others that are not here "
+          + "(\(status.otherTopics.abridged)): give --topics, as to 'logctl mirror run'")
+    }
     if let moved, moved.sourceEnd != nil {
       return .wait("\(moved.name) is still being written at the source: stop its producers")
     }
@@ -31,6 +40,44 @@ struct Promotion {
     var copied: [TopicID: [Offset]] = [:]
     for partition in closed { if let topic = partition.topic { copied[topic, default: []].append(partition.end) } }
     return .ready(ends: copied)
+  }
+
+  /// Why the groups keep the topics closed; nil if they do not.
+  ///
+  /// - Parameter sync: read right after the offsets were copied.
+  static func obstacle(in sync: GroupSync) -> String? {
+    let unstored = Set(sync.changes.map(\.group))
+    for group in sync.groups {
+      if let problem = group.problem { return "group \(group.name): \(problem); or leave it out with --groups" }
+      if let conflict = group.conflict { return "group \(group.name): \(conflict)" }
+      if unstored.contains(group.name), !group.hasMembersAtSource {
+        return
+          "group \(group.name): the offsets here are not those of the source: if it has members here that have not "
+          + "committed yet, stop them; or leave it out with --groups"
+      }
+    }
+    return sync.shareGroupProblems.first
+  }
+
+  /// All that was proved, a line each.
+  func proof(_ status: MirrorStatus, _ groups: [GroupSync.Group], rights: String, pattern: String?) -> [String] {
+    let topics = Dictionary(grouping: status.partitions.filter { !$0.isPromoted }, by: \.name.topic)
+    let selection = pattern.map { "every topic of the source that '\($0)' matches" } ?? "every selected topic"
+    var lines = ["proved: \(selection) is here; topics that are not selected: \(status.otherTopics.count)"]
+    for (name, partitions) in topics.sorted(by: { $0.key < $1.key }) {
+      lines.append("proved: topic \(name) ends at \(partitions.map { "\($0.end)" }.abridged) on both sides")
+    }
+    lines.append("proved: no transaction is open, and the ends have stood still for \(quiet)")
+    for group in groups {
+      let state =
+        group.hasMoved
+        ? "has committed here, and is no further at the source"
+        : group.beyondEnd.isEmpty
+          ? "gets the source's offsets" : "gets the source's offsets, but the end in \(group.beyondEnd.abridged)"
+      lines.append("proved: group \(group.name) \(state)")
+    }
+    if groups.isEmpty { lines.append("proved: no selected group has offsets in these topics") }
+    return lines + ["rights: \(rights)"]
   }
 
   private static func obstacle(in partition: MirrorStatus.Partition) -> String? {
@@ -55,27 +102,34 @@ extension Copier {
   /// - Parameters:
   ///   - quiet: how long the source's ends must stand still.
   ///   - timeout: nil: none.
+  ///   - show: gets the lines of what was proved, before the topics are opened.
   /// - Returns: the number of topics that were opened, and the groups as they were then.
-  package func promote(quiet: Duration, timeout: Duration?) async throws -> (topics: Int, groups: [GroupSync.Group]) {
+  package func promote(
+    quiet: Duration, timeout: Duration?, show: @escaping @Sendable ([String]) -> Void = { _ in }
+  ) async throws -> (topics: Int, groups: [GroupSync.Group]) {
     try await withThrowingTaskGroup(of: (Int, [GroupSync.Group])?.self) { tasks in
       tasks.addTask {
         try await copyRecords()
         return nil
       }
-      tasks.addTask { try await awaitPromotion(quiet: quiet, timeout: timeout) }
+      tasks.addTask { try await awaitPromotion(quiet: quiet, timeout: timeout, show) }
       defer { tasks.cancelAll() }
       guard let result = try await tasks.next() ?? nil else { throw CancellationError() }
       return result
     }
   }
 
-  private func awaitPromotion(quiet: Duration, timeout: Duration?) async throws -> (Int, [GroupSync.Group]) {
-    var (promotion, told) = (Promotion(quiet: quiet), ContinuousClock.now)
+  private func awaitPromotion(
+    quiet: Duration, timeout: Duration?, _ show: ([String]) -> Void
+  ) async throws -> (Int, [GroupSync.Group]) {
+    var (promotion, told) = (
+      Promotion(quiet: quiet, isSelectionKnown: link.options.isSelectionKnown), ContinuousClock.now
+    )
     let deadline = timeout.map { ContinuousClock.now + $0 }
     while true {
       var reason: String
       do {
-        switch try await attempt(&promotion) {
+        switch try await attempt(&promotion, show: show) {
         case .promoted(let topics, let groups): return (topics, groups)
         case .waiting(let obstacle): reason = obstacle
         }
@@ -94,17 +148,23 @@ extension Copier {
     case waiting(String)
   }
 
-  func attempt(_ promotion: inout Promotion) async throws -> Attempt {
+  func attempt(_ promotion: inout Promotion, show: ([String]) -> Void = { _ in }) async throws -> Attempt {
     // Most offsets go ahead, so that the promotion's entry has space for the rest.
     try await link.copyOffsets()
     let time = link.options.clock()
-    switch promotion.verdict(on: try await status(), at: time) {
+    let status = try await status()
+    switch promotion.verdict(on: status, at: time) {
     case .refuse(let reason): throw MirrorError("nothing was promoted: \(reason)")
     case .wait(let reason): return .waiting(reason)
     case .ready(let ends):
       let sync = try await link.groups()
-      if let group = sync.groups.first(where: { $0.problem != nil }) {
-        return .waiting("group \(group.name): \(group.problem ?? ""); or leave it out with --groups")
+      if ends.isEmpty { return .promoted(topics: 0, sync.groups) }
+      if let obstacle = Promotion.obstacle(in: sync) { return .waiting(obstacle) }
+      let names = Set(status.partitions.filter { !$0.isPromoted }.map(\.name.topic))
+      switch try await link.compareRights(for: Array(names)) {
+      case .unproved(let reason): return .waiting(reason)
+      case .proved(let rights):
+        show(promotion.proof(status, sync.groups, rights: rights, pattern: link.options.topics.pattern))
       }
       try await link.target.promote(ends: ends, offsets: sync.changes)
       return .promoted(topics: ends.count, sync.groups)

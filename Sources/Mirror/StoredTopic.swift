@@ -121,6 +121,7 @@ package struct StoredTopic: KafkaReading {
 
   package func sizes(of partitions: [KafkaPartition]) -> [KafkaPartition: Int64] { [:] }
   package func acls() -> [KafkaACL] { [] }
+  package func quotas() -> [KafkaQuota] { [] }
 
   private func answers(
     for partitions: [KafkaPartition], _ answer: (Range<Offset>) -> Int64

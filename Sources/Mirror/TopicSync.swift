@@ -16,7 +16,7 @@ actor TopicSync {
 
   func layout() async throws -> Layout {
     let cluster = try await link.source.cluster()
-    var pairs = try TopicPair.all(in: cluster, try await link.target.view(withOffsets: false), link.options)
+    var pairs = try link.pairs(in: cluster, try await link.target.view(withOffsets: false))
     let now = link.options.clock()
     let isDue = lastSettings.map { $0.advanced(by: Self.settingsInterval) <= now } ?? true
     let wanted = pairs.filter { pair in
@@ -24,9 +24,12 @@ actor TopicSync {
       return isDue || problems[pair.name] == nil && pair.here?.partitions.count != there.leaders.count
     }
     if try await declare(wanted, of: cluster) {
-      pairs = try TopicPair.all(in: cluster, try await link.target.view(withOffsets: false), link.options)
+      pairs = try link.pairs(in: cluster, try await link.target.view(withOffsets: false))
     }
     if isDue { lastSettings = now }
+    // A topic that is gone from the source, or was promoted, has no problem left.
+    let closed = Set(pairs.filter { $0.here?.isPromoted != true }.map(\.name))
+    problems = problems.filter { closed.contains($0.key) }
     return Layout(pairs)
   }
 

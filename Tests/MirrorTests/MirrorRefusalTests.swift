@@ -73,10 +73,12 @@ import Testing
       try $0.submit(
         .topic(.create(id: TopicID(high: 9, low: 9), name: TopicName("own"), partitions: 1, settings: .init())))
     }
-    let refusal = "a topic \"own\" exists here, and is not of this mirror: delete it, or leave it out of --topics"
+    let refusal =
+      "a topic \"own\" exists here, and is not of this mirror: delete it, copy the source's with --rename, or leave it out of --topics"
     #expect(try await copy().problems == ["own-0: \(refusal)"])
-    #expect(try await world.link().check().problems(withFreeBytes: .max) == ["own: \(refusal)"])
-    #expect(try await world.link().check().problems(withFreeBytes: 100).last?.contains("too small") == true)
+    #expect(try await world.link().check(readBytes: .max).problems(withFreeBytes: .max) == ["own: \(refusal)"])
+    #expect(
+      try await world.link().check(readBytes: .max).problems(withFreeBytes: 100).last?.contains("too small") == true)
   }
 
   @Test func `An offset follows the source both ways, until the group commits here`() async throws {

@@ -23,7 +23,14 @@ actor World: KafkaReading, MirrorTarget {
   var topics: [String: Topic] = [:]
   var clusterID = "kafka"
   var offsets: [String: [KafkaPartition: Int64]] = [:]
+  var shareGroups: [String] = []
+  var sourceACLs: [ACL] = []
+  var sourceQuotas: [KafkaQuota] = []
+  var isSourceDown = false
   var maximumEntryBytes = 700
+  var maximumRecordBytes = 700
+  var rights: (acls: Set<ACL>, quotas: Rights.Quotas) = ([], [:])
+  private(set) var lastReport = MirrorReport()
   private(set) var state = DerivedState()
   /// What the entries have, by partition.
   private(set) var stored: [PartitionNumber: [TopicBatch]] = [:]
@@ -43,8 +50,9 @@ actor World: KafkaReading, MirrorTarget {
   func roll(_ range: ClosedRange<Int>) -> Int { Int.random(in: range, using: &dice) }
   private var fails: Bool { failureOdds > 0 && roll(1...failureOdds) == 1 }
 
-  nonisolated func link(topics: NameSelection = .all) -> MirrorLink {
+  nonisolated func link(topics: NameSelection = .all, copiesACLs: Bool = false) -> MirrorLink {
     var options = MirrorOptions(name: "old", address: "kafka:9092", topics: topics)
+    options.copiesACLs = copiesACLs
     options.clock = { [clock] in clock.now }
     return MirrorLink(source: self, target: self, options: options)
   }
@@ -55,7 +63,7 @@ actor World: KafkaReading, MirrorTarget {
     _ names: some Sequence<KafkaPartition>, _ body: (KafkaPartition, SourcePartition) -> Result<Value, KafkaClientError>
   ) throws -> [KafkaPartition: Result<Value, KafkaClientError>] {
     let away = KafkaClientError(isTransient: true, "the broker is away")
-    if fails { throw away }
+    if isSourceDown || fails { throw away }
     var answers: [KafkaPartition: Result<Value, KafkaClientError>] = [:]
     for name in names {
       let partition = topics[name.topic]?.partitions.dropFirst(Int(name.index)).first
@@ -103,7 +111,10 @@ actor World: KafkaReading, MirrorTarget {
     }
   }
 
-  func groups() -> [KafkaGroup] { offsets.keys.sorted().map { KafkaGroup(id: $0, hasMembers: false) } }
+  func groups() -> [KafkaGroup] {
+    offsets.keys.sorted().map { KafkaGroup(id: $0, hasMembers: false) }
+      + shareGroups.map { KafkaGroup(id: $0, hasMembers: true, isShareGroup: true) }
+  }
 
   func committedOffsets(
     of groups: [String]
@@ -115,7 +126,16 @@ actor World: KafkaReading, MirrorTarget {
     Dictionary(uniqueKeysWithValues: partitions.map { ($0, 1000) })
   }
 
-  func acls() -> [KafkaACL] { [] }
+  func acls() -> [KafkaACL] {
+    sourceACLs.map {
+      KafkaACL(
+        resourceType: $0.resourceType.rawValue, name: $0.name.text, patternType: $0.patternType.rawValue,
+        principal: $0.principal.text, host: $0.host.text, operation: $0.operation.rawValue,
+        permission: $0.permission.rawValue)
+    }
+  }
+
+  func quotas() -> [KafkaQuota] { sourceQuotas }
 
   // MARK: The target
 
@@ -144,7 +164,11 @@ actor World: KafkaReading, MirrorTarget {
   }
 
   func view(withOffsets: Bool) -> MirrorView {
-    MirrorView(of: "old", state.mirrors, state.topics, withOffsets ? state.groups : nil, entryBytes: maximumEntryBytes)
+    var view = MirrorView(
+      of: "old", state.mirrors, state.topics, withOffsets ? state.groups : nil, entryBytes: maximumEntryBytes)
+    view.maximumRecordBytes = maximumRecordBytes
+    view.deletedTopics += lastReport.scope?.deletedTopics ?? []
+    return view
   }
 
   func declare(_ topic: TopicDeclaration, validatesOnly: Bool) throws {
@@ -169,7 +193,15 @@ actor World: KafkaReading, MirrorTarget {
     try submit(.mirror("old", .promote(ends: ends, offsets)))
   }
 
-  func report(_ report: MirrorReport) {}
+  func report(_ report: MirrorReport) { lastReport = report }
+
+  func acls() -> Set<ACL>? { rights.acls }
+  func quotas() -> Rights.Quotas { rights.quotas }
+
+  func change(_ changes: Rights.Changes) {
+    rights.acls = rights.acls.union(changes.added).subtracting(changes.removed)
+    for (quota, value) in changes.quotas { rights.quotas[quota] = value }
+  }
 
   /// From the partition's start on.
   func records(of number: PartitionNumber) throws -> [Record] {

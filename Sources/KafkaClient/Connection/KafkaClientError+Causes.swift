@@ -9,13 +9,13 @@ import NIOSSL
 enum KafkaRight {
   case topic(String, operation: String)
   case group(String)
-  case cluster
+  case cluster(operation: String)
 
   fileprivate var arguments: String {
     switch self {
     case .topic(let name, let operation): "--operation \(operation) --topic \(name.shellWord)"
     case .group(let name): "--operation Describe --group \(name.shellWord)"
-    case .cluster: "--operation Describe --cluster"
+    case .cluster(let operation): "--operation \(operation) --cluster"
     }
   }
 }
@@ -29,9 +29,10 @@ extension KafkaClientError {
     var (isTransient, remedy) = (false, "see the broker's log")
     switch code {
     case .topicAuthorizationFailed, .groupAuthorizationFailed, .clusterAuthorizationFailed:
+      let needed = right ?? .cluster(operation: "Describe")
       remedy =
         "grant the right with `kafka-acls.sh --bootstrap-server \(broker.address.description.shellWord) --command-config admin.properties "
-        + "--add --allow-principal \(settings.principal.shellWord) \((right ?? .cluster).arguments)`"
+        + "--add --allow-principal \(settings.principal.shellWord) \(needed.arguments)`"
     case .unknownTopicOrPartition, .unknownTopicID, .inconsistentTopicID:
       (isTransient, remedy) = (true, "the topic was deleted, or the broker has not heard of it yet")
     case .leaderNotAvailable, .notLeaderOrFollower, .replicaNotAvailable, .brokerNotAvailable, .fencedLeaderEpoch,
@@ -109,7 +110,7 @@ extension KafkaClientError {
         "has a certificate that is not for \(broker.address.host): use a name that it has, or skip the check with an empty ssl.endpoint.identification.algorithm="
     case _ where has("CERTIFICATE_VERIFY_FAILED"):
       text =
-        "has a certificate that has expired, or whose authority is not trusted: name the root authority's certificate in ssl.truststore.location or ssl.ca.location"
+        "has a certificate that has expired, or whose authority is not trusted: name its authority's certificate in ssl.truststore.location or ssl.ca.location"
     case _ where has("ALERT_BAD_CERTIFICATE", "ALERT_CERTIFICATE", "CERTIFICATE_REQUIRED", "ALERT_UNKNOWN_CA"):
       text = "wants a client certificate, or refused this one: \(clientCertificate)"
     case _ where has("WRONG_VERSION_NUMBER"):

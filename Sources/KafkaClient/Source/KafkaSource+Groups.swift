@@ -6,8 +6,9 @@ extension KafkaSource {
   private static let groupsPerRequest = 100
   private static let firstVersionWithManyCoordinators: Int16 = 4
   private static let firstVersionWithManyGroups: Int16 = 8
-  /// Those that commit offsets; a group that only does that has none. Connect, schema registries and share groups have others.
+  /// Those that commit offsets; a group that only does that has none. Connect and schema registries have others.
   private static let consumerProtocols: Set = ["", "consumer", "streams"]
+  private static let shareProtocol = "share"
 
   /// Fails unless every broker answers. Kafka lists only the groups that the user may describe.
   package func groups() async throws -> [KafkaGroup] {
@@ -17,22 +18,25 @@ extension KafkaSource {
       [ids[0]: .success(try await Self.groups(&connection))]
     }
     // While its coordinator moves, two brokers may list a group.
-    let groups = try lists.values.flatMap { try $0.get() }.map { ($0.id, $0.hasMembers) }
-    return Dictionary(groups) { $0 || $1 }.map(KafkaGroup.init).sorted { $0.id < $1.id }
+    let groups = try lists.values.flatMap { try $0.get() }.map { ($0.id, $0) }
+    return Dictionary(groups) { $0.hasMembers ? $0 : $1 }.values.sorted { $0.id < $1.id }
   }
 
   private static func groups(_ connection: inout BrokerConnection) async throws -> [KafkaGroup] {
     let response = try await connection.send(ListGroupsRequest())
     try connection.check(response.error, "its groups")
     var groups: [KafkaGroup] = []
-    for group in response.groups where consumerProtocols.contains(group.protocolType) {
+    for group in response.groups {
+      let isShareGroup = group.protocolType == shareProtocol
+      guard isShareGroup || consumerProtocols.contains(group.protocolType) else { continue }
       var state = group.state
       // The list has no states before version 4.
       if state.isEmpty {
         let request = DescribeGroupsRequest.with { $0.groups = [Text(group.name)] }
         state = try await connection.send(request).groups.first?.state ?? ""
       }
-      groups.append(KafkaGroup(id: group.name, hasMembers: !["empty", "dead"].contains(state.lowercased())))
+      let hasMembers = !["empty", "dead"].contains(state.lowercased())
+      groups.append(KafkaGroup(id: group.name, hasMembers: hasMembers, isShareGroup: isShareGroup))
     }
     return groups
   }

@@ -45,13 +45,24 @@ extension KafkaSource {
       (request.filter.operation, request.filter.permission) = (Self.anyValue, Self.anyValue)
       let response = try await connection.send(request)
       if response.error == .securityDisabled { return [] }
-      try connection.check(response.error, "its ACLs", needs: .cluster)
+      try connection.check(response.error, "its ACLs", needs: .cluster(operation: "Describe"))
       return response.resources.flatMap { listed in
         listed.entries.map {
           KafkaACL(
             resourceType: listed.resource.type, name: listed.resource.name, patternType: listed.resource.patternType,
             principal: $0.principal, host: $0.host, operation: $0.operation, permission: $0.permission)
         }
+      }
+    }
+  }
+
+  package func quotas() async throws -> [KafkaQuota] {
+    try await askAnyBroker { connection in
+      guard (try? connection.version(of: .describeClientQuotas)) != nil else { return [] }
+      let response = try await connection.send(DescribeClientQuotasRequest())
+      try connection.check(response.error, "its quotas", needs: .cluster(operation: "DescribeConfigs"))
+      return (response.entries ?? []).flatMap { entry in
+        entry.values.map { KafkaQuota(entity: entry.entity.map { ($0.type, $0.name) }, key: $0.key, value: $0.value) }
       }
     }
   }

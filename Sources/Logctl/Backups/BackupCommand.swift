@@ -158,7 +158,9 @@ struct BackupOptions: ParsableArguments {
     try await self.archive.withClusters { clusters, store in
       let ids = Set(clusters.map(\.folder.cluster)).sorted()
       guard ids.count == 1 else {
-        throw ArchiveError("\(self.archive.url) has several clusters: choose one of \(ids.joined(separator: ", "))")
+        throw ArchiveError(
+          "\(self.archive.url) has several clusters: choose one with --cluster, or on Kubernetes with spec.restore.clusterID: "
+            + ids.map { id in Self.describe(id, in: clusters) }.joined(separator: "; "))
       }
       let time = self.to.map { Timestamp(microseconds: Int64($0.date.timeIntervalSince1970 * 1e6)) }
       let index = try ArchiveIndex.choose(from: clusters, at: time)
@@ -167,6 +169,14 @@ struct BackupOptions: ParsableArguments {
       }
       try await body(Restore(index, in: store, at: self.archive.url, to: time, note: { Console.complain($0) }))
     }
+  }
+
+  private static func describe(_ id: String, in clusters: [ArchiveIndex]) -> String {
+    let periods = clusters.filter { $0.folder.cluster == id }.flatMap(\.periods).map(\.seconds)
+    guard let first = periods.map(\.first).min(), let last = periods.map(\.last).max() else {
+      return "\(id), which cannot be restored"
+    }
+    return "\(id), from \(first) to \(last)"
   }
 }
 

@@ -14,7 +14,9 @@ struct KubernetesOptions: ParsableArguments {
   var kube: LogReference?
 
   @Option(
-    help: ArgumentHelp("The ProgLog user to connect as. Default: the first in spec.users.", valueName: "name"))
+    help: ArgumentHelp(
+      "The user to connect as: one of spec.users, or a ProgLogUser. Default: the first in spec.users.",
+      valueName: "[namespace/]name"))
   var kubeUser: String?
 
   @Option(help: ArgumentHelp("A context of the kubeconfig. Default: its current one.", valueName: "name"))
@@ -26,13 +28,18 @@ struct KubernetesOptions: ParsableArguments {
     }
   }
 
+  /// Whether a ProgLog was named, and this program runs outside its cluster.
+  var isRemote: Bool {
+    self.kube != nil
+      && !ClusterConfiguration.isInCluster(context: self.kubeContext, environment: ProcessInfo.processInfo.environment)
+  }
+
   /// What the ProgLog tells of its servers; `nil`: none was asked for.
   ///
   /// - Throws: ``ContextError``.
   func context() async throws(ContextError) -> ContextFile.Context? {
     guard let reference = self.kube else { return nil }
-    let isInside = ClusterConfiguration.isInCluster(
-      context: self.kubeContext, environment: ProcessInfo.processInfo.environment)
+    let isInside = !self.isRemote
     return try await self.withClient { client throws(ContextError) in
       try await PublishedLog.context(reference, user: self.kubeUser, isInside: isInside, client)
     }
@@ -89,9 +96,14 @@ extension LogReference: CustomStringConvertible {
 }
 
 extension LogReference: ExpressibleByArgument {
-  init?(argument: String) {
+  init?(argument: String) { self.init(argument: argument, allowsDots: false) }
+
+  /// - Parameter allowsDots: for the names of other kinds than ProgLog.
+  init?(argument: String, allowsDots: Bool) {
     let parts = argument.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
-    guard (1...2).contains(parts.count), parts.allSatisfy(Self.isName) else { return nil }
+    let labels =
+      allowsDots ? parts.flatMap { $0.split(separator: ".", omittingEmptySubsequences: false).map(String.init) } : parts
+    guard (1...2).contains(parts.count), labels.allSatisfy(Self.isName) else { return nil }
     self.namespace = parts.count == 2 ? parts[0] : nil
     self.name = parts[parts.count - 1]
   }

@@ -10,12 +10,16 @@ struct PublishedLog {
   /// - Returns: `nil` when the servers speak plaintext.
   func secret(of user: String?) throws(ContextError) -> String? {
     if self.log.status["tlsMode"]?.string == "Disabled" { return nil }
-    let names = (self.log.spec["users"]?.array ?? []).compactMap { $0["name"]?.string }
+    let names = self.userNames
     guard let name = user ?? names.first else {
-      throw self.error("has no users: add one to its spec.users, such as {name: ada, actions: [produce, consume]}")
+      throw self.error(
+        "has no users: add one to its spec.users, such as {name: ada, actions: [produce, consume]}; or name a ProgLogUser with --kube-user"
+      )
     }
     guard names.contains(name) else {
-      throw self.error("has no user '\(name)'; known users: \(names.isEmpty ? "none" : names.joined(separator: ", "))")
+      throw self.error(
+        "has no user '\(name)'; known users: \(names.isEmpty ? "none" : names.joined(separator: ", ")). Name a ProgLogUser as NAMESPACE/NAME"
+      )
     }
     if self.log.spec[path: "tls", "mode"]?.string == "Secrets" {
       throw self.error("gets its certificates from elsewhere: use --addr, --tls-cert-file and --tls-key-file")
@@ -23,6 +27,24 @@ struct PublishedLog {
     // An operator of an earlier release does not say.
     let user = self.log.status["users"]?.array?.first { $0["name"]?.string == name }
     return user?["secret"]?.string ?? "\(self.log.name)-user-\(name)"
+  }
+
+  private var userNames: [String] { (self.log.spec["users"]?.array ?? []).compactMap { $0["name"]?.string } }
+
+  /// The Secret with the certificate of a ProgLogUser.
+  func secret(ofResource user: KubernetesObject) throws(ContextError) -> ObjectKey {
+    let named = user.spec["log"]
+    let log = ObjectKey(namespace: named?["namespace"]?.string ?? user.namespace, name: named?["name"]?.string ?? "")
+    guard log == self.log.key else {
+      throw ContextError(description: "the ProgLogUser \(user.key) is a user of ProgLog \(log), not of \(self.log.key)")
+    }
+    guard let name = user.status["secret"]?.string else {
+      throw ContextError(
+        description:
+          "the ProgLogUser \(user.key) has no Secret: 'kubectl describe ploguser \(user.name) -n \(user.namespace)' says why"
+      )
+    }
+    return ObjectKey(namespace: user.namespace, name: name)
   }
 
   /// - Parameters:
@@ -70,13 +92,33 @@ extension PublishedLog {
     _ reference: LogReference, user: String?, isInside: Bool, _ client: RESTClient
   ) async throws(ContextError) -> ContextFile.Context {
     let published = try await Self.log(reference, client)
-    guard let name = try published.secret(of: user) else { return try published.context(nil, isInside: isInside) }
-    let secretKey = ObjectKey(namespace: published.log.namespace, name: name)
+    guard let secretKey = try await published.secretKey(of: user, client) else {
+      return try published.context(nil, isInside: isInside)
+    }
     guard let secret = try await Self.get(.secret, secretKey, client) else {
       throw ContextError(
         description: "the Secret \(secretKey), in which the operator keeps the certificate, does not exist yet")
     }
     return try published.context(secret, isInside: isInside)
+  }
+
+  /// `nil` when the servers speak plaintext.
+  private func secretKey(of user: String?, _ client: RESTClient) async throws(ContextError) -> ObjectKey? {
+    if let user, !self.userNames.contains(user), self.log.status["tlsMode"]?.string != "Disabled",
+      let reference = LogReference(argument: user, allowsDots: true)
+    {
+      let key = ObjectKey(namespace: reference.namespace ?? self.log.namespace, name: reference.name)
+      // A name without a namespace may as well be a misspelt one of spec.users, which needs no right to ProgLogUsers.
+      let resource =
+        reference.namespace == nil
+        ? try? await Self.get(.progLogUser, key, client) : try await Self.get(.progLogUser, key, client)
+      if let resource { return try self.secret(ofResource: resource) }
+      if reference.namespace != nil {
+        throw ContextError(
+          description: "there is no ProgLogUser \(key): 'kubectl get ploguser -n \(key.namespace)' lists them")
+      }
+    }
+    return try self.secret(of: user).map { ObjectKey(namespace: self.log.namespace, name: $0) }
   }
 
   static func log(_ reference: LogReference, _ client: RESTClient) async throws(ContextError) -> PublishedLog {

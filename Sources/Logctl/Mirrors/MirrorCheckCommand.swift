@@ -7,13 +7,19 @@ struct MirrorCheckCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "check", abstract: "Says what would not fit, and how much disk space is needed. Changes nothing.",
     discussion: """
-      It reads the settings and the oldest batch of each partition. It exits with 1 if something cannot be copied.
+      It reads the settings, the groups, and records from the start of each partition. It exits with 1 if something cannot be copied.
 
       Example:
         logctl mirror check old --from kafka:9092 --topics 'shop.*'
       """)
 
   @OptionGroup var mirror: MirrorArguments
+
+  @Option(
+    help: ArgumentHelp(
+      "About how much of the records to read in all, in search of those that are too large; or 'all'.",
+      valueName: "size"))
+  var read = "2GiB"
 
   @Option(help: "table: for people; json: one object per line.")
   var format = ListFormat.table
@@ -26,9 +32,15 @@ struct MirrorCheckCommand: AsyncParsableCommand {
     let notes: [String]
   }
 
+  func validate() throws { _ = try self.readBytes() }
+
+  private func readBytes() throws -> Int {
+    self.read == "all" ? .max : Int(clamping: try ByteCount.bytes(argument: self.read))
+  }
+
   func run() async throws {
     try await self.mirror.withLink(tellsIgnoredKeys: true) { link, _, servers in
-      let check = try await link.check()
+      let check = try await link.check(readBytes: self.readBytes())
       guard !check.topics.isEmpty else { throw MirrorError.noTopics }
       let rows = check.topics.map {
         Row(topic: $0.name, partitions: $0.partitions, bytes: $0.bytes, problems: $0.problems, notes: $0.notes)
@@ -37,6 +49,7 @@ struct MirrorCheckCommand: AsyncParsableCommand {
       let free = try await leader { try await $0.files(at: $1).freeBytes }
       let problems = check.problems(withFreeBytes: free)
       try self.format.print(rows, Self.text(check, freeBytes: free))
+      if self.format != .table { for note in check.groupNotes { Console.complain(note) } }
       for problem in problems { Console.complain(problem) }
       guard problems.isEmpty else { throw ExitCode(FailureCode.other.rawValue) }
     }
@@ -55,8 +68,14 @@ struct MirrorCheckCommand: AsyncParsableCommand {
     if check.topics.contains(where: { $0.bytes == nil }) {
       lines.append("that leaves out the topics whose size is not known: allow Describe on the source's cluster")
     }
+    lines.append(
+      check.unreadPartitions == 0
+        ? "all records were read: \(size(check.readBytes))"
+        : "\(size(check.readBytes)) of records were read, and not all of \(check.unreadPartitions.counting("partition")): the rest "
+          + "may have some that are too large, which --read all finds")
     lines.append("Kafka hides the topics and groups that the user may not describe: see that these numbers are yours")
     lines += check.topics.flatMap { topic in topic.notes.map { "note: \(topic.name): \($0)" } }
+    lines += check.groupNotes.map { "note: \($0)" }
     return TextTable.text([["TOPIC", "PARTITIONS", "SIZE", "FITS"]] + rows) + "\n" + lines.map { $0 + "\n" }.joined()
   }
 }

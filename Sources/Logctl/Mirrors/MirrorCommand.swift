@@ -1,10 +1,7 @@
 import ArgumentParser
 import CommitLog
-import KafkaClient
 import Mirror
-import ProgLogAPI
 import ProgLogClient
-import SwiftProtobuf
 import Synchronization
 
 /// Moving in from Kafka.
@@ -45,19 +42,31 @@ struct MirrorRunCommand: AsyncParsableCommand {
     transform: { try ByteCount.bytes(argument: $0) })
   var rate: UInt64?
 
-  @Flag(help: "First add all of the source's ACLs to those here. Users are not copied: Kafka gives no passwords out.")
+  @Flag(
+    help:
+      "Add the source's ACLs and quotas to those here, and follow their changes. Users are not copied: Kafka gives no passwords out."
+  )
   var acls = false
 
   func run() async throws {
-    try await self.mirror.withLink(bytesPerSecond: self.rate.map { Int(clamping: $0) }) { link, _, servers in
+    let adjust: @Sendable (inout MirrorOptions) -> Void = { options in
+      (options.bytesPerSecond, options.copiesACLs) = (self.rate.map { Int(clamping: $0) }, self.acls)
+      // Unlike the other commands, a copier that is given no --groups copies all.
+      options.groups = self.mirror.groups ?? .all
+    }
+    try await self.mirror.withLink(adjust: adjust) { link, _, _ in
       try await Interruption.stopping {
         let copier = try await Copier(link)
-        guard !(try await copier.status()).partitions.isEmpty else { throw MirrorError.noTopics }
-        if self.acls { try await self.copyACLs(from: link.source, to: servers) }
+        let status = try await copier.status()
+        guard !status.partitions.isEmpty else {
+          throw status.deletedTopics.first.map { MirrorError(Copier.note(onDeleted: $0)) } ?? MirrorError.noTopics
+        }
         let last = Mutex("")
         try await copier.run { progress in
           let line = Self.line(progress)
           if last.withLock({ exchange(&$0, with: line) }) != line { try? Console.say(line) }
+        } say: {
+          try? Console.say($0)
         }
       }
     }
@@ -77,28 +86,6 @@ struct MirrorRunCommand: AsyncParsableCommand {
     }
     if report.lag == 0, report.lateOffsets == 0, report.problem == nil { parts.append("up to date") }
     return parts.joined(separator: ", ")
-  }
-
-  /// Far below what one entry holds.
-  private static let aclsAtOnce = 500
-
-  private func copyACLs(from source: any KafkaReading, to servers: ServerAccess) async throws {
-    let acls = try await source.acls().map { acl in
-      Proglog_Admin_V1_Acl.with {
-        ($0.name, $0.principal, $0.host) = (acl.name, acl.principal, acl.host)
-        $0.resourceType = .init(rawValue: Int(acl.resourceType)) ?? .unspecified
-        $0.patternType = .init(rawValue: Int(acl.patternType)) ?? .unspecified
-        $0.operation = .init(rawValue: Int(acl.operation)) ?? .unspecified
-        $0.permission = .init(rawValue: Int(acl.permission)) ?? .unspecified
-      }
-    }
-    // Denials first, so that an interruption leaves nobody with more rights than at the source.
-    let ordered = acls.filter { $0.permission == .deny } + acls.filter { $0.permission != .deny }
-    let leader = self.mirror.connection.leader(among: servers)
-    for first in stride(from: 0, to: ordered.count, by: Self.aclsAtOnce) {
-      try await leader { try await $0.createACLs(Array(ordered[first...].prefix(Self.aclsAtOnce)), at: $1) }
-    }
-    try Console.say("copied \(acls.count.counting("ACL"))")
   }
 }
 

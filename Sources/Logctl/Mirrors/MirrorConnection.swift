@@ -1,5 +1,6 @@
 import CommitLog
 import GRPCCore
+import KafkaClient
 import Mirror
 import MirrorMessages
 import ProgLogAPI
@@ -10,6 +11,8 @@ import SwiftProtobuf
 struct MirrorConnection: MirrorTarget {
   let client: ProgLogClient
   let name: String
+  /// Without TLS, a cluster checks no access.
+  var hasTLS = true
 
   func describe(withOffsets: Bool = false) async throws -> Proglog_Admin_V1_DescribeMirrorResponse {
     try await self.call {
@@ -56,6 +59,56 @@ struct MirrorConnection: MirrorTarget {
     }
   }
 
+  // MARK: Rights
+
+  /// The most filters that a request may have, and far below what one entry holds.
+  private static let rightsAtOnce = 500
+
+  func acls() async throws -> Set<ACL>? {
+    guard self.hasTLS else { return nil }
+    let acls = try await self.callRights { try await $0.listAcls(.init(), options: $1).acls }.map {
+      KafkaACL(
+        resourceType: Int8(clamping: $0.resourceType.rawValue), name: $0.name,
+        patternType: Int8(clamping: $0.patternType.rawValue), principal: $0.principal, host: $0.host,
+        operation: Int8(clamping: $0.operation.rawValue), permission: Int8(clamping: $0.permission.rawValue))
+    }
+    return Set(acls.compactMap(ACL.init))
+  }
+
+  func quotas() async throws -> Rights.Quotas {
+    var quotas = Rights.Quotas()
+    for message in try await self.callRights({ try await $0.listQuotas(.init(), options: $1).quotas }) {
+      if let quota = Rights.Quota(entity: message.parts, key: message.key) { quotas[quota] = message.value }
+    }
+    return quotas
+  }
+
+  func change(_ rights: Rights.Changes) async throws {
+    func pieces<Element>(_ all: [Element]) -> [[Element]] {
+      stride(from: 0, to: all.count, by: Self.rightsAtOnce).map { Array(all[$0...].prefix(Self.rightsAtOnce)) }
+    }
+    for acls in pieces(rights.added.map(Proglog_Admin_V1_Acl.init)) {
+      _ = try await self.callRights { try await $0.createAcls(.with { $0.acls = acls }, options: $1) }
+    }
+    for acls in pieces(rights.removed.map(Proglog_Admin_V1_Acl.init)) {
+      _ = try await self.callRights { try await $0.deleteAcls(.with { $0.filters = acls }, options: $1) }
+    }
+    for quotas in pieces(rights.quotas.map { Proglog_Admin_V1_Quota($0.entity, $0.key, $1) }) {
+      _ = try await self.callRights { try await $0.setQuotas(.with { $0.quotas = quotas }, options: $1) }
+    }
+  }
+
+  // MARK: Calls
+
+  private func callRights<Result: Sendable>(
+    _ body: @escaping @Sendable (RightsStub, CallOptions) async throws -> Result
+  ) async throws -> Result {
+    do { return try await self.client.callRights(body) } catch let error as ProgLogError {
+      guard case .server(let refusal) = error, refusal.code == "UNIMPLEMENTED" else { throw Self.translate(error) }
+      throw MirrorError("the servers run a release that takes quotas only from Kafka's tools: upgrade them")
+    }
+  }
+
   private func call<Result: Sendable>(
     _ body: @escaping @Sendable (MirrorStub, CallOptions) async throws -> Result
   ) async throws -> Result {
@@ -81,5 +134,21 @@ struct MirrorConnection: MirrorTarget {
     case .server(let refusal): return MirrorError(text, isTransient: refusal.code == "RESOURCE_EXHAUSTED")
     default: return MirrorError(text)
     }
+  }
+}
+
+extension Proglog_Admin_V1_DescribeMirrorResponse {
+  /// The copier's last report to this leader, and its age.
+  var lastReport: (report: MirrorReport, age: Duration)? {
+    self.hasReport ? (MirrorReport(self.report), .milliseconds(UInt32(clamping: self.report.ageMilliseconds))) : nil
+  }
+
+  /// How far the mirror was behind when that was last known, as a sentence.
+  var lastKnownLag: String {
+    guard let (report, age) = self.lastReport else {
+      return "the lag is not known: no copier has reported to this leader"
+    }
+    guard let seconds = report.ageOfLag(reported: age)?.components.seconds else { return "the lag is not known" }
+    return "the source was last seen \(seconds) s ago, and the mirror was \(report.lag.counting("offset")) behind then"
   }
 }

@@ -8,8 +8,9 @@ struct MirrorPromoteCommand: AsyncParsableCommand {
     commandName: "promote", abstract: "Opens copied topics to producers, once nothing is left at the source.",
     discussion: """
       Stop the topics' producers first. It copies what is left, waits until no transaction is open and the source's ends \
-      stand still, and then opens all topics and sets the groups' offsets in one step. That cannot be undone. Promote the \
-      topics of a Streams program together, its internal ones too.
+      stand still, and then opens all topics and sets the groups' offsets in one step. That cannot be undone, so it first \
+      prints what it has proved of the topics, their ends, the groups and the rights. What it cannot prove stops it. \
+      Promote the topics of a Streams program together, its internal ones too.
 
       Examples:
         logctl mirror promote old
@@ -29,6 +30,9 @@ struct MirrorPromoteCommand: AsyncParsableCommand {
     help: "Do not ask the source: for one that is gone, or a partition that has halted. What is not here stays behind.")
   var force = false
 
+  @Flag(help: "Do not compare ACLs and quotas with the source's: for those that differ on purpose.")
+  var skipRights = false
+
   @Flag(help: "With --force, do not ask for confirmation.")
   var yes = false
 
@@ -40,10 +44,10 @@ struct MirrorPromoteCommand: AsyncParsableCommand {
 
   func run() async throws {
     guard !self.force else { return try await self.mirror.withTarget { target, _ in try await self.force(target) } }
-    try await self.mirror.withLink { link, target, _ in
+    try await self.mirror.withLink(adjust: { $0.provesRights = !self.skipRights }) { link, target, _ in
       _ = try self.selected(in: try await target.view(withOffsets: false))
       let (count, groups) = try await Copier(link).promote(
-        quiet: .seconds(self.quietPeriod), timeout: .seconds(self.wait))
+        quiet: .seconds(self.quietPeriod), timeout: .seconds(self.wait), show: { $0.forEach(Console.complain) })
       try Console.say(
         count == 0
           ? "the topics are promoted already" : "promoted \(count.counting("topic")): start their producers here")
@@ -67,13 +71,17 @@ struct MirrorPromoteCommand: AsyncParsableCommand {
   }
 
   private func force(_ target: MirrorConnection) async throws {
-    let answer = try await target.describe()
-    Console.complain(
-      answer.hasReport
-        ? "\(answer.report.ageMilliseconds / 1000) s ago, the mirror was \(answer.report.lag) offsets behind its source"
-        : "the lag is not known: no copier has reported to this leader")
-    let count = try self.selected(in: try await target.view(withOffsets: false)).count { !$0.isPromoted }
+    let closed = try self.selected(in: try await target.view(withOffsets: false)).filter { !$0.isPromoted }
+    let count = closed.count
     guard count > 0 else { return try Console.say("the topics are promoted already") }
+    let answer = try await target.describe()
+    Console.complain(answer.lastKnownLag)
+    if !answer.report.problem.isEmpty { Console.complain("the copier says: \(answer.report.problem)") }
+    for topic in closed {
+      Console.complain("topic \(topic.name) ends at \(topic.partitions.map { "\($0.end)" }.abridged) here")
+    }
+    Console.complain(
+      "nothing is proved: records, topics, offsets and rights that the source got since then stay behind")
     if !self.yes {
       try await Confirmation().ask(before: "promote \(count.counting("topic")) without the rest", word: "yes")
     }

@@ -2,6 +2,7 @@ import ArgumentParser
 import CommitLog
 import KafkaClient
 import Mirror
+import MirrorMessages
 import ProgLogAPI
 
 struct MirrorStatusCommand: AsyncParsableCommand {
@@ -9,7 +10,8 @@ struct MirrorStatusCommand: AsyncParsableCommand {
     commandName: "status", abstract: "Shows how far topics and groups are behind the source.",
     discussion: """
       It asks both clusters. It exits with 1 if a partition is not being copied, if no copier runs, or if a topic was \
-      written at the source after its promotion.
+      written at the source after its promotion. If the source does not answer, it shows the copier's last report. So it \
+      does with --kube from outside the cluster, unless you give --from or --command-config.
 
       Examples:
         logctl mirror status old
@@ -30,36 +32,84 @@ struct MirrorStatusCommand: AsyncParsableCommand {
     var group: String?
     var state: String
     var end: UInt64?
-    var lag: UInt64
+    var lag: UInt64?
     var problem: String?
   }
 
   func run() async throws {
+    // The address that the copier uses may mean nothing here, or something else.
+    if self.mirror.connection.kubernetes.isRemote, self.mirror.from == nil, self.mirror.commandConfig == nil {
+      return try await self.mirror.withTarget { target, _ in try self.show(try await target.describe(), problems: []) }
+    }
     try await self.mirror.withLink { link, target, _ in
-      let (status, groups) = (try await link.status(), try await link.groups().groups)
-      let rows =
-        status.partitions.map {
-          Row(
-            topic: $0.name.topic, partition: $0.name.index, state: Self.state(of: [$0]), end: $0.end.rawValue,
-            lag: $0.lag,
-            problem: $0.problem)
-        } + groups.map { Row(group: $0.name, state: Self.state(of: $0), lag: $0.lag, problem: $0.problem) }
-      try self.format.print(rows, Self.text(status, groups))
-      let problems = status.problems + Self.problems(ofCopier: try await target.describe(), status)
-      for problem in problems { Console.complain(problem) }
-      guard problems.isEmpty else { throw ExitCode(FailureCode.other.rawValue) }
+      do { try await self.compare(link, target) } catch let error as KafkaClientError {
+        try self.show(try await target.describe(), problems: [error.description])
+      }
     }
   }
 
-  private static func problems(
-    ofCopier answer: Proglog_Admin_V1_DescribeMirrorResponse, _ status: MirrorStatus
-  ) -> [String] {
-    guard status.partitions.contains(where: { !$0.isPromoted }) else { return [] }
-    guard answer.hasReport, answer.report.ageMilliseconds < Self.silenceMilliseconds else {
-      return ["no copier has reported to the leader lately: check that 'logctl mirror run' is running"]
+  private func compare(_ link: MirrorLink, _ target: MirrorConnection) async throws {
+    let (status, groups) = (try await link.status(), try await link.groups().groups)
+    let rows =
+      status.partitions.map {
+        Row(
+          topic: $0.name.topic, partition: $0.name.index, state: Self.state(of: [$0]), end: $0.end.rawValue,
+          lag: $0.lag,
+          problem: $0.problem)
+      } + groups.map { Row(group: $0.name, state: Self.state(of: $0), lag: $0.lag, problem: $0.problem ?? $0.conflict) }
+    try self.format.print(rows, Self.text(status, groups))
+    var problems = status.problems + groups.compactMap { group in group.conflict.map { "group \(group.name): \($0)" } }
+    if status.partitions.contains(where: { !$0.isPromoted }) {
+      let answer = try await target.describe()
+      problems += Self.silence(answer) ?? (problems.isEmpty ? Self.problems(ofCopier: answer) : [])
     }
-    return answer.report.problem.isEmpty || !status.problems.isEmpty
-      ? [] : ["the copier says: \(answer.report.problem)"]
+    try Self.finish(problems)
+  }
+
+  /// Shows what this cluster knows by itself.
+  private func show(_ answer: Proglog_Admin_V1_DescribeMirrorResponse, problems: [String]) throws {
+    let topics = (self.mirror.topics ?? .all).select(try MirrorView(answer).topics, by: \.name)
+    guard !topics.isEmpty else { throw problems.first.map { MirrorError($0) } ?? self.mirror.unknownMirror }
+    var problems = problems
+    if topics.contains(where: { !$0.isPromoted }) {
+      problems += Self.silence(answer) ?? Self.problems(ofCopier: answer)
+    }
+    if answer.report.lateOffsets > 0 {
+      problems.append("\(answer.report.lateOffsets.counting("offset")) were written at the source after the promotion")
+    }
+    func state(_ topic: MirrorView.Topic, _ partitions: [MirrorView.Partition]) -> String {
+      if topic.isPromoted { return "promoted" }
+      return partitions.contains { $0.progress.halt != nil } ? "halted" : problems.isEmpty ? "copying" : "unknown"
+    }
+    let rows = topics.flatMap { topic in
+      topic.partitions.enumerated().map { index, partition in
+        Row(
+          topic: topic.name, partition: Int32(index), state: state(topic, [partition]), end: partition.end.rawValue,
+          problem: partition.progress.halt?.description)
+      }
+    }
+    let table = topics.map { [$0.name, "\($0.partitions.count)", state($0, $0.partitions), "?"] }
+    try self.format.print(rows, TextTable.text([["TOPIC", "PARTITIONS", "STATE", "LAG"]] + table))
+    Console.complain(answer.lastKnownLag)
+    if problems.isEmpty {
+      Console.complain("for the lag of each topic and group, give --from with an address of the source")
+    }
+    try Self.finish(problems)
+  }
+
+  private static func finish(_ problems: [String]) throws {
+    for problem in problems { Console.complain(problem) }
+    guard problems.isEmpty else { throw ExitCode(FailureCode.other.rawValue) }
+  }
+
+  /// nil if a copier has reported lately.
+  private static func silence(_ answer: Proglog_Admin_V1_DescribeMirrorResponse) -> [String]? {
+    answer.hasReport && answer.report.ageMilliseconds < Self.silenceMilliseconds
+      ? nil : ["no copier has reported to the leader lately: check that 'logctl mirror run' is running"]
+  }
+
+  private static func problems(ofCopier answer: Proglog_Admin_V1_DescribeMirrorResponse) -> [String] {
+    answer.report.problem.isEmpty ? [] : ["the copier says: \(answer.report.problem)"]
   }
 
   private static func text(_ status: MirrorStatus, _ groups: [GroupSync.Group]) -> String {
@@ -83,7 +133,9 @@ struct MirrorStatusCommand: AsyncParsableCommand {
 
   private static func state(of group: GroupSync.Group) -> String {
     if group.problem != nil { return "unknown" }
-    if group.hasMoved { return group.hasMembersAtSource ? "on both sides" : "moved" }
+    if group.hasMoved {
+      return group.hasMembersAtSource ? "on both sides" : group.isOvertaken ? "further at the source" : "moved"
+    }
     if group.hasMembersAtSource { return "at the source" }
     return group.differing > 0 ? "behind" : "ready to move"
   }

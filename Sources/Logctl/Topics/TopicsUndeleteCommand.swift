@@ -35,11 +35,17 @@ struct TopicsUndeleteCommand: AsyncParsableCommand {
   func run() async throws {
     try await self.connection.withLeader { leader in
       // With its ID, a call that is repeated does not restore a second topic. Without one, the server says why there is none.
-      let id = try await leader { try await $0.deletedTopics(at: $1) }.first { $0.name == self.name }?.id
+      let ids = try await leader { try await $0.deletedTopics(at: $1) }.filter { $0.name == self.name }.map(\.id)
+      let id = ids.first
       let topic = try await leader {
         try await $0.undeleteTopic(self.name, id: self.id ?? id ?? "", as: self.newName, at: $1)
       }
       try Console.say("restored \(TopicsDeleteCommand.loss(of: topic))")
+      if self.id == nil, ids.count > 1 {
+        Console.complain(
+          "that is the one that was deleted last; --id restores an earlier one: \(ids.dropFirst().joined(separator: ", "))"
+        )
+      }
     }
   }
 }

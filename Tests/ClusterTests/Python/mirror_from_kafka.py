@@ -66,6 +66,14 @@ def committed(cluster, group):
     return {(offset.topic, offset.partition): offset.offset for offset in answer.topic_partitions}
 
 
+def commit(cluster, group, offsets):
+    consumer = Consumer(cluster.settings(group_id=group))
+    try:
+        eventually(f"{group} commits", lambda: consumer.commit(offsets=[TopicPartition(*name, offset) for name, offset in offsets.items()], asynchronous=False))
+    finally:
+        consumer.close()
+
+
 def report(line):
     print(f"  {line}", flush=True)
 
@@ -367,6 +375,90 @@ class Applications(MirrorTest):
         self.assertEqual(sorted(counted), orders)
 
 
+class Proofs(MirrorTest):
+    """One story, because Kafka takes long to start."""
+
+    DAY_MS = 86_400_000
+    ORDERS = ("shop.orders", 0)
+
+    def write(self, topic, values, compression="none", **options):
+        producer = Producer(self.old.settings(compression_type=compression, message_max_bytes=4_000_000))
+        for value in values:
+            producer.produce(topic, value, **options)
+        self.assertEqual(producer.flush(PATIENCE), 0)
+
+    def refusal(self, *arguments):
+        result = self.new.attempt("mirror", *arguments)
+        report(f"mirror {' '.join(arguments)}: {result.stderr.strip()}")
+        self.assertEqual(result.returncode, 1)
+        return result.stdout + result.stderr
+
+    def test_nothing_is_left_behind_or_deleted_by_a_promotion(self):
+        self.old, self.new = Kafka(self.site, 1, "log.retention.check.interval.ms=3600000"), ProgLog(self.site, 3, flags=["--retention-interval=1s"])
+        self.check_foresees()
+        self.promotion_is_proved()
+        self.source_dies()
+
+    def check_foresees(self):
+        self.old.create([NewTopic(name, 1) for name in ("big.packed", "big.wide", "big.read", "other")])
+        self.write("big.packed", [b"first"])
+        self.write("big.packed", [b"x" * 2_000_000], compression="zstd")
+        self.write("big.wide", [b"first"])
+        self.write("big.wide", [os.urandom(1_048_500)])
+        commit(self.old, "both", {("big.read", 0): 7, ("other", 0): 0})
+        found = self.refusal("check", "big", "--from", self.old.brokers, "--topics", "big.*")
+        for text in "set --max-record-bytes", "set --max-batch-bytes", "group both also reads other", "beyond the end of big.read-0":
+            self.assertIn(text, found)
+
+    def promotion_is_proved(self):
+        old, new = self.old, self.new
+        old.create([NewTopic("shop.orders", 1, config={"retention.ms": str(7 * self.DAY_MS)}), NewTopic("log", 1)])
+        self.write("shop.orders", [b"old"] * 100, timestamp=int(time.time() * 1000) - 30 * self.DAY_MS)
+        self.write("shop.orders", [b"new"])
+        self.write("log", [b"line"])
+        commit(old, "billing", {self.ORDERS: 10})
+        copier = new.copier("old", "--from", old.brokers, "--topics", "shop.*", "--rename", "log=lines")
+        copier.await_output("up to date")
+        copier.stop()
+
+        commit(new, "billing", {self.ORDERS: 15})
+        commit(old, "billing", {self.ORDERS: 90})
+        self.assertIn("further at the source", self.refusal("status", "old"))
+        self.assertIn("offset 15 of shop.orders-0 here, and 90", self.refusal("promote", "old", "--wait=3", "--quiet-period=0"))
+        new.logctl("groups", "delete", "billing", "--yes")
+
+        old.create([NewTopic("shop.taken", 1), NewTopic("shop.late", 1)])
+        self.write("shop.late", [b"made while no copier ran"])
+        new.logctl("topics", "create", "shop.taken")
+        self.assertIn("shop.taken-0: a topic", self.refusal("promote", "old"))
+        new.logctl("topics", "delete", "shop.taken", "--yes")
+        promotion = new.attempt("mirror", "promote", "old")
+        report(promotion.stderr + promotion.stdout)
+        self.assertEqual(promotion.stdout, "promoted 4 topics: start their producers here\n")
+        self.assertIn("proved: topic shop.late ends at 1 on both sides", promotion.stderr)
+        self.assertEqual(committed(new, "billing"), {self.ORDERS: 90})
+
+        # A sweep carries out all retention that is due.
+        new.logctl("log", "merge")
+        self.assertEqual([len(flat(read(cluster, [self.ORDERS]))) for cluster in (old, new)], [101, 101])
+        self.assertEqual([record.value for record in flat(read(new, [("lines", 0)]))], [b"line"])
+        new.logctl("topics", "delete", "shop.late", "--yes")
+        copier.start()
+        copier.await_output("topic shop.late was promoted and then deleted here")
+        self.assertNotIn("shop.late", new.logctl("topics", "list"))
+        copier.stop()
+
+    def source_dies(self):
+        copier = self.new.copier("rest", "--from", self.old.brokers, "--topics", "other")
+        copier.await_output("up to date")
+        self.old.nodes[0].kill()
+        eventually("the lag has grown old", lambda: re.search(r"last seen \d\d s ago", self.new.attempt("mirror", "status", "rest").stderr), pause=1)
+        self.assertRegex(self.refusal("status", "rest"), r"other +1 +unknown")
+        forced = self.new.attempt("mirror", "promote", "rest", "--force", "--yes")
+        report(forced.stderr + forced.stdout)
+        self.assertRegex(forced.stderr, r"the source was last seen \d\d s ago")
+
+
 class WayBack(MirrorTest):
     def test_mirror_maker_copies_back_with_the_manuals_settings(self):
         old, new, partitions = Kafka(self.site, 3), ProgLog(self.site, 3), [("shop.orders", 0), ("shop.orders", 1)]
@@ -391,6 +483,7 @@ class WayBack(MirrorTest):
         new.logctl("mirror", "promote", "old")
         copier.stop()
         write(new)
+        commit(new, "billing", new.ends(partitions))
 
         results(old.admin.delete_topics(["shop.orders"]))
         (properties,) = re.findall(r"```properties\n(.*?)```", MANUAL.read_text(), re.DOTALL)
@@ -399,6 +492,7 @@ class WayBack(MirrorTest):
         eventually("the records are back", lambda: mirror_maker.check() or sum(old.ends(partitions).values()) >= len(flat(expected)))
         self.assertEqual(without_offsets(old), expected)
         report(f"MirrorMaker 2 has copied {len(flat(expected))} records back")
+        eventually("the group has its offsets", lambda: committed(old, "billing") == old.ends(partitions), pause=1)
 
 
 class Rights(MirrorTest):
@@ -415,14 +509,32 @@ class Rights(MirrorTest):
             AclBinding(ResourceType.TRANSACTIONAL_ID, "shop", literal, "User:bob", "*", AclOperation.WRITE, allow),
             AclBinding(ResourceType.BROKER, "kafka-cluster", literal, "User:bob", "*", AclOperation.ALL, allow)]
         everything = AclBindingFilter(ResourceType.ANY, None, ResourcePatternType.ANY, None, None, AclOperation.ANY, AclPermissionType.ANY)
-        results(old.admin.create_acls(acls))
-        eventually("the broker has the ACLs", lambda: len(old.admin.describe_acls(everything).result(PATIENCE)) == len(acls))
+        by_name = AclBinding(ResourceType.TOPIC, "shop.orders", literal, "User:bob", "till.example.com", AclOperation.WRITE, allow)
+        results(old.admin.create_acls([*acls, by_name]))
+        eventually("the broker has the ACLs", lambda: len(old.admin.describe_acls(everything).result(PATIENCE)) == len(acls) + 1)
+        quota = self.site.start_script("quota", "kafka-configs.sh", "--bootstrap-server", old.brokers, "--alter", "--user", "bob",
+                                       "--add-config", "producer_byte_rate=1000")
+        self.assertEqual(quota.process.wait(PATIENCE), 0, quota.output())
 
-        new.copier("old", "--from", old.brokers, "--topics", "shop.*", "--acls").await_output(f"copied {len(acls)} ACLs")
+        copier = new.copier("old", "--from", old.brokers, "--topics", "shop.*", "--acls")
+        for text in f"copied {len(acls)} ACLs", "till.example.com", "copied 1 quota":
+            copier.await_output(text)
         self.assertCountEqual(new.admin.describe_acls(everything).result(PATIENCE), acls)
         read(new, [("shop.orders", 0)], **certificate(certificates, "ann"))
         with self.assertRaisesRegex(KafkaException, "TOPIC_AUTHORIZATION_FAILED"):
             read(new, [("shop.cards", 0)], **certificate(certificates, "ann"))
+
+        def revoke(operation):
+            results(old.admin.delete_acls([AclBindingFilter(ResourceType.TOPIC, None, ResourcePatternType.ANY, "User:CN=ann", None, AclOperation.READ, operation)]))
+
+        revoke(deny)
+        copier.await_output("removed the ACL 'deny User:CN=ann")
+        copier.stop()
+        revoke(allow)
+        eventually("the broker has dropped it", lambda: len(old.admin.describe_acls(everything).result(PATIENCE)) == len(acls) - 1)
+        self.assertIn("topic prefix shop.' is only here", new.attempt("mirror", "promote", "old", "--wait=3").stderr)
+        new.logctl("acl", "remove", "--user", "CN=ann", "--yes")
+        self.assertIn("are those of the source", new.attempt("mirror", "promote", "old").stderr)
 
 
 if __name__ == "__main__":

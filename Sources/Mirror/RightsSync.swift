@@ -1,0 +1,105 @@
+import CommitLog
+import KafkaClient
+
+/// Copies the source's ACLs and quotas, and follows their changes until the topics are promoted.
+actor RightsSync {
+  /// They change rarely, and a listing may have megabytes.
+  private static let interval = Duration.seconds(15)
+
+  private let link: MirrorLink
+  /// The source's, as they were last copied.
+  private var copied: (acls: Set<ACL>?, quotas: Rights.Quotas?)
+  private var told: Set<String> = []
+  private var lastTime: Timestamp?
+  /// These wait for a person. Records are copied in spite of them.
+  private(set) var problems: [String] = []
+
+  init(_ link: MirrorLink) { self.link = link }
+
+  /// Does nothing if it has been called lately.
+  ///
+  /// - Returns: a line for each change.
+  func sync() async throws -> [String] {
+    let now = link.options.clock()
+    guard link.options.copiesACLs, lastTime.map({ $0.advanced(by: Self.interval) <= now }) ?? true else { return [] }
+    lastTime = now
+    var (lines, problems) = ([String](), [String]())
+    for part in ["ACLs", "quotas"] {
+      do {
+        let topics = try await link.target.view(withOffsets: false).topics
+        let isOver = !topics.isEmpty && topics.allSatisfy(\.isPromoted)
+        lines += try await part == "ACLs" ? syncACLs(topics, isOver: isOver) : syncQuotas(isOver: isOver)
+      } catch {
+        try Task.checkCancellation()
+        problems.append("the \(part) are not copied: \(error)")
+      }
+    }
+    self.problems = problems
+    return lines
+  }
+
+  private func syncACLs(_ topics: [MirrorView.Topic], isOver: Bool) async throws -> [String] {
+    if isOver, copied.acls != nil { return [] }
+    let source = Rights(source: try await link.source.acls(), [])
+    tell(source.omitted)
+    guard let before = copied.acls else {
+      try await link.target.change(source.changes(since: Rights()))
+      let closed = topics.filter { !$0.isPromoted }.map(\.name)
+      let differences = source.differences(from: Rights(acls: try await link.target.acls() ?? []), for: closed)
+      tell(differences.map { "\($0): if the source has revoked it, remove it with 'logctl acl remove'" })
+      copied.acls = source.acls
+      return ["copied \(source.acls.count) ACL\(source.acls.count == 1 ? "" : "s")"]
+    }
+    let changes = source.changes(since: Rights(acls: before), promoted: topics.filter(\.isPromoted).map(\.name))
+    if !changes.isEmpty { try await link.target.change(changes) }
+    copied.acls = source.acls
+    return changes.added.map { "added the ACL '\($0)'" } + changes.removed.map { "removed the ACL '\($0)'" }
+  }
+
+  private func syncQuotas(isOver: Bool) async throws -> [String] {
+    if isOver, copied.quotas != nil { return [] }
+    let source = Rights(source: [], try await link.source.quotas())
+    tell(source.omitted)
+    let changes = source.changes(since: Rights(quotas: copied.quotas ?? [:]))
+    if !changes.isEmpty { try await link.target.change(changes) }
+    copied.quotas = source.quotas
+    return changes.isEmpty ? [] : ["copied \(changes.quotas.count) quota\(changes.quotas.count == 1 ? "" : "s")"]
+  }
+
+  private func tell(_ notes: [String]) {
+    for note in notes where told.insert(note).inserted { link.options.note(note) }
+  }
+}
+
+extension MirrorLink {
+  enum RightsVerdict: Equatable {
+    /// With a clause on what was found.
+    case proved(String)
+    case unproved(String)
+  }
+
+  /// Compares the rights to these topics, if the mirror copies rights or has done so.
+  func compareRights(for topics: [String]) async throws -> RightsVerdict {
+    guard options.provesRights else { return .proved("not compared, as asked") }
+    let remedy = "or go on without this proof with --skip-rights"
+    do {
+      guard let acls = try await target.acls() else { return .proved("this cluster checks no access") }
+      guard options.copiesACLs || !acls.isEmpty else { return .proved(Self.rightsNotCopied) }
+      var (source, here) = (Rights(source: try await self.source.acls(), []), Rights(acls: acls))
+      guard options.copiesACLs || !source.acls.isDisjoint(with: acls) else { return .proved(Self.rightsNotCopied) }
+      source.quotas = Rights(source: [], try await self.source.quotas()).quotas
+      if !source.quotas.isEmpty { here.quotas = try await target.quotas() }
+      let differences = source.differences(from: here, for: topics)
+      guard differences.isEmpty else {
+        return .unproved(
+          "\(differences.abridged): 'logctl mirror run --acls' adds what is missing, and 'logctl acl remove' removes the rest; \(remedy)"
+        )
+      }
+      return .proved("the ACLs of these topics and their users, and the quotas, are those of the source")
+    } catch  where !error.mayPass && !Task.isCancelled {
+      return .unproved("the rights cannot be compared: \(error); \(remedy)")
+    }
+  }
+
+  private static let rightsNotCopied = "none are copied, so only this cluster's own apply"
+}

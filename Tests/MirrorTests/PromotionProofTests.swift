@@ -1,0 +1,175 @@
+import CommitLog
+import KafkaClient
+import NIOCore
+import ReplicaInterface
+import Testing
+
+@testable import Mirror
+
+/// A promotion cannot be undone, so whatever it cannot prove stops it, and `check` says so beforehand.
+@Suite struct PromotionProofTests {
+  private let world = World(seed: 1)
+  private let orders = KafkaPartition("orders", 0)
+  private static let read = ACL(.allow, principal: "User:ann", .read, on: .topic, "orders")
+
+  init() async { await add("orders", id: 1) }
+
+  private func add(_ topic: String, id: UInt8, values: [String] = ["a", "b", "c"], compressed: Bool = false) async {
+    await world.perform { world in
+      var partition = SourcePartition()
+      for value in values { partition.append([("k", value)], at: 1, by: nil, compressed: compressed) }
+      world.topics[topic] = World.Topic(id: id, partitions: [partition])
+    }
+  }
+
+  private func copy(_ link: MirrorLink) async throws {
+    for var lane in try await TopicSync(link).layout().lanes(link) {
+      for _ in 0..<5 { try await Lane.write(try await lane.read(), link) }
+    }
+  }
+
+  /// The proof, or why there is none.
+  private func promote(_ link: MirrorLink? = nil, isSelectionKnown: Bool = true) async throws -> String {
+    let link = link ?? world.link()
+    var (promotion, proof) = (Promotion(quiet: .zero, isSelectionKnown: isSelectionKnown), [String]())
+    try await copy(link)
+    do {
+      let attempt = try await Copier(link).attempt(&promotion) { proof = $0 }
+      if case .waiting(let reason) = attempt { return reason }
+    } catch let error as MirrorError { return error.description }
+    return proof.joined(separator: "\n")
+  }
+
+  private var names: [String] { get async { await world.state.topics.topicsByName.map(\.name.rawValue) } }
+
+  @Test func `The proof names the pattern, each topic's ends, each group and the rights`() async throws {
+    await add("other", id: 2)
+    await world.perform { [orders] in $0.offsets = ["billing": [orders: 2], "lost": [orders: 9]] }
+    #expect(
+      try await promote(world.link(topics: .pattern("ord.*"))) == """
+        proved: every topic of the source that 'ord.*' matches is here; topics that are not selected: 1
+        proved: topic orders ends at 3 on both sides
+        proved: no transaction is open, and the ends have stood still for 0.0 seconds
+        proved: group billing gets the source's offsets
+        proved: group lost gets the source's offsets, but the end in orders-0
+        rights: none are copied, so only this cluster's own apply
+        """)
+  }
+
+  @Test func `Without the pattern, another topic at the source stops it`() async throws {
+    await add("orders-eu", id: 2)
+    #expect(
+      try await promote(world.link(topics: .names(["orders"])), isSelectionKnown: false).contains(
+        "(orders-eu): give --topics"))
+  }
+
+  @Test func `A group that is further at the source than it has committed here stops it`() async throws {
+    try await copy(world.link())
+    try await world.submit(.group("billing", .offsets([PartitionNumber(1): CommittedOffset(offset: 1)])))
+    await world.perform { [orders] in $0.offsets["billing"] = [orders: 3] }
+    #expect(try await world.link().groups().groups.map(\.lag) == [2])
+    #expect(
+      try await promote().hasPrefix("group billing: it has committed offset 1 of orders-0 here, and 3 at the source"))
+    await world.perform {
+      $0.shareGroups = ["workers"]
+      $0.offsets = [:]
+    }
+    #expect(try await promote().hasPrefix("group workers is a share group"))
+  }
+
+  @Test func `A promoted topic that is deleted does not come back, not even after its purge and a restart`()
+    async throws
+  {
+    await add("other", id: 2)
+    _ = try await promote(world.link(topics: .pattern("orders")))
+    let id = try #require(await world.view(withOffsets: false).topics.first?.id)
+    try await world.submit(.topic(.softDelete(id: id)))
+    _ = try await Copier(world.link()).survey([], after: Copier.Survey())
+    try await world.submit(.topic(.delete(id: id)))
+    try await copy(world.link())
+    #expect(await names == ["other"])
+  }
+
+  @Test func `A report says how long ago the source told its ends`() async throws {
+    let copier = try await Copier(world.link(topics: .pattern("ord.*")))
+    let first = try await copier.survey([], after: Copier.Survey())
+    await world.perform { $0.isSourceDown = true }
+    world.clock.advance(by: 30_000)
+    let report = try await copier.survey([], after: first).report
+    #expect(report.ageOfLag(reported: .seconds(1)) == .seconds(31) && report.scope?.topics == "ord.*")
+  }
+
+  @Test func `ACLs and quotas are followed until the promotion, and one that cannot be stored is left out`()
+    async throws
+  {
+    let (byName, own) = (
+      ACL(.allow, principal: "User:bob", host: "till.example.com", .write, on: .topic, "orders"),
+      ACL(.allow, principal: "User:eve", .read, on: .topic, "own")
+    )
+    await world.perform {
+      ($0.sourceACLs, $0.rights.acls) = ([Self.read, byName], [own])
+      $0.sourceQuotas = [KafkaQuota(entity: [("user", "ann")], key: "producer_byte_rate", value: 1000)]
+    }
+    let sync = RightsSync(world.link(copiesACLs: true))
+    func next(_ acls: [ACL]) async throws -> Set<ACL> {
+      await world.perform { $0.sourceACLs = acls }
+      world.clock.advance(by: 60_000)
+      _ = try await sync.sync()
+      return await world.rights.acls
+    }
+    #expect(try await sync.sync() == ["copied 1 ACL", "copied 1 quota"])
+    #expect(await world.rights.quotas.map { "\($0) \($1)" } == ["producer_byte_rate of user ann 1000.0"])
+    #expect(try await next([]) == [own])
+    #expect(try await next([Self.read]) == [own, Self.read])
+    #expect(try await promote(world.link(copiesACLs: true)).hasSuffix("are those of the source"))
+    #expect(try await next([]) == [own, Self.read])
+  }
+
+  @Test func `An ACL that was revoked while no copier ran stops it`() async throws {
+    await world.perform { $0.rights.acls = [Self.read] }
+    #expect(try await promote(world.link(copiesACLs: true)).hasPrefix("the ACL '\(Self.read)' is only here"))
+  }
+
+  @Test func `A topic named log moves under another name, which later commands find by its ID`() async throws {
+    await add("log", id: 2)
+    await world.perform { $0.offsets["billing"] = [KafkaPartition("log", 0): 2] }
+    #expect(try await promote().contains("--rename log=NAME"))
+    func link(_ renames: [String: String]) async -> MirrorLink {
+      let source = RenamedSource(world, renames: renames, copied: await world.view(withOffsets: false).topics)
+      return MirrorLink(source: source, target: world, options: world.link().options)
+    }
+    try await copy(await link(["log": "old.log"]))
+    #expect(try await promote(await link([:])).contains("topic old.log ends at 3"))
+    #expect(await world.view(withOffsets: true).offsets.map(\.offset) == [Offset(2)])
+    await #expect(throws: KafkaClientError.self) { try await link(["log": "orders"]).status() }
+  }
+
+  @Test func `A check finds large records behind the first batch, and groups that cannot move whole`() async throws {
+    await add("packed", id: 2, values: ["a", String(repeating: "x", count: 5000)], compressed: true)
+    await add("wide", id: 3, values: ["a", "b", String(repeating: "x", count: 600)])
+    await add("left", id: 4)
+    await world.perform { [orders] in
+      ($0.offsets, $0.shareGroups) = (["billing": [orders: 9, KafkaPartition("left", 0): 1]], ["workers"])
+    }
+    let link = world.link(topics: .pattern("orders|packed|wide"))
+    let check = try await link.check(readBytes: .max)
+    let expected = [
+      "packed: partition 0: the record at offset 1 has 5001 bytes", "wide: partition 0: the batch at offset 2 has",
+      "group workers is a share group", "group billing also reads left",
+      "group billing stands beyond the end of orders-0",
+    ]
+    let found = check.problems(withFreeBytes: .max) + check.groupNotes
+    #expect(found.count == expected.count && zip(found, expected).allSatisfy { $0.hasPrefix($1) }, "\(found)")
+    #expect(check.unreadPartitions == 0)
+  }
+
+  @Test func `A batch that is cut by the start keeps LogAppendTime`() throws {
+    var builder = TopicBatch.Builder()
+    for _ in 0..<3 { builder.append(key: nil, value: ByteBuffer(string: "v"), timestamp: Timestamp(milliseconds: 1)) }
+    let whole = builder.finish().withAppendTime(Timestamp(milliseconds: 77))
+    let fetched = KafkaFetched(start: 1, stableEnd: 3, end: 3, aborted: [], batches: whole.buffer)
+    let cut = try #require(
+      FetchTranslation(fetched, from: Offset(1), budget: 1000, maximumBatchBytes: 1000).batches.first)
+    #expect(cut.count == 2 && cut.hasAppendTime && cut.maximumTimestamp == Timestamp(milliseconds: 77))
+  }
+}
