@@ -35,7 +35,7 @@ struct MirrorResourceTests {
           apiVersion: proglog.io/v1alpha1
           kind: ProgLogMirror
           metadata: {name: shop}
-          spec: {log: {name: log}, source: {bootstrapServers: ["old:9092"]}, topics: "orders$", rate: 1MB}
+          spec: {log: {name: log}, source: {bootstrapServers: ["old:9092"]}, topics: "orders$", rate: 1MB, podAnnotations: {a: b}}
           """)
       try await Cluster.eventually("a record is taken") { () -> Void? in
         let produce = ["exec", "old-0", "-n", home, "--", "logctl", "produce", "--topic", "orders", "2 chairs"]
@@ -45,6 +45,19 @@ struct MirrorResourceTests {
         let path = "jsonpath={.status.conditions[0].reason} {.status.topics} {.status.lag}"
         let status = try await Cluster.kubectl("get", "plogmirror", "shop", "-n", home, "-o", path)
         return status == "Copying 1 0" ? () : nil
+      }
+      try await Cluster.kubectl(
+        "apply", "-n", home, "-f", "-",
+        input:
+          "{apiVersion: proglog.io/v1alpha1, kind: ProgLogTopic, metadata: {name: copy}, spec: {log: {name: log}, topic: orders}}"
+      )
+      try await Cluster.kubectl(
+        "patch", "plogmirror", "shop", "-n", home, "--type=merge", "-p", #"{"spec":{"suspend":true}}"#)
+      try await Cluster.eventually("the topic waits for the mirror, which is suspended") { () -> Void? in
+        let reasons = try await Cluster.kubectl(
+          "get", "plogtopic/copy", "plogmirror/shop", "-n", home, "-o",
+          "jsonpath={.items[*].status.conditions[0].reason}")
+        return reasons == "AwaitingMirror Suspended" ? () : nil
       }
       try await Cluster.kubectl("delete", "plogmirror", "shop", "-n", home)
       try await Cluster.eventually("the copier is gone") { () -> Void? in

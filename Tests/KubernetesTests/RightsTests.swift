@@ -8,7 +8,9 @@ struct RightsTests {
   private func applyUser(
     _ name: String, in namespace: String, of log: ProgLogResource, _ rules: [[String: Any]]
   ) async throws {
-    let spec: [String: Any] = ["log": ["name": log.name, "namespace": log.namespace], "rules": rules]
+    let spec: [String: Any] = [
+      "log": ["name": log.name, "namespace": log.namespace], "rules": rules, "deny": [["topics": ["shop.cards"]]],
+    ]
     let object: [String: Any] = [
       "apiVersion": "proglog.io/v1alpha1", "kind": "ProgLogUser", "metadata": ["name": name, "namespace": namespace],
       "spec": spec,
@@ -68,6 +70,11 @@ struct RightsTests {
       ["groups", "reset", "shop.other", "--topic", "shop.orders", "--to", "0"], oldKey, refusal: "not permitted")
     try await expect(["topics", "create", "shopfloor.wages"], oldKey, refusal: "not permitted to admin")
     try await expect(["produce", "--topic", "shopfloor.wages", "x"], oldKey, refusal: "not permitted to produce")
+
+    try await expect(["topics", "create", "shop.cards"], oldKey, refusal: "not permitted to admin")
+    let published = try await run(
+      Products.path("logctl"), ["topics", "list", "--kube", "\(home)/\(log.name)", "--kube-user", "\(shop)/till"])
+    #expect(published.output.contains("shop.orders"), "\(published)")
 
     try await Cluster.kubectl("delete", "ploguser", "till", "-n", shop)
     try await Cluster.eventually("the Secret went with its user") { () -> Void? in

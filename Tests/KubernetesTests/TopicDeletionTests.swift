@@ -31,11 +31,14 @@ struct TopicDeletionTests {
       let log = try ProgLogResource(namespace: namespace)
       let spec: [String: Any] = [
         "versionDelay": "0s", "storage": ["retention": ["whenDeleted": "Retain"]],
-        "acl": ["rules": [["subject": ProgLogResource.user, "object": "tuned", "actions": ["admin"]]]],
+        "acl": ["rules": [["subject": ProgLogResource.user, "object": "tuned", "actions": ["admin", "produce"]]]],
       ]
       try await log.apply(spec: spec)
       for name in ["cache", "orders"] { try await apply(name, in: namespace, ["whenDeleted": "Delete"]) }
-      let config: [String: Any] = ["retention.ms": 60_000, "min.cleanable.dirty.ratio": 0.5, "preallocate": true]
+      let config: [String: Any] = [
+        "retention.ms": 60_000, "min.cleanable.dirty.ratio": 0.5, "preallocate": true, "max.message.bytes": "1Ki",
+        "message.timestamp.type": "LogAppendTime",
+      ]
       try await apply("tuned", in: namespace, ["retentionBytes": "1Gi", "config": config])
       try await log.converges()
       for name in ["cache", "orders"] { try await expect("Serving", in: namespace, "plogtopic", name, ready) }
@@ -48,11 +51,31 @@ struct TopicDeletionTests {
       #expect(warnings.isEmpty)
 
       let flags = try await log.clientFlags()
-      try await Cluster.eventually("a topic is deleted by hand") { () -> Void? in
-        try await run(Products.path("logctl"), ["topics", "delete", "tuned", "--yes"] + flags).status == 0 ? () : nil
+      /// Also starts a pass, which the operator would otherwise make within a minute.
+      func byHand(_ command: String) async throws {
+        try await Cluster.eventually("logctl \(command) succeeds") { () -> Void? in
+          try await run(Products.path("logctl"), command.split(separator: " ").map(String.init) + flags).status == 0
+            ? () : nil
+        }
+        try await Cluster.kubectl(
+          "annotate", "--overwrite", "plogtopic", "tuned", "-n", namespace, "example.org/last=\(command)")
       }
+      try await Cluster.eventually("a record above max.message.bytes is refused") { () -> Void? in
+        let produce = ["produce", "--topic", "tuned", String(repeating: "x", count: 2000)]
+        return try await run(Products.path("logctl"), produce + flags).errors.contains("max.message.bytes") ? () : nil
+      }
+      try await byHand("topics alter tuned --partitions 2 --retention-age 1s --yes")
+      try await expect("set it to 2; the rest of the spec is in force", in: namespace, "plogtopic", "tuned", ready)
+      try await Cluster.kubectl(
+        "patch", "plogtopic", "tuned", "-n", namespace, "--type=merge", "-p", #"{"spec":{"partitions":2}}"#)
+      try await byHand("topics alter tuned --cleanup compact --yes")
+      try await expect("does not name: cleanup.policy=compact", in: namespace, "plogtopic", "tuned", ready)
+      try await byHand("topics delete tuned --yes")
+      try await expect("run 'logctl topics undelete tuned --id ", in: namespace, "plogtopic", "tuned", ready)
+      try await byHand("topics undelete tuned")
+      try await expect("OutsideSpec: ", in: namespace, "plogtopic", "tuned", ready)
+      try await byHand("topics delete tuned --purge --yes")
       let leader = try await Cluster.leaseHolder()
-      // This also starts the pass that notices the loss.
       try await Cluster.kubectl("delete", "plogtopic", "cache", "-n", namespace)
       try await expect("Recreated: ", in: namespace, "plogtopic", "tuned", ready)
       try await expect("Warning TopicLost topic 'tuned'", in: namespace, "events", events)

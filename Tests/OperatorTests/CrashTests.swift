@@ -220,6 +220,10 @@ struct FaultyMembers: MemberClient {
 
   func report(of member: MemberEndpoint) async -> MemberAnswer { servers.answer(of: member.pod) }
 
+  func deletedTopics(at member: MemberEndpoint) async throws(MemberError) -> [DeletedTopic] {
+    try await servers.deletedTopics(at: member)
+  }
+
   func topics(at member: MemberEndpoint) async throws(MemberError) -> [TopicDescription] {
     try await servers.topics(at: member)
   }

@@ -28,6 +28,10 @@ struct EditedReports: MemberClient {
     try await servers.carryOut(change, at: member)
   }
 
+  func deletedTopics(at member: MemberEndpoint) async throws(MemberError) -> [DeletedTopic] {
+    try await servers.deletedTopics(at: member)
+  }
+
   func topics(at member: MemberEndpoint) async throws(MemberError) -> [TopicDescription] {
     try await servers.topics(at: member)
   }

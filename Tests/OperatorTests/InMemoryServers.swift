@@ -27,6 +27,8 @@ final class InMemoryServers: MemberClient {
     var retention: RetentionReport? = RetentionReport()
     /// By name.
     var topics: [String: TopicDescription] = [:]
+    /// Those that can be undeleted, by ID.
+    var deletedTopics: [String: TopicDescription] = [:]
     /// How many topics were ever created; each gets another ID.
     var createdTopics = 0
   }
@@ -149,6 +151,13 @@ final class InMemoryServers: MemberClient {
     }
   }
 
+  func deletedTopics(at member: MemberEndpoint) async throws(MemberError) -> [DeletedTopic] {
+    cluster.serverState.withLock { $0.groups[Self.log(of: member.pod)]?.deletedTopics ?? [:] }.values.map {
+      DeletedTopic(
+        name: $0.name, id: $0.id, partitions: $0.partitions.count, deletedMilliseconds: 0, remaining: .seconds(60))
+    }
+  }
+
   func carryOut(_ change: TopicPlan.Change, at leader: MemberEndpoint) async throws(MemberError) {
     cluster.serverState.withLock { state in
       state.groups[Self.log(of: leader.pod)]?.carryOut(change)
@@ -178,33 +187,45 @@ final class InMemoryServers: MemberClient {
 
 extension InMemoryServers.Group {
   mutating func carryOut(_ change: TopicPlan.Change) {
-    func partitions(_ count: Int) -> [TopicDescription.Partition] {
-      (0..<count).map { _ in .init(offsets: 0..<0, appendedBytes: 0) }
-    }
     switch change {
     case .create(let spec, let owner):
       createdTopics += 1
       topics[spec.topic] = TopicDescription(
-        name: spec.topic, id: "id-\(createdTopics)", partitions: partitions(spec.partitions), retention: spec.retention,
-        cleanup: spec.cleanup(), owner: owner.text)
+        name: spec.topic, id: "id-\(createdTopics)", partitions: [], retention: spec.retention
+      )
+      .with(partitions: spec.partitions, cleanup: spec.cleanup(), owner: owner.text)
+      topics[spec.topic]?.config = clusterVersion >= 3 ? [:] : nil
     case .alter(let name, let count, let retention):
-      guard let topic = topics[name] else { return }
-      topics[name] = TopicDescription(
-        name: name, id: topic.id, partitions: count.map(partitions) ?? topic.partitions,
-        retention: retention ?? topic.retention, cleanup: topic.cleanup, owner: topic.owner)
+      topics[name] = topics[name]?.with(partitions: count, retention: retention)
     case .setOwner(let name, let owner), .keep(let name, let owner, _):
-      topics[name] = topics[name].map {
-        TopicDescription(
-          name: name, id: $0.id, partitions: $0.partitions, retention: $0.retention, cleanup: $0.cleanup,
-          owner: owner.text)
-      }
-    case .setCleanup(let name, let cleanup):
-      topics[name] = topics[name].map {
-        TopicDescription(
-          name: name, id: $0.id, partitions: $0.partitions, retention: $0.retention, cleanup: cleanup, owner: $0.owner)
-      }
-    case .delete(let name, let id, _): if topics[name]?.id == id { topics[name] = nil }
+      topics[name] = topics[name]?.with(owner: owner.text)
+    case .setCleanup(let name, let cleanup): topics[name] = topics[name]?.with(cleanup: cleanup)
+    case .setConfig(let name, let config): topics[name]?.config?.merge(config) { $1 }
+    case .delete(let name, let id, _): if topics[name]?.id == id { delete(name) }
     }
+  }
+
+  mutating func delete(_ name: String) {
+    if let topic = topics.removeValue(forKey: name), clusterVersion >= 3 { deletedTopics[topic.id] = topic }
+  }
+
+  mutating func undelete(_ id: String, as name: String) {
+    topics[name] = deletedTopics.removeValue(forKey: id)?.with(name: name)
+  }
+}
+
+extension TopicDescription {
+  /// What is nil stays.
+  func with(
+    name: String? = nil, partitions count: Int? = nil, retention: TopicRetention? = nil, cleanup: TopicCleanup? = nil,
+    owner: String? = nil
+  ) -> TopicDescription {
+    var topic = TopicDescription(
+      name: name ?? self.name, id: id,
+      partitions: count.map { Array(repeating: Partition(offsets: 0..<0, appendedBytes: 0), count: $0) } ?? partitions,
+      retention: retention ?? self.retention, cleanup: cleanup ?? self.cleanup, owner: owner ?? self.owner)
+    (topic.config, topic.mirror) = (config, mirror)
+    return topic
   }
 }
 

@@ -20,6 +20,9 @@ import Testing
     (survivor.state, survivor.leaderName, survivor.endOffset) = (.follower, nil, 0)
     (survivor.lastIndex, survivor.logEndOffset) = (102, 101)
     observation.answers = ["log-0": .report(survivor), "log-1": .silent("refused"), "log-2": .silent("refused")]
+    for pod in ["log-1", "log-2"] {
+      observation[.pod, pod]?.content["status"]?["conditions"] = [["type": "Ready", "status": "False"]]
+    }
     return observation
   }
 
@@ -43,6 +46,21 @@ import Testing
     let older = try #require(status(observation).recovery)
     #expect(older["lostAfter"] == nil)
     #expect(older["message"]?.string?.contains("from the end of its log on, are lost") == true)
+  }
+
+  @Test("no token while others know of a leader that the operator cannot reach", arguments: [true, false])
+  func unreachable(isFollowing: Bool) async throws {
+    var observation = try await observation()
+    var survivor = try #require(observation.answers["log-0"]?.report)
+    if isFollowing {
+      survivor.leaderName = "log-1"
+    } else {
+      observation[.pod, "log-2"]?.content["status"]?["conditions"] = [["type": "Ready", "status": "True"]]
+    }
+    observation.answers["log-0"] = .report(survivor)
+    let (recovery, steps) = status(observation)
+    let because = try #require(steps.first { $0.reason == .memberSilent }?.because)
+    #expect(recovery == nil && because.contains(isFollowing ? "log-0 follows log-1" : "Pod log-2 is ready"))
   }
 
   enum Others: CaseIterable {

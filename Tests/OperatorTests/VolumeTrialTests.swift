@@ -120,22 +120,41 @@ import Testing
     cluster.apply(spec: ["replicas": 3, "archive": archive])
     #expect(try await subject.settle())
     var observation = try await subject.assessment.observation
-    for (pod, answer) in observation.answers {
-      var report = try #require(answer.report)
-      report.remote = RemoteReport(files: 1, bytes: 5000, borrowedBytes: 0, localBytes: 70, problem: nil)
-      observation.answers[pod] = .report(report)
+    func nextStatus(restorableUntil: Int64?, problem: String? = nil) throws -> JSONValue {
+      for (pod, answer) in observation.answers {
+        var report = try #require(answer.report)
+        report.remote = RemoteReport(files: 1, bytes: 5000, borrowedBytes: 0, localBytes: 70, problem: nil)
+        (report.restorableUntil, report.archiveProblem) = (restorableUntil, problem)
+        observation.answers[pod] = .report(report)
+      }
+      let planner = subject.reconciler.planner
+      observation.resource.content["status"] = planner.status(planner.assess(observation), steps: [], now: "")
+      return observation.resource.status
     }
-    let status = subject.reconciler.planner.status(subject.reconciler.planner.assess(observation), steps: [], now: "")
+    var status = try nextStatus(restorableUntil: nil)
     #expect(status[path: "archive", "remote", "bytes"] == 5000)
     func refusal(of spec: JSONValue) throws -> String? {
       let spec = try ProgLogSpec(of: KubernetesObject(["metadata": ["name": "log"], "spec": spec]))
       do { try Planner.checkRemoteRecords(spec, status: status) } catch { return error.description }
       return nil
     }
+    let other: JSONValue = ["archive": ["url": "s3://backups/log"]]
+    #expect(try refusal(of: other) == nil, "an endpoint that has never worked may be misspelt")
+    status = try nextStatus(restorableUntil: 1000)
     #expect(try refusal(of: ["archive": archive]) == nil)
     #expect(try refusal(of: ["archive": ["url": "s3://other", "endpoint": "http://store"]]) == nil)
-    #expect(try refusal(of: ["archive": ["url": "s3://backups/log"]])?.contains("http://store") == true)
+    #expect(try refusal(of: other)?.contains("http://store") == true)
+    status = try nextStatus(restorableUntil: 1000, problem: "the host name is unknown")
+    #expect(try refusal(of: other) == nil)
     #expect(try refusal(of: [:])?.contains("old records are only there") == true)
+  }
+
+  @Test(arguments: [("512Mi", "Serving"), ("100Gi", "LocalBytesTooLarge")])
+  func `localBytes is a size, and one that no volume can hold is reported`(size: String, reason: String) async throws {
+    cluster.apply(spec: ["archive": ["url": "s3://backups/log", "localBytes": .string(size)]])
+    _ = try await subject.settle()
+    let log = try #require(cluster[.progLog, "log"])
+    #expect(log.isReady && log.condition("Ready")?["reason"]?.string == reason)
   }
 }
 

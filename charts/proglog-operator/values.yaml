@@ -96,7 +96,8 @@ monitoring:
 
 resources:
   requests:
-    cpu: 20m
+    # Its share of a busy node. With much less, it misses the renewal of its Lease and the answers of servers.
+    cpu: 200m
     memory: 64Mi
   # Enough for a thousand ProgLogs: their objects are kept in memory.
   limits:

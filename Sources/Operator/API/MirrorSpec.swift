@@ -18,7 +18,16 @@ struct MirrorSpec: Sendable, Hashable {
   /// In bytes a second.
   var rate: Int64?
   var copiesACLs: Bool
+  /// From the source's names of topics to those in the log.
+  var renames: [String: String] = [:]
+  /// Whether the copier is stopped.
+  var isSuspended: Bool
   var resources: ProgLogSpec.Resources
+  var podAnnotations: [String: String]
+  var podLabels: [String: String]
+  /// nil: those of the log.
+  var nodeSelector: [String: String]?
+  var tolerations: JSONValue?
 
   /// In bytes: the limit of a mirror's name, and of a label's value.
   private static let longestName = 63
@@ -45,6 +54,21 @@ struct MirrorSpec: Sendable, Hashable {
     rate = try reader.byteCount("rate", in: 1...(1 << 40))
     copiesACLs = try reader.bool("acls") ?? false
     resources = try ProgLogSpec.Resources(reader.object("resources"))
+    isSuspended = try reader.bool("suspend") ?? false
+    (podAnnotations, podLabels) = (try reader.annotations("podAnnotations"), try reader.labels("podLabels"))
+    nodeSelector = reader.member("nodeSelector") == nil ? nil : try reader.labelValues("nodeSelector")
+    tolerations = try reader.passedOn("tolerations", most: 64)
+    let renamed = try reader.object("renames")
+    for old in (reader.member("renames")?.object ?? [:]).keys.sorted() {
+      guard Syntax.isTopicName(old) else { throw reader.invalid("renames", "must have names of topics as its keys") }
+      renames[old] = try renamed.string(
+        old, longest: Syntax.longestTopicName, allowed: "1 to 249 letters, digits or -_.", where: Syntax.isTopicName)
+    }
+  }
+
+  /// Whether the copier would copy a topic of the source to this name.
+  func selects(_ topic: String) -> Bool {
+    renames.values.contains(topic) || renames[topic] == nil && (try? Regex(topics).wholeMatch(in: topic)) != nil
   }
 
   private static func isServer(_ text: String) -> Bool {

@@ -56,7 +56,7 @@ extension ProgLogSpec.Archive {
     retention = try reader.string("retention", longest: 6, allowed: "a number followed by m, h or d, such as 30d") {
       $0.wholeMatch(of: /[1-9][0-9]{0,4}[mhd]/) != nil
     }
-    localBytes = try reader.integer("localBytes", in: (8 << 20)...(1 << 50))
+    localBytes = try reader.byteCount("localBytes", in: (8 << 20)...(1 << 50))
   }
 }
 

@@ -8,6 +8,11 @@ extension TopicSpec {
   static let mostSettings = 64
   /// In bytes. The longest values are lists of throttled replicas.
   private static let longestValue = 4096
+  /// These have an effect from cluster version 3 on.
+  private static let version3Settings: Set = [
+    TopicConfig.Name.largestBatch, TopicConfig.Name.timestampType, TopicConfig.Name.timestampBefore,
+    TopicConfig.Name.timestampAfter, TopicConfig.Name.timestampDifference,
+  ]
 
   mutating func readConfig(_ reader: SpecReader) throws(InvalidSpec) {
     let config = try reader.object("config")
@@ -21,13 +26,47 @@ extension TopicSpec {
         throw config.invalid(name, "must be a number, true, false, or a string of at most \(Self.longestValue) bytes")
       }
       let setting: TopicConfig
-      do throws(TopicConfig.Refusal) { setting = try TopicConfig(name, text) } catch {
-        throw reader.invalid("config", "is not valid: \(error)")
-      }
+      do throws(TopicConfig.Refusal) {
+        if Self.version3Settings.contains(name) {
+          self.config[name] = try TopicConfig.spelling(of: name, text)
+          continue
+        }
+        setting = try TopicConfig(name, text)
+      } catch { throw reader.invalid("config", "is not valid: \(error)") }
       if let field = apply(setting, named: name) {
         throw config.invalid(name, "contradicts spec.\(field): remove one of the two")
       }
     }
+  }
+
+  /// Whether records get the leader's time, which only servers of cluster version 3 can do.
+  var needsAppendTime: Bool { config[TopicConfig.Name.timestampType] == "LogAppendTime" }
+
+  /// The names in `spec.config` that the topic's servers do not apply, in order.
+  func configWithoutEffect(on topic: TopicDescription) -> [String] {
+    guard topic.config == nil else { return configWithoutEffect }
+    return (configWithoutEffect + config.keys.filter { $0 != TopicConfig.Name.timestampType }).sorted()
+  }
+
+  /// The settings with an effect that the topic has and the spec does not name, as `name=value`. They are not reset: a compacted
+  /// topic would lose its old records to retention.
+  func configOutsideSpec(of topic: TopicDescription) -> [String] {
+    typealias Name = TopicConfig.Name
+    var found = (topic.config ?? [:]).filter { name, value in
+      Self.version3Settings.contains(name) && config[name] == nil && value != TopicConfig.fixedValues[name]
+    }
+    let cleanup = topic.cleanup
+    if cleanup.policy != .delete {
+      if cleanupPolicy == nil { found[Name.cleanup] = cleanup.policy.rawValue }
+      let times: [(CompactionTime, String, Duration?)] = [
+        (.minimumLag, Name.minimumLag, cleanup.minimumLag), (.maximumLag, Name.maximumLag, cleanup.maximumLag),
+        (.tombstone, Name.tombstone, cleanup.tombstoneAge),
+      ]
+      for case (let setting, let name, let time?) in times where compaction[setting] == nil {
+        found[name] = "\(time.attoseconds / Duration.milliseconds(1).attoseconds)"
+      }
+    }
+    return found.map { "\($0)=\($1)" }.sorted()
   }
 
   /// - Returns: the field of the spec that has another value for the same setting.

@@ -11,6 +11,8 @@ struct TopicSpec: Sendable, Hashable {
   var cleanupPolicy: TopicCleanup.Policy?
   /// The times of compaction that `spec.config` names; the others stay as the topic has them.
   var compaction: [CompactionTime: Duration?] = [:]
+  /// The settings of `spec.config` that need cluster version 3, as the servers spell their values.
+  var config: [String: String] = [:]
   /// The names in `spec.config` that the servers do not apply, in order.
   var configWithoutEffect: [String] = []
   var whenDeleted = ProgLogSpec.Retention.retain

@@ -13,8 +13,8 @@ struct Logins {
   private var listed = PasswordList()
   private var sourceSteps: [Step] = []
 
-  /// In bytes: the line of a name of 64 characters and a generated password.
-  private static let longestLine = 64 + GeneratedPassword.length + 9
+  /// In bytes: the line of a name of 64 characters and the longest password.
+  private static let longestLine = 64 + GeneratedPassword.ownLengths.upperBound + 9
   private static let shape =
     "its key \(Names.kafkaUsersFile) must hold \"users:\", and below it a line such as '  alice: \"her password\"' for each"
 

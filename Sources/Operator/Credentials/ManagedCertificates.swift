@@ -187,6 +187,12 @@ extension ManagedCertificates {
   private func filesFlaw(_ secret: CertificateSecret, _ user: CertifiedUser) -> Flaw? {
     let contents = secret.contents
     let password = user.hasPassword ? GeneratedPassword.kept(in: contents) : nil
+    if user.hasPassword, password == nil, contents.has(Names.passwordKey) {
+      return (
+        .passwordReplaced,
+        "its password is replaced by a generated one, because it is not \(GeneratedPassword.requirement)"
+      )
+    }
     if user.hasPassword, password == nil { return (.passwordsChanged, "it has no generated password") }
     if !user.hasPassword, Names.loginKeys.contains(where: contents.has) {
       return (.passwordsChanged, "the user no longer logs in with a password")

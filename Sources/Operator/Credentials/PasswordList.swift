@@ -99,6 +99,11 @@ enum GeneratedPassword {
   private static let alphabet = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789".utf8)
   /// 190 bits.
   static let length = 32
+  /// A team may write a password of its own within these bounds. No configuration escapes or expands the signs.
+  static let ownLengths = 12...64
+  private static let ownSigns = "!%*+,-./=@^_~"
+  static let requirement =
+    "\(ownLengths.lowerBound) to \(ownLengths.upperBound) ASCII letters, digits or signs of \(ownSigns)"
 
   static func random() -> String {
     String(decoding: (0..<length).compactMap { _ in alphabet.randomElement() }, as: UTF8.self)
@@ -106,6 +111,9 @@ enum GeneratedPassword {
 
   /// Nil for any other shape: a team can edit its Secret, and the password goes into a file that all users depend on.
   static func kept(in contents: SecretContents) -> String? {
-    contents[Names.passwordKey].flatMap { $0.utf8.count == length && $0.utf8.allSatisfy(alphabet.contains) ? $0 : nil }
+    contents[Names.passwordKey].flatMap { password in
+      let isPlain = password.utf8.allSatisfy { alphabet.contains($0) || ownSigns.utf8.contains($0) }
+      return isPlain && ownLengths.contains(password.utf8.count) ? password : nil
+    }
   }
 }

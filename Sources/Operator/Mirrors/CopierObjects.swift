@@ -26,15 +26,15 @@ struct CopierObjects {
   /// - Parameter credentials: nil: the log speaks plaintext.
   func deployment(source: KubernetesObject?, credentials: AdminCredentials?) -> DesiredObject {
     let pod = pod(hasTLS: credentials != nil)
-    var labels = labels
+    var labels = spec.podLabels.mapValues { JSONValue.string($0) }.merging(labels) { $1 }
     labels.merge(Names.copierSelector(log.name)) { $1 }
     // The source's version stands for its contents: a fingerprint of a password would let readers of pods test guesses.
     let read = [source?.uid, source?.resourceVersion, credentials?.authorities, credentials?.certificate]
-    let fingerprint = Fingerprint([pod, .object(labels), .array(read.map { .string($0 ?? "") })])
-    var annotations = log.spec.common.annotations.mapValues { JSONValue.string($0) }
+    var annotations = log.spec.common.annotations.merging(spec.podAnnotations) { $1 }.mapValues { JSONValue.string($0) }
+    let fingerprint = Fingerprint([pod, .object(labels), .object(annotations), .array(read.map { .string($0 ?? "") })])
     annotations[Names.configurationAnnotation] = .string(fingerprint.text)
     let body: JSONValue = [
-      "replicas": 1,
+      "replicas": spec.isSuspended ? 0 : 1,
       // The reports of an old pod must not hide that the new one cannot start.
       "strategy": ["type": "Recreate"],
       "selector": ["matchLabels": [Names.mirrorLabel: .string(resource.name)]],
@@ -65,25 +65,31 @@ struct CopierObjects {
         "secret": ["secretName": .string(secret.name), "defaultMode": .integer(ObjectBuilder.secretMode)],
       ]
     }
-    return [
+    var pod: JSONValue = [
       "automountServiceAccountToken": false, "enableServiceLinks": false, "securityContext": log.podSecurityContext,
       "imagePullSecrets": .array(log.spec.imagePullSecrets.map { ["name": .string($0)] }),
       "containers": [container], "volumes": .array(volumes),
     ]
+    let selector = spec.nodeSelector ?? log.spec.pods.nodeSelector
+    if !selector.isEmpty { pod["nodeSelector"] = .object(selector.mapValues { .string($0) }) }
+    pod["tolerations"] = (spec.tolerations ?? log.spec.pods.tolerations).map(ObjectBuilder.normalized)
+    return pod
   }
 
   /// Each value is joined to its option, so that none can be taken for an option.
   private func arguments(hasTLS: Bool) -> [String] {
     // With each server's own name it finds the leader also where the addresses that the servers advertise are out of its reach.
+    // All possible servers are named, so that scaling the log does not restart the copier.
     let hosts =
       ["\(Names.clientService(log.name)).\(resource.namespace).svc"]
-      + (0..<log.spec.replicas).map { Names.memberHost(log.name, $0, in: resource.namespace) }
+      + (0..<ProgLogSpec.mostReplicas).map { Names.memberHost(log.name, $0, in: resource.namespace) }
     var options: [(name: String, value: String?)] = [
       ("addr", hosts.map { "\($0):\(Port.rpc.number)" }.joined(separator: ",")),
       ("from", spec.bootstrapServers.joined(separator: ",")), ("topics", spec.topics), ("groups", spec.groups),
       ("command-config", spec.secret == nil ? nil : "\(Self.sourceDirectory)/\(Self.propertiesKey)"),
       ("rate", spec.rate.map { "\($0)" }),
     ]
+    options += spec.renames.sorted { $0.key < $1.key }.map { ("rename", "\($0)=\($1)") }
     if hasTLS {
       for (kind, key) in [("ca", Names.trustKey), ("cert", Names.certificateKey), ("key", Names.privateKeyKey)] {
         options.append(("tls-\(kind)-file", "\(Names.certificateDirectory)/\(key)"))

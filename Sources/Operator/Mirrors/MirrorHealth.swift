@@ -16,6 +16,7 @@ struct MirrorHealth: Error, Hashable {
     case notOwned = "NotOwned"
     case refused = "Refused"
     case paused = "Paused"
+    case suspended = "Suspended"
     case starting = "Starting"
     case crashing = "CopierCrashing"
     case silent = "CopierSilent"
@@ -40,6 +41,15 @@ struct MirrorHealth: Error, Hashable {
     case .silent(let why): self.init(.logUnavailable, why)
     case .described(let mirror): self = Self.trouble(ofPod: seen, time: time) ?? Self.health(of: mirror)
     }
+  }
+
+  /// Whether a ProgLogMirror selects the topic, and its copier has not shown yet that the source lacks it.
+  static func mayYetCreate(_ topic: String, _ mirror: KubernetesObject) -> Bool {
+    guard !mirror.isBeingDeleted, (try? MirrorSpec(of: mirror))?.selects(topic) == true else { return false }
+    guard mirror.status["observedGeneration"]?.integer == mirror.generation else { return true }
+    let topics = mirror.status["topics"]?.integer ?? 0
+    if topics > 0, mirror.status["promotedTopics"]?.integer == topics { return false }
+    return mirror.condition("Ready")?["reason"]?.string != Reason.copying.rawValue
   }
 
   private static func trouble(ofPod seen: MirrorObservation, time: Int64) -> MirrorHealth? {
@@ -107,8 +117,8 @@ struct MirrorHealth: Error, Hashable {
     guard case .described(let mirror) = seen.answer else { return status }
     status["topics"] = .integer(Int64(mirror.topics))
     status["promotedTopics"] = .integer(Int64(mirror.promotedTopics))
-    guard let report = Self.freshReport(of: mirror) else { return status }
-    status["lag"] = .integer(report.lag)
+    guard reason != .suspended, let report = Self.freshReport(of: mirror) else { return status }
+    if report.lagAge.map({ $0 <= Self.longestSilence }) == true { status["lag"] = .integer(report.lag) }
     status["stalledPartitions"] = .integer(max(report.stalledPartitions, Int64(mirror.haltedPartitions)))
     status["lateOffsets"] = .integer(report.lateOffsets)
     return status

@@ -32,5 +32,7 @@ struct MirrorDescription: Sendable, Hashable {
     var lateOffsets: Int64 = 0
     /// In seconds.
     var age: Int64 = 0
+    /// How many seconds ago `lag` was true; nil: the source has never told.
+    var lagAge: Int64? = 0
   }
 }

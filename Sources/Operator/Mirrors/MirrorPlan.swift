@@ -20,7 +20,11 @@ struct MirrorPlan {
         }
         writes.append(desired)
       }
-      if writes.isEmpty {
+      if writes.isEmpty || !seen.resource.isPaused && !log.observation.resource.isPaused,
+        seen.resource.spec["suspend"] == true
+      {
+        health = MirrorHealth(.suspended, "the copier is stopped while spec.suspend is true")
+      } else if writes.isEmpty {
         health = MirrorHealth(seen, time: log.observation.time)
       } else if seen.resource.isPaused || log.observation.resource.isPaused {
         throw MirrorHealth(

@@ -101,6 +101,7 @@ struct Step: Sendable, Hashable {
     case addressChanged = "AddressChanged"
     case userRemoved = "UserRemoved"
     case passwordsChanged = "PasswordsChanged"
+    case passwordReplaced = "PasswordReplaced"
     case adopted = "Adopted"
     /// Its server is to get another one; refused where nobody else has the records.
     case claimDeleted = "ClaimDeleted"
@@ -127,6 +128,7 @@ struct Step: Sendable, Hashable {
     case storageUnavailable = "StorageUnavailable"
     case podUnschedulable = "PodUnschedulable"
     case archiveFailing = "ArchiveFailing"
+    case localBytesTooLarge = "LocalBytesTooLarge"
     case serviceImmutable = "ServiceImmutable"
     case addressInvalid = "AddressInvalid"
     case routeUnsupported = "RouteUnsupported"

@@ -53,13 +53,18 @@ extension AccessRules {
     // Where the first matching line decides, the spec's denials come first so that they still win.
     let ordered = hasExclusions ? rules.filter(\.isDenied) + rules.filter { !$0.isDenied } : rules
     let ofUsers = users.map { ProgLogSpec.AccessControlList.Rule(subject: $0.name, actions: $0.actions) }
-    let ofTeams = teamUsers.flatMap { user in
-      user.permissions.compactMap { Self.line(user.subject, $0.object, $0.action.text, isDenied: $0.isExclusion) }
+    func ofTeams(denials: Bool) -> [String] {
+      teamUsers.flatMap { user in
+        user.permissions.filter { $0.isDenial == denials }.compactMap {
+          Self.line(user.subject, $0.object, $0.action.text, isDenied: denials || $0.isExclusion)
+        }
+      }
     }
     // A line that is there twice is an error to logd. Told apart by bytes, as logd compares: to Swift two spellings of
     // one letter are equal.
     var seen: Set<[UInt8]> = []
-    let lines = ((ordered + ofUsers).flatMap(Self.lines) + ofTeams).filter { seen.insert(Array($0.utf8)).inserted }
+    let all = ofTeams(denials: true) + (ordered + ofUsers).flatMap(Self.lines) + ofTeams(denials: false)
+    let lines = all.filter { seen.insert(Array($0.utf8)).inserted }
     self.init(
       model: Self.model(effect: hasExclusions ? Self.firstLineWins : Self.denialWins), policy: header + lines.joined())
   }

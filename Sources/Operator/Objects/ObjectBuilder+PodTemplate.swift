@@ -88,7 +88,7 @@ extension ObjectBuilder {
   }
 
   /// The API server stores no empty texts of tolerations: the list must compare equal to what was stored.
-  private static func normalized(_ tolerations: JSONValue) -> JSONValue {
+  static func normalized(_ tolerations: JSONValue) -> JSONValue {
     guard case .array(let elements) = tolerations.withoutNulls else { return tolerations }
     return .array(elements.map { .object(($0.object ?? [:]).filter { $0.value != "" }) })
   }

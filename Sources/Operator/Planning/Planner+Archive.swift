@@ -29,21 +29,52 @@ extension Planner {
       guard remote[field]?.integer.map({ abs(bytes - $0) > $0 / 10 }) ?? true else { continue }
       remote[field] = .integer(bytes)
     }
-    remote["service"] = .string(bucket.service)
+    if remote["service"]?.string != bucket.service {
+      remote["service"] = usesArchive(leader, situation) ? .some(.string(bucket.service)) : .none
+    }
     remote["problem"] = report.problem.map { .string($0) }
     archive["remote"] = remote
   }
 
+  /// Whether the leader runs with `spec.archive` as it is now, and that works. Only such a service is recorded, because a misspelt one
+  /// could not be corrected afterwards.
+  private func usesArchive(_ leader: NodeReport, _ situation: Situation) -> Bool {
+    guard leader.restorableUntil != nil, leader.archiveProblem == nil, leader.remote?.problem == nil,
+      let pod = situation.cluster.leaderPod.flatMap({ situation.observation[.pod, $0] }),
+      let set = situation.statefulSet
+    else { return false }
+    return isSeen(set) && staleness(pod, situation) == nil && statefulSet(situation).isEmpty
+  }
+
   /// Refuses a spec with which the servers could not reach records that are only in object storage. Another `url` is no such change:
-  /// they read the old folder until they have copied it.
+  /// they read the old folder until they have copied it. A service that fails may be replaced.
   static func checkRemoteRecords(_ spec: ProgLogSpec, status: JSONValue) throws(InvalidSpec) {
-    guard let service = status[path: "archive", "remote", "service"]?.string, spec.archive?.bucket.service != service
+    guard let archive = status["archive"], let remote = archive["remote"] else { return }
+    guard let wanted = spec.archive?.bucket.service else {
+      throw InvalidSpec(field: "spec.archive", message: "must stay, because old records are only there: set it back")
+    }
+    guard let service = remote["service"]?.string, wanted != service, archive["problem"]?.string == nil,
+      remote["problem"]?.string == nil
     else { return }
     throw InvalidSpec(
       field: "spec.archive",
       message:
         "must keep its endpoint and region (\(service)), because old records are only there: set it back. If the "
         + "same service has a new address, set AWS_ENDPOINT_URL_S3 in spec.env")
+  }
+
+  /// The servers work all the same: they evict records when their volumes run low.
+  func localBytes(_ situation: Situation) -> [Step] {
+    let size = situation.spec.storage.size
+    guard let bytes = situation.spec.archive?.localBytes, let volume = SpecReader.byteCount(of: size), bytes >= volume
+    else { return [] }
+    return [
+      refuse(
+        .localBytesTooLarge, progLog(situation),
+        because:
+          "spec.archive.localBytes is \(bytes), which volumes of \(size) cannot hold: set it to about half of spec.storage.size"
+      )
+    ]
   }
 
   /// For the conditions only: no step waits for the archive.

@@ -22,6 +22,9 @@ extension Planner {
   /// never a reason (DESIGN: identity).
   private func firstStart(_ situation: Situation) -> [Step] {
     if let failed = failedRestore(situation) { return [failed] }
+    if situation.recordedClusterID != nil, let sign = situation.signOfLeader {
+      return [pending(.memberSilent, progLog(situation), because: situation.silence(despite: sign))]
+    }
     let missing = situation.wanted.filter { situation.cluster.reports[situation.podName($0)] == nil }
     guard missing.isEmpty else {
       // A pod that does not run says so itself.

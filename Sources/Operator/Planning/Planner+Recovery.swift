@@ -12,11 +12,11 @@ struct QuorumLoss: Sendable, Hashable {
   var speaking: Int
   var quorum: Int
 
-  /// Nil while a quorum answers or may do so by itself, or nobody answers.
+  /// Nil while a quorum answers, may do so by itself, or works without the operator hearing it; and while nobody answers.
   init?(_ situation: Situation) {
     let cluster = situation.cluster
     let speaking = cluster.votersThatSpeak
-    guard cluster.leader == nil, !speaking.isEmpty,
+    guard cluster.leader == nil, !speaking.isEmpty, situation.signOfLeader == nil,
       speaking.count + situation.returningVoters.count < cluster.quorum, let clusterID = cluster.clusterIDs.first,
       cluster.clusterIDs.count == 1,
       let survivor = speaking.compactMap({ cluster.reports[$0.identity.name] })
@@ -80,6 +80,26 @@ extension Situation {
     }
   }
 
+  /// How others know that the cluster has a leader, in a clause. Silence alone may be the operator's own fault: a network policy, or
+  /// a lack of CPU time.
+  var signOfLeader: String? {
+    let followers = cluster.reports.sorted { $0.key < $1.key }
+    for (pod, report) in followers {
+      if let leader = report.leaderName, cluster.silent[leader] != nil { return "\(pod) follows \(leader)" }
+    }
+    guard cluster.votersThatSpeak.count < cluster.quorum else { return nil }
+    // A server is only ready while it knows a leader.
+    return cluster.silent.keys.sorted().first { observation[.pod, $0]?.isReady == true }.map { "Pod \($0) is ready" }
+  }
+
+  /// For a cluster that seems to work.
+  func silence(despite sign: String) -> String {
+    let (pods, why) = (cluster.silent.keys.sorted(), cluster.silent.min { $0.key < $1.key }?.value ?? "")
+    return
+      "the operator gets no answer from \(pods.joined(separator: ", ")) (\(why)), but \(sign), so the log may be serving: if "
+      + "this lasts, check network policies and the operator's CPU"
+  }
+
   private func whyReturning(_ ordinal: Int) -> String? {
     let name = podName(ordinal)
     guard let pod = observation[.pod, name] else { return "Pod \(name) is yet to be created" }
@@ -98,6 +118,9 @@ extension Situation {
 extension Planner {
   func leaderless(_ situation: Situation) -> [Step] {
     let cluster = situation.cluster
+    if let sign = situation.signOfLeader {
+      return [pending(.memberSilent, progLog(situation), because: situation.silence(despite: sign))]
+    }
     guard let loss = QuorumLoss(situation) else {
       let (speaking, returning) = (cluster.votersThatSpeak.count, situation.returningVoters)
       var because = "a quorum of the voters answers but has not elected a leader yet"

@@ -180,6 +180,7 @@ extension Step.Reason {
     .userRemoved, .claimDeleted, .holdInvalid, .usersSecretMissing, .usersSecretInvalid,
     .volumeTrial, .storageUnavailable, .archiveFailing, .addressInvalid, .routeUnsupported, .routeNotAccepted,
     .externalCertificateInvalid, .externalCertificatePending, .zoneUnavailable, .configurationPending,
+    .localBytesTooLarge,
   ]
 }
 

@@ -40,7 +40,7 @@ struct Planner: Sendable {
     steps += servers(situation)
     steps += addresses(situation)
     steps += outside(situation)
-    steps += modes(situation) + accessSource(situation) + waitingForTurn(situation)
+    steps += modes(situation) + localBytes(situation) + accessSource(situation) + waitingForTurn(situation)
     steps += clusterVersion(situation, beside: steps)
     steps += leaderZone(situation, beside: steps)
     steps += filesInUse(contents, beside: steps)

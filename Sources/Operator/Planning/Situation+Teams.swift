@@ -5,7 +5,7 @@ import ProgLogClient
 extension Situation {
   /// How long a log may have no leader before its users say so, in seconds. An election takes a few.
   static let leaderlessGrace: Int64 = 30
-  private static let serversTooOld = "ServersTooOld"
+  private static let serversTooOld = TeamRefusal.Reason.serversTooOld.rawValue
 
   /// Whether a server ignores narrow actions, the file of valid certificates and separate limits.
   private var hasOlderServers: Bool { cluster.reports.values.contains { $0.settings["acl-version"] == nil } }

@@ -12,6 +12,9 @@ protocol MemberClient: Sendable {
   /// The topics of the log but the one that every log has.
   func topics(at member: MemberEndpoint) async throws(MemberError) -> [TopicDescription]
 
+  /// The topics that can still be undeleted. Needs cluster version 3.
+  func deletedTopics(at member: MemberEndpoint) async throws(MemberError) -> [DeletedTopic]
+
   func carryOut(_ change: TopicPlan.Change, at leader: MemberEndpoint) async throws(MemberError)
 }
 
@@ -59,6 +62,10 @@ struct AdminMemberClient: MemberClient {
     try await ask(member) { try await $0.topics(at: $1) }
   }
 
+  func deletedTopics(at member: MemberEndpoint) async throws(MemberError) -> [DeletedTopic] {
+    try await ask(member) { try await $0.deletedTopics(at: $1) }
+  }
+
   func carryOut(_ change: TopicPlan.Change, at leader: MemberEndpoint) async throws(MemberError) {
     try await ask(leader) { client, address in
       switch change {
@@ -71,6 +78,7 @@ struct AdminMemberClient: MemberClient {
       case .setOwner(let topic, let owner), .keep(let topic, let owner, _):
         _ = try await client.alterTopic(topic, owner: owner.text, at: address)
       case .setCleanup(let topic, let cleanup): _ = try await client.alterTopic(topic, cleanup: cleanup, at: address)
+      case .setConfig(let topic, let config): try await client.setConfig(config, ofTopic: topic, at: address)
       case .delete(let topic, let id, _): try await client.deleteTopic(topic, id: id, at: address)
       }
     }
@@ -157,6 +165,10 @@ struct LeaderMembers: MemberClient {
 
   func topics(at member: MemberEndpoint) async throws(MemberError) -> [TopicDescription] {
     try await members.topics(at: member)
+  }
+
+  func deletedTopics(at member: MemberEndpoint) async throws(MemberError) -> [DeletedTopic] {
+    try await members.deletedTopics(at: member)
   }
 
   func carryOut(_ change: TopicPlan.Change, at leader: MemberEndpoint) async throws(MemberError) {

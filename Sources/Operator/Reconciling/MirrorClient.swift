@@ -19,6 +19,9 @@ extension AdminMemberClient: MirrorClient {
         mirror.report = MirrorDescription.Report(
           lag: Int64(clamping: report.lag), stalledPartitions: Int64(report.stalledPartitions), problem: report.problem,
           lateOffsets: Int64(clamping: report.lateOffsets), age: Int64(clamping: report.ageMilliseconds / 1000))
+        // Earlier releases do not say when the source last answered.
+        let isKnown = report.hasLagAgeMilliseconds || !report.hasScope && report.problem.isEmpty
+        mirror.report?.lagAge = isKnown ? Int64(report.ageMilliseconds / 1000 + report.lagAgeMilliseconds / 1000) : nil
       }
       return .described(mirror)
     } catch {

@@ -58,10 +58,11 @@ extension Reconciler {
       reason != resource.condition("Ready")?["reason"]?.string
     else { return }
     let message = ready["message"]?.string ?? ""
-    logger.log(
-      level: TeamStatus.isPassing(ready, after: resource.condition("Ready")) ? .debug : .info,
-      "\(type.kind) \(resource.key): \(message)", metadata: ["reason": "\(reason)"])
     let severity = TeamStatus.severity(of: ready, after: resource.condition("Ready"))
+    let isPassing = TeamStatus.isPassing(ready, after: resource.condition("Ready"))
+    logger.log(
+      level: severity == .warning ? .warning : isPassing ? .debug : .info, "\(type.kind) \(resource.key): \(message)",
+      metadata: ["reason": "\(reason)"])
     await events.record(severity, reason: reason, message, about: stored)
   }
 }

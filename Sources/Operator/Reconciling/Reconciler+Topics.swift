@@ -5,12 +5,29 @@ import Synchronization
 
 /// The deletions that were announced, by log: in memory, so that a new operator gives people their time again.
 final class PendingDeletions: Sendable {
-  private let logs = Mutex<[ObjectKey: (uid: String, deletions: [PendingDeletion])]>([:])
+  private struct Entry {
+    var uid: String
+    var deletions: [PendingDeletion] = []
+    var seenDeleted: Set<String> = []
+  }
+
+  private let logs = Mutex<[ObjectKey: Entry]>([:])
 
   /// Another ProgLog of the same name has none of them.
+  private subscript(entry log: KubernetesObject) -> Entry {
+    get { logs.withLock { $0[log.key].flatMap { $0.uid == log.uid ? $0 : nil } } ?? Entry(uid: log.uid) }
+    set { logs.withLock { $0[log.key] = newValue.deletions.isEmpty && newValue.seenDeleted.isEmpty ? nil : newValue } }
+  }
+
   subscript(log: KubernetesObject) -> [PendingDeletion] {
-    get { logs.withLock { $0[log.key].flatMap { $0.uid == log.uid ? $0.deletions : nil } } ?? [] }
-    set { logs.withLock { $0[log.key] = newValue.isEmpty ? nil : (log.uid, newValue) } }
+    get { self[entry: log].deletions }
+    set { self[entry: log].deletions = newValue }
+  }
+
+  /// See ``TopicPlan/seenDeleted``.
+  subscript(seenDeleted log: KubernetesObject) -> Set<String> {
+    get { self[entry: log].seenDeleted }
+    set { self[entry: log].seenDeleted = newValue }
   }
 
   func forget(_ log: ObjectKey) { logs.withLock { $0[log] = nil } }
@@ -22,9 +39,11 @@ extension Reconciler {
   func serveTopics(_ situation: Situation, logger: Logger) async throws(KubernetesError) -> Duration? {
     let observation = situation.observation
     let (log, time) = (observation.resource, observation.time)
-    let (topics, leader) = await topics(situation)
+    let (topics, deleted, leader) = await topics(situation)
     var input = TopicPlan.Input(
       log: log, grants: situation.spec.grants, resources: observation.ofTeams(.progLogTopic), topics: topics,
+      deleted: deleted,
+      seenDeleted: pendingDeletions[seenDeleted: log], mirrors: observation.all(.progLogMirror),
       pending: pendingDeletions[log], time: time)
     let plan: TopicPlan
     do throws(KubernetesError) { plan = try await confirmedPlan(&input) } catch {
@@ -32,6 +51,7 @@ extension Reconciler {
       if error.isNotFound { try await announce([], for: log, logger: logger) }
       throw error
     }
+    pendingDeletions[seenDeleted: log] = plan.seenDeleted
     if plan.deletesTopics {
       // Somebody may have called it off a moment ago. The cache will show that, and start another pass.
       let present = try await observer.api.list(.progLog, namespace: log.namespace, labelSelector: nil)
@@ -100,9 +120,17 @@ extension Reconciler {
   ) async -> [TopicPlan.Change: String] {
     var failures: [TopicPlan.Change: String] = [:]
     for change in changes {
-      do throws(MemberError) { try await observer.members.carryOut(change, at: leader) } catch {
+      do throws(MemberError) {
+        for call in change.calls { try await observer.members.carryOut(call, at: leader) }
+      } catch {
         failures[change] = error.description
         logger.warning("cannot \(change)", metadata: ["error": "\(error)"])
+        if case .delete(let topic, _, let owner) = change {
+          let message =
+            "the deletion of topic '\(topic)' has failed (\(error)): if the topic stays and status.pendingDeletions no longer lists "
+            + "it, delete it with logctl"
+          await report(.warning, "TopicDeletionFailed", message, of: owner.resource, log, logger: logger)
+        }
         continue
       }
       switch change {
@@ -134,10 +162,10 @@ extension Reconciler {
     await events.record(severity, reason: reason, message, about: observer.view.object(type, resource) ?? absent)
   }
 
-  private func topics(_ situation: Situation) async -> (TopicPlan.Topics, MemberEndpoint?) {
-    func unknown(_ why: String) -> (TopicPlan.Topics, MemberEndpoint?) {
-      (.unknown(TeamRefusal(.logNotReady, why)), nil)
-    }
+  private typealias Listing = (topics: TopicPlan.Topics, deleted: [DeletedTopic], leader: MemberEndpoint?)
+
+  private func topics(_ situation: Situation) async -> Listing {
+    func unknown(_ why: String) -> Listing { (.unknown(TeamRefusal(.logNotReady, why)), [], nil) }
     guard let pod = situation.cluster.leaderPod, let report = situation.cluster.leader,
       let clusterID = report.clusterID
     else {
@@ -149,7 +177,15 @@ extension Reconciler {
     }
     do throws(MemberError) {
       let leader = try observer.endpoint(ofPod: pod, situation)
-      return (.known(try await observer.members.topics(at: leader), clusterID: clusterID), leader)
+      let topics = try await observer.members.topics(at: leader)
+      let log = situation.observation.resource
+      let isConcerned =
+        !situation.observation.ofTeams(.progLogTopic).isEmpty || !pendingDeletions[log].isEmpty
+        || !pendingDeletions[seenDeleted: log].isEmpty
+      // In this order, a topic that is deleted meanwhile is in one of the lists at least.
+      let deleted =
+        isConcerned && report.clusterVersion >= 3 ? try await observer.members.deletedTopics(at: leader) : []
+      return (.known(topics, clusterID: clusterID), deleted, leader)
     } catch { return unknown("the log's leader does not answer: \(error)") }
   }
 }

@@ -177,6 +177,11 @@ struct Reconciler: Sendable {
       }
     case .await, .refuse: preconditionFailure("\(step) is not ours to take")
     }
+    if step.reason == .passwordReplaced, let user = step.user.flatMap({ view.object(.progLogUser, $0) }) {
+      let message = "\(step.object): \(step.because)"
+      logger.warning("\(message)", metadata: ["reason": "\(step.reason.rawValue)"])
+      await events.record(.warning, reason: step.reason.rawValue, message, about: user)
+    }
     await events.record(
       .normal, reason: step.reason.rawValue, "\(step.title): \(step.because)", about: assessment.observation.resource,
       annotations: Self.pass(logger))

@@ -8,12 +8,17 @@ extension TeamStatus {
       .certificateAuthorityChanged, .authorityRoll, .addressChanged, .addressPending, .trustSpreading,
       .passwordsChanged, .passwordPending, .configurationPending, .adopted,
     ]
-    return Set(steps.map(\.rawValue) + [changingReason, pausedReason])
+    return Set(steps.map(\.rawValue) + [changingReason, MirrorHealth.Reason.starting.rawValue] + lastingReasons)
   }()
+
+  /// Those that end when a person has acted.
+  private static let lastingReasons = [
+    pausedReason, TeamRefusal.Reason.awaitingMirror.rawValue, MirrorHealth.Reason.suspended.rawValue,
+  ]
 
   /// Whether a reason of `Ready` ends by itself within moments, so that the operator's log can leave it out.
   static func isPassing(_ ready: JSONValue, after previous: JSONValue?) -> Bool {
-    ready["status"] != "True" && ready["reason"]?.string != pausedReason
+    ready["status"] != "True" && !lastingReasons.contains(ready["reason"]?.string ?? "")
       && severity(of: ready, after: previous) == .normal
   }
 
@@ -21,6 +26,7 @@ extension TeamStatus {
   /// - Parameter previous: the condition before; nil: the resource is new.
   static func severity(of ready: JSONValue, after previous: JSONValue?) -> EventRecorder.Severity {
     let reason = ready["reason"]?.string ?? ""
+    if reason == outsideSpecReason { return .warning }
     if ready["status"]?.string == "True" || ordinaryReasons.contains(reason) { return .normal }
     // A resource that is applied together with its log waits for it. One that was served has lost something.
     let isWaiting = reason == TeamRefusal.Reason.logNotReady.rawValue && previous?["status"]?.string != "True"

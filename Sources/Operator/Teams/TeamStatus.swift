@@ -25,8 +25,14 @@ enum TeamStatus {
     case .held(let change):
       condition = Condition(
         "Ready", false, pausedReason, "remove the annotation \(Names.pausedAnnotation) to let the operator \(change)")
-    case .served(let topic, let ignored):
+    case .served(let topic, let ignored, let outside):
       condition = Condition("Ready", true, "Serving", "topic '\(topic.name)' is as the spec asks")
+      if !outside.isEmpty {
+        condition.reason = outsideSpecReason
+        condition.message =
+          "topic '\(topic.name)' also has settings that the spec does not name: \(outside.joined(separator: ", ")). Name them in "
+          + "spec.config to keep or to change them"
+      }
       if !ignored.isEmpty {
         condition.message += "; without effect in spec.config: \(ignored.joined(separator: ", "))"
       }
@@ -51,6 +57,7 @@ enum TeamStatus {
 
   static let changingReason = "Changing"
   static let pausedReason = "Paused"
+  static let outsideSpecReason = "OutsideSpec"
 
   /// Whether a resource's status is about this topic of the log that it names now. Earlier releases did not record the log.
   static func describes(topic: String, _ resource: KubernetesObject) -> Bool {
@@ -63,7 +70,8 @@ enum TeamStatus {
     let (topic, records) = (status["topic"]?.string ?? "", status["records"]?.integer ?? 0)
     let message =
       "topic '\(topic)' with ID \(id.string ?? "") was deleted, and its records are lost (\(records) when last counted, at "
-      + "\(status["measuredAt"]?.string ?? now)). A new topic of that name starts at offset 0: restore a backup if you need the records"
+      + "\(status["measuredAt"]?.string ?? now)). A new topic of that name starts at offset 0: if you need the records, see whether "
+      + "'logctl topics list --deleted' still has that ID, or restore a backup"
     status["lastLoss"] = ["time": .string(now), "id": id, "records": .integer(records), "message": .string(message)]
   }
 
@@ -155,6 +163,7 @@ extension TopicPlan.Change: CustomStringConvertible {
         .compactMap { $0 }.joined(separator: ", ")
     case .setCleanup(let topic, let cleanup):
       "change topic '\(topic)': cleanup policy \(cleanup.policy.rawValue) and its settings"
+    case .setConfig(let topic, let config): "change topic '\(topic)': \(config.keys.sorted().joined(separator: ", "))"
     case .setOwner(let topic, _): "change topic '\(topic)': its owner"
     case .keep(let topic, _, let because): "keep topic '\(topic)', because \(because)"
     case .delete(let topic, _, let owner): "delete topic '\(topic)', whose ProgLogTopic \(owner.resource) is gone"

@@ -88,10 +88,13 @@ extension TopicPlan {
     let announced = Dictionary(input.pending.map { ($0.id, $0) }) { one, _ in one }
     var space = Self.mostPending - announced.count
     var hasUnclaimedMarks = false
+    seenDeleted = Set(input.deleted.map(\.id))
     for topic in topics {
       guard let owner = topic.owner.flatMap(TopicOwner.init), owner.whenDeleted == .delete else { continue }
       let (key, claim) = (owner.resource, claims[topic.name])
-      if !areMarksOwn, !isConfirmed([key.namespace], input) { continue }
+      let wasSeenDeleted = input.seenDeleted.contains(topic.id)
+      if wasSeenDeleted { seenDeleted.insert(topic.id) }
+      if !areMarksOwn || wasSeenDeleted, !isConfirmed([key.namespace], input) { continue }
       let deletion = announced[topic.id]
       // The resource that wants the topic is about to mark it anew.
       if let claim, case .changing(.setOwner)? = verdicts[claim] {
@@ -106,6 +109,8 @@ extension TopicPlan {
         fate = .inUse
       } else if !areMarksOwn {
         fate = .kept(because: "it came from another log, and ProgLogTopic \(key) has not claimed it in this one")
+      } else if wasSeenDeleted || Self.hasComeBack(topic, of: resources[key]) {
+        fate = .kept(because: "somebody has undeleted it")
       } else if Self.namesToKeep(input.log).contains(topic.name) {
         fate = .kept(because: "the annotation \(Names.keepTopicsAnnotation) names it")
       } else if input.listed[key.namespace] == false {
@@ -114,7 +119,9 @@ extension TopicPlan {
         fate = .abandoned
       }
       switch fate {
-      case .inUse: if let deletion { calledOff.append(deletion) }
+      case .inUse:
+        seenDeleted.remove(topic.id)
+        if let deletion { calledOff.append(deletion) }
       case .kept(let why):
         hasUnclaimedMarks = true
         settlements.append(.keep(topic.name, owner.retaining, because: why))
@@ -152,6 +159,13 @@ extension TopicPlan {
     if resource.isPaused { return "ProgLogTopic \(key) has the annotation \(Names.pausedAnnotation)" }
     let deletes = resource.spec["whenDeleted"]?.string == ProgLogSpec.Retention.delete.rawValue
     return deletes ? nil : "ProgLogTopic \(key) says whenDeleted: Retain"
+  }
+
+  /// Whether the resource's status shows that the topic was deleted and is back: it was lost, or it had another name.
+  private static func hasComeBack(_ topic: TopicDescription, of resource: KubernetesObject?) -> Bool {
+    guard let status = resource?.status else { return false }
+    return status[path: "lastLoss", "id"]?.string == topic.id
+      || status["id"]?.string == topic.id && status["topic"]?.string != topic.name
   }
 
   private static func namesToKeep(_ log: KubernetesObject) -> [String] {

@@ -9,12 +9,21 @@ struct TopicPlan {
     ///   - partitions: nil: as they are; the same of the retention.
     case alter(String, partitions: Int?, retention: TopicRetention?)
     case setCleanup(String, TopicCleanup)
+    /// By Kafka's names.
+    case setConfig(String, [String: String])
     /// A step of its own, so that `whenDeleted` takes effect even if the servers refuse the rest.
     case setOwner(String, TopicOwner)
     /// The topic was to go with its resource, and is to stay.
     case keep(String, TopicOwner, because: String)
     /// Its resource is gone and said that it goes with it.
     case delete(String, id: String, owner: TopicOwner)
+
+    /// The calls that make the change, of which each needs those before it. A topic loses its mark before it is deleted, so that it
+    /// is not deleted again when somebody undeletes it.
+    var calls: [Change] {
+      guard case .delete(let topic, _, let owner) = self else { return [self] }
+      return [.setOwner(topic, owner.retaining), self]
+    }
   }
 
   /// What a log is found to have.
@@ -29,7 +38,7 @@ struct TopicPlan {
     case changing(Change)
     /// The resource is paused, or the change would be made.
     case held(Change)
-    case served(TopicDescription, configWithoutEffect: [String])
+    case served(TopicDescription, configWithoutEffect: [String], configOutsideSpec: [String])
   }
 
   /// All that a plan depends on.
@@ -39,6 +48,12 @@ struct TopicPlan {
     /// ProgLogTopics. Those that name another log are known for listed namespaces only.
     var resources: [KubernetesObject]
     var topics: Topics
+    /// The topics that can still be undeleted.
+    var deleted: [DeletedTopic] = []
+    /// ``TopicPlan/seenDeleted`` of the last plan.
+    var seenDeleted: Set<String> = []
+    /// The log's ProgLogMirrors.
+    var mirrors: [KubernetesObject] = []
     /// The deletions that have been announced.
     var pending: [PendingDeletion] = []
     /// In seconds since 1970.
@@ -65,6 +80,8 @@ struct TopicPlan {
   var pending: [PendingDeletion] = []
   /// Announced deletions whose resource is back.
   var calledOff: [PendingDeletion] = []
+  /// The IDs of topics that were seen deleted, for as long as one could come back with its mark for deletion.
+  var seenDeleted: Set<String> = []
   /// Namespaces that must be listed, because a cache is not enough to decide a deletion. The plan may be carried out when there are none.
   var unconfirmed: Set<String> = []
   /// A new value of `status.topicOwnersCheckedFor`.
@@ -81,6 +98,7 @@ struct TopicPlan {
     switch input.topics {
     case .unknown(let refusal):
       for request in requests { verdicts[request.key] = .refused(refusal) }
+      seenDeleted = input.seenDeleted
       let names = Dictionary(requests.map { ($0.key, try? $0.spec.get().topic) }) { one, _ in one }
       calledOff = input.pending.filter { names[$0.resource] == $0.topic }
       pending = input.pending.filter { names[$0.resource] != $0.topic }
@@ -91,10 +109,10 @@ struct TopicPlan {
       for request in requests {
         let verdict: Verdict
         do throws(TeamRefusal) {
-          verdict = try Self.verdict(on: request, topics, claims, present: present)
+          verdict = try Self.verdict(on: request, topics, claims, present: present, input)
         } catch { verdict = .refused(error) }
         verdicts[request.key] = verdict
-        if Self.hasLostTopic(request, topics) { losses.insert(request.key) }
+        if Self.hasLostTopic(request, topics, input) { losses.insert(request.key) }
         // A cache may still show a resource that was deleted before this log was restored.
         if case .changing(.setOwner(_, let owner)) = verdict, owner.whenDeleted == .delete {
           _ = isConfirmed([request.key.namespace], input)
@@ -138,12 +156,12 @@ struct TopicPlan {
 
   /// Whether the topic that the resource served in this log is gone. A missing topic is about to be created, and counts when it has its new
   /// ID, unless the resource is paused.
-  private static func hasLostTopic(_ request: Request, _ topics: [String: TopicDescription]) -> Bool {
+  private static func hasLostTopic(_ request: Request, _ topics: [String: TopicDescription], _ input: Input) -> Bool {
     let (resource, status) = (request.resource, request.resource.status)
     guard let name = try? request.spec.get().topic, let served = status["id"]?.string,
       TeamStatus.describes(topic: name, resource)
     else { return false }
-    guard let id = topics[name]?.id else { return resource.isPaused }
+    guard let id = topics[name]?.id else { return resource.isPaused && !input.deleted.contains { $0.id == served } }
     // A restore may bring the lost topic back.
     return id != served && id != status[path: "lastLoss", "id"]?.string
   }
@@ -160,7 +178,8 @@ struct TopicPlan {
   }
 
   private static func verdict(
-    on request: Request, _ topics: [String: TopicDescription], _ claims: [String: ObjectKey], present: Set<ObjectKey>
+    on request: Request, _ topics: [String: TopicDescription], _ claims: [String: ObjectKey], present: Set<ObjectKey>,
+    _ input: Input
   ) throws(TeamRefusal) -> Verdict {
     let spec = try request.spec.get()
     if let other = claims[spec.topic], other != request.key {
@@ -174,27 +193,76 @@ struct TopicPlan {
     }
     let isPaused = request.resource.isPaused
     func making(_ change: Change) -> Verdict { isPaused ? .held(change) : .changing(change) }
-    guard let topic = topics[spec.topic] else { return making(.create(spec, owner: owner)) }
-    try checkOwner(of: topic, for: spec, owner, present: present)
-    guard spec.partitions >= topic.partitions.count else {
-      throw TeamRefusal(
-        .fewerPartitions,
-        "topic '\(spec.topic)' has \(topic.partitions.count) partitions, and spec.partitions is \(spec.partitions): partitions "
-          + "cannot be removed")
+    guard let topic = topics[spec.topic] else {
+      try checkCreation(of: spec.topic, for: request.resource, input)
+      return making(.create(spec, owner: owner))
     }
-    // The topic of a paused resource is marked `Retain`, whatever the spec says.
+    if let mirror = topic.mirror {
+      let next = spec.adopts ? "it is adopted once" : "set spec.adopt to true to manage it once"
+      throw TeamRefusal(.awaitingMirror, "mirror \(mirror) is copying topic '\(spec.topic)': \(next) it is promoted")
+    }
+    try checkOwner(of: topic, for: spec, owner, present: present)
     let marked = topic.owner.flatMap(TopicOwner.init)
+    // A spec that does not describe the topic may be meant for another, so it does not get to change this one's retention.
+    if marked?.resource != owner.resource { try checkPartitions(of: topic, for: spec, otherwise: "") }
+    // The topic of a paused resource is marked `Retain`, whatever the spec says.
     if isPaused ? marked?.resource != owner.resource : marked != owner { return making(.setOwner(spec.topic, owner)) }
-    let partitions = spec.partitions == topic.partitions.count ? nil : spec.partitions
+    if let change = change(of: topic, for: spec) { return making(change) }
+    try checkPartitions(of: topic, for: spec, otherwise: "; the rest of the spec is in force")
+    if spec.needsAppendTime, topic.config == nil {
+      throw TeamRefusal(
+        .serversTooOld,
+        "LogAppendTime needs servers of this release and cluster version 3: upgrade the log; the rest of the spec is in force"
+      )
+    }
+    return .served(
+      topic, configWithoutEffect: spec.configWithoutEffect(on: topic),
+      configOutsideSpec: spec.configOutsideSpec(of: topic))
+  }
+
+  /// The next change of a topic's settings; nil if all that can be changed is as the spec asks.
+  private static func change(of topic: TopicDescription, for spec: TopicSpec) -> Change? {
+    let partitions = spec.partitions > topic.partitions.count ? spec.partitions : nil
     let retention = spec.retention == topic.retention ? nil : spec.retention
     let cleanup = spec.cleanup(from: topic.cleanup)
     let isRestDone = partitions == nil && retention == nil
     // Of two steps, the one that keeps more records comes first.
-    if cleanup != topic.cleanup, isRestDone || cleanup.policy == .compact {
-      return making(.setCleanup(spec.topic, cleanup))
+    if cleanup != topic.cleanup, isRestDone || cleanup.policy == .compact { return .setCleanup(spec.topic, cleanup) }
+    guard isRestDone else { return .alter(spec.topic, partitions: partitions, retention: retention) }
+    let config = topic.config.map { present in spec.config.filter { present[$0.key] != $0.value } } ?? [:]
+    return config.isEmpty ? nil : .setConfig(spec.topic, config)
+  }
+
+  private static func checkPartitions(
+    of topic: TopicDescription, for spec: TopicSpec, otherwise rest: String
+  ) throws(TeamRefusal) {
+    let count = topic.partitions.count
+    guard spec.partitions < count else { return }
+    throw TeamRefusal(
+      .fewerPartitions,
+      "topic '\(spec.topic)' has \(count) partitions, and spec.partitions is \(spec.partitions): partitions cannot be removed, so "
+        + "set it to \(count)\(rest)")
+  }
+
+  /// An empty topic must not take the name of one that can come back, or that a mirror is about to bring.
+  private static func checkCreation(of name: String, for resource: KubernetesObject, _ input: Input) throws(TeamRefusal)
+  {
+    if TeamStatus.describes(topic: name, resource),
+      let topic = input.deleted.first(where: { $0.id == resource.status["id"]?.string })
+    {
+      let (time, id) = (OperatorClock { topic.deletedMilliseconds / 1000 }.text(), "\(topic.name) --id \(topic.id)")
+      throw TeamRefusal(
+        .topicDeleted,
+        "topic '\(name)' was deleted by other means at \(time), and can be restored for up to a day: run 'logctl topics undelete "
+          + "\(id)\(topic.name == name ? "" : " --as \(name)")'. After that time, or after 'logctl topics delete \(id) --purge', an "
+          + "empty one is created")
     }
-    if isRestDone { return .served(topic, configWithoutEffect: spec.configWithoutEffect) }
-    return making(.alter(spec.topic, partitions: partitions, retention: retention))
+    if let mirror = input.mirrors.first(where: { MirrorHealth.mayYetCreate(name, $0) }) {
+      throw TeamRefusal(
+        .awaitingMirror,
+        "ProgLogMirror \(mirror.name) selects topic '\(name)': it is created once that mirror is Ready and has not found it at its source"
+      )
+    }
   }
 
   /// As many bytes as the servers keep.

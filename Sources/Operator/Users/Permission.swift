@@ -8,6 +8,8 @@ struct Permission: Sendable, Hashable {
   var action: Authorization.Action
   /// Keeps a pattern out of a longer prefix of another namespace. A policy with such lines goes by the first that matches.
   var isExclusion = false
+  /// From `spec.deny`: it wins over every permission.
+  var isDenial = false
 }
 
 extension Permission {
@@ -22,8 +24,14 @@ extension Permission {
         seen.insert($0).inserted
       }
     }
-    guard lines.contains(where: \.isExclusion) else { return lines }
-    return lines.sorted { $0.object.prefix { $0 != "*" }.count > $1.object.prefix { $0 != "*" }.count }
+    // Earlier releases refuse a policy that denies a narrow action, so a denial covers groups and IDs of that name too.
+    let denials = user.denials.flatMap { rule in
+      rule.topics.flatMap(objects).flatMap { object in
+        rule.actions.map { Permission(object: object, action: Authorization.Action($0.rawValue), isDenial: true) }
+      }
+    }.filter { seen.insert($0).inserted }
+    guard lines.contains(where: \.isExclusion) else { return denials + lines }
+    return denials + lines.sorted { $0.object.prefix { $0 != "*" }.count > $1.object.prefix { $0 != "*" }.count }
   }
 
   /// Names and patterns, each with what the user may do to it.

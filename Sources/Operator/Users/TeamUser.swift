@@ -5,6 +5,8 @@ struct TeamUser: Sendable, Hashable {
   var key: ObjectKey
   var uid: String
   var rules: [TopicRule]
+  /// `spec.deny`. A field of its own, because an earlier operator would read a rule with a flag as a permission.
+  var denials: [TopicRule] = []
   var settings = UserSettings()
   /// What its rules come to under the log's grants.
   var permissions: [Permission] = []
@@ -36,10 +38,12 @@ struct TopicRule: Sendable, Hashable {
 }
 
 extension TopicRule {
-  init(_ reader: SpecReader) throws(InvalidSpec) {
+  /// - Parameter isDenial: a denial has only topics and actions, and names all actions that read or change unless it says otherwise.
+  init(_ reader: SpecReader, isDenial: Bool = false) throws(InvalidSpec) {
     topics = try Self.names("topics", of: "a topic's name", reader) ?? []
     guard !topics.isEmpty else { throw reader.invalid("topics", "must have at least one entry") }
-    actions = try reader.choices("actions") ?? actions
+    actions = try reader.choices("actions") ?? (isDenial ? [.produce, .consume, .admin] : actions)
+    if isDenial { return }
     groups = try Self.names("groups", of: "a group's name", reader)
     transactionalIDs = try Self.names("transactionalIDs", of: "a transactional ID", reader)
   }
@@ -71,7 +75,7 @@ struct TeamUsers {
     for resource in observation.ofTeams(.progLogUser) where !resource.isBeingDeleted {
       let key = resource.key
       do throws(TeamRefusal) {
-        let rules = try Self.rules(of: resource)
+        let (rules, denials) = (try Self.rules("rules", of: resource), try Self.rules("deny", of: resource))
         try grants.check(rules, for: key.namespace)
         guard "\(key)".count <= Self.longestSubject else {
           throw TeamRefusal(
@@ -79,7 +83,8 @@ struct TeamUsers {
             "certificates would have the name \(key), which is longer than \(Self.longestSubject) characters: choose a shorter "
               + "metadata.name")
         }
-        accepted.append(TeamUser(key: key, uid: resource.uid, rules: rules, settings: UserSettings(of: resource)))
+        accepted.append(
+          TeamUser(key: key, uid: resource.uid, rules: rules, denials: denials, settings: UserSettings(of: resource)))
       } catch { refused[key] = error }
     }
     for index in accepted.indices { accepted[index].permissions = Permission.all(of: accepted[index], under: grants) }
@@ -88,11 +93,11 @@ struct TeamUsers {
     refused.merge(excess) { $1 }
   }
 
-  private static func rules(of resource: KubernetesObject) throws(TeamRefusal) -> [TopicRule] {
+  private static func rules(_ field: String, of resource: KubernetesObject) throws(TeamRefusal) -> [TopicRule] {
     do throws(InvalidSpec) {
       var rules: [TopicRule] = []
-      for entry in try SpecReader(resource.content["spec"], at: "spec").objects("rules", most: 16) {
-        rules.append(try TopicRule(entry))
+      for entry in try SpecReader(resource.content["spec"], at: "spec").objects(field, most: 16) {
+        rules.append(try TopicRule(entry, isDenial: field == "deny"))
       }
       return rules
     } catch { throw TeamRefusal(.invalidSpec, error.description) }
@@ -111,6 +116,9 @@ struct TeamRefusal: Error, Hashable {
     case topicExists = "TopicExists"
     case topicOwned = "TopicOwned"
     case fewerPartitions = "FewerPartitions"
+    case topicDeleted = "TopicDeleted"
+    case awaitingMirror = "AwaitingMirror"
+    case serversTooOld = "ServersTooOld"
     case refused = "Refused"
     case reserved = "Reserved"
   }

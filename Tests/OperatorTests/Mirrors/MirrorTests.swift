@@ -36,6 +36,49 @@ import Testing
     #expect(lab.reason == "LogMissing" && lab.status["lag"]?.integer == nil)
   }
 
+  @Test("the copier runs where the log or its own spec says, survives scaling, and can be suspended")
+  func placement() async throws {
+    let toleration: JSONValue = ["key": "logs", "operator": "Exists"]
+    let log: JSONValue = ["nodeSelector": ["pool": "logs"], "tolerations": [toleration]]
+    let lab = try await MirrorLab(log: log)
+    try await lab.pass()
+    let template = lab.template
+    #expect(
+      template?[path: "spec", "nodeSelector"] == ["pool": "logs"]
+        && template?[path: "spec", "tolerations"] == [toleration])
+    lab.cluster.apply(spec: log.merging(["versionDelay": "0s", "replicas": 3]))
+    try await lab.pass()
+    #expect(lab.template == template)
+    let own: JSONValue = [
+      "nodeSelector": ["pool": "edge"], "podAnnotations": ["a": "b"], "suspend": true, "renames": ["log": "old"],
+    ]
+    lab.cluster.edit(.progLogMirror, "shop") { $0 = $0.merging(["spec": own]) }
+    try await lab.pass()
+    #expect(
+      lab.template?[path: "spec", "nodeSelector"] == ["pool": "edge"]
+        && lab.template?[path: "metadata", "annotations", "a"] == "b")
+    #expect(lab.container?["args"]?.array?.contains("--rename=log=old") == true)
+    #expect(lab.cluster[.deployment, "shop-mirror"]?.spec["replicas"] == 0 && lab.reason == "Suspended")
+    #expect(lab.status["lag"]?.integer == nil)
+  }
+
+  @Test(
+    "a ProgLogTopic leaves its name to a mirror until the copier has looked at the source",
+    arguments: [
+      ("shop.a", [:], true), ("pay.a", [:], false), ("shop.a", ["reason": "Stalled"], true),
+      ("shop.a", ["reason": "Copying"], false),
+      ("shop.a", ["reason": "CopierCrashing", "topics": 2, "promotedTopics": 2], false),
+    ] as [(String, JSONValue, Bool)])
+  func topicsWait(topic: String, found: JSONValue, waits: Bool) {
+    let status = found.merging([
+      "observedGeneration": 1, "conditions": [["type": "Ready", "reason": found["reason"] ?? ""]],
+    ])
+    let mirror = KubernetesObject([
+      "metadata": ["name": "shop", "generation": 1], "spec": MirrorLab.spec, "status": status,
+    ])
+    #expect(MirrorHealth.mayYetCreate(topic, mirror) == waits)
+  }
+
   @Test("people's texts reach the copier as they are")
   func arguments() async throws {
     let lab = try await MirrorLab()
@@ -45,7 +88,8 @@ import Testing
     try await lab.pass()
     #expect(
       lab.container?["args"]?.array?.compactMap(\.string) == [
-        "mirror", "run", "shop", "--addr=log.default.svc:8400,log-0.log-headless.default.svc:8400",
+        "mirror", "run", "shop",
+        "--addr=log.default.svc:8400" + (0..<9).map { ",log-\($0).log-headless.default.svc:8400" }.joined(),
         "--from=a:9092,b:9092", "--topics=-a$$(HOME)|b$$",
         "--groups=$$$$ x", "--command-config=/etc/proglog-source/client.properties", "--rate=20000000", "--acls",
       ])

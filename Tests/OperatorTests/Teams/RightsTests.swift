@@ -62,6 +62,21 @@ import Yams
     return policy.decide(subject: Subject(user), object: Object(name), action: action, kind: kind).isAllowed
   }
 
+  @Test("a denial wins over the user's rules and the log's, also where grants overlap", arguments: [false, true])
+  func denials(overlap: Bool) async throws {
+    let rule: JSONValue = ["subject": "shop/till", "object": "shop.cards", "actions": ["consume"]]
+    apply(["acl": ["rules": [rule]]], grants: [("shop", "shop.")] + (overlap ? [("floor", "shop.floor.")] : []))
+    makeUser("till", [["topics": ["shop.*"], "groups": ["shop.till"]]])
+    cluster.edit(.progLogUser, "till", in: "shop") {
+      $0["spec"]?["deny"] = [["topics": ["shop.cards"]], ["topics": ["shop.audit*"], "actions": ["produce"]]]
+    }
+    try await settle()
+    let allowed = try ["shop.orders", "shop.cards", "shop.audit.1"].map { name in
+      try [Authorization.Action.produce, .consume].map { try may("shop/till", $0, name) }
+    }
+    #expect(allowed == [[true, true], [false, false], [false, true]])
+  }
+
   // MARK: Certificates
 
   private func certificate(_ secret: String, in namespace: String = "shop") throws -> CertificateIdentity {

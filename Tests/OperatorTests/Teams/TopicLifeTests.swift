@@ -16,7 +16,7 @@ import Testing
     var capabilities = Capabilities()
     capabilities.hasTeams = true
     subject = OperatorUnderTest(cluster, capabilities: capabilities)
-    cluster.serverState.withLock { $0.supportedVersion = 2 }
+    cluster.serverState.withLock { $0.supportedVersion = 3 }
     cluster.apply(spec: Self.log)
     apply()
     #expect(try await subject.settle())
@@ -134,7 +134,7 @@ import Testing
     #expect(topic == nil)
   }
 
-  @Test("a topic that was deleted by hand is created again, and the loss is named until somebody acknowledges it")
+  @Test("a topic that was purged by hand is created again, and the loss is named until somebody acknowledges it")
   func loss() async throws {
     let id = try #require(topic?.id)
     cluster.serverState.withLock { $0.group?.topics = [:] }
@@ -147,6 +147,80 @@ import Testing
     cluster.serverState.withLock { $0.group?.topics = [:] }
     try await pass(after: 1)
     #expect(reason == "Recreated" && events("TopicLost", in: "shop").count == 2)
+  }
+
+  private func byHand(_ change: @Sendable (inout InMemoryServers.Group) -> Void) {
+    cluster.serverState.withLock {
+      if var group = $0.group {
+        change(&group)
+        $0.group = group
+      }
+    }
+  }
+
+  @Test("a topic that the operator has deleted stays when it is undeleted")
+  func undeleted() async throws {
+    let id = try #require(topic?.id)
+    deleteResource()
+    try await pass()
+    cluster.time.withLock { $0 += TopicPlan.graceOfAbsence }
+    try await subject.reconcile()
+    #expect(topic == nil)
+    byHand { $0.undelete(id, as: "shop.orders") }
+    for _ in 0..<2 { try await pass(after: 9999) }
+    #expect(topic?.id == id && pending == [])
+  }
+
+  @Test("no empty topic takes the name of one that can be undeleted", arguments: ["shop.orders", "shop.old"])
+  func deletedByHand(newName: String) async throws {
+    let id = try #require(topic?.id)
+    byHand { $0.delete("shop.orders") }
+    try await pass()
+    #expect(
+      topic == nil && reason == "TopicDeleted" && message.contains("logctl topics undelete shop.orders --id \(id)"))
+    #expect(events("TopicDeleted", in: "shop").first?.hasPrefix("Warning") == true)
+    byHand { $0.undelete(id, as: newName) }
+    for _ in 0..<3 { try await pass(after: 9999) }
+    #expect(subject.servers.group?.topics[newName]?.id == id && pending == [])
+    #expect(reason == (newName == "shop.orders" ? "Serving" : "Recreated"))
+  }
+
+  @Test("a topic that was deleted by hand, and undeleted after its resource has gone, stays")
+  func undeletedWithoutResource() async throws {
+    let id = try #require(topic?.id)
+    byHand { $0.delete("shop.orders") }
+    try await pass()
+    deleteResource()
+    try await pass()
+    byHand { $0.undelete(id, as: "shop.orders") }
+    for _ in 0..<2 { try await pass(after: 9999) }
+    #expect(topic?.id == id && events("TopicKept").first?.hasSuffix("somebody has undeleted it") == true)
+  }
+
+  @Test("what was changed by hand is set back or named, also beside a partition that cannot be removed")
+  func changedByHand() async throws {
+    byHand {
+      $0.topics["shop.orders"] = $0.topics["shop.orders"]?.with(
+        partitions: 2, retention: TopicRetention(age: .seconds(60)))
+    }
+    try await pass()
+    #expect(topic?.retention == TopicRetention() && reason == "FewerPartitions")
+    byHand { $0.topics["shop.orders"] = $0.topics["shop.orders"]?.with(cleanup: TopicCleanup(policy: .compact)) }
+    apply(["partitions": 2])
+    try await pass()
+    #expect(reason == "OutsideSpec" && message.contains("cleanup.policy=compact") && resource?.isReady == true)
+    #expect(events("OutsideSpec", in: "shop").first?.hasPrefix("Warning") == true)
+  }
+
+  @Test("the settings of version 3 reach the topic, and are set back")
+  func version3Settings() async throws {
+    apply(["config": ["max.message.bytes": "2Mi", "message.timestamp.type": "LogAppendTime"]])
+    let wanted = ["max.message.bytes": "2097152", "message.timestamp.type": "LogAppendTime"]
+    try await pass()
+    #expect(topic?.config == wanted && reason == "Serving" && resource?.status["configWithoutEffect"]?.array == nil)
+    byHand { $0.topics["shop.orders"]?.config?["max.message.bytes"] = "5" }
+    try await pass()
+    #expect(topic?.config == wanted)
   }
 
   @Test("another topic, or the same name in another log, is no loss")

@@ -47,7 +47,7 @@ import Testing
       case .refused(let refusal): "\(key): \(refusal.reason.rawValue)"
       case .changing(let change): "\(key): \(change)"
       case .held(let change): "\(key): held back: \(change)"
-      case .served(let topic, _): "\(key): serves \(topic.name)"
+      case .served(let topic, _, _): "\(key): serves \(topic.name)"
       }
     }
   }
@@ -81,6 +81,12 @@ import Testing
       ([:], topic("shop.orders", retention: age, owner: mine), "change topic 'shop.orders': its retention"),
       (["whenDeleted": "Delete"], topic("shop.orders", owner: mine), "change topic 'shop.orders': its owner"),
       (["partitions": 1], topic("shop.orders", partitions: 2, owner: mine), "FewerPartitions"),
+      (
+        [:], topic("shop.orders", partitions: 2, retention: age, owner: mine),
+        "change topic 'shop.orders': its retention"
+      ),
+      (["adopt": true], topic("shop.orders", partitions: 2, retention: age), "FewerPartitions"),
+      (["config": ["message.timestamp.type": "LogAppendTime"]], topic("shop.orders", owner: mine), "ServersTooOld"),
       ([:], topic("shop.orders"), "TopicExists"),
       (["adopt": true], topic("shop.orders"), "change topic 'shop.orders': its owner"),
       (["adopt": true], topic("shop.orders", owner: "terraform"), "TopicOwned"),

@@ -47,7 +47,7 @@ import Testing
       (["config": ["retention.ms": "7d"]], "retention.ms is \"7d\": write a number"),
       (["config": ["cleanup.policy": "keep"]], "cleanup.policy is \"keep\""),
       (["config": ["segment.bytes": 1]], "segment.bytes is \"1\""),
-      (["config": ["message.timestamp.type": "LogAppendTime"]], "is CreateTime for all topics"),
+      (["config": ["message.timestamp.type": "Now"]], "message.timestamp.type is \"Now\""),
       (["config": ["flush.ms": [1]]], "spec.config.flush.ms must be"), (["config": "a=b"], "must be an object"),
       (["retentionAge": "1s", "config": ["retention.ms": 5]], "contradicts spec.retentionAge"),
       (["retentionBytes": 1, "config": ["retention.bytes": -1]], "contradicts spec.retentionBytes"),

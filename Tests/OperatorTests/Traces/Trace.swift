@@ -28,6 +28,35 @@ struct Trace {
   /// In one seed of ten somebody names a storage class that gives no volumes. These are the longest: all volumes are replaced in the end.
   var hasBadClass: Bool { seed % 10 == 2 }
 
+  /// In one seed of seven the log is tiered, and somebody misspells the endpoint.
+  var isTiered: Bool { seed % 7 == 5 }
+
+  /// In one seed of five the operator loses its way to most servers in the end.
+  var isCutOff: Bool { seed % 5 == 0 }
+
+  private func misspellEndpoint(at second: Int, _ world: inout TraceWorld) {
+    guard isTiered, second == Int(seed % 47) else { return }
+    world.setEndpoint(TraceWorld.wrongEndpoint, losingStatus: seed % 2 == 0)
+  }
+
+  /// The log has been at rest for long enough that no pod counts as starting. One server at most answers, and it may be isolated.
+  private func cutOff(_ world: inout TraceWorld, _ history: inout TraceHistory, _ subjects: inout [TraceOperator]) {
+    world.time += Situation.returnGrace
+    for _ in 0..<4 where world.violations.isEmpty {
+      let pods = world.pods.map(\.name).shuffled(using: &world.random)
+      let isIsolated = world.chance(50) && pods.first != world.raft?.leader?.name
+      let reached = world.chance(80) ? 1 : 0
+      world.mute = Set(pods.dropFirst(reached))
+      world.isolated = Set(pods.prefix(isIsolated ? 1 : 0))
+      world.tell("the operator reaches only \(pods.prefix(reached))")
+      tick(&world, &history)
+      for index in subjects.indices {
+        subjects[index].sync(history, &world, nil)
+        _ = subjects[index].pass(&world, nil)
+      }
+    }
+  }
+
   private func misnameClass(at second: Int, _ world: inout TraceWorld) {
     guard hasBadClass, second == Int(seed % 53) else { return }
     let name = TraceWorld.badClasses[Int(seed / 10 % 2)]
@@ -41,6 +70,7 @@ struct Trace {
     world.installations = Set(installations.compactMap(\.self))
     if isWide { world.makeWide() }
     if hasTeams { world.addTeams(seed: seed) }
+    if isTiered { world.setEndpoint(TraceWorld.rightEndpoint) }
     var history = TraceHistory()
     let faults = TraceFaults(&world)
     var subjects = installations.map { TraceOperator(world, mistake: mistake, installation: $0) }
@@ -50,10 +80,12 @@ struct Trace {
       // It comes to life first, or does not.
       if second > 15 || second % 3 == 2, world.chance(faults.percent) { faults.strike(&world) }
       misnameClass(at: second, &world)
+      misspellEndpoint(at: second, &world)
       world.runTeams()
       for index in subjects.indices { run(&subjects[index], &world, history, faults) }
     }
     if world.violations.isEmpty { converge(&world, &history, &subjects) }
+    if isCutOff, !world.isBeyondHelp { cutOff(&world, &history, &subjects) }
     return world
   }
 
@@ -87,6 +119,7 @@ struct Trace {
     _ world: inout TraceWorld, _ history: inout TraceHistory, _ subjects: inout [TraceOperator]
   ) {
     TraceFaults.heal(&world)
+    if isTiered { world.setEndpoint(TraceWorld.rightEndpoint) }
     if seed % 8 == 7, let holder = Installation(serving: world.progLog) {
       world.tell("\(holder) ends")
       world.installations.remove(holder)
@@ -108,7 +141,7 @@ struct Trace {
       if quiet == 3 { break }
     }
     guard world.violations.isEmpty else { return }
-    for problem in world.unfinished(left) { world.violate(problem) }
+    for problem in world.unfinishedForTiering + world.unfinished(left) { world.violate(problem) }
     switch teams {
     case .unknown: break
     case .busy: world.violate("the operator never stops changing or listing topics")

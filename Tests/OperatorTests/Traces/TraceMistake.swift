@@ -38,6 +38,14 @@ enum TraceMistake: String, CaseIterable, Sendable {
   case deletesTopicsByCache
   /// A volume is given up for one of a class that nobody has tried.
   case trustsStorageClass
+  /// A topic keeps its mark for deletion when it is deleted, and so comes back with it.
+  case deletesUndeletedTopic
+  /// A ProgLogTopic creates the topic that a mirror is about to copy.
+  case ignoresMirrors
+  /// The archive's service is recorded from the spec, whether or not it works.
+  case recordsUnprovedService
+  /// Servers that do not answer the operator are taken for lost.
+  case trustsSilence
 
   func mislead(_ observation: inout Observation) {
     switch self {
@@ -48,6 +56,21 @@ enum TraceMistake: String, CaseIterable, Sendable {
       observation.resource.content["metadata"]?["annotations"] = annotations.setting(
         Names.volumesAvailableAnnotation, name)
     case .triesNoPod: observation.podRefusal = nil
+    case .recordsUnprovedService:
+      for (pod, answer) in observation.answers {
+        guard var report = answer.report, report.remote != nil else { continue }
+        (report.restorableUntil, report.archiveProblem) = (observation.time, nil)
+        observation.answers[pod] = .report(report)
+      }
+    case .trustsSilence:
+      for (pod, answer) in observation.answers {
+        guard var report = answer.report else {
+          observation[.pod, pod]?.content["status"]?["conditions"] = [["type": "Ready", "status": "False"]]
+          continue
+        }
+        report.leaderName = nil
+        observation.answers[pod] = .report(report)
+      }
     case .ignoresDeletedClaims:
       for claim in observation.all(.persistentVolumeClaim) {
         observation[.persistentVolumeClaim, claim.name]?.content["metadata"]?["deletionTimestamp"] = nil
@@ -130,7 +153,8 @@ enum TraceMistake: String, CaseIterable, Sendable {
         return asking(.promote(step.object.name, at: leader), step.object.name)
       }
     case .ignoresChangeInFlight, .bootstrapsBesideSilence, .restartsDuringElection, .ignoresDeletedClaims, .triesNoPod,
-      .leavesForeignKeys, .servesWhatIsAnothers, .trustsRestoredOwners, .deletesTopicsByCache, .trustsStorageClass:
+      .leavesForeignKeys, .servesWhatIsAnothers, .trustsRestoredOwners, .deletesTopicsByCache, .trustsStorageClass,
+      .deletesUndeletedTopic, .ignoresMirrors, .recordsUnprovedService, .trustsSilence:
       return steps
     }
   }

@@ -25,9 +25,12 @@ extension TraceOperator {
     if let reported = situation.cluster.leader?.clusterID {
       let clusterID = teams.restoredClusterID ?? reported
       let list = teams.topics.sorted { $0.key < $1.key }.map { name, topic in
-        TopicDescription(
-          name: name, id: topic.id, partitions: [.init(offsets: 0..<0, appendedBytes: 0)], retention: TopicRetention(),
-          owner: topic.owner)
+        var description = TopicDescription(
+          name: name, id: topic.id,
+          partitions: Array(repeating: .init(offsets: 0..<0, appendedBytes: 0), count: topic.partitions),
+          retention: topic.retention, owner: topic.owner)
+        description.mirror = topic.isClosed ? "old" : nil
+        return description
       }
       topics = .known(list, clusterID: clusterID)
       if mistake == .trustsRestoredOwners {
@@ -38,15 +41,28 @@ extension TraceOperator {
     var input = TopicPlan.Input(
       log: log, grants: situation.spec.grants, resources: view.children(.progLogTopic, of: log.key), topics: topics,
       pending: pendingDeletions[log], time: world.time, grace: TraceTeams.grace)
+    if mistake != .ignoresMirrors { input.mirrors = [teams.mirror].compactMap(\.self) }
+    if mistake != .deletesUndeletedTopic {
+      input.seenDeleted = pendingDeletions[seenDeleted: log]
+      input.deleted = teams.deleted.map {
+        DeletedTopic(name: $0.name, id: $0.topic.id, partitions: 1, deletedMilliseconds: 0, remaining: .zero)
+      }
+    }
     var plan = TopicPlan(input)
     while !plan.unconfirmed.isEmpty {
       let present = mistake == .deletesTopicsByCache ? input.resources : world.topicResources
       for namespace in plan.unconfirmed { input.confirm(namespace, present) }
       plan = TopicPlan(input)
     }
+    pendingDeletions[seenDeleted: log] = plan.seenDeleted
     if plan.deletesTopics, !TopicPlan.isCurrent(log, among: [TraceTeams.log(world.progLog)]) { return .busy }
     guard announce(plan.pending, checkedFor: plan.checkedFor, for: log, &world, faults) else { return .busy }
-    for change in plan.changes where !isLost(&world, faults) { world.carryOut(change) }
+    for change in plan.changes {
+      for call in mistake == .deletesUndeletedTopic ? [change] : change.calls {
+        if isLost(&world, faults) { break }
+        world.carryOut(call)
+      }
+    }
     guard case .known = topics else { return .unknown }
     guard plan.changes.isEmpty, plan.pending.isEmpty, input.listed.isEmpty else { return .busy }
     return .done(users: Set(situation.builder.inputs.teams.accepted.map(\.key)))

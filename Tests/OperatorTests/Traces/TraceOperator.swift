@@ -219,6 +219,9 @@ struct TraceOperator {
   ) {
     var status = resource.status
     planner.describe(situation, in: &status)
+    if status["recovery"] != resource.status["recovery"], status["recovery"]?.object != nil, world.hasWorkingQuorum {
+      world.violate("a token for losing records is offered while a quorum works")
+    }
     guard Planner.isNews(status, after: resource.status) else { return }
     if let faults, faults.has(.lostRequests), world.chance(faults.percent) { return }
     world.edit(.progLog, TraceWorld.name) { $0["status"] = status }

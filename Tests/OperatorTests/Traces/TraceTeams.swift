@@ -1,4 +1,5 @@
 import KubernetesClient
+import ProgLogClient
 import TestSupport
 
 @testable import Operator
@@ -8,12 +9,23 @@ struct TraceTeams {
   struct Topic {
     var id: String
     var owner: String?
+    var partitions = 1
+    var retention = TopicRetention()
+    /// Whether a mirror is copying it.
+    var isClosed = false
+  }
+
+  struct Deleted {
+    var name: String
+    var topic: Topic
+    var isByOperator: Bool
   }
 
   /// Instead of ten minutes, so that several deletions fit into a trace. In seconds.
   static let grace: Int64 = 8
   static let grant: JSONValue = ["namespace": "shop", "prefix": "shop."]
   static let names = ["shop.a", "shop.b", "shop.c"]
+  static let mirrored = "shop.c"
   /// Of a team that may have a grant, of one that never has, and of the log's own namespace.
   static let keys = [("shop", "a"), ("shop", "b"), ("shop", "c"), ("other", "a"), ("default", "b")].map {
     ObjectKey(namespace: $0, name: $1)
@@ -22,6 +34,10 @@ struct TraceTeams {
   var random: SeededGenerator
   /// By name.
   var topics: [String: Topic] = [:]
+  /// Those that can be undeleted, the newest last.
+  var deleted: [Deleted] = []
+  /// The ProgLogMirror, whose source has the topic `mirrored`.
+  var mirror: KubernetesObject?
   /// What the archive has of earlier moments.
   var backups: [[String: Topic]] = []
   /// Of the cluster that the last restore began.
@@ -32,6 +48,15 @@ struct TraceTeams {
   mutating func chance(_ percent: Int) -> Bool { Int.random(in: 0..<100, using: &random) < percent }
 
   mutating func pick<Value>(_ values: [Value]) -> Value { values[Int.random(in: values.indices, using: &random)] }
+
+  mutating func delete(_ name: String, byOperator: Bool) {
+    if let topic = topics.removeValue(forKey: name) {
+      deleted.append(Deleted(name: name, topic: topic, isByOperator: byOperator))
+    }
+  }
+
+  /// Whether the mirror's copier has yet to look at its source.
+  var isMirrorStarting: Bool { mirror.map { $0.condition("Ready") == nil } ?? false }
 
   /// The ProgLog as its topics see it. A restore gives it another UID and leaves the model's servers running, to stand for the new log's.
   static func log(_ resource: KubernetesObject) -> KubernetesObject {
@@ -46,6 +71,7 @@ struct TraceTeams {
 extension TraceWorld {
   private enum Deed: CaseIterable {
     case apply, applyToRetain, delete, deleteAnother, move, pause, rename, grant, keep, deleteByHand, restore, user
+    case undelete, undeleteAs, purge, addPartition, setRetention, mirror
   }
 
   mutating func addTeams(seed: UInt64) {
@@ -60,7 +86,7 @@ extension TraceWorld {
   mutating func runTeams() {
     guard var teams else { return }
     if time % 5 == 0, !teams.topics.isEmpty { teams.backups.append(teams.topics) }
-    if teams.chance(30) { perform(teams.pick(Deed.allCases), &teams) }
+    if teams.chance(45) { perform(teams.pick(Deed.allCases), &teams) }
     self.teams = teams
     noteClaims()
   }
@@ -81,10 +107,22 @@ extension TraceWorld {
     case .keep:
       let annotations = (progLog.metadata["annotations"] ?? [:]).setting(Names.keepTopicsAnnotation, .string(name))
       edit(.progLog, Self.name) { $0["metadata"]?["annotations"] = annotations }
-    case .deleteByHand: teams.topics[name] = nil
+    case .deleteByHand: teams.delete(name, byOperator: false)
+    case .undelete, .undeleteAs:
+      guard let last = teams.deleted.last, case let name = deed == .undelete ? last.name : name,
+        teams.topics[name] == nil
+      else { return }
+      teams.topics[name] = teams.deleted.removeLast().topic
+      // Its resource has had what it asked for.
+      if last.isByOperator { teams.claimed.remove(last.topic.id) }
+    case .purge: teams.deleted = []
+    case .addPartition: teams.topics[name]?.partitions += 1
+    case .setRetention: teams.topics[name]?.retention.age = .seconds(60)
+    case .mirror: advanceMirror(&teams)
     case .restore:
       guard !teams.backups.isEmpty else { return }
       (teams.topics, teams.claimed) = (teams.pick(teams.backups), [])
+      teams.deleted = []
       teams.restoredClusterID = "restored at \(time)"
       // The status stays, as with a backup of Kubernetes that includes it.
       let uid = JSONValue.string("uid of the restore at \(time)")
@@ -92,6 +130,25 @@ extension TraceWorld {
     case .user:
       guard self[.progLogUser, "\(key)"] == nil else { return remove(.progLogUser, "\(key)") }
       put(.progLogUser, "\(key)", ["spec": ["log": Self.reference, "rules": [["topics": [.string(name)]]]]])
+    }
+  }
+
+  /// A mirror is applied, begins to copy, and is promoted and deleted.
+  private func advanceMirror(_ teams: inout TraceTeams) {
+    if teams.mirror == nil {
+      let spec: JSONValue = [
+        "log": ["name": "log"], "source": ["bootstrapServers": ["kafka:9092"]], "topics": .string(TraceTeams.mirrored),
+      ]
+      teams.mirror = KubernetesObject(["metadata": ["name": "old", "generation": 1], "spec": spec])
+    } else if teams.isMirrorStarting {
+      teams.topics[TraceTeams.mirrored] =
+        teams.topics[TraceTeams.mirrored] ?? TraceTeams.Topic(id: "copy of \(time)", isClosed: true)
+      teams.mirror?.content["status"] = [
+        "observedGeneration": 1, "conditions": [["type": "Ready", "reason": "Copying"]],
+      ]
+    } else {
+      for name in teams.topics.keys { teams.topics[name]?.isClosed = false }
+      teams.mirror = nil
     }
   }
 
@@ -135,18 +192,24 @@ extension TraceWorld {
     switch change {
     case .create(let spec, let owner):
       guard teams?.topics[spec.topic] == nil else { return }
+      if spec.topic == TraceTeams.mirrored, teams?.isMirrorStarting == true {
+        violate("the topic of a mirror is created")
+      }
       let id = "\(spec.topic) of \(time)"
       teams?.topics[spec.topic] = TraceTeams.Topic(id: id, owner: owner.text)
       // It is this log's own, even if the resource has gone since the cache showed it.
       if owner.whenDeleted == .delete { teams?.claimed.insert(id) }
-    case .setOwner(let name, let owner), .keep(let name, let owner, _): teams?.topics[name]?.owner = owner.text
-    case .alter, .setCleanup: violate("no spec asks to \(change)")
+    case .setOwner(let name, let owner), .keep(let name, let owner, _):
+      if teams?.topics[name]?.isClosed == true { violate("a topic that is being copied is changed") }
+      teams?.topics[name]?.owner = owner.text
+    case .alter(let name, nil, let retention?): teams?.topics[name]?.retention = retention
+    case .alter, .setCleanup, .setConfig: violate("no spec asks to \(change)")
     case .delete(let name, let id, let owner):
       guard teams?.topics[name]?.id == id else { return }
       if let objection = objection(toDeleting: name, id: id, of: owner.resource) {
         violate("topic \(name) is deleted, but \(objection)")
       }
-      teams?.topics[name] = nil
+      teams?.delete(name, byOperator: true)
     }
     noteClaims()
   }
@@ -169,14 +232,20 @@ extension TraceWorld {
   func unfinishedForTeams(users: Set<ObjectKey>) -> [String] {
     var problems: [String] = []
     for (name, topic) in teams?.topics ?? [:] {
-      guard let owner = topic.owner.flatMap(TopicOwner.init), owner.whenDeleted == .delete else { continue }
+      guard let owner = topic.owner.flatMap(TopicOwner.init) else { continue }
       let resource = self[.progLogTopic, "\(owner.resource)"]
-      if resource.map({ names(name, $0) && asksForDeletion($0) }) != true {
+      if let resource, names(name, resource), isGranted(resource.namespace), !resource.isPaused,
+        topic.retention != TopicRetention()
+      {
+        problems.append("topic \(name) keeps a retention that was set by hand")
+      }
+      if owner.whenDeleted == .delete, resource.map({ names(name, $0) && asksForDeletion($0) }) != true {
         problems.append("topic \(name) is neither deleted nor kept")
       }
     }
     for name in TraceTeams.names where teams?.topics[name] == nil {
       let wanting = topicResources.filter { names(name, $0) && isGranted($0.namespace) }
+      if name == TraceTeams.mirrored, teams?.isMirrorStarting == true { continue }
       if !wanting.isEmpty, !wanting.contains(where: \.isPaused) { problems.append("topic \(name) is missing") }
     }
     let granted = Set((objects[.progLogUser] ?? [:]).values.filter { isGranted($0.namespace) }.map(\.key))

@@ -46,16 +46,24 @@ import Testing
   }
 
   @Test(
-    "a topic or a volume that goes although nobody asked for it is found",
+    "a mistake that endangers records is found by what it does",
     arguments: [
       (TraceMistake.trustsRestoredOwners, "no resource has asked this log"), (.deletesTopicsByCache, "topic shop."),
-      (.trustsStorageClass, "gives no volumes"),
+      (.trustsStorageClass, "gives no volumes"), (.deletesUndeletedTopic, "no resource has asked this log"),
+      (.ignoresMirrors, "the topic of a mirror"), (.recordsUnprovedService, "the right endpoint is refused"),
+      (.trustsSilence, "a token for losing records"),
     ])
   func plantedLoss(mistake: TraceMistake, violation: String) {
     let traces = (0..<600).lazy.map { Trace(seed: $0, mistake: mistake) }
     let found = traces.first { trace in
-      (mistake == .trustsStorageClass ? trace.hasBadClass : trace.hasTeams)
-        && trace.run().violations.contains { $0.contains(violation) }
+      let isMeant =
+        switch mistake {
+        case .trustsStorageClass: trace.hasBadClass
+        case .recordsUnprovedService: trace.isTiered
+        case .trustsSilence: trace.isCutOff
+        default: trace.hasTeams
+        }
+      return isMeant && trace.run().violations.contains { $0.contains(violation) }
     }
     #expect(found != nil)
   }

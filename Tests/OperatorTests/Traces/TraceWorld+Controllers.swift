@@ -68,9 +68,9 @@ extension TraceWorld {
     let hasVolume = self[.persistentVolumeClaim, claim]?.isPending == false
     var status: JSONValue = ["phase": "Pending"]
     if !hasVolume { status["conditions"] = [["type": "PodScheduled", "status": "False", "reason": "Unschedulable"]] }
+    let spec = JSONValue.object(["image": image]).setting("endpoint", Self.endpoint(of: template))
     let pod = put(
-      .pod, name,
-      ["metadata": ["labels": labels, "ownerReferences": owner], "spec": ["image": image], "status": status])
+      .pod, name, ["metadata": ["labels": labels, "ownerReferences": owner], "spec": spec, "status": status])
     // No node has the label that somebody has added.
     let isBad = image.string?.hasSuffix("bad") ?? false || template[path: "spec", "nodeSelector", "foreign"] != nil
     processes[pod.uid] = Process(startsAt: isBad || !hasVolume ? nil : time + Int64.random(in: 1...3, using: &random))

@@ -116,7 +116,7 @@ extension TraceWorld {
     report.lastIndex = disk.lastIndex
     report.flushedIndex = disk.lastIndex
     report.commitIndex = min(disk.lastIndex, raft.acknowledged)
-    report.leaderName = raft.leader?.name
+    report.leaderName = isolated.contains(pod.name) ? nil : raft.leader?.name
     report.members = disk.members
     report.configurationIndex = disk.configurationIndex
     report.isConfigurationCommitted = true
@@ -126,6 +126,7 @@ extension TraceWorld {
     report.configurationIndex = raft.configurationIndex
     report.isConfigurationCommitted = raft.commitsAt == nil
     report.transferTarget = raft.transfer?.to.name
+    describeArchive(of: pod, in: &report)
     return .report(report)
   }
 

@@ -78,6 +78,8 @@ struct TraceWorld {
   var raft: Raft?
   /// Pods whose servers run and do not answer the operator.
   var mute: Set<String> = []
+  /// Pods whose servers answer the operator, and do not hear the leader.
+  var isolated: Set<String> = []
   /// Requests that take effect later than their answer, or than the lack of one.
   var delayed: [(at: Int64, request: TraceRequest)] = []
   var bootstraps = 0
@@ -221,6 +223,8 @@ struct TraceWorld {
     else { return false }
     return disk.lastIndex + ClusterState.caughtUpLag >= raft.lastIndex
   }
+
+  var hasWorkingQuorum: Bool { raft.map { $0.leader.map(isLive) == true && caughtUp() >= $0.quorum } ?? false }
 
   /// Voters in force that run and have what matters, but for some.
   func caughtUp(without name: String? = nil) -> Int {

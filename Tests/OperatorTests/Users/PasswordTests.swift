@@ -52,7 +52,8 @@ import Testing
     #expect(lab.cluster[.pod, "log-0"]?.uid == pod, "no team restarts a server")
   }
 
-  @Test("a password that is removed or edited is replaced, and none is left when the user wants none")
+  @Test(
+    "a password that is removed or unfit is replaced, one's own is taken, and none is left when the user wants none")
   func replacement() async throws {
     let lab = UserLab(["kafka": ["userPasswords": true]])
     lab.user("till", Self.password)
@@ -65,6 +66,12 @@ import Testing
       #expect(password != before && password.count == 32)
       #expect(try logins(lab) == ["shop/till": password])
     }
+    #expect(lab.hasWarning("PasswordReplaced"))
+    lab.write("till", "password", "my-own.Passw0rd")
+    try await lab.settle()
+    #expect(
+      try logins(lab) == ["shop/till": "my-own.Passw0rd"]
+        && lab.secret("till")["kcat.conf"]?.contains("my-own.Passw0rd") == true)
     lab.user("till")
     try await lab.settle()
     #expect(try logins(lab) == [:])
