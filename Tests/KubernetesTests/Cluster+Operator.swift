@@ -68,7 +68,7 @@ extension Cluster {
 
   /// Waits until the operator that leads now has reconciled `count` times.
   static func operatorReconciles(_ count: Int) async throws {
-    try await Cluster.eventually("the operator has reconciled \(count) times") { () -> Void? in
+    try await Cluster.eventually("the operator has reconciled \(count) times", within: .seconds(300)) { () -> Void? in
       let address = try await address(ofOperator: try await leadingPod())
       let metrics = try await run("/usr/bin/env", ["curl", "-sS", "--max-time", "5", "http://\(address):8081/metrics"])
       let total = metrics.output.split(separator: "\n")

@@ -49,11 +49,19 @@ enum Cluster {
 
   /// Waits until `condition` gives a value. Each look is a kubectl, and tests that do nothing but look would take the processors from
   /// what they wait for.
+  ///
+  /// The limit leaves out the time in which another test has taken the operator away.
   @discardableResult
   static func eventually<Value>(
     _ what: String, within limit: Duration = .seconds(120), _ condition: () async throws -> Value?
   ) async throws -> Value {
-    try await TestSupport.eventually(what, within: limit, every: .milliseconds(500), condition)
+    let (began, outages) = (ContinuousClock.now, OperatorOutage.total)
+    return try await TestSupport.eventually(what, within: limit + OperatorOutage.longest, every: .milliseconds(500)) {
+      if let value = try await condition() { return value }
+      let excused = OperatorOutage.isOurs ? .zero : OperatorOutage.total - outages
+      guard began.duration(to: .now) - excused > limit else { return nil }
+      throw NeverHappened(description: "\(what): not within \(limit), beside \(excused) without an operator")
+    }
   }
 
   static func helm(_ arguments: [String]) async throws -> (status: Int32, output: String, errors: String) {

@@ -36,7 +36,7 @@ struct ConvergedTests {
     #expect(before > 0, "the audit log shows what the operator wrote to get here")
     let start = ContinuousClock.now
     try await logs[0].produce(["records", "are", "no", "news"])
-    try await Cluster.operatorTurn.whileMine {
+    try await OperatorOutage.during {
       try await Cluster.killOperator()
       try await Cluster.operatorReconciles(logs.count)
     }

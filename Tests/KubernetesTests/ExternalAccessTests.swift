@@ -65,9 +65,24 @@ struct ExternalAccessTests {
       return read.output == "hello\n" ? () : nil
     }
     #expect(try await log.pods() == pods)
-    try await Cluster.eventually("the move is an event") { () -> Void? in
+    try await expectEventOfMove(from: follower, in: log)
+  }
+
+  /// There is no event if an election has moved the leader, or another test has killed the operator in the middle of the move. The
+  /// zone then moves on to another server, twice at most.
+  private static func expectEventOfMove(from first: String, in log: ProgLogResource) async throws {
+    var leader = first
+    for movesLeft in [2, 1, 0] {
+      // The operator records the event before it writes the status that shows the new leader.
       let reasons = try await Cluster.kubectl("get", "events", "-n", log.namespace, "-o", "jsonpath={.items[*].reason}")
-      return reasons.contains("LeaderZonePreferred") ? () : nil
+      if reasons.contains("LeaderZonePreferred") { return }
+      guard movesLeft > 0 else { throw Cluster.Failure(description: "three moves were no event: \(reasons)") }
+      print("\(leader) leads without an event")
+      let next = leader == "log-2" ? "log-1" : "log-2"
+      try await Cluster.kubectl("label", "pod", leader, "-n", log.namespace, "topology.kubernetes.io/zone-")
+      try await Cluster.kubectl("label", "pod", next, "-n", log.namespace, "topology.kubernetes.io/zone=b")
+      try await awaitMove(to: next, in: log)
+      leader = next
     }
   }
 

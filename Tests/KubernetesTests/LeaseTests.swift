@@ -29,7 +29,7 @@ struct LeaseTests {
       let log = try ProgLogResource(namespace: namespace)
       try await log.apply(spec: ["access": ["type": "ClusterIP"]])
       try await log.converges()
-      try await Cluster.operatorTurn.whileMine {
+      try await OperatorOutage.during {
         try await Cluster.operatorIsReady()
         try await take(over: fault, log)
         try await Cluster.operatorIsReady()

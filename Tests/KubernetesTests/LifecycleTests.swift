@@ -40,7 +40,7 @@ struct LifecycleTests {
     try await Cluster.installOperator()
     try await Cluster.withNamespace("killed") { namespace in
       let logs = try (0..<3).map { try ProgLogResource(namespace: namespace, name: "log-\($0)") }
-      try await Cluster.operatorTurn.whileMine {
+      try await OperatorOutage.during {
         for log in logs {
           try await log.apply(spec: ["access": ["type": "ClusterIP"]])
           try await Cluster.killOperator()

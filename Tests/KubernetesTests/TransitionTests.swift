@@ -69,7 +69,7 @@ struct TransitionTests {
       let before = try await log.pods()
       try await log.patch(#"{"spec":{"logLevel":"info"}}"#)
       try await Cluster.eventually("a pod goes") { () -> Void? in try await log.pods().count < before.count ? () : nil }
-      try await Cluster.operatorTurn.whileMine { try await Cluster.killOperator() }
+      try await OperatorOutage.during { try await Cluster.killOperator() }
     }
   }
 
@@ -285,7 +285,7 @@ struct TransitionTests {
       try await log.converges()
       try await log.produce(["kept"])
       let pods = try await log.pods()
-      try await Cluster.operatorTurn.whileMine {
+      try await OperatorOutage.during {
         let release = "proglog-operator"
         try await Cluster.upgradeOperator(["logLevel=debug", "replicas=1"])
         try await Cluster.release(["rollback", release, "-n", Cluster.operatorNamespace])
