@@ -138,7 +138,8 @@ class Group:
 
     def is_described_as_it_is(self, kind=ConsumerGroupType.CONSUMER):
         try:
-            group = only(self.admin.describe_consumer_groups([self.name], request_timeout=2))
+            # librdkafka aborts the process if the answer comes after a timeout (its issue 4605).
+            group = only(self.admin.describe_consumer_groups([self.name], request_timeout=PATIENCE))
         except KafkaException as error:
             assert error.args[0].code() in (KafkaError._TIMED_OUT, KafkaError._TRANSPORT, KafkaError.NOT_COORDINATOR,
                                             KafkaError.COORDINATOR_NOT_AVAILABLE, KafkaError.COORDINATOR_LOAD_IN_PROGRESS), error
@@ -146,12 +147,17 @@ class Group:
         owners = {(p.topic, p.partition): member.client_id for member in group.members for p in member.assignment.topic_partitions}
         return (group.type, group.state, owners) == (kind, ConsumerGroupState.STABLE, self.owners)
 
+    def reach_the_next_leader(self, kill):
+        self.until("the leader is killed", kill(self))
+        self.settle()
+        # librdkafka's admin client would wait for the old controller until its next periodic refresh; see docs/kafka.md.
+        self.admin = AdminClient(self.cluster.settings())
+
     def outlive_the_leader(self, kill):
         """Afterwards `revoked` goes on to show whether a later heartbeat takes something away."""
         before = dict(self.owners)
         self.revoked.clear()
-        self.until("the leader is killed", kill(self))
-        self.settle()
+        self.reach_the_next_leader(kill)
         self.until("the new leader knows the owners", self.is_described_as_it_is)
         assert self.owners == before and not self.revoked, self.revoked
 
@@ -213,8 +219,7 @@ def a_passing_member_leaves_joined_topics_together(group, kill):
     group.leave("passing")
     group.until("range has assigned again", is_as_range_has_it)
     group.until("the group is classic", lambda: group.is_described_as_it_is(ConsumerGroupType.CLASSIC))
-    group.until("the leader is killed", kill(group))
-    group.settle()
+    group.reach_the_next_leader(kill)
     group.until("the new leader knows the classic group", lambda: group.is_described_as_it_is(ConsumerGroupType.CLASSIC))
     assert is_as_range_has_it(), group.owners
 
