@@ -549,5 +549,7 @@ let package = Package(
   dependencies: pinned?.map { .package(url: $0.url, exact: $0.version, traits: $0.traits) }
     ?? libraries.map { .package(url: $0.url, from: $0.version, traits: $0.traits) },
   targets: declaredTargets,
-  swiftLanguageModes: [.v6]
+  swiftLanguageModes: [.v6],
+  // BoringSSL's, because `hack/quick` gives all C++ one precompiled header.
+  cxxLanguageStandard: .cxx17
 )
