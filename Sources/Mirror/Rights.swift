@@ -63,9 +63,10 @@ package struct Rights: Sendable {
   /// - Parameters:
   ///   - before: the source's rights when they were last copied.
   ///   - promoted: topics whose ACLs are no longer followed, because the source may close them to its clients.
-  func changes(since before: Rights, promoted: [String] = []) -> Changes {
+  ///   - needed: topics whose ACLs are followed even if they also cover a promoted topic.
+  func changes(since before: Rights, promoted: [String] = [], unlessAbout needed: [String] = []) -> Changes {
     func followed(_ acls: Set<ACL>, first: ACL.Permission) -> [ACL] {
-      let acls = acls.filter { !$0.isAbout(anyOf: promoted) }.sorted()
+      let acls = acls.filter { !$0.isAbout(anyOf: promoted) || $0.isAbout(anyOf: needed) }.sorted()
       return acls.filter { $0.permission == first } + acls.filter { $0.permission != first }
     }
     var changes = Changes(

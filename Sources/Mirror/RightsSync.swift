@@ -27,8 +27,12 @@ actor RightsSync {
     for part in ["ACLs", "quotas"] {
       do {
         let topics = try await link.target.view(withOffsets: false).topics
-        let isOver = !topics.isEmpty && topics.allSatisfy(\.isPromoted)
-        lines += try await part == "ACLs" ? syncACLs(topics, isOver: isOver) : syncQuotas(isOver: isOver)
+        // A copier that is restarted must not bring back what was revoked here since the promotion.
+        guard topics.isEmpty || topics.contains(where: { !$0.isPromoted }) else {
+          tell(["ACLs and quotas are not copied, because all topics are promoted"])
+          break
+        }
+        lines += try await part == "ACLs" ? syncACLs(topics) : syncQuotas()
       } catch {
         try Task.checkCancellation()
         problems.append("the \(part) are not copied: \(error)")
@@ -38,26 +42,26 @@ actor RightsSync {
     return lines
   }
 
-  private func syncACLs(_ topics: [MirrorView.Topic], isOver: Bool) async throws -> [String] {
-    if isOver, copied.acls != nil { return [] }
+  private func syncACLs(_ topics: [MirrorView.Topic]) async throws -> [String] {
+    let promoted = topics.filter(\.isPromoted).map(\.name)
     let source = Rights(source: try await link.source.acls(), [])
     tell(source.omitted)
     guard let before = copied.acls else {
-      try await link.target.change(source.changes(since: Rights()))
       let closed = topics.filter { !$0.isPromoted }.map(\.name)
+      let changes = source.changes(since: Rights(), promoted: promoted, unlessAbout: closed)
+      try await link.target.change(changes)
       let differences = source.differences(from: Rights(acls: try await link.target.acls() ?? []), for: closed)
       tell(differences.map { "\($0): if the source has revoked it, remove it with 'logctl acl remove'" })
       copied.acls = source.acls
-      return ["copied \(source.acls.count) ACL\(source.acls.count == 1 ? "" : "s")"]
+      return ["copied \(changes.added.count) ACL\(changes.added.count == 1 ? "" : "s")"]
     }
-    let changes = source.changes(since: Rights(acls: before), promoted: topics.filter(\.isPromoted).map(\.name))
+    let changes = source.changes(since: Rights(acls: before), promoted: promoted)
     if !changes.isEmpty { try await link.target.change(changes) }
     copied.acls = source.acls
     return changes.added.map { "added the ACL '\($0)'" } + changes.removed.map { "removed the ACL '\($0)'" }
   }
 
-  private func syncQuotas(isOver: Bool) async throws -> [String] {
-    if isOver, copied.quotas != nil { return [] }
+  private func syncQuotas() async throws -> [String] {
     let source = Rights(source: [], try await link.source.quotas())
     tell(source.omitted)
     let changes = source.changes(since: Rights(quotas: copied.quotas ?? [:]))

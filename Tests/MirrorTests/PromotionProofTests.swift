@@ -125,6 +125,25 @@ import Testing
     #expect(try await next([]) == [own, Self.read])
   }
 
+  @Test func `A restarted copier leaves the rights of promoted topics alone`() async throws {
+    await add("other", id: 2)
+    _ = try await promote(world.link(topics: .pattern("orders")))
+    try await copy(world.link())
+    let other = ACL(.allow, principal: "User:ann", .read, on: .topic, "other")
+    let closing = ACL(.deny, principal: "User:*", .write, on: .topic, "orders")
+    await world.perform { $0.sourceACLs = [Self.read, closing, other] }
+    #expect(try await RightsSync(world.link(copiesACLs: true)).sync() == ["copied 1 ACL"])
+    #expect(await world.rights.acls == [other])
+
+    _ = try await promote(world.link(copiesACLs: true))
+    await world.perform {
+      $0.rights.acls = []
+      $0.sourceQuotas = [KafkaQuota(entity: [("user", "ann")], key: "producer_byte_rate", value: 1000)]
+    }
+    #expect(try await RightsSync(world.link(copiesACLs: true)).sync() == [])
+    #expect(await world.rights.acls == [])
+  }
+
   @Test func `An ACL that was revoked while no copier ran stops it`() async throws {
     await world.perform { $0.rights.acls = [Self.read] }
     #expect(try await promote(world.link(copiesACLs: true)).hasPrefix("the ACL '\(Self.read)' is only here"))
