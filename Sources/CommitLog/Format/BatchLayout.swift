@@ -30,7 +30,7 @@ enum BatchLayout {
   // An entry of version 2 has the same header. Its body begins with these, and attributes where version 1 has them.
   /// "PLB" and version 2.
   static let topicsMagic: UInt32 = 0x02_42_4C_50
-  /// Of batches in the payload; in an entry of kind `clusterVersion` that version.
+  /// The number of batches in the payload; in an entry of kind `clusterVersion`, that version.
   static let number = 56
   /// "PLB" and version 3: as version 2, with changes behind the batches.
   static let changesMagic: UInt32 = 0x03_42_4C_50
@@ -45,7 +45,8 @@ enum BatchLayout {
   static let maximumBodyBytes = 1 << 30
 }
 
-/// What a batch carries. Other values than those named are kept and passed on, for later versions give them a meaning.
+/// The kind of content in a batch. Other values than those named are kept and passed on, for later versions give them a
+/// meaning.
 package struct BatchKind: RawRepresentable, Hashable, Sendable {
   package let rawValue: UInt8
 
@@ -60,7 +61,8 @@ package struct BatchKind: RawRepresentable, Hashable, Sendable {
   package static let configuration = BatchKind(rawValue: 2)
   /// Where the log of every replica starts from now on.
   package static let retention = BatchKind(rawValue: 3)
-  /// What the cluster can do from now on. Its bytes are of version 2, so that a program which cannot do that refuses the log.
+  /// The cluster's version from now on. It is encoded in format version 2, so that a program without that version's
+  /// features refuses the log.
   package static let clusterVersion = BatchKind(rawValue: 4)
   /// Topics that are created, changed or deleted, and where their partitions start.
   package static let topicChange = BatchKind(rawValue: 5)
@@ -68,7 +70,7 @@ package struct BatchKind: RawRepresentable, Hashable, Sendable {
   package static let groupChanges = BatchKind(rawValue: 6)
   /// Who holds a transactional ID, and what its open transaction includes.
   package static let transactionChange = BatchKind(rawValue: 7)
-  /// What is to be merged, and which merged files there are.
+  /// A change to the planned merge or to the set of merged files.
   package static let mergeChange = BatchKind(rawValue: 8)
   /// Changes of ACLs, users and quotas.
   package static let accessChanges = BatchKind(rawValue: 9)
@@ -123,7 +125,7 @@ package struct Producer: Hashable, Sendable {
   /// 0: the producer does not ask for that.
   package var id: UInt64
   package var epoch: UInt16
-  /// Of the first record in the batch.
+  /// The sequence number of the first record in the batch.
   package var sequence: UInt64
 
   package init(id: UInt64, epoch: UInt16, sequence: UInt64) {

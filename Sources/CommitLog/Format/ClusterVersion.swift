@@ -1,6 +1,8 @@
-/// What all members of a cluster can do. A cluster begins a version with an entry of its log, and there is no way back behind it.
+/// The set of features that all members of a cluster support. A cluster begins a version with an entry of its log, and
+/// there is no way back behind it.
 ///
-/// Members are replaced one at a time, so that for a while some can do more than others. What is new waits for the version that has it.
+/// Members are replaced one at a time, so that for a while some can do more than others. A new feature waits for the
+/// version that has it.
 package struct ClusterVersion: RawRepresentable, Comparable, Hashable, Sendable, CustomStringConvertible {
   package let rawValue: UInt32
 

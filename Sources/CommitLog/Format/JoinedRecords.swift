@@ -4,7 +4,7 @@ import NIOCore
 struct JoinedRecords {
   private(set) var offsets: Range<Offset>
   let leaderEpoch: Int32
-  /// Of the first record and the latest one, in milliseconds.
+  /// The timestamp of the first record and the highest timestamp, in milliseconds.
   private var timestamps: (first: Int64, maximum: Int64)
   private var count: UInt32 = 0
   private var payload = ByteBuffer()
@@ -15,7 +15,7 @@ struct JoinedRecords {
     (offsets, leaderEpoch, timestamps) = (offset..<offset, batch.leaderEpoch, (timestamp, timestamp))
   }
 
-  /// Of the records.
+  /// The encoded size of the records.
   var byteCount: Int { payload.readableBytes }
 
   var batch: TopicBatch {

@@ -1,6 +1,6 @@
 /// Names a partition of the cluster, whatever its topic. A number is given once and never again; 0 is the partition of topic `log`.
 ///
-/// What users call "partition 3 of orders" is its index among the partitions of that topic, which is something else.
+/// This is not the partition's index within its topic, which users mean by "partition 3 of orders".
 package struct PartitionNumber: RawRepresentable, Comparable, Hashable, Sendable, CustomStringConvertible {
   package let rawValue: UInt32
 

@@ -21,7 +21,7 @@ extension RecordBatch {
     /// Length in bytes of the batch that ``finish()`` would give now.
     package var byteCount: Int { buffer.readableBytes }
 
-    /// What ``byteCount`` would be at most after another value of that many bytes.
+    /// An upper bound on ``byteCount`` after appending a value of `valueBytes` bytes.
     package func byteCount(appending valueBytes: Int) -> Int {
       byteCount + RecordFrame.maximumHeaderBytes + valueBytes
     }

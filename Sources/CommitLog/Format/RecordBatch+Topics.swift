@@ -58,7 +58,7 @@ extension RecordBatch {
     self.init(wellFormed: buffer)
   }
 
-  /// Of version 2 or 3.
+  /// Whether the entry has format version 2 or 3.
   var hasTopicLayout: Bool { field(at: 0, as: UInt32.self) != BatchLayout.magic }
 
   /// Whether changes follow its batches, which makes it an entry of version 3.
@@ -66,7 +66,7 @@ extension RecordBatch {
 
   private var changesLength: Int { holdsChanges ? Int(field(at: BatchLayout.changesLength, as: UInt32.self)) : 0 }
 
-  /// What follows its batches; empty in an entry of version 2.
+  /// The encoded state changes that follow the entry's batches; empty in an entry of version 2.
   var encodedChanges: ByteBuffer {
     var bytes = buffer
     bytes.moveReaderIndex(forwardBy: byteCount - changesLength)
@@ -101,7 +101,7 @@ extension RecordBatch {
 
   package var topicPartCount: Int { holdsTopics ? Int(field(at: BatchLayout.number, as: UInt32.self)) : 0 }
 
-  /// What the leader writes into each batch: its term, and a checksum of what Kafka's own does not cover.
+  /// Writes the leader's term into each batch, and a checksum of the bytes that Kafka's own does not cover.
   mutating func stampTopics(_ term: Term) {
     let (epoch, end) = (TopicBatch.epoch(of: term).bigEndian, byteCount - changesLength)
     buffer.withUnsafeMutableReadableBytes { bytes in
@@ -117,7 +117,7 @@ extension RecordBatch {
     }
   }
 
-  /// Of the body without its batches, which have checksums of their own.
+  /// The checksum of the body without its batches, which have checksums of their own.
   private static func topicsChecksum(of buffer: ByteBuffer, changesLength: Int) -> UInt32 {
     buffer.withUnsafeReadableBytes { bytes in
       let prefix = CRC32C.checksum(
@@ -223,12 +223,13 @@ package struct TopicParts: Sequence, Sendable {
     }
   }
 
-  /// Of the partition's number and of the first bytes of its batch, which the leader writes: Kafka's own checksum covers the rest.
+  /// The checksum of the partition's number and the first bytes of its batch, which the leader writes: Kafka's own
+  /// checksum covers the rest.
   static func checksum(of part: UnsafeRawBufferPointer) -> UInt32 {
     CRC32C.checksum(UnsafeRawBufferPointer(rebasing: part[4..<BatchLayout.stampBytes + TopicBatchLayout.attributes]))
   }
 
-  /// Of a stamp and the batch behind it, of which there are as many bytes as a batch's header has.
+  /// The length of a stamp and the batch after it. `part` must extend at least through the batch's header.
   static func length(of part: UnsafeRawBufferPointer) -> Int {
     let length = part.loadUnaligned(fromByteOffset: BatchLayout.stampBytes + TopicBatchLayout.length, as: UInt32.self)
     return BatchLayout.stampBytes + TopicBatchLayout.bytesBeforeLength + Int(length.bigEndian)

@@ -68,7 +68,7 @@ package struct RecordBatch: Sendable, Hashable {
   }
 }
 
-// What the leader stamped.
+// The fields that the leader sets.
 extension RecordBatch {
   package var index: LogIndex { LogIndex(field(at: BatchLayout.index)) }
   package var term: Term { Term(field(at: BatchLayout.term)) }
@@ -80,7 +80,7 @@ extension RecordBatch {
   package var nextOffset: Offset { baseOffset.advanced(by: count) }
 }
 
-// What the producer made.
+// The fields that the producer sets.
 extension RecordBatch {
   package var attributes: BatchAttributes {
     guard let attributes = BatchAttributes(rawValue: field(at: BatchLayout.attributes)) else {
@@ -103,7 +103,7 @@ extension RecordBatch {
       sequence: field(at: BatchLayout.sequence))
   }
 
-  /// Of the records of `log`; the append time in an entry that has none.
+  /// The timestamp of the first record of topic `log`; the append time in an entry that has none.
   package var firstTimestamp: Timestamp {
     hasTopicLayout ? appendTime : Timestamp(microseconds: field(at: BatchLayout.firstTimestamp))
   }
@@ -184,8 +184,8 @@ extension BatchCodec {
 }
 
 extension RecordBatch {
-  /// What the records of a compressed batch may have in all, in bytes: what 64 producers at once may make a server hold is
-  /// 4 GiB still, and a batch above a few megabytes gains nothing.
+  /// The maximum total size of a compressed batch's records, in bytes. Even so, 64 concurrent producers can make a
+  /// server hold 4 GiB, and a batch above a few megabytes gains nothing.
   package static let maximumDecompressedBytes = 64 << 20
 
   /// The same records, compressed; not stamped. A batch that is compressed already, or of another kind, stays as it is.

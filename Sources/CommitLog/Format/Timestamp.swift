@@ -26,7 +26,8 @@ package struct Timestamp: Comparable, Hashable, Sendable, CustomStringConvertibl
     Timestamp(microseconds: Int64(clamping: Int128(microseconds) + duration.attoseconds / 1_000_000_000_000))
   }
 
-  /// What is later than this has not come yet: clocks that anybody looks after differ by less than a minute.
+  /// The latest time that clock skew can explain; later times are in the future. Maintained clocks differ by less than
+  /// a minute.
   package var believable: Timestamp { advanced(by: .seconds(60)) }
 
   package var description: String { "\(microseconds) µs" }

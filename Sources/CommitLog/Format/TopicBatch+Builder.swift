@@ -22,7 +22,7 @@ extension TopicBatch {
     /// Length in bytes of the batch that ``finish()`` would give now.
     package var byteCount: Int { buffer.readableBytes }
 
-    /// What ``byteCount`` would be after this record.
+    /// The value of ``byteCount`` after appending this record.
     package func byteCount(appending record: TopicRecord) -> Int {
       let length = encodedLength(
         key: record.key, value: record.value, headers: record.headers,

@@ -50,7 +50,7 @@ extension TopicBatch {
 }
 
 extension ByteBuffer {
-  /// Of bytes that ``TopicBatch/recordPayload(limit:)`` has checked.
+  /// Calls `body` for each record. ``TopicBatch/recordPayload(limit:)`` must have checked the bytes.
   func forEachRecord(_ body: (TopicRecordFrame, UnsafeRawBufferPointer) -> Void) {
     withUnsafeReadableBytes { bytes in
       var position = 0

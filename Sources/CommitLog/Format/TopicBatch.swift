@@ -47,7 +47,7 @@ package struct TopicBatch: Hashable, Sendable {
   }
 }
 
-// What the leader stamped.
+// The fields that the leader sets.
 extension TopicBatch {
   package var baseOffset: Offset { Offset(field(at: TopicBatchLayout.baseOffset)) }
   package var leaderEpoch: Int32 { field(at: TopicBatchLayout.leaderEpoch) }
@@ -61,7 +61,7 @@ extension TopicBatch {
   var span: UInt32 { field(at: TopicBatchLayout.lastOffsetDelta, as: UInt32.self) &+ 1 }
 }
 
-// What the producer made.
+// The fields that the producer sets.
 extension TopicBatch {
   var attributes: TopicBatchAttributes { TopicBatchAttributes(rawValue: field(at: TopicBatchLayout.attributes)) }
 
@@ -82,7 +82,7 @@ extension TopicBatch {
   package var count: UInt32 { field(at: TopicBatchLayout.count) }
 
   package var firstTimestamp: Timestamp { Timestamp(milliseconds: field(at: TopicBatchLayout.firstTimestamp)) }
-  /// What the producer says is the latest: nothing compares it with the records.
+  /// The highest timestamp, as the producer states it: nothing compares it with the records.
   package var maximumTimestamp: Timestamp { Timestamp(milliseconds: field(at: TopicBatchLayout.maximumTimestamp)) }
 
   /// nil when the producer does not ask for its retries to be told from new batches, and for a control batch.

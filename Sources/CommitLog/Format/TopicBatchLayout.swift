@@ -1,7 +1,7 @@
 /// Byte offsets of a Kafka record batch of format 2. All integers are big-endian.
 enum TopicBatchLayout {
   static let baseOffset = 0
-  /// Of what follows the length itself.
+  /// The length field, which counts the bytes after itself.
   static let length = 8
   static let leaderEpoch = 12
   /// At the same position in all of Kafka's formats.
@@ -19,12 +19,12 @@ enum TopicBatchLayout {
   static let payload = 61
 
   static let format: UInt8 = 2
-  /// What a batch has before and with its length.
+  /// The size of a batch up to and including its length field.
   static let bytesBeforeLength = 12
-  /// What Kafka's own producers write before a leader has stamped the batch.
+  /// The epoch that Kafka's own producers write before a leader has stamped the batch.
   static let noLeaderEpoch: Int32 = -1
   static let noProducer: Int64 = -1
-  /// Of a control batch.
+  /// The sequence number of a control batch.
   static let noSequence: Int32 = -1
 }
 

@@ -2,7 +2,7 @@
 package struct TopicProducer: Hashable, Sendable {
   package let id: Int64
   package let epoch: Int16
-  /// Of the first record in the batch.
+  /// The sequence number of the first record in the batch.
   package let sequence: Int32
 
   /// None of them may be negative: to Kafka that means no producer. Check what a client sends before.

@@ -2,7 +2,7 @@ package import NIOCore
 
 /// A record of a topic. Where it comes from a batch, key and values are slices of the batch's bytes.
 package struct TopicRecord: Hashable, Sendable {
-  /// What a producer says about a record. Names may repeat, and their order is kept.
+  /// Metadata that a producer attaches to a record. Names may repeat, and their order is kept.
   package struct Header: Hashable, Sendable {
     package var name: String
     package var value: ByteBuffer?

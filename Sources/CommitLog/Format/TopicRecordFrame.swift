@@ -48,7 +48,7 @@ struct TopicRecordWriter {
 struct TopicRecordReader {
   private let bytes: UnsafeRawBufferPointer
   private(set) var position: Int
-  /// What is there is not read.
+  /// The position at which reading stops (exclusive).
   private var end: Int
 
   init(_ bytes: UnsafeRawBufferPointer, at position: Int) {
@@ -144,7 +144,7 @@ struct TopicRecordFrame {
   let key: Range<Int>?
   let value: Range<Int>?
   let headerCount: Int
-  /// Of the first header.
+  /// The position of the first header.
   let headers: Int
 
   /// Finds and checks the record that starts at `position`.

@@ -8,11 +8,11 @@ package struct TopicRecords: Sequence, IteratorProtocol, Sendable {
   private let baseOffset: Offset
   /// In milliseconds: that of a record is a distance from it.
   private let firstTimestamp: Int64
-  /// Of all records, when a leader set it.
+  /// The timestamp of all records, if a leader set it.
   private let appendTime: Timestamp?
   private var remaining: UInt32
   private let payload: ByteBuffer
-  /// Of the next record, in bytes from the start of the payload.
+  /// The position of the next record, in bytes from the start of the payload.
   private var position = 0
 
   /// - Parameter payload: not compressed, and checked by ``validate(_:count:holes:)``.

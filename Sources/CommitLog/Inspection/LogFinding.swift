@@ -17,7 +17,7 @@ package struct LogFinding: Hashable, Sendable, CustomStringConvertible {
   package var description: String { "\(file) at byte \(position): \(what)" }
 }
 
-/// What verifying a segment found.
+/// The result of verifying a segment.
 package struct SegmentReport: Sendable {
   package let file: String
   /// Where it begins by its header; nil when that is unreadable.

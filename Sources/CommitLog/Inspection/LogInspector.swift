@@ -44,7 +44,7 @@ package struct LogInspector: Sendable {
     bases = try LogState.storeBases(directory).filter { base in !isReplaced && last.map { base <= $0 } ?? true }
   }
 
-  /// What a file holds, or what is wrong with it.
+  /// Returns a file's contents, or the damage that reading it found.
   private static func finding<Value>(
     _ read: () throws(LogError) -> Value
   ) throws(LogError) -> (value: Value?, damage: LogFinding?) {
@@ -56,7 +56,7 @@ package struct LogInspector: Sendable {
     }
   }
 
-  /// What is to be said of files that are no segments.
+  /// The findings about files other than segments.
   private var findings: [LogFinding] {
     var findings = noteDamage + [voteDamage].compactMap(\.self)
     if let pendingReset {
@@ -87,7 +87,7 @@ package struct LogInspector: Sendable {
       var segment = verify(base, after: previous)
       if base == bases.last { checkEnd(of: &segment) }
       try report(segment)
-      // What follows damage is judged by itself.
+      // A segment after a damaged one is checked on its own.
       previous = segment.isDamaged ? nil : segment
     }
   }
@@ -234,7 +234,7 @@ package struct LogInspector: Sendable {
     _ what: String, in store: Store, at position: FilePosition, size: FilePosition, isLast: Bool,
     _ report: inout SegmentReport
   ) throws(LogError) {
-    // What stays of a cut was synced, with a mark behind it or not.
+    // The bytes that a truncation keeps were synced, whether or not a sync mark follows them.
     guard isLast, pendingCut == nil else { return report.add(.damage, store.file.path, position, what) }
     switch try store.judge(what, at: position, size: size) {
     case .unused: return

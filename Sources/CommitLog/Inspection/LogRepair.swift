@@ -29,7 +29,7 @@ package struct LogRepair {
   }
 
   package struct Outcome: Sendable {
-    /// What was mended, or finished.
+    /// The problems that were repaired and the interrupted changes that were finished.
     package fileprivate(set) var mended: [LogFinding] = []
     /// Where the log was cut, or would have to be.
     package fileprivate(set) var damage: LogFinding?

@@ -4,7 +4,7 @@ import NIOCore
 protocol DurableNote {
   static var name: String { get }
   static var maximumBytes: Int { get }
-  /// What is under way, for errors.
+  /// The name of the change in progress, for error messages.
   static var change: String { get }
 
   var incarnation: LogIncarnation { get }

@@ -22,11 +22,11 @@ extension Log {
     /// Larger tables of producers, groups and transactions are left out of checkpoints, from cluster version 3 on. Whoever writes
     /// such a log must call ``Log/saveState(forStartBefore:)``, or it keeps its oldest segments. 1 MiB is synced in milliseconds.
     package var maximumInlineTableBytes = 1 << 20
-    /// Of the records that are read from object storage.
+    /// The limits of the cache for records that are read from object storage.
     package var remoteCache = ChunkCache.Limits()
     /// The offset of the first record of a new log. A log that exists keeps its own.
     package var initialOffset: Offset
-    /// Of a new log, for simulations that replay; nil: a random one.
+    /// The incarnation of a new log, for simulations that replay; nil: a random one.
     package var initialIncarnation: LogIncarnation?
 
     package init(

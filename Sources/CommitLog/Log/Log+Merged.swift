@@ -65,7 +65,7 @@ extension Log {
         guard wantsMore else { break }
       }
     } catch {
-      // What comes before the damage, or is in the cache, is given out; the next read reports the rest.
+      // Return the batches that precede the damage or are cached; the next read reports the rest.
       guard !found.isEmpty else { throw error }
     }
     return found.isEmpty && next == offset ? nil : (found, next)

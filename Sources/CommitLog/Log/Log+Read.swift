@@ -74,7 +74,7 @@ extension Log {
         case .end:
           break walk
         case .invalid(let what):
-          // What comes before the damage is given out; the next read reports it.
+          // Return the batches that precede the damage; the next read reports it.
           guard batches.isEmpty else { return batches }
           throw files.store.damaged(at: cursor.position, what)
         }

@@ -160,9 +160,9 @@ extension Log {
 
 /// By the clocks of the leaders.
 package struct LogTimes: Hashable, Sendable {
-  /// Of any batch that was ever in the log; nil for none.
+  /// The latest append time of any batch that was ever in the log; nil for none.
   package var latest: Timestamp?
-  /// Of the last batch; nil when the last segment has none.
+  /// The append time of the last batch; nil when the last segment has none.
   package var newest: Timestamp?
 
   package init(latest: Timestamp?, newest: Timestamp?) {

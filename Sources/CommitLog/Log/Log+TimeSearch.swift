@@ -14,7 +14,7 @@ extension Log {
       var finder = RangeFinder(log: self, catalog: catalog, partition: partition, search: search, readAhead: readAhead)
       let outcome: Result<TimeSearch.Step, LogError>
       do throws(LogError) { outcome = .success(try finder.nextStep(in: view)) } catch { outcome = .failure(error) }
-      // What was cut meanwhile may have looked like damage.
+      // A concurrent truncation may have looked like damage.
       guard try self.view().truncations == view.truncations else { return .askAgain }
       return try outcome.get()
     }

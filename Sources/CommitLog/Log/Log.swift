@@ -7,7 +7,7 @@ import Synchronization
 /// Calls that write do I/O under a lock of their own; readers take a lock for nanoseconds and do their I/O outside it.
 package final class Log: Sendable {
   package let configuration: Configuration
-  /// What opening found.
+  /// The findings from opening the log.
   package let recovery: RecoveryReport
   /// Up to where the log was committed when the disk was full, at least; nil: not known.
   package let committedWhenFull: LogIndex?
@@ -26,14 +26,14 @@ package final class Log: Sendable {
   /// Handed over by the writer, for ``saveState(forStartBefore:)``.
   let unsavedState = Mutex<(header: StoreHeader, state: DerivedState)?>(nil)
 
-  /// What readers see. Taken as a whole, used outside the lock.
+  /// A snapshot of the log for readers. Taken as a whole, used outside the lock.
   struct View {
     var segments: [Segment]
     var accepted: LogEnd
     var flushed: LogEnd
     /// The latest append time of any accepted batch.
     var maximumAppendTime: Timestamp
-    /// Of the last accepted batch, when the last segment has one.
+    /// The append time of the last accepted batch, if the last segment has one.
     var newestAppendTime: Timestamp?
     var failure: LogError?
     /// Grows whenever something is cut from the back: what was read meanwhile may be of before or after.
@@ -103,7 +103,7 @@ package final class Log: Sendable {
   package var segmentCount: Int { published.withLock { $0.segments.count } }
   /// Since the log was opened.
   package var appendedBytes: UInt64 { appended.load(ordering: .relaxed) }
-  /// Of all segments, and of the merged files that are on the disk.
+  /// The total size of all segments and of the merged files on disk.
   package var localBytes: UInt64 {
     let segments = published.withLock { $0.segments }
     return segments.reduce(0) { $0 + $1.readableEnd.rawValue } + merged.localFiles.reduce(0) { $0 + $1.bytes }
@@ -111,7 +111,7 @@ package final class Log: Sendable {
   /// Indexes of sealed segments that were missing or wrong, and were made anew from their stores.
   package var rebuiltIndexes: Int { cache.rebuilds.count }
 
-  /// What follows from all accepted batches.
+  /// The state derived from all accepted batches.
   package var derivedState: DerivedState { writer.withLock { $0.derived } }
 
   /// Whether nothing can be written any more.
@@ -208,7 +208,7 @@ package final class Log: Sendable {
     }
   }
 
-  /// What followed from all batches before the log's start.
+  /// Returns the log's start and the state derived from all batches before it.
   package func startState() throws(LogError) -> (start: LogEnd, state: DerivedState) {
     while true {
       let segment = try view().segments[0]
@@ -220,7 +220,7 @@ package final class Log: Sendable {
     }
   }
 
-  /// What ``saveVote(_:)`` saved last; empty at first.
+  /// The bytes that ``saveVote(_:)`` saved last; empty at first.
   package var vote: ByteBuffer { voteFile.withLock { $0.content } }
 
   /// Saves what must not be forgotten besides the log, up to ``maximumVoteBytes``. Durable on return; when it throws the log has

@@ -82,7 +82,7 @@ extension LogState {
     in directory: Directory, _ configuration: Log.Configuration
   ) throws(LogError) -> LogMetadata {
     for base in try storeBases(directory) {
-      // What an opening made that did not come as far as the metadata: a segment without a batch.
+      // An earlier opening that stopped before writing the metadata leaves a segment without a batch.
       let file = try directory.open(Store.name(base), .existing)
       let empty = UInt64(StoreHeader.bytes + DerivedState().encoded().readableBytes)
       guard try file.size() <= empty, base == LogIndex(1) else {

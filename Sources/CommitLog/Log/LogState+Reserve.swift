@@ -8,7 +8,8 @@
 extension LogState {
   /// With the suffix of a file that is being made, so that a version that knows no reserve removes it and has its room.
   static let reserveName = "reserve" + Directory.temporarySuffix
-  /// What is taken at once: enough for most, so that the rest stays when another process fills the disk.
+  /// The reserve is released in this many parts. One is enough for most writes, and the rest stays reserved if another
+  /// process fills the disk.
   private static let shareOfReserve = 8
   /// The first block stays, for the note.
   private static let blockBytes = 4096

@@ -1,5 +1,5 @@
 extension LogState {
-  /// What stays when the log is cut from the back.
+  /// The part of the log that remains after its tail is truncated.
   struct Cut {
     /// Number of segments that stay; the last of them is cut.
     let segments: Int
@@ -103,7 +103,8 @@ extension LogState {
     end = cut.position
     allocated = cut.position
     accepted = cut.end
-    // What stays was synced just now, or when its segment was sealed. Segments that were removed have no readers any more.
+    // The remaining batches were synced just now, or when their segment was sealed. Segments that were removed have no
+    // readers any more.
     showFlushed()
   }
 }

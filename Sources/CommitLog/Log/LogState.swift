@@ -1,4 +1,4 @@
-/// What the one writer of a log works on. All of its calls do I/O; readers see none of it but what ``Log`` publishes.
+/// The state of a log's single writer. All of its calls do I/O; readers see none of it but what ``Log`` publishes.
 struct LogState {
   let directory: Directory
   let configuration: Log.Configuration
@@ -27,13 +27,13 @@ struct LogState {
   var flushed: LogEnd
   /// Sealed since the last flush: synced, but not yet shown to readers. With the end of their batches.
   var sealedSinceFlush: [(segment: Segment, end: FilePosition)] = []
-  /// Of the blocks that are kept for a full disk, those that are there.
+  /// The current size of the reserve that is kept for a full disk.
   var reservedBytes = 0
   /// Why nothing more is done.
   var failure: LogError?
   var lock: DirectoryLock?
   var endMark: EndMark?
-  /// Of a segment that was just begun, for its ``StateFile``.
+  /// The header and state of a segment that was just begun, for its ``StateFile``.
   var unsavedState: (header: StoreHeader, state: DerivedState)?
 
   /// A write has reached this far.

@@ -1,4 +1,4 @@
-/// What opening a log found and did.
+/// The findings and repairs from opening a log.
 package struct RecoveryReport: Hashable, Sendable {
   package struct TornTail: Hashable, Sendable {
     package let file: String

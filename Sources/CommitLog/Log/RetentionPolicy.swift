@@ -43,10 +43,10 @@ package struct RetentionPolicy: Hashable, Sendable {
   }
 }
 
-/// What retention looks at.
+/// The facts about a segment that retention needs.
 package struct SegmentSummary: Hashable, Sendable {
   package var start: LogEnd
-  /// Of its flushed batches.
+  /// The end of its flushed batches.
   package var end: LogEnd
   package var bytes: UInt64
   /// By when all of its batches had been appended; nil for none, or when no clock tells.

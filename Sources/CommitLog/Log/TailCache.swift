@@ -9,12 +9,12 @@ struct TailCache {
   private var sortedCount = 0
   /// The same batches of each partition that has any here, in order.
   private var partitions: [PartitionNumber: CircularBuffer<PartitionBatch>] = [:]
-  /// What is read is before this index.
+  /// Reads return only entries before this index.
   private var flushed: LogIndex
 
   private struct PartitionBatch {
     var batch: TopicBatch
-    /// Of its entry.
+    /// The index of the entry that holds the batch.
     var index: LogIndex
   }
 
@@ -138,7 +138,7 @@ struct TailCache {
     }
   }
 
-  /// What a batch keeps alive, which may be more than its own bytes, and what its partitions' entries take.
+  /// The memory that a batch keeps alive, which may exceed its own size, plus that of its partitions' entries.
   private static func cost(_ batch: RecordBatch) -> Int {
     max(batch.buffer.storageCapacity, batch.byteCount) + batch.topicPartCount * MemoryLayout<PartitionBatch>.stride
   }

@@ -52,9 +52,9 @@ package struct ChunkCache: Sendable {
   /// The partitions that were read in this period of ``readerTimeout``, and how many in the one before.
   private var readers: (current: Set<PartitionNumber>, earlier: Int, until: NIODeadline) = ([], 0, .distantPast)
   private var loadCount = 0
-  /// Of the chunks that are queued, loading or unread.
+  /// The total size of the chunks that are queued, loading or unread.
   private var pendingBytes = 0
-  /// Of the chunks that are loading or loaded.
+  /// The total size of the chunks that are loading or loaded.
   package private(set) var heldBytes = 0
 
   package init(_ limits: Limits) { self.limits = limits }
@@ -90,7 +90,7 @@ package struct ChunkCache: Sendable {
     for chunk in chunks { if let why = failures[chunk] { return .failed(chunk, why: why, isDamage: isDamage) } }
     let missing = chunks.filter { peek($0) == nil }
     if pendingBytes >= limits.capacityBytes / 4 * 3, missing.contains(where: { slots[$0] == nil }) {
-      // What nobody has read yet gives way first.
+      // Chunks that nobody has read yet give way first.
       while pendingBytes >= limits.capacityBytes / 4 * 3, let oldest = unread.popFirst() { markRead(oldest.chunk) }
       guard pendingBytes < limits.capacityBytes / 4 * 3 else { return .busy }
     }

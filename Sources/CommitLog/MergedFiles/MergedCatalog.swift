@@ -22,7 +22,7 @@ final class MergedCatalog: Sendable {
   let indexes: RunIndexes
   /// The files whose runs are in memory, or missing.
   let unindexed: [MergedFile]
-  /// Of each unindexed file; empty for one that is missing.
+  /// The directory of each unindexed file; empty for one that is missing.
   private let directories: [[StoredRun]]
   /// In the order of their offsets.
   private let locations: [PartitionNumber: [Location]]

@@ -9,7 +9,7 @@ struct Run: Hashable, Sendable {
   var bytes: UInt64 = 0
   /// None of its records has a successor with the same key before this offset. Its own start, or else its end or later.
   var cleanedThrough: Offset
-  /// Of the tombstones and transaction markers that compaction has seen and kept.
+  /// The lowest offset of the tombstones and transaction markers that compaction has seen and kept.
   var firstTombstone: Offset?
 
   var isClean: Bool { cleanedThrough >= offsets.upperBound }
@@ -17,7 +17,7 @@ struct Run: Hashable, Sendable {
   /// How many offsets it covers, if it has any records.
   var storedOffsets: UInt64 { bytes == 0 ? 0 : offsets.upperBound.rawValue - offsets.lowerBound.rawValue }
 
-  /// What is left of it from `start` on, with its share of the bytes; nil: nothing.
+  /// The part of the run from `start` on, with its share of the bytes; nil if that is empty.
   func suffix(from start: Offset) -> Run? {
     guard start < offsets.upperBound else { return nil }
     guard start > offsets.lowerBound else { return self }

@@ -26,7 +26,7 @@ struct MergedFileWriter {
   private var table = ByteBuffer()
   private var block = ByteBuffer()
   private var blockEnd = Offset(0)
-  /// What the batches that are being added belong to.
+  /// The input run whose batches are being added.
   private var source: Run?
   /// For the ``TimeIndex``: the open run's ranges, and those of the file's earlier runs.
   private var runTimes = TimedRangeBuilder(from: Offset(0))
@@ -34,7 +34,7 @@ struct MergedFileWriter {
 
   init(_ point: MergePoint, in directory: Directory) { (self.point, self.directory) = (point, directory) }
 
-  /// What is left of the run's batches follows.
+  /// Begins an input run. The caller adds its remaining batches next.
   mutating func begin(_ run: Run, in newClass: RetentionClass) throws(LogError) {
     coverSource()
     if let open, newClass != retentionClass || !canJoin(open, run) { try endRun() }

@@ -147,7 +147,7 @@ private final class CachedRun: ReadOnlyFile {
     }
   }
 
-  /// Of the block that holds the offset; an estimate while the table of blocks is not in the cache.
+  /// The position of the block that holds the offset; an estimate while the table of blocks is not in the cache.
   func position(of offset: Offset, isCached: Bool) -> UInt64 {
     let stored = run.stored
     guard offset > stored.run.offsets.lowerBound else { return stored.position }

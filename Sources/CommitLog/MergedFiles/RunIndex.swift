@@ -18,7 +18,7 @@ final class RunIndex: Sendable {
   private static let trailerBytes = 12
   private static let runsInSpan = 256
 
-  /// What some runs add up to.
+  /// The sums over a set of runs.
   struct Totals: Equatable, Sendable {
     var count: UInt64 = 0
     var bytes: UInt64 = 0

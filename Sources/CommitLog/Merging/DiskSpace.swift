@@ -28,7 +28,7 @@ package struct DiskSpace: Hashable, Sendable {
     (self.freeBytes, self.totalBytes, self.segmentBytes) = (freeBytes, totalBytes, segmentBytes)
   }
 
-  /// What stays free for merges, since only they can free more.
+  /// The disk space that stays free for merges, since only they can free more.
   package var requiredBytes: UInt64 {
     min(max(Self.requiredSegments * segmentBytes, Self.leastRequiredBytes), totalBytes / Self.requiredShare)
   }
@@ -40,7 +40,7 @@ package struct DiskSpace: Hashable, Sendable {
   /// Whether segments may stay for a slow follower or the archive.
   package var canHoldSegments: Bool { freeBytes >= Self.requiredSegments * segmentBytes && pressure != .short }
 
-  /// What one merge may write. Producers go on writing meanwhile.
+  /// The number of bytes that one merge may write. Producers go on writing meanwhile.
   package var mergeBytes: UInt64 { freeBytes - min(freeBytes / 8, segmentBytes) }
 
   /// The size of a ``MergeReserve`` with which one segment can be merged, or a file of which a quarter can go; 0 if the disk is too

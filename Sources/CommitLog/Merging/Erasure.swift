@@ -3,7 +3,7 @@
 /// The log does not say when a record was removed. So a sweep erases all that was removed before it began, and sweeps begin often
 /// enough to meet the deadline. That also bounds their cost: a byte is written once for each sweep, not for each removal.
 package struct Erasure: Sendable {
-  /// What the planner is asked to erase.
+  /// The scope of an erasure, as given to the planner.
   package struct Target: Equatable, Sendable {
     /// Segments and files from before this entry are to have no removed records.
     var index: LogIndex
@@ -21,7 +21,7 @@ package struct Erasure: Sendable {
     }
   }
 
-  /// What one member has on its disk.
+  /// The state of the files on one member's disk.
   package struct Disk: Sendable {
     /// The generation of the manifest of which it has every file, and no older one; nil: it lacks some.
     var completeAt: LogIndex?
@@ -112,7 +112,7 @@ package struct Erasure: Sendable {
     (erasedBefore, erasedIndex, self.sweep) = (sweep.target.erases(before: sweep.start), sweep.target.index, nil)
   }
 
-  /// What the sweep has yet to do, for people.
+  /// A human-readable description of the sweep's remaining work.
   package var progress: String? {
     guard let sweep else { return nil }
     guard sweep.isMerging else { return "waiting for " + sweep.unfinishedMembers.joined(separator: ", ") }

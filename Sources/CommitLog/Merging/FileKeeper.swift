@@ -5,7 +5,7 @@ import Synchronization
 ///
 /// Its methods block on the disk. One caller at a time uses them; ``report`` is for any thread.
 package final class FileKeeper: Sendable {
-  /// What is left to the caller.
+  /// Work that is left to the caller.
   package enum Chore: Hashable, Sendable {
     /// Copy these from another member; of a stored one, only its directory.
     case fetch([MergedFile])
@@ -168,7 +168,7 @@ package final class FileKeeper: Sendable {
   }
 }
 
-/// What a replica tells its leader of its files.
+/// A replica's report to its leader about its files.
 package struct FileReport: Hashable, Sendable {
   package enum Outcome: Hashable, Sendable {
     /// They are durable.
@@ -197,7 +197,7 @@ package struct FileReport: Hashable, Sendable {
 }
 
 extension MergePoint {
-  /// What the leader makes of the voters' reports; nil: it waits for more.
+  /// The leader's decision, given the voters' reports; nil: it waits for more.
   ///
   /// - Parameters:
   ///   - reports: of the voters that answer.

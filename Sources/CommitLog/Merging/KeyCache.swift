@@ -5,7 +5,7 @@
 struct KeyCache {
   private var compactors: [PartitionNumber: Compactor] = [:]
   private var keyCount = 0
-  /// Of the last merge that used it.
+  /// The point of the last merge that used the cache.
   private var point = LogIndex(0)
 
   /// Forgets all if a merge that was not carried out here has made one of the files, for it may have removed records.

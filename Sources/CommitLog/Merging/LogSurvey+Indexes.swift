@@ -1,4 +1,5 @@
-/// Of stored files, a survey has only the runs that retention gets to next. When a start has passed them, the next survey has the next.
+/// For stored files, a survey holds only the runs that retention reaches next. When a start has passed them, the next
+/// survey has the next.
 extension LogSurvey {
   /// The spans of one index that lie wholly before the starts, and what they have of each of its files.
   struct DeadSpans: Sendable {

@@ -3,7 +3,8 @@
 extension LogSurvey {
   /// A partition may exceed its limit by a quarter, so that it is not read again after every few records.
   private static let surplusShare: UInt64 = 4
-  /// What one survey reads. The rest waits for the next, which the new starts bring about.
+  /// The number of bytes that one survey may read. The rest waits for the next survey, which the new start offsets
+  /// trigger.
   private static let budgetBytes: UInt64 = 256 << 20
   private static let readBytes = 1 << 20
 

@@ -1,6 +1,6 @@
-/// What the survey knows of the record at one offset, and how near retention is to it.
+/// The survey's estimate of the age of the record at one offset, and of how near retention is to it.
 package struct RecordOutlook: Equatable, Sendable {
-  /// Of the run that holds it.
+  /// The append times of the run that holds the record.
   package var appended: ClosedRange<Timestamp>
   /// The age from which it may be deleted; nil: none.
   package var maximumAge: Duration?
@@ -48,7 +48,8 @@ extension LogSurvey {
     source == .span ? run.times.lowerBound : run.times.upperBound
   }
 
-  /// Of the partitions that share the cluster's limit in bytes: for each time at which runs end, the bytes of those and all later runs.
+  /// For each time at which runs end, the size of those and all later runs. Only the partitions that share the
+  /// cluster's size limit count.
   var sharedBytesFromEachEnd: [Timestamp: UInt64] {
     var bytesByEnd: [Timestamp: UInt64] = [:]
     for (_, history) in PartitionHistories(self) where history.settings.followsCluster {

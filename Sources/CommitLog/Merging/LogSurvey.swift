@@ -1,4 +1,4 @@
-/// What each file of a log holds of each partition: all that retention and merging are planned by.
+/// A summary of each partition's data in each file of a log: the sole basis for planning retention and merges.
 package struct LogSurvey: Sendable {
   struct Segment: Sendable {
     var entries: Range<LogIndex>
@@ -20,7 +20,8 @@ package struct LogSurvey: Sendable {
     }
   }
 
-  /// What a segment has of one partition. A third the size of a ``Run``, for there is one for each partition in each segment.
+  /// One partition's part of a segment. A third the size of a ``Run``, for there is one for each partition in each
+  /// segment.
   struct Share: Sendable {
     var partition: PartitionNumber
     var bytes: UInt32
@@ -183,7 +184,7 @@ extension Log {
   }
 }
 
-/// What follows from the entries that are committed, and flushed in one replica's log.
+/// The state derived from the entries that are committed, and flushed in one replica's log.
 package struct CommittedState: Sendable {
   package var state: DerivedState
   /// Behind the last of them.

@@ -1,11 +1,12 @@
-/// What a leader proposes next so that space comes back: new starts, a merge, or the end of a segment. A value without I/O.
+/// Plans a leader's next proposal to reclaim disk space: new start offsets, a merge, or the end of a segment. A value
+/// without I/O.
 package struct MergePlanner {
   package struct Limits: Equatable, Sendable {
     package var retention: RetentionPolicy
     package var segmentBytes: UInt64
-    /// What a merge may write, by the fullest member.
+    /// The number of bytes that a merge may write, set by the fullest disk in the quorum with the most free space.
     package var roomBytes = UInt64.max
-    /// Of the same member's disk.
+    /// The pressure on that same disk.
     package var pressure = DiskSpace.Pressure.ample
     /// A follower or the archive still wants the entries from here on.
     package var wantedFrom = LogIndex(.max)
@@ -34,7 +35,7 @@ package struct MergePlanner {
     /// nil: there is something to do, or would be with more space. Planning takes time for each partition in each segment, which an
     /// idle cluster should not spend.
     package var pause: Pause?
-    /// Of the segments and files that the erasure has yet to replace; 0: none.
+    /// The size of the segments and files that the erasure has yet to replace; 0: none.
     package var unerasedBytes: UInt64 = 0
   }
 
@@ -77,15 +78,16 @@ package struct MergePlanner {
   /// The leader downloads a stored file to write it again, so only a quarter of it may be left.
   private static let liveShareOfStored: UInt64 = 4
 
-  /// What a file or segment has, in bytes.
+  /// The totals of one file or segment. Sizes are in bytes.
   private struct Tally {
     var live: UInt64 = 0
-    /// Of `live`, what compaction should go through.
+    /// The part of `live` that compaction should process.
     var dirty: UInt64 = 0
     var partitions: [PartitionNumber] = []
     /// A topic's settings ask for compaction by now, whatever it costs.
     var isOverdue = false
-    /// Of the runs that have records. Unlike bytes, they tell exactly whether a start has moved into a run.
+    /// The number of live offsets in the runs that have records. Unlike bytes, they tell exactly whether a start has
+    /// moved into a run.
     var liveOffsets: UInt64 = 0
     /// It has removed or superseded records that the erasure asks for.
     var needsErasing = false
@@ -100,9 +102,9 @@ package struct MergePlanner {
   private let survey: LogSurvey
   private var limits: Limits
   private let now: Timestamp
-  /// Of the records between the starts and ends of all partitions.
+  /// The size of the records between the start and end offsets of all partitions.
   package private(set) var liveBytes: UInt64 = 0
-  /// Of `log`, and of the partitions whose start moves.
+  /// The start offsets of `log` and of the partitions whose start moves.
   private var newStarts: [PartitionNumber: Offset] = [:]
   /// The first sealed segment that has records behind those starts.
   private var firstNeeded = Int.max
@@ -229,7 +231,8 @@ package struct MergePlanner {
 
   // MARK: Erasure
 
-  /// What was written since the target has none of the records that were removed before it.
+  /// Marks the files and segments that need erasing. Those written since the target have none of the records that were
+  /// removed before it.
   private mutating func findRemovedRecords(for target: Erasure.Target) {
     func check(_ source: PartitionHistory.Source, storedOffsets: UInt64, isForced: Bool = false) {
       guard isForced || storedOffsets > tallies[source]?.liveOffsets ?? 0 else { return }

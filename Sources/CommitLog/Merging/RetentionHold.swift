@@ -17,7 +17,7 @@ package struct RetentionHold: Hashable, Sendable {
   package var state: State
   /// In seconds since 1970; 0: ``defaultSeconds`` from when the node starts.
   package var until: Int64
-  /// Of the leader that set it.
+  /// The term of the leader that set the hold.
   package var term: UInt64
   package var sequence: UInt64
 

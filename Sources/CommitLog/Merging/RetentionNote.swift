@@ -1,7 +1,7 @@
 import NIOCore
 
-/// What each member remembers about retention in a small file beside its log. Version 2 has no entry for it, and releases that do not
-/// know the file ignore it.
+/// The retention state that each member keeps in a small file beside its log. Version 2 has no entry for it, and
+/// releases that do not know the file ignore it.
 ///
 /// Notes can be merged in any order with the same result. A leader stores a change on a quorum, and a new leader reads a quorum before it
 /// deletes anything.
@@ -16,7 +16,7 @@ package struct RetentionNote: Hashable, Sendable {
     (self.hold, self.erasedBefore) = (hold, erasedBefore)
   }
 
-  /// Of a data directory that was just restored.
+  /// The note of a data directory that was just restored.
   package static let restored = RetentionNote(hold: RetentionHold(.restored, until: 0))
 
   package mutating func merge(_ other: RetentionNote) {
@@ -24,7 +24,7 @@ package struct RetentionNote: Hashable, Sendable {
     erasedBefore = [erasedBefore, other.erasedBefore].compactMap(\.self).max()
   }
 
-  /// What a node starts with.
+  /// Creates the note that a node starts with.
   ///
   /// - Parameter stored: nil: the file cannot be read. It may have had a hold, so there is one until a member has a better note.
   package init(startingWith stored: RetentionNote?, now: Timestamp) {

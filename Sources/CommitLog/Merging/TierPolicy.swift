@@ -7,7 +7,7 @@ package struct TierPolicy: Hashable, Sendable {
   /// Files that retention and compaction may still need in a manifest that tiering has filled.
   private static let spareFiles = 256
 
-  /// What segments and merged files should take on a disk.
+  /// The target size of the segments and merged files on one disk.
   package let localBytes: UInt64
   private let segmentBytes: UInt64
 

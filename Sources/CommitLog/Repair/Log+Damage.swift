@@ -33,7 +33,7 @@ extension Log {
   package enum DataFile: Hashable, Sendable {
     case segment(LogIndex)
     case merged(MergedFile)
-    /// Of stored files, by its number.
+    /// An index of the runs in stored files, identified by its number.
     case runIndex(UInt64)
   }
 

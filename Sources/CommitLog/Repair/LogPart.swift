@@ -1,4 +1,5 @@
-/// What one replica gives another for the repair of a segment. Each replica has its own borders between segments, so it is never a file.
+/// The data that one replica sends another to repair a segment. Each replica has its own borders between segments, so
+/// it is never a file.
 package enum LogPart: Sendable {
   package enum Request: Hashable, Sendable {
     case entries(from: LogIndex)
@@ -9,7 +10,7 @@ package enum LogPart: Sendable {
   case entries([RecordBatch])
   case state(DerivedState, before: LogEnd)
 
-  /// Of the entries in one part, unless a single one is larger.
+  /// The maximum size of the entries in one part, unless a single entry is larger.
   static let maximumBytes = 1 << 20
 }
 

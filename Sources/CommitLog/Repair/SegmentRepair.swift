@@ -7,7 +7,7 @@ import NIOCore
 ///
 /// Its methods block on the disk. Nothing changes before the last step, except that a segment that takes the appends is sealed.
 package struct SegmentRepair: Sendable {
-  /// What the segment's verification found.
+  /// The error that verifying the segment found.
   package let damage: LogError
   private let log: Log
   private let segment: Segment

@@ -7,9 +7,9 @@ import NIOCore
 struct BatchLocations: Equatable {
   /// Where a batch is, relative to its ``Run``.
   struct Entry: Hashable {
-    /// Of the batch's first record.
+    /// The offset of the batch's first record.
     var offset: UInt32
-    /// Of the partition's stamp in the store.
+    /// The position of the partition's stamp in the store.
     var position: UInt32
 
     static let bytes = 8
@@ -18,7 +18,7 @@ struct BatchLocations: Equatable {
   /// Batches of one partition whose offsets 32 bits can tell apart, in order.
   struct Run: Equatable {
     let partition: PartitionNumber
-    /// Of the first batch.
+    /// The base offset of the first batch.
     let base: Offset
     var entries: [Entry]
   }

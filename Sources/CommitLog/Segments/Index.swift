@@ -210,7 +210,7 @@ struct IndexBuilder {
   let base: LogEnd
   private var lastPosition: FilePosition?
   private var maximumAppendTime = Timestamp(microseconds: .min)
-  /// Of the last batch.
+  /// The append time of the last batch.
   private(set) var newestAppendTime: Timestamp?
 
   init(base: LogEnd) {

@@ -50,7 +50,7 @@ struct IndexEntry: Hashable, Sendable {
   }
 }
 
-/// What a place in the log is looked up by.
+/// A key for looking up a batch in the log.
 enum LogKey: Sendable {
   case offset(Offset)
   case index(LogIndex)

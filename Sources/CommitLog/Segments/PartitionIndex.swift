@@ -29,7 +29,7 @@ final class PartitionIndex: Sendable {
     self.content = Mutex(content)
   }
 
-  /// Of a segment that gets more batches.
+  /// Creates the index of a segment that is still growing.
   convenience init(_ locations: BatchLocations = BatchLocations()) {
     self.init(.growing(locations))
   }
@@ -160,7 +160,7 @@ final class PartitionIndex: Sendable {
     var locations = BatchLocations()
     while case .batch(let entry, let position) = try cursor.next() { locations.add(entry, at: position) }
     let index = PartitionIndex(locations)
-    // Of a damaged store it has only the front, and must not outlive the damage.
+    // The index of a damaged store covers only its front, and must not outlive the damage.
     guard case .end = try cursor.next() else { return index }
     try index.seal(in: directory, header: store.header)
     return index

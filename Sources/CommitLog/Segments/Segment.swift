@@ -11,7 +11,7 @@ final class Segment: Sendable {
   private let files: Mutex<Files>
   /// Batches before this position are flushed: what readers may see.
   private let readable: Atomic<UInt64>
-  /// Of the first batch, once it was looked for; else the smallest value.
+  /// The append time of the first batch in microseconds, once it has been looked up; otherwise `Int64.min`.
   private let firstTime = Atomic<Int64>(.min)
 
   private enum Files {

@@ -197,7 +197,7 @@ final class Store: Sendable {
     SyncMark(position: position).encoded(seed: header.incarnation.checksumSeed)
   }
 
-  /// What bad bytes after the last good batch of a log are.
+  /// The classification of invalid bytes after the last good batch of a log.
   enum Tail {
     /// Zeros: room not yet used.
     case unused

@@ -23,7 +23,7 @@ struct StoreCursor {
 
   /// Next bytes to look at.
   private(set) var position: FilePosition
-  /// What a batch here must have. nil in the beginning: the first batch is taken as it comes.
+  /// The log end that the next batch must continue from. nil in the beginning: the first batch is taken as it comes.
   private(set) var expected: LogEnd?
   /// Position after the last mark seen.
   private(set) var markedEnd: FilePosition?

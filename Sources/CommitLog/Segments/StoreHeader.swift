@@ -65,7 +65,7 @@ struct StoreHeader: Hashable, Sendable {
   }
 
   static func decode(_ source: ByteBuffer) -> Result<StoreHeader, DecodingFailure> {
-    // What starts otherwise is refused by the check of the magic number.
+    // A header with an unknown version fails the check of the magic number.
     let version: UInt8 = source.getInteger(at: source.readerIndex + 3) ?? 0
     let format = StoreFormat(rawValue: version) ?? .log
     let magic = magic | UInt32(format.rawValue) << 24
@@ -93,8 +93,8 @@ struct StoreHeader: Hashable, Sendable {
   }
 }
 
-/// What a store may hold. A program that does not know a format refuses the store by its first bytes, before it takes entries that it
-/// cannot read for an unfinished write and cuts them off.
+/// The format of a store, which determines the entries that it may hold. A program that does not know a format refuses
+/// the store by its first bytes, before it takes entries that it cannot read for an unfinished write and cuts them off.
 enum StoreFormat: UInt8, Comparable, Sendable {
   /// Records of one log.
   case log = 1

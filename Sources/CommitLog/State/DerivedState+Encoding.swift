@@ -4,7 +4,7 @@ package import NIOCore
 extension DerivedState {
   /// 1 MiB: a configuration names some dozens of members at most.
   package static let maximumConfigurationBytes = 1 << 20
-  /// Of a cluster without topics.
+  /// The maximum encoded size of the state of a cluster without topics.
   static let maximumLogBytes =
     2 * (8 + 4 + maximumConfigurationBytes) + 8 + 4 + 16 * TermHistory.maximumRuns + ProducerTable.maximumEncodedBytes
   static let maximumEncodedBytes =
@@ -13,7 +13,8 @@ extension DerivedState {
     + AccessTable.maximumEncodedBytes + MirrorTable.maximumEncodedBytes + StateLimits.encodedBytes
     + Manifest.maximumStoredBytes + Section.allCases.count * Section.headerBytes
 
-  /// What follows the topics in a checkpoint of version 3, in this order. Each has its tag and its length before it.
+  /// The sections that follow the topics in a checkpoint of version 3, in this order. Each has its tag and its length
+  /// before it.
   private enum Section: UInt32, CaseIterable {
     case limits = 1
     case manifest = 2
@@ -132,7 +133,7 @@ extension DerivedState {
     return buffer
   }
 
-  /// What ``encodedForReplica()`` encodes has at most, in bytes.
+  /// The maximum size of the result of ``encodedForReplica()``, in bytes.
   package static let maximumReplicaBytes = 8 + maximumEncodedBytes
 
   /// nil when the bytes are no such state.

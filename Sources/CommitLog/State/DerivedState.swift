@@ -1,6 +1,6 @@
 package import NIOCore
 
-/// What follows from the batches of a log up to one place, and is needed without reading all of them.
+/// The state derived from a log's batches up to some index, which is needed without reading all of them.
 ///
 /// Each segment begins with this state as it was there: opening a log reads the last segment only, a log that was cut from the
 /// front still knows it, and a cut from the back goes back to it.
@@ -77,7 +77,7 @@ package struct DerivedState: Hashable, Sendable {
     case .topic(let change):
       apply(change, at: entry.appendTime)
       switch change {
-      // What was planned before may remove records that are to stay now.
+      // An earlier plan may remove records that must now be kept.
       case .alter, .softDelete, .undelete: manifest.revision = entry.index
       case .create, .delete, .moveStarts: break
       }
@@ -127,7 +127,7 @@ extension RecordBatch {
     RecordBatch(kind: .topicChange, payload: change.encoded(), timestamp: timestamp)
   }
 
-  /// What a batch of kind `topicChange` changes; nil for any other, and for one that a later version wrote.
+  /// The change in a batch of kind `topicChange`; nil for any other, and for one that a later version wrote.
   package var topicChange: TopicChange? {
     guard kind == .topicChange else { return nil }
     do throws(TopicFormatError) { return try TopicChange(decoding: payload) } catch { return nil }
@@ -137,7 +137,7 @@ extension RecordBatch {
     RecordBatch(kind: .groupChanges, payload: changes.encoded(), timestamp: timestamp)
   }
 
-  /// What a batch of kind `groupChanges` changes; nil for any other, and for one that a later version wrote.
+  /// The changes in a batch of kind `groupChanges`; nil for any other, and for one that a later version wrote.
   package var groupChanges: GroupChanges? {
     guard kind == .groupChanges else { return nil }
     do throws(TopicFormatError) { return try GroupChanges(decoding: payload) } catch { return nil }
@@ -150,7 +150,7 @@ extension RecordBatch {
     return RecordBatch(kind: .retention, payload: payload, timestamp: timestamp)
   }
 
-  /// What a batch of kind `retention` says; nil for any other.
+  /// The start offset in a batch of kind `retention`; nil for any other.
   package var retainedFrom: Offset? {
     guard kind == .retention, payload.readableBytes == 8 else { return nil }
     var payload = payload

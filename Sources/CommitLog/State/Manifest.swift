@@ -16,7 +16,7 @@ package struct Manifest: Hashable, Sendable {
   var marks: [PartitionNumber: CleanMark] = [:]
   /// The last entry that changed this or a topic's settings. A plan that did not know of it is void.
   package internal(set) var revision = LogIndex(0)
-  /// Of all batches of topic `log` since the cluster has had topics.
+  /// The total size of all batches of topic `log` since the cluster has had topics.
   var logBytes: UInt64 = 0
 
   package var pending: MergePoint? { point?.index == generation ? nil : point }
@@ -72,13 +72,13 @@ package struct RemoteFolder: Hashable, Sendable, CustomStringConvertible {
 package struct MergedFile: Hashable, Sendable {
   static let suffix = ".merged"
 
-  /// Of the merge that made it.
+  /// The log index of the merge that made the file.
   package var point: LogIndex
   /// Among the files of that merge.
   var number: UInt32
   var retentionClass: RetentionClass
   package var bytes: UInt64
-  /// Of its directory, which has the checksums of all the rest.
+  /// The checksum of the file's directory, which holds the checksums of all the rest.
   package var checksum: UInt32
 }
 
@@ -110,7 +110,8 @@ package struct CleanMark: Hashable, Sendable {
   var time: Timestamp
 }
 
-/// What a leader asks all replicas to merge. Neither a replica's clock nor its settings have a part in the result.
+/// A merge that a leader asks all replicas to carry out. Neither a replica's clock nor its settings have a part in the
+/// result.
 package struct MergeJob: Hashable, Sendable {
   struct Compaction: Hashable, Sendable {
     /// Records from here on are left alone and replace none. No transaction before it is open.

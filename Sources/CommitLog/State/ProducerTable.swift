@@ -91,7 +91,8 @@ package struct ProducerTable: Hashable, Sendable {
 }
 
 extension ProducerTable {
-  /// What a batch is, by what its producer sent before. Decided by a leader that knows all of its log.
+  /// The classification of a batch, given its producer's earlier batches. Decided by a leader that knows all of its
+  /// log.
   package enum Verdict: Hashable, Sendable {
     /// It goes on where the producer's last batch ended, or begins an epoch.
     case next
@@ -99,7 +100,7 @@ extension ProducerTable {
     case duplicate(baseOffset: Offset)
     /// A later epoch of the same producer was here.
     case fenced(epoch: UInt16)
-    /// Of before the batches that are remembered, or not the batch that had this sequence.
+    /// The batch is older than those remembered, or differs from the one that had this sequence number.
     case tooOld(next: UInt64)
     /// Batches before it are missing: on their way, refused, or forgotten with their producer.
     case gap(expected: UInt64)

@@ -1,4 +1,4 @@
-/// What one request to object storage reads: a part of one run.
+/// The part of one run that a single request to object storage reads.
 package struct RemoteChunk: Hashable, Sendable {
   package let file: MergedFile
   package let range: Range<UInt64>

@@ -4,11 +4,11 @@ package import NIOCore
 ///
 /// A limit below what is in use refuses growth, and forgets nothing.
 package struct StateLimits: Hashable, Sendable {
-  /// Of idempotent producer and partition.
+  /// The maximum number of pairs of idempotent producer and partition.
   package var producerPairs: Int
-  /// Of all consumer groups, encoded.
+  /// The maximum encoded size of all consumer groups.
   package var groupBytes: Int
-  /// Of all transactional IDs, encoded.
+  /// The maximum encoded size of the state of all transactional IDs.
   package var transactionBytes: Int
 
   package init(producerPairs: Int, groupBytes: Int, transactionBytes: Int) {

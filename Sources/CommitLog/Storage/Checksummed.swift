@@ -1,6 +1,7 @@
 import NIOCore
 
-/// What all small structures on disk share: a magic number with the version, then a CRC32C of everything after it.
+/// The prefix that all small structures on disk share: a magic number with the version, then a CRC32C of everything
+/// after it.
 enum Checksummed {
   static let position = 4
   private static let covered = 8
@@ -11,7 +12,7 @@ enum Checksummed {
     }
   }
 
-  /// What is wrong with the bytes, or nil.
+  /// Returns the reason why the bytes are invalid, or nil if they are valid.
   static func check(_ buffer: ByteBuffer, magic: UInt32, minimumBytes: Int, seed: UInt32 = 0) -> DecodingFailure? {
     guard buffer.readableBytes >= minimumBytes else {
       return DecodingFailure("too short: \(buffer.readableBytes) of \(minimumBytes) bytes")

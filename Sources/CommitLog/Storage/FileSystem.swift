@@ -1,11 +1,11 @@
 package import NIOCore
 
-/// What a log asks of a file system. Each operation that changes something is one call, so that a test can stop the world
-/// between any two, lose what was not synced, or fail a call.
+/// The file system operations that a log needs. Each operation that changes something is one call, so that a test can
+/// stop the world between any two, lose what was not synced, or fail a call.
 ///
-/// What the log relies on, and nothing more: bytes are durable once ``File/sync()`` of their file returned; a name that was
-/// made, renamed or removed is once ``syncDirectory(_:)`` of its directory returned; a rename replaces its target at once.
-/// Before that, any part of it may be lost, sector by sector and in any order.
+/// The log relies on these guarantees only: bytes are durable once ``File/sync()`` of their file returned; a name that
+/// was made, renamed or removed is once ``syncDirectory(_:)`` of its directory returned; a rename replaces its target
+/// at once. Before that, any part of it may be lost, sector by sector and in any order.
 ///
 /// Errors are those of ``LogError``: `noSpace` when the disk or the quota is full, `syncFailed` from a sync, else `io`.
 package protocol FileSystem: Sendable {

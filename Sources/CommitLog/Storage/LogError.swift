@@ -1,6 +1,6 @@
 import Glibc
 
-/// What can go wrong with a log. Each description says what, where, and what to do where something can be done.
+/// An error from a log. Each description says what, where, and what to do where something can be done.
 package enum LogError: Error, Hashable, Sendable {
   case invalidConfiguration(String)
   /// A system call failed.

@@ -41,7 +41,7 @@ package final class LogWriter: Sendable {
   private let onEvent: @Sendable (LogWriterEvent) -> Void
   private let queue = Mutex(Queue())
   private let wakeUp = Semaphore()
-  /// Of a writer without a thread.
+  /// The callback that signals queued work, for a writer without a thread.
   private let onWork: (@Sendable () -> Void)?
 
   /// Starts the thread. Nothing else may write to the log from now on.

@@ -21,7 +21,7 @@ extension LogWriterError: CustomStringConvertible {
   }
 }
 
-/// What a drain of the queue cost.
+/// The cost of one drain of the queue.
 package struct DrainStatistics: Hashable, Sendable {
   package var batches = 0
   package var bytes = 0
@@ -38,7 +38,8 @@ package struct WriteTicket: Ordinal {
   }
 }
 
-/// What happened on the storage thread, told there, in order. A handler returns at once: the disk waits for it.
+/// An event on the storage thread, delivered on that thread and in order. A handler returns at once: the disk waits for
+/// it.
 package enum LogWriterEvent: Sendable {
   /// Everything up to here is durable. Once for each drain, with the newest ticket of its batches.
   case flushed(Flushed, through: WriteTicket?, DrainStatistics)

@@ -39,7 +39,8 @@ package struct ACL: Hashable, Sendable {
   package static let clusterName = "kafka-cluster"
   /// The only type of principal that callers have.
   package static let userPrefix = "User:"
-  /// Of a principal, and of a resource's name: four times the longest name of a topic, and enough for a certificate's subject.
+  /// The maximum length of a principal or a resource name: four times the longest name of a topic, and enough for a
+  /// certificate's subject.
   package static let maximumNameBytes = 1024
 
   package var resourceType: ResourceType

@@ -2,7 +2,7 @@
 package struct ACLSet: Hashable, Sendable {
   private struct Principal: PageKey {
     var isUser: Bool
-    /// Of a user, without `User:`, so that a check need not build a string.
+    /// The principal's name. A user's is stored without `User:`, so that a check need not build a string.
     var name: ExactText
 
     init(user: String) { (isUser, name) = (true, ExactText(user)) }
@@ -74,7 +74,7 @@ package struct ACLSet: Hashable, Sendable {
       }
   }
 
-  /// What the ACLs say of a request. A denial wins; nil: none applies.
+  /// The permission that the ACLs give a request. A denial wins; nil: none applies.
   ///
   /// - Parameters:
   ///   - aliases: the user's other names.

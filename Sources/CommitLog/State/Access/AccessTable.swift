@@ -16,7 +16,7 @@ package struct AccessTable: Hashable, Sendable {
   package private(set) var acls = ACLSet()
   private var credentials = PagedDictionary<ExactText, User>()
   private var quotaValues = PagedDictionary<QuotaEntity, [QuotaKey: Double]>()
-  /// Of the contents, encoded.
+  /// The encoded size of the contents.
   package private(set) var byteCount = 0
 
   package init() {}
@@ -33,7 +33,7 @@ package struct AccessTable: Hashable, Sendable {
   /// of its first password. A table that is decoded begins with the present salts. nil: there is no such user.
   package func incarnation(of user: String) -> [UInt8]? { credentials[ExactText(user)]?.incarnation }
 
-  /// Of the first user in order that has one for the mechanism. It looks at every user.
+  /// The credential of the first user, in name order, that has one for the mechanism. It looks at every user.
   package func firstCredential(_ mechanism: ScramMechanism) -> ScramCredential? {
     credentials.lazy.filter { $0.value[mechanism] != nil }.min { $0.key < $1.key }?.value[mechanism]
   }
@@ -89,7 +89,7 @@ package struct AccessTable: Hashable, Sendable {
     return true
   }
 
-  /// What a change replaces or removes, as the change that would add it.
+  /// The item that a change replaces or removes, expressed as the change that would add it.
   private func stored(inPlaceOf change: AccessChange) -> AccessChange? {
     switch change {
     case .addACL(let acl), .removeACL(let acl): acls.contains(acl) ? .addACL(acl) : nil

@@ -65,7 +65,8 @@ extension QuotaEntity: Comparable, CustomStringConvertible {
   }
 }
 
-/// What a quota limits. Only the two byte rates have an effect; the others are kept for the tools that set them.
+/// The quantity that a quota limits. Only the two byte rates have an effect; the others are kept for the tools that set
+/// them.
 package enum QuotaKey: UInt8, CaseIterable, Sendable {
   case producerByteRate = 1
   case consumerByteRate, requestPercentage, controllerMutationRate, connectionCreationRate

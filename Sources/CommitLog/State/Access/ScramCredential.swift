@@ -4,11 +4,12 @@ package enum ScramMechanism: Int8, CaseIterable, Sendable, CustomStringConvertib
   case sha512
 
   package var description: String { self == .sha256 ? "SCRAM-SHA-256" : "SCRAM-SHA-512" }
-  /// Of a key, and of a salted password.
+  /// The length of a key or a salted password.
   package var keyBytes: Int { self == .sha256 ? 32 : 64 }
 }
 
-/// What checks a password (RFC 5802 §3). It does not suffice to log in, but passwords can be guessed against it.
+/// The data needed to verify a password (RFC 5802 §3). It does not suffice to log in, but passwords can be guessed
+/// against it.
 package struct ScramCredential: Hashable, Sendable {
   /// Kafka's bounds. The upper one bounds the work of a login by PLAIN.
   package static let iterations = 4096...16384

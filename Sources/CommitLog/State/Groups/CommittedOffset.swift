@@ -1,8 +1,8 @@
 /// How far a group has read a partition.
 package struct CommittedOffset: Hashable, Sendable {
-  /// Of the next record that the group wants.
+  /// The offset of the next record that the group wants.
   package var offset: Int64
-  /// Of the record before it, as its client knows it; -1: it does not.
+  /// The leader epoch of the record before ``offset``, as the client knows it; -1 if unknown.
   package var leaderEpoch: Int32
   /// A text that clients keep with it.
   package var metadata: String

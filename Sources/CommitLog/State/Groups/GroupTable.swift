@@ -19,7 +19,7 @@ package struct GroupTable: Hashable, Sendable {
   /// Its keys are equal if Unicode says so, as in every release that applies the same entries. The coordinator keeps a second
   /// spelling of a name away.
   package private(set) var groups = PagedDictionary<String, Group>()
-  /// Of the groups, encoded.
+  /// The encoded size of the groups.
   package private(set) var byteCount = 0
   /// For ``byteCount``: see ``StateLimits``.
   package internal(set) var limit = StateLimits.version2.groupBytes
@@ -123,7 +123,7 @@ extension GroupTable.Group {
   }
 }
 
-/// What becomes of one group.
+/// A change to one group.
 package enum GroupChange: Hashable, Sendable {
   /// Its members, in the coordinator's bytes.
   case generation(ByteBuffer)

@@ -2,7 +2,7 @@
 ///
 /// Each entry is whole by itself, because a leader may be replaced after any of them.
 package struct MirrorPlanner {
-  /// What an entry needs beside one copied batch.
+  /// The bytes that an entry needs in addition to one copied batch.
   package static let overheadBytes = BatchLayout.topicsPayload + BatchLayout.stampBytes + MirrorChange.advanceBytes
 
   private let state: DerivedState

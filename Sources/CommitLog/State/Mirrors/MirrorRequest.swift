@@ -1,4 +1,4 @@
-/// What a copier asks of the leader. Each may be repeated.
+/// A request from a copier to the leader. Each may be repeated.
 package enum MirrorRequest: Sendable {
   /// Creates a closed topic, or gives it more partitions or other settings.
   ///
@@ -21,7 +21,7 @@ package struct MirroredPartitionID: Hashable, Sendable {
   package init(_ topic: TopicID, _ index: Int) { (self.topic, self.index) = (topic, index) }
 }
 
-/// What a copier has found out about one partition.
+/// A copier's update for one partition.
 package struct PartitionCopy: Sendable {
   package var partition: MirroredPartitionID
   package var expectedEnd: Offset

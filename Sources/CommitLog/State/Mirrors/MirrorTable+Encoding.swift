@@ -44,7 +44,7 @@ extension MirrorChange {
     case promote = 3
   }
 
-  /// Of an `advance` behind the batches of an entry, with its kind and length.
+  /// The encoded size of an `advance` after the batches of an entry, including its kind and length.
   static let advanceBytes = 1 + 4 + 1 + TopicID.encodedBytes + 4 + 8 + MirroredPartition.encodedBytes
 
   func encoded() -> ByteBuffer {

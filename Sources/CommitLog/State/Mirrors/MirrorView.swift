@@ -32,7 +32,7 @@ package struct MirrorView: Sendable {
   /// By name.
   package var topics: [Topic]
   package var offsets: [MirroredOffset]
-  /// Of the largest batch that an entry can hold.
+  /// The size of the largest batch that an entry can hold.
   package var maximumBatchBytes: Int
   /// The limit for producers' records; nil: the servers do not tell.
   package var maximumRecordBytes: Int?

@@ -1,4 +1,4 @@
-/// What the log remembers of a topic that is a copy of another cluster's. The copier itself keeps nothing.
+/// The state that the log keeps for a topic that is a copy of another cluster's. The copier itself keeps nothing.
 package struct MirroredTopic: Hashable, Sendable {
   package var source: MirrorSource
   /// Until then, only a copier writes to it.
@@ -10,7 +10,7 @@ package struct MirroredTopic: Hashable, Sendable {
 package struct MirrorSource: Hashable, Sendable {
   /// Fits a name in Kubernetes.
   package static let maximumNameBytes = 63
-  /// Of the address, and of the cluster's ID.
+  /// The maximum length of the address or the cluster ID.
   package static let maximumTextBytes = 1024
 
   /// Names the topics that are copied together.

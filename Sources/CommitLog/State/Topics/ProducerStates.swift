@@ -1,4 +1,4 @@
-/// What ``TopicProducers`` remembers of each pair, in the order of their newest batches.
+/// The state of each producer-partition pair in ``TopicProducers``, in the order of their newest batches.
 ///
 /// A pair takes a slot of fixed size and no allocation of its own, and copies share pages. The slots are a doubly linked list, so the
 /// pair that was silent longest is known without a search.

@@ -13,7 +13,7 @@ package struct Topic: Hashable, Sendable {
     private let first: PartitionNumber
     private var others: [PartitionNumber]
 
-    /// Of topic `log`.
+    /// The partitions of topic `log`.
     package static let log = Partitions([.log])
 
     /// - Parameter numbers: one at least.

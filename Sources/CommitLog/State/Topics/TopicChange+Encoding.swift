@@ -12,7 +12,7 @@ extension TopicChange {
     case undelete = 6
   }
 
-  // What a change of kind `alter` has.
+  // Flags for the fields that are present in a change of kind `alter`.
   private static let hasPartitions: UInt8 = 1
   private static let hasSettings: UInt8 = 2
 

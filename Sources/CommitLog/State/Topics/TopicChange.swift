@@ -26,7 +26,7 @@ package enum TopicChange: Hashable, Sendable {
     }
   }
 
-  /// What a leader does with a change that is asked for.
+  /// A leader's decision on a requested change.
   package enum Verdict: Hashable, Sendable {
     /// Propose it.
     case next

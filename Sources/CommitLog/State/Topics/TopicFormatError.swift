@@ -1,11 +1,11 @@
 /// Why bytes are not a change of topics, or not the topics of a checkpoint.
 package enum TopicFormatError: Error, Equatable, Sendable {
-  // What a newer version writes.
+  // Input that a newer version writes.
   case unknownVersion(UInt8)
   case unknownChange(kind: UInt8)
   case unknownSetting(UInt8)
   case unknownFlags(UInt32, of: PartitionNumber)
-  // What no version writes.
+  // Input that no version writes.
   case incomplete
   case trailingBytes(Int)
   case name(TopicNameError)

@@ -1,4 +1,4 @@
-/// What users call a topic. The rules are Kafka's, so that each name can be used by each kind of client.
+/// The user-visible name of a topic. The rules are Kafka's, so that each name can be used by each kind of client.
 package struct TopicName: Comparable, Hashable, Sendable, CustomStringConvertible {
   package static let maximumLength = 249
   /// The topic that every cluster has. It is never created, changed or deleted.

@@ -22,7 +22,7 @@ extension TopicNameError: CustomStringConvertible {
     }
   }
 
-  /// What people call it. Most names with such a character were pasted, and it cannot be seen.
+  /// A human-readable name for the character. Most names with such a character were pasted, and it cannot be seen.
   private static func noun(_ scalar: Unicode.Scalar) -> String {
     switch scalar {
     case " ": "a blank"

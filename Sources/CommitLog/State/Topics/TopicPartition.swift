@@ -1,12 +1,12 @@
 package import NIOCore
 
-/// What is known of a partition without reading its records.
+/// The state of a partition that is known without reading its records.
 package struct TopicPartition: Hashable, Sendable {
   /// Records before it are kept no longer.
   package internal(set) var startOffset = Offset(0)
   /// That the next record gets.
   package internal(set) var nextOffset = Offset(0)
-  /// Of all batches that were ever appended: what two checkpoints differ by was appended between them.
+  /// The total size of all batches ever appended: the difference between two checkpoints was appended between them.
   package internal(set) var bytes: UInt64 = 0
   // The last one, so that there is room behind it: a row of the table has 32 bytes in memory too.
   package let number: PartitionNumber

@@ -38,7 +38,7 @@ package struct TopicProducers: Hashable, Sendable {
 
   package init() {}
 
-  /// Of the pairs that are remembered.
+  /// The number of producer-partition pairs that are remembered.
   package var count: Int { states.count }
   /// For ``count``: see ``StateLimits``.
   package var limit: Int { Self.simulatedLimit ?? storedLimit }
@@ -123,7 +123,8 @@ package struct TopicProducers: Hashable, Sendable {
 }
 
 extension TopicProducers {
-  /// What a batch is, by what its producer sent to that partition before. Decided by a leader that knows all of its log.
+  /// The classification of a batch, given its producer's earlier batches for that partition. Decided by a leader that
+  /// knows all of its log.
   package enum Verdict: Hashable, Sendable {
     /// It goes on where the producer's last batch ended, begins an epoch, is the first that is known, or replaces aborted batches.
     case next
@@ -131,7 +132,7 @@ extension TopicProducers {
     case duplicate(baseOffset: Offset)
     /// A later epoch of the same producer was here.
     case fenced(epoch: Int16)
-    /// Of before the batches that are remembered, or not the batch that had this sequence.
+    /// The batch is older than those remembered, or differs from the one that had this sequence number.
     case tooOld(next: Int32)
     /// Batches before it are missing: on their way, or refused.
     case gap(expected: Int32)

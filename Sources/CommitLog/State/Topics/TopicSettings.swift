@@ -1,6 +1,6 @@
 import NIOCore
 
-/// What a topic has of its own. What is nil is the cluster's setting.
+/// A topic's own settings. Where one is nil, the cluster's setting applies.
 package struct TopicSettings: Hashable, Sendable {
   /// How long records are kept.
   package var retentionMilliseconds: UInt64?
@@ -35,7 +35,7 @@ package struct TopicSettings: Hashable, Sendable {
   /// All of Kafka's settings with usual values take 1.3 KiB.
   package static let maximumWrittenBytes = 2048
 
-  /// Of ``written``, encoded.
+  /// The encoded size of ``written``.
   package var writtenBytes: Int { written.reduce(0) { $0 + 4 + $1.key.utf8.count + $1.value.utf8.count } }
 
   /// A time or size that is never reached. Unlike nil it overrides the cluster's setting, and as a plain number it means the same to
@@ -75,7 +75,7 @@ package struct TopicSettings: Hashable, Sendable {
 
   private static let (leasesInTombstoneAge, longestLeaseMilliseconds): (UInt64, UInt64) = (8, 1000)
 
-  /// What each partition can grow to, in bytes; nil: the topic sets no bound.
+  /// The size that each partition can grow to, in bytes; nil: the topic sets no bound.
   package var keptBytes: UInt64? { cleanup == .compact || retentionBytes == Self.unlimited ? nil : retentionBytes }
 
   /// Whether the cluster's limit in bytes applies to the topic.

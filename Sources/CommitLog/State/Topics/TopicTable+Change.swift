@@ -1,5 +1,5 @@
 extension TopicTable {
-  /// What a change would do. Only one with the verdict `next` changes anything when it is applied.
+  /// Checks a change without applying it. Only a change with the verdict `next` has an effect when it is applied.
   package func verdict(on change: TopicChange) -> TopicChange.Verdict {
     switch change {
     case .create(let id, let name, let partitions, let settings):

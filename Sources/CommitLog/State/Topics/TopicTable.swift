@@ -93,7 +93,7 @@ package struct TopicTable: Hashable, Sendable {
     rows.count + 1 == nextNumber.rawValue ? number < nextNumber : number == .log || rowIndex(of: number) != nil
   }
 
-  /// What the next record of each partition gets; 0 for one that does not exist.
+  /// The offset that the next record of each partition gets; 0 for one that does not exist.
   package func nextOffsets(of numbers: [PartitionNumber]) -> [Offset] {
     rowIndices(of: numbers).map { $0.map { rows[$0].partition.nextOffset } ?? Offset(0) }
   }
@@ -107,7 +107,7 @@ package struct TopicTable: Hashable, Sendable {
     return partitions[index]
   }
 
-  /// What users call those of the partitions that exist, by topic, in order.
+  /// The topic names and indexes of those partitions that exist, grouped by topic and sorted.
   package func names(
     of numbers: some Sequence<PartitionNumber>
   ) -> [(topic: TopicName, partitions: [(index: Int, number: PartitionNumber)])] {

@@ -1,4 +1,4 @@
-/// What a producer asks for under its transactional ID.
+/// A request that a producer makes under its transactional ID.
 package enum TransactionRequest: Hashable, Sendable {
   /// Begins an epoch, which aborts what is open and fences earlier instances.
   ///
@@ -62,7 +62,7 @@ package struct TransactionPlanner {
   package static let timeouts: ClosedRange<Int32> = 1...3_600_000
   /// Kafka's `transactional.id.expiration.ms`.
   fileprivate static let retention = Duration.seconds(7 * 24 * 3600)
-  /// What a marker takes in an entry, in bytes: its one record has 17.
+  /// The size of a marker in an entry, in bytes: its one record has 17.
   private static let markerBytes = RecordBatch.topicOverheadBytes + 17
 
   private let state: DerivedState

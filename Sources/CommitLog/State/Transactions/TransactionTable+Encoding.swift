@@ -174,7 +174,7 @@ extension RecordBatch {
     RecordBatch(kind: .transactionChange, payload: change.encoded(), timestamp: timestamp)
   }
 
-  /// What a batch of kind `transactionChange` changes; nil for any other, and for one that a later version wrote.
+  /// The change in a batch of kind `transactionChange`; nil for any other, and for one that a later version wrote.
   var transactionChange: TransactionChange? {
     kind == .transactionChange ? try? TransactionChange(decoding: payload) : nil
   }

@@ -13,7 +13,7 @@ package struct TransactionTable: Hashable, Sendable {
     case aborted
   }
 
-  /// What is known of one transactional ID.
+  /// The state of one transactional ID.
   package struct Session: Hashable, Sendable {
     package var name: String
     package var producer: ProducerEpoch
@@ -25,7 +25,7 @@ package struct TransactionTable: Hashable, Sendable {
     package var since: Timestamp
     /// Where the open transaction may write.
     package var partitions: Set<PartitionNumber> = []
-    /// What the open transaction commits for consumer groups, by their names.
+    /// The offsets that the open transaction commits for consumer groups, by group name.
     var offsets: [String: Offsets] = [:]
   }
 
@@ -37,7 +37,7 @@ package struct TransactionTable: Hashable, Sendable {
   private var names = PagedDictionary<Int64, String>()
   /// The names of those with an open transaction. They are few, so frequent questions need not look at all.
   private var openNames: Set<String> = []
-  /// Of the sessions, encoded.
+  /// The encoded size of the sessions.
   package private(set) var byteCount = 0
   /// For ``byteCount``: see ``StateLimits``.
   package internal(set) var limit = StateLimits.version2.transactionBytes
