@@ -26,7 +26,7 @@ package struct ArchiveFolder: Hashable, Sendable {
   }
 
   package var name: String { number == 1 ? cluster : label }
-  /// What `--cluster` takes to choose this folder and no other.
+  /// The value of `--cluster` that selects this folder and no other.
   package var label: String { "\(cluster).\(number)" }
 
   func key(_ name: String) -> String { "\(self.name)/\(name)" }

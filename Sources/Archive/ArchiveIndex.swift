@@ -1,6 +1,6 @@
 package import CommitLog
 
-/// What one folder of an archive has, by the names of the objects, and what follows from that. A value without I/O.
+/// The contents of one archive folder, as derived from the names of its objects. A value without I/O.
 ///
 /// A name never gets another content, and each object holds only what is committed. So two nodes that both take themselves for the leader, or a
 /// listing that is late, lead to entries being stored twice and to nothing worse.
@@ -21,7 +21,7 @@ package struct ArchiveIndex: Sendable {
   /// Where a restore begins: the state at the start of `entries`, and the merged files as they were at their end.
   package struct Base: Hashable, Sendable {
     package var entries: Range<LogIndex>
-    /// Of the manifest.
+    /// The generation of the manifest.
     var generation: LogIndex
     package var time: Timestamp
     var bytes: UInt64 = 0
@@ -74,7 +74,7 @@ package struct ArchiveIndex: Sendable {
     }
   }
 
-  /// Of each folder that has a base or a piece in the listing.
+  /// Returns an index for each folder that has a base or a piece in the listing.
   package static func all(in listing: [String: UInt64]) -> [ArchiveIndex] {
     Set(listing.keys.map { $0.prefix { $0 != "/" } }).sorted().map {
       ArchiveIndex(cluster: String($0), listing: listing)

@@ -70,7 +70,7 @@ struct BaseContents: Equatable {
   var files: [MergedFile]
   /// As of `start`.
   var state: DerivedState
-  /// Of `files`.
+  /// The folder of each of `files` that is stored in object storage.
   var stored: [MergedFile: RemoteFolder] = [:]
 
   /// The files that the base is of no use without. A stored one that is lost cannot be uploaded again.

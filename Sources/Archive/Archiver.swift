@@ -8,7 +8,7 @@ import Synchronization
 /// One task may upload entries and one may store files while another does all the rest, since a base may take hours.
 package final class Archiver: Sendable {
   package struct Limits: Sendable {
-    /// Of the new entries in a piece: S3 takes this much in one request.
+    /// The size limit for the new entries in a piece: S3 takes this much in one request.
     package var pieceBytes = 8 << 20
     /// Requests at a time. Times `pieceBytes`, this bounds what uploads hold in memory.
     package var width = 4

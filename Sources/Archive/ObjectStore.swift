@@ -3,8 +3,8 @@ import FoundationEssentials
 package import NIOCore
 import NIOPosix
 
-/// What an archive asks of object storage. An object appears whole or not at all; a listing may be late; a call that fails may have
-/// had its effect all the same.
+/// The object storage operations that an archive needs. An object appears whole or not at all; a listing may be late; a
+/// call that fails may have had its effect all the same.
 package protocol ObjectStore: Sendable {
   /// - Parameter read: gives a part of the content; it may be asked for a part again.
   func put(_ key: String, bytes: UInt64, read: (Range<UInt64>) async throws -> ByteBuffer) async throws

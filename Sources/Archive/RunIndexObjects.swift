@@ -8,7 +8,8 @@ struct RunIndexObjects {
   struct Object: Equatable, Sendable {
     var points: ClosedRange<LogIndex>
     var fileCount: Int
-    /// Of its content. Two leaders may put different files into the same range, and a name never gets another content.
+    /// The checksum of the object's content. Two leaders may put different files into the same range, and a name never
+    /// gets another content.
     var checksum: UInt32
     var bytes: UInt64
 

@@ -2,9 +2,9 @@ import CommitLog
 
 /// The names under which entries are uploaded, and in what order. A value without I/O.
 ///
-/// Of pieces that are uploaded together any may be missing after a crash. A later time beyond such a gap would make a restore of
-/// the newest moment refuse, as it must when a piece is lost. So these pieces repeat the time that the archive has reached, and a
-/// piece without entries moves the time on once all are there.
+/// Any of the pieces that are uploaded together may be missing after a crash. A later time beyond such a gap would make
+/// a restore of the newest moment refuse, as it must when a piece is lost. So these pieces repeat the time that the
+/// archive has reached, and a piece without entries moves the time on once all are there.
 struct UploadPlan: Equatable {
   /// Consecutive entries that were read from the log.
   struct Part {

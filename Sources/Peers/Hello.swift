@@ -3,7 +3,7 @@ import NIOCore
 import Raft
 import ReplicaInterface
 
-/// What the one who dials says first.
+/// The first message from the dialing node.
 struct Hello: Hashable, Sendable {
   /// nil: it is in no cluster.
   var clusterID: String?
@@ -15,7 +15,7 @@ struct Hello: Hashable, Sendable {
   var lane: PeerLane
 }
 
-/// What a hello is answered with.
+/// The response to a ``Hello``.
 struct HelloAnswer: Hashable, Sendable {
   /// nil: welcome.
   var refusal: HelloRefusal?
@@ -67,7 +67,7 @@ enum Greeting<Contents: Hashable & Sendable>: Hashable, Sendable {
 ///
 ///     u32 length of what follows · u32 CRC32C of the rest · "PLH" or "PLA" · u8 version · fields
 enum HelloCodec {
-  /// What a greeting has at most, in bytes after its length: four names, and as much again for later versions.
+  /// The maximum size of a greeting, in bytes after its length field: four names, and as much again for later versions.
   static let maximumBytes = 2 << 10
   static let version: UInt8 = 1
 
@@ -212,7 +212,7 @@ extension ByteBuffer {
 }
 
 extension PeerIdentity {
-  /// What is wrong with a hello; nil: welcome.
+  /// The reason to refuse a hello, or nil to accept it.
   ///
   /// A node in no cluster takes any that names exactly this life of it: that is how it gets into one. The dialing node has
   /// a configuration, and so a cluster: a hello without is refused by all.

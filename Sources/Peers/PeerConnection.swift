@@ -6,7 +6,7 @@ import Transport
 
 /// Whom a connection asks and tells. Called on the event loop.
 protocol PeerConnectionOwner: AnyObject {
-  /// What a hello is answered with; a hello of another version is answered with a refusal.
+  /// Returns the answer to a hello; a hello of another version is answered with a refusal.
   func answer(_ hello: Greeting<Hello>, on connection: PeerConnection) -> HelloAnswer
   /// The hello was welcome; messages may be sent from now on.
   func opened(_ connection: PeerConnection)
@@ -53,7 +53,7 @@ package final class PeerConnection: ChannelInboundHandler {
     case closed
   }
 
-  /// What ended a connection that the other side did not close.
+  /// The reason why a connection ended, when the other side did not close it.
   enum Failure: Error, Hashable, CustomStringConvertible {
     case greetingTimeout(TimeAmount)
     /// The one who answers is not the one who was asked, and does not say so.
@@ -74,7 +74,7 @@ package final class PeerConnection: ChannelInboundHandler {
   /// The first byte of a connection between peers.
   package static let protocolByte: UInt8 = 0x01
 
-  /// What the certificate of the other node says, once TLS knows.
+  /// Returns the identity in the other node's certificate, once TLS knows it.
   typealias Certificate = () -> CertificateIdentity?
 
   let side: Side
@@ -102,7 +102,7 @@ package final class PeerConnection: ChannelInboundHandler {
   /// Messages up to this are copied into one buffer with those beside them, in bytes: an entry of its own in the list
   /// of what waits costs more.
   private static let copyLimit = 16 << 10
-  /// What is gathered goes on at this size, in bytes, so that the bound of the lane sees it.
+  /// Gathered messages are written once they reach this size, in bytes, so that the lane's bound counts them.
   private static let gatheredLimit = 32 << 10
   /// Bytes to begin with: some small messages.
   private static let gatheredCapacity = 256

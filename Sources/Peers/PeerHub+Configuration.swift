@@ -12,7 +12,7 @@ extension PeerHub {
     var maximumFrameBytes: Int
     /// As the core's: this, and one message more, may wait on a data lane before messages are dropped.
     var maximumInflightBytes: Int
-    /// What may wait on a control lane before messages are dropped, in bytes: some thousands of heartbeats.
+    /// The number of bytes that may wait on a control lane before messages are dropped: some thousands of heartbeats.
     var maximumControlBytes: Int
     /// A dialed address must accept within this time.
     var connectTimeout: TimeAmount
@@ -52,7 +52,8 @@ extension PeerHub {
       max(messageBytes, maximumBatchBytes, stateBytes + DerivedState.maximumConfigurationBytes) + maximumHeadBytes
     }
 
-    /// Of any leader: `max-record-bytes` and `max-batch-bytes` go up to 64 MiB, and a record has some bytes around it.
+    /// The size of the largest batch that any leader can send: `max-record-bytes` and `max-batch-bytes` go up to 64
+    /// MiB, and a record has some bytes around it.
     private static let maximumBatchBytes = (64 << 20) + (64 << 10)
 
     /// Everything of a frame but batches, configuration and state, in bytes; it takes some dozens.

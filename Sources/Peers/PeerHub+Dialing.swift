@@ -93,7 +93,7 @@ extension PeerHub {
       .channelInitializer { channel in
         channel.eventLoop.makeCompletedFuture { try Self.setSocketOptions(of: channel, userTimeout) }
       }
-    // What is a number needs no looking up, and no waiting behind what does.
+    // An IP address needs no lookup, and need not wait behind names that do.
     if let address = try? SocketAddress(ipAddress: target.host, port: target.port) {
       return bootstrap.connect(to: address)
     }

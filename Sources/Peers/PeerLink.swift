@@ -1,13 +1,13 @@
 import NIOCore
 import Raft
 
-/// What is dialed: one lane to one member. Confined to the event loop.
+/// An outbound link: one lane to one member. Confined to the event loop.
 final class PeerLink {
   let peer: Peer
   let lane: PeerLane
   var addresses: PeerAddresses
   var state = PeerLinkState()
-  /// Of the current attempt, once it is connected.
+  /// The connection of the current attempt, once it is established.
   var connection: PeerConnection?
   var timer: Scheduled<Void>?
 
@@ -54,7 +54,7 @@ struct PeerLinkState: Hashable, Sendable {
     case discard
     /// Messages may go this way.
     case use
-    /// What was sent may not have arrived.
+    /// Sent messages may not have arrived.
     case lost
     /// Close the connection of the attempt that is given up.
     case close
@@ -114,7 +114,7 @@ struct PeerLinkState: Hashable, Sendable {
     return ending
   }
 
-  /// What it takes to leave the phase before it has come to its end.
+  /// The actions needed to leave the current phase early.
   private var ending: [Action] {
     switch phase {
     case .waiting: [.cancelRetry]

@@ -1,8 +1,9 @@
 import CoreMetrics
 
-/// What the connections between nodes count, made once: no message looks a metric up. Confined to the event loop.
+/// The metrics of the connections between nodes, created once: no message looks a metric up. Confined to the event
+/// loop.
 final class PeerMetrics {
-  /// What goes over one lane.
+  /// The metrics of one lane.
   final class Lane {
     private let sentMessages: Counter
     private let sentBytes: Counter

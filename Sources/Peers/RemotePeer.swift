@@ -8,7 +8,7 @@ final class RemotePeer {
   var links: [PeerLink] = []
   /// Connections that it dialed, one for each lane.
   private(set) var accepted: [PeerLane: PeerConnection] = [:]
-  /// Of what is sent on the data lane.
+  /// Tracks losses of the messages sent on the data lane.
   var losses = LossEpisode()
   /// Ends the time that is left to one who is no member any more.
   var retirement: Scheduled<Void>?
@@ -79,7 +79,7 @@ enum PeerLane: UInt8, CaseIterable, Sendable {
     }
   }
 
-  /// What a frame of the control lane has at most, in bytes; its messages take some dozens.
+  /// The maximum size of a frame on the control lane, in bytes; its messages take some dozens.
   static let maximumControlFrameBytes = 1 << 10
 }
 

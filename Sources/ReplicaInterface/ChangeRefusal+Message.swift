@@ -2,7 +2,7 @@ import CommitLog
 package import Raft
 
 extension ChangeRefusal {
-  /// What was wrong, why it is not done, and what to do.
+  /// A message that states the problem, why the change is refused, and what to do.
   ///
   /// - Parameter status: of the node that refuses.
   package func message(_ status: NodeStatus) -> String {

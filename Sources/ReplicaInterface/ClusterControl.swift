@@ -2,7 +2,7 @@ package import CommitLog
 package import NIOCore
 package import Raft
 
-/// What administration needs of a node. Call everything on `eventLoop`; completions run there, once.
+/// The administrative interface of a node. Call everything on `eventLoop`; completions run there, once.
 package protocol ClusterControl: AnyObject, Sendable {
   var eventLoop: any EventLoop { get }
 
@@ -32,7 +32,7 @@ package protocol ClusterControl: AnyObject, Sendable {
     completion: @escaping (Result<ForceNewCluster.Outcome, ForceNewCluster.Refusal>) -> Void)
 }
 
-/// What a node knows of itself and of its cluster.
+/// A node's view of itself and its cluster.
 package struct NodeStatus: Sendable {
   package var peer: Peer
   /// host:port where members and clients reach this node.
@@ -49,7 +49,7 @@ package struct NodeStatus: Sendable {
   package var clusterVersion = ClusterVersion.log
   /// The newest that this node can be part of.
   package var supportedVersion = ClusterVersion.log
-  /// Of a leader that has an archive.
+  /// The archive's status, on a leader that has an archive.
   package var archive: ArchiveStatus?
   /// nil: no file is stored.
   package var remote: RemoteStatus?

@@ -2,7 +2,7 @@ package import CommitLog
 
 /// How a leader carries out a command. Pure, so that a new replicated table needs a case here and no change to the replica.
 extension Command {
-  /// What the leader knows when it plans. It holds copies of tables: drop it before the next write.
+  /// The leader's state at the time of planning. It holds copies of tables: drop it before the next write.
   package struct Context {
     /// With all that was proposed, committed or not; nil while that is not known.
     package var state: DerivedState?
@@ -47,7 +47,7 @@ extension Command {
     /// A failure here is a refusal that is final only once the entries are committed.
     package var answer: Result<Answer, Failure> = .success(.done)
     package var answerWhen: Stage
-    /// Of topics, in the last entry: for metrics.
+    /// The number of topic records in the last entry, for metrics.
     package var records = 0
   }
 

@@ -4,13 +4,13 @@ package import CommitLog
 package enum Command: Sendable {
   case topic(TopicChange)
   case group(String, GroupChange)
-  /// Of the producer with this transactional ID.
+  /// A request from the producer with this transactional ID.
   case transaction(String, TransactionRequest)
   case version(VersionRaise)
   case limits(StateLimits)
   case append(ConditionalWrite)
   case access(AccessChanges)
-  /// Of the mirror with this name.
+  /// A request from the mirror with this name.
   case mirror(String, MirrorRequest)
 
   package enum Answer: Hashable, Sendable {

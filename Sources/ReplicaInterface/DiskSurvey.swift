@@ -1,9 +1,9 @@
 package import CommitLog
 
-/// What a node's files take on its disk.
+/// The disk usage of a node's files.
 package struct DiskSurvey: Sendable {
   package var log: LogSurvey
-  /// Of the file system, in bytes; nil: it does not say.
+  /// The free and total space of the file system, in bytes; nil: it does not say.
   package var volume: (free: UInt64, all: UInt64)?
 
   package init(log: LogSurvey = LogSurvey(), volume: (free: UInt64, all: UInt64)? = nil) {

@@ -19,12 +19,12 @@ package struct ForceNewCluster: Sendable, Hashable {
     self.lastIndex = lastIndex
   }
 
-  /// What the new cluster begins with.
+  /// The initial state of the new cluster.
   package struct Outcome: Sendable, Hashable {
     package var clusterID: String
     /// Up to here this node knew entries to be committed; those after it are kept too, whether they were or not.
     package var commitIndex: LogIndex
-    /// What the old cluster may have committed after this is lost.
+    /// Any entries that the old cluster committed after this index are lost.
     package var lastIndex: LogIndex
 
     package init(clusterID: String, commitIndex: LogIndex, lastIndex: LogIndex) {

@@ -1,4 +1,4 @@
-/// What a reader sees of transactions.
+/// The visibility of transactional records to a reader.
 package enum Isolation: Sendable {
   /// Every record, as soon as a quorum has it.
   case readUncommitted

@@ -20,7 +20,7 @@ package protocol MemberFiles: Sendable {
   ) async throws -> NoteReceipt?
 }
 
-/// What one member asks another for.
+/// A file that one member requests from another.
 package enum MemberFile: Sendable {
   case merged(MergedFile)
   /// The index that has the directory of a stored file, and of others.
@@ -49,7 +49,7 @@ package enum MemberFile: Sendable {
   }
 }
 
-/// What a member says of its files and its disk.
+/// A member's report on its files and its disk.
 package struct MemberReport: Sendable {
   /// In hexadecimal. Another incarnation of a node may answer at a member's address.
   package var incarnation: String
@@ -58,7 +58,7 @@ package struct MemberReport: Sendable {
   package var freeBytes: UInt64
   package var diskBytes: UInt64
   package var files = FileReport()
-  /// Of the merged files on its disk.
+  /// The number of merged files on its disk.
   package var fileCount = 0
   package var fileBytes: UInt64 = 0
   /// Empty unless they were asked for. A leader adds each stored file with ``MergedFile/objectSuffix``.
@@ -68,7 +68,7 @@ package struct MemberReport: Sendable {
   package var damagedSegmentCount = 0
   /// The entries of its oldest segment; nil: its release does not say.
   package var firstSegment: Range<LogIndex>?
-  /// What it is doing, for people.
+  /// A human-readable description of its current work.
   package var activity = ""
 
   package init(incarnation: String, time: Timestamp, freeBytes: UInt64, diskBytes: UInt64) {

@@ -25,10 +25,10 @@ package protocol PeerTransport: AnyObject {
   func setReported(_ addresses: [Peer: String])
 }
 
-/// What comes from other nodes. Called on the event loop of the replica.
+/// A receiver of events from other nodes. Called on the event loop of the replica.
 package protocol PeerEvents: AnyObject {
   func received(_ message: Message, from peer: Peer)
-  /// What was sent to it may not have arrived.
+  /// Messages sent to the peer may not have arrived.
   func disconnected(_ peer: Peer)
 }
 

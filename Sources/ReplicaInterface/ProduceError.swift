@@ -4,7 +4,7 @@ package import CommitLog
 package enum ProduceError: Error, Sendable {
   case recordTooLarge(bytes: Int, maximum: Int)
   case batchTooLarge(bytes: Int, maximum: Int)
-  /// What a producer sent as a batch is none, or none that producers may send; the text says why.
+  /// The producer's bytes are not a batch, or not one that producers may send; the text says why.
   case invalidBatch(String)
   /// More bytes wait to be committed than the node may hold.
   case overloaded(queuedBytes: Int)
@@ -16,7 +16,7 @@ package enum ProduceError: Error, Sendable {
   case transferring(to: LeaderHint)
   /// The node led no more before the record was committed: it may be in the log, or come into it.
   case leadershipLost
-  /// What the producer sent before is not known yet.
+  /// The producer's earlier batches are not known yet.
   case notReady
   /// A later epoch of the same producer was here.
   case producerFenced(epoch: UInt16)

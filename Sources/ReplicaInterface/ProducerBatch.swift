@@ -3,11 +3,11 @@ package import NIOCore
 
 /// A batch from a producer that was found to be as it must be; not stamped yet. It is stored byte for byte but for the stamp.
 package struct ProducerBatch: Sendable {
-  /// What a batch may have at most, in bytes.
+  /// The size limits of a batch, in bytes.
   package struct Limits: Sendable, Equatable {
     package var maximumRecordBytes: Int
     package var maximumBatchBytes: Int
-    /// Of the records of a compressed batch, in all.
+    /// The maximum total size of the records in a compressed batch.
     package var maximumDecompressedBytes: Int
 
     /// Sixteen times the largest batch by default: text compresses to a fifth or a tenth. It is what one consumer in the

@@ -2,7 +2,7 @@ package import CommitLog
 package import NIOCore
 package import Telemetry
 
-/// What the broker needs of a replica. Topic `log` is the partition `PartitionNumber.log`; only its appends differ.
+/// The broker's interface to a replica. Topic `log` is the partition `PartitionNumber.log`; only its appends differ.
 ///
 /// Call everything on the environment's event loop. Completions run there, once.
 package protocol ReplicatedLog: AnyObject, Sendable {

@@ -1,6 +1,6 @@
 package import CommitLog
 
-/// What administration needs for holds and for erasing on request. Call everything on the environment's event loop.
+/// The administrative interface for holds and for erasing on request. Call everything on the environment's event loop.
 package protocol RetentionControl: Sendable {
   /// The time that retention goes by, which is the clock's unless that has jumped.
   var retentionTime: Timestamp { get }

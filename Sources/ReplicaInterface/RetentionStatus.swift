@@ -1,7 +1,7 @@
 package import CommitLog
 package import Raft
 
-/// What a node knows of holds and erasure, on its event loop.
+/// A node's view of holds and erasure, on its event loop.
 package struct RetentionStatus: Sendable {
   package var note = RetentionNote()
   /// Whether the note's hold is in force. Set in a ``NodeStatus`` only.

@@ -4,7 +4,7 @@ import NIOCore
 /// A batch as it is stored.
 package enum StoredRecords: Sendable {
   case topic(TopicBatch)
-  /// Of a transaction that was aborted; only ``Isolation/readCommitted`` tells them apart.
+  /// A batch of an aborted transaction; only ``Isolation/readCommitted`` tells them apart.
   case aborted(TopicBatch)
   case log(RecordBatch)
 

@@ -11,9 +11,9 @@ package struct TopicWrite: Sendable {
 
   package var partition: PartitionNumber
   package var contents: Contents
-  /// Of a producer that numbers its records.
+  /// The producer, if it numbers its records.
   package var producer: TopicProducer?
-  /// Of a batch that is part of a transaction.
+  /// The transactional ID, if the batch is part of a transaction.
   package var transactionalID: String?
   /// The authenticated user, for a producer that numbers its records: see ``ProducerShares``.
   package var user: String?

@@ -1,8 +1,8 @@
 import Basics
 
-/// What configures AWS's own tools: environment variables, and after them a profile in two files.
+/// The configuration of AWS's own tools: environment variables, and after them a profile in two files.
 struct AWSSettings {
-  /// What the two files have for one profile. Names are in lower case; a nested one is `outer.inner`.
+  /// The settings of one profile in the two files. Names are in lower case; a nested one is `outer.inner`.
   struct Profile {
     var name: String
     var credentialsPath: String

@@ -26,7 +26,7 @@ extension CredentialIssuer {
   private static let containerPolicy = RetryPolicy(silence: .seconds(10), attempts: 3)
   /// Outside of EC2 nothing answers, and somebody waits to be told that there are no credentials.
   private static let instancePolicy = RetryPolicy(silence: .seconds(2), attempts: 3)
-  /// Of a session with the metadata service, which serves two requests.
+  /// The lifetime of a session with the metadata service. A session serves two requests.
   private static let instanceSessionSeconds = 60
 
   /// - Parameter policy: for STS.

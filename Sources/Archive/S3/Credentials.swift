@@ -5,7 +5,7 @@ import NIOCore
 struct Credentials: Hashable, Sendable {
   var id: String
   var secret: String
-  /// Of temporary ones.
+  /// The session token of temporary credentials.
   var token: String?
 
   /// The text as it goes into a header; nil if it is empty.

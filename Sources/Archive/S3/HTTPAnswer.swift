@@ -1,7 +1,7 @@
 import NIOCore
 import NIOHTTP1
 
-/// What a service has answered, and what that means by the conventions of AWS.
+/// A service's response, interpreted by the conventions of AWS.
 struct HTTPAnswer: Sendable {
   private static let passingStatuses: Set<UInt> = [408, 429, 500, 502, 503, 504, 509]
   /// A request is repeated after these, whatever the status.

@@ -12,7 +12,7 @@ struct HTTPCall: Sendable {
   var target: String
   var headers: [String: String]
   var body = ByteBuffer()
-  /// Of the answer's body.
+  /// The maximum size of the response body.
   var maximumBytes: Int
   var mayUseProxy = true
 
@@ -34,12 +34,12 @@ final class HTTPTransport: Sendable {
   private static let connectTimeout = Duration.seconds(10)
   /// To one host. A call beyond these would wait for a connection, and that would look like a hang.
   private static let connections = 64
-  /// Of a request's body: the step in which its progress is seen.
+  /// The chunk size of a request body: the step in which its progress is seen.
   private static let chunkBytes = 64 << 10
   /// Common firewalls refuse a request without this header.
   private static let userAgent: HTTPHeaders = ["user-agent": "proglog"]
 
-  /// What the HTTP client takes for all of its requests, and not for each.
+  /// The settings that the HTTP client takes once for all requests, not per request.
   private struct Way: Hashable {
     var proxy: ProxyServer?
     var connectTimeout: Duration

@@ -12,7 +12,7 @@ package struct S3Location: Hashable, Sendable {
   let region: String
   let endpoint: Endpoint
   let bucket: String
-  /// Of the bucket at the endpoint: empty, or a slash and its name.
+  /// The bucket's path at the endpoint: empty, or a slash and its name.
   let bucketPath: String
   /// Empty, or with a slash at its end.
   private(set) var prefix: String

@@ -10,7 +10,7 @@ package final class S3Store: ObjectStore {
   private static let partBytes: UInt64 = 8 << 20
   /// Parts of one upload at a time. They hide the store's latency, and take 32 MiB of memory.
   private static let partWidth = 4
-  /// Of a listing of a thousand long keys, with room to spare.
+  /// The default size limit of a response: more than enough for a listing of a thousand long keys.
   private static let answerBytes = 4 << 20
   /// Joining the parts of an upload "could take several minutes", says Amazon.
   private static let completionTime = Duration.seconds(600)

@@ -157,7 +157,8 @@ extension RaftCore {
       to: sender)
   }
 
-  /// Of two that try at the same time, with the same log, one lets the other wait: else both would go on and split the votes.
+  /// Whether this node wins the tie between two pre-candidates with the same log. One must make the other wait, or both
+  /// would go on and split the vote.
   private func goesBefore(_ other: Peer, _ request: VoteRequest) -> Bool {
     role == .preCandidate && request.last == log.last && peer.id < other.id
   }

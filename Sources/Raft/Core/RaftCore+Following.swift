@@ -1,6 +1,6 @@
 import CommitLog
 
-/// What a follower knows of its leader.
+/// A follower's knowledge of its leader.
 struct Following: Hashable, Sendable {
   /// Up to here this log is known to be the leader's. What is beyond may be another's.
   var matched = LogIndex(0)
@@ -40,7 +40,7 @@ extension RaftCore {
     hear(sender)
     guard space.takesEntries, mayHold(request) else { return }
 
-    // What is committed here is the leader's already (paper §5.4.3): a stale request cuts nothing off (nats#7424).
+    // Entries committed here already match the leader's (paper §5.4.3): a stale request cuts nothing off (nats#7424).
     let known = committedHere
     let batches = request.batches.drop { $0.index <= known }
     let previous = batches.first.map { $0.index.preceding } ?? request.last.index
@@ -58,7 +58,7 @@ extension RaftCore {
     commit(through: min(request.commitIndex, following.matched))
   }
 
-  /// What can be taken: up to the first new records, when there is no space for any.
+  /// The batches that can be accepted: without disk space, only those before the first new records.
   private func fitting(_ batches: ArraySlice<RecordBatch>) -> ArraySlice<RecordBatch> {
     guard space != .available else { return batches }
     return batches.prefix { $0.kind != .records || log.contains(EntryID(index: $0.index, term: $0.term)) }

@@ -1,6 +1,7 @@
 import CommitLog
 
-/// What must hold after every event, in production too: a node that finds itself wrong stops before others believe it.
+/// The invariants that must hold after every event, in production too: a node that finds itself wrong stops before
+/// others believe it.
 extension RaftCore {
   func checkAll() {
     checkLog()

@@ -93,7 +93,7 @@ extension RaftCore {
 
   // MARK: The end
 
-  /// What a leader was asked and has not answered has no answer any more.
+  /// Ends the leadership and fails its pending reads and membership change.
   mutating func endLeadership() {
     guard let leadership else { return }
     for asker in leadership.reads.all { refuse(asker) }

@@ -150,10 +150,10 @@ extension RaftCore {
     beginAlone(clusterID, address: address, request)
   }
 
-  /// What is left of a cluster that has lost its quorum for good goes on as another one, after etcd's --force-new-cluster. A
-  /// configuration counts from the moment that it is in the log (thesis §4.1), and this one has one voter: its entry is
-  /// committed when it is on this disk, and with it all before it, whether the old cluster had committed that or not. Its term is a
-  /// later one, so that nothing is in the place of what others may have.
+  /// Turns the remainder of a cluster that has permanently lost its quorum into a new cluster, like etcd's
+  /// --force-new-cluster. A configuration counts as soon as it is in the log (thesis §4.1), and this one has one voter:
+  /// its entry is committed once it is on this disk, and with it all earlier entries, whether or not the old cluster
+  /// had committed them. It has a later term, so that it cannot be mistaken for an entry that others may have.
   ///
   /// Refused with `changeInProgress` while that cannot be.
   mutating func forceNewCluster(_ clusterID: String, address: String, _ request: RequestID) {

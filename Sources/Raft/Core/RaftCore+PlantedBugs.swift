@@ -4,14 +4,15 @@ extension RaftCore {
   @inline(__always)
   func has(_ bug: PlantedBug) -> Bool { settings.has(bug) }
 
-  /// What ``PlantedBug/staleAppendTruncates`` does.
+  /// Implements ``PlantedBug/staleAppendTruncates``.
   mutating func plantTruncation(after last: RecordBatch?) {
     guard let last, last.index >= committedHere, last.index < log.lastIndex else { return }
     truncate(from: last.index.following, nextOffset: last.nextOffset)
     following.matched = last.index
   }
 
-  /// What ``PlantedBug/previousTermNotChecked`` takes: all that does not stop the log at once.
+  /// Whether ``PlantedBug/previousTermNotChecked`` accepts the batches: it accepts any that do not stop the log at
+  /// once.
   func plantedContinues(_ batches: ArraySlice<RecordBatch>) -> Bool {
     guard has(.previousTermNotChecked), let first = batches.first else { return false }
     return first.index == log.end.nextIndex && first.baseOffset == log.end.nextOffset && first.term >= log.end.lastTerm

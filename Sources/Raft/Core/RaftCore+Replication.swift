@@ -23,7 +23,7 @@ extension RaftCore {
     if let retention = leadership.retention, retention > commitIndex, batches.allSatisfy({ $0.kind == .retention }) {
       return .overloaded(uncommittedBytes: leadership.uncommittedBytes)
     }
-    // What others commit while this node's disk hangs is held here, too.
+    // Entries that others commit while this node's disk hangs are held in memory, too.
     let held = max(leadership.uncommittedBytes, log.unstableBytes)
     // A batch that is larger than the bound passes alone.
     guard held == 0 || held + bytes <= settings.maximumUncommittedBytes else {
@@ -90,7 +90,7 @@ extension RaftCore {
       let follower = leadership?.followers[position]
     else { return }
     leadership?.followers[position].fetched(isRead: !batches.isEmpty, at: now.instant, settings)
-    // What could not be read, or was cut from the front meanwhile, is tried again with a later heartbeat.
+    // If the entries could not be read, or were removed from the front meanwhile, a later heartbeat tries again.
     guard let first = batches.first, first.index == follower.next, let term = log.term(at: first.index.preceding) else {
       return
     }

@@ -1,6 +1,6 @@
 package import CommitLog
 
-/// What a node knows of its cluster, for administrators and metrics.
+/// A node's view of its cluster, for administrators and metrics.
 package struct Status: Hashable, Sendable {
   package struct Follower: Hashable, Sendable {
     package var peer: Peer
@@ -17,8 +17,8 @@ package struct Status: Hashable, Sendable {
 
   package var role: RoleSummary
   package var lastIndex: LogIndex
-  /// Of the last entry. Of two logs of one cluster, the one with the later last term, or else with the later last index, has what the
-  /// other has committed (paper §5.4.1).
+  /// The term of the last entry. Between two logs of one cluster, the one with the later last term, or else the later
+  /// last index, has every entry that the other has committed (paper §5.4.1).
   package var lastTerm: Term
   /// Behind the last entry, committed or not.
   package var endOffset = Offset(0)
@@ -39,7 +39,7 @@ package struct Status: Hashable, Sendable {
   package var awaitedMembers: [Peer] = []
   /// The members that it has voted without after a timeout, as long as they are members.
   package var skippedMembers: [Peer] = []
-  /// Of a leader only.
+  /// The progress of each follower, on a leader only.
   package var followers: [Follower]
 }
 

@@ -41,7 +41,7 @@ package struct RaftCore: Sendable {
   var isStopping = false
   /// It led, a quorum took nothing of its log, and nothing was committed since.
   var wasNotFollowed = false
-  /// What the log is to be replaced by once there is space.
+  /// The snapshot that is to replace the log once there is disk space.
   var refusedReset: Snapshot?
   /// How far the log had come before the disk lost its end; nil: nothing is known to be missing.
   var lostThrough: EntryID?
@@ -57,7 +57,7 @@ package struct RaftCore: Sendable {
   var reportedRole: RoleSummary
   var nextFetch: UInt64 = 1
 
-  /// What a node finds when it starts.
+  /// The state that a node recovers when it starts.
   package struct Restored: Sendable {
     package var hardState: HardState
     /// Where the log starts, and what precedes it.
@@ -105,7 +105,7 @@ package struct RaftCore: Sendable {
     durability = Durability(flushedThrough: log.lastIndex, hardState: restored.hardState)
     submittedHardState = restored.hardState
     configurations = restored.configurations
-    // What was cut from the front was committed.
+    // Entries that were removed from the front were committed.
     commitIndex = max(log.start.nextIndex.preceding, min(restored.committed ?? LogIndex(0), log.lastIndex))
     following.matched = commitIndex
     electionDeadline = now.instant
@@ -152,7 +152,7 @@ package struct RaftCore: Sendable {
     }
   }
 
-  /// What follows from any event.
+  /// Runs the steps that follow every event.
   private mutating func settle() {
     saveHardState()
     endLossIfCaughtUp()
@@ -201,8 +201,8 @@ package struct RaftCore: Sendable {
 
   var isHardStateDurable: Bool { durability.hardState == HardState(term: term, vote: vote) }
 
-  /// What is said rests on term and vote, so it waits for them (paper §5.1: "responding to RPCs"). That is only so around
-  /// elections. Messages may be lost, so a disk that hangs does not make them pile up.
+  /// Sends the queued messages once term and vote are durable, since they depend on both (paper §5.1: "responding to
+  /// RPCs"). They only wait around elections. Messages may be lost, so a disk that hangs does not make them pile up.
   private mutating func releaseOutbox() {
     let isUnsafe = has(.voteAnsweredBeforeDurable) || (has(.voteAfterWriteError) && space != .available)
     guard isHardStateDurable || isUnsafe else {

@@ -2,7 +2,7 @@ package import CommitLog
 
 /// The name of a node, unique in its cluster and the same for as long as the node is meant to be the same: `--node-name`.
 package struct NodeID: Hashable, Sendable, Comparable, CustomStringConvertible {
-  /// What a name has at most, in bytes of UTF-8: DNS's limit.
+  /// The maximum length of a name, in bytes of UTF-8: DNS's limit.
   package static let maximumBytes = 253
 
   package let name: String

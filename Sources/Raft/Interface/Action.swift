@@ -1,6 +1,7 @@
 package import CommitLog
 
-/// What a shell does for a core, in order. Writes go to the disk one after the other; ``Event/written(_:)`` follows each.
+/// An action that a shell carries out for a core, in order. Writes go to the disk one after the other;
+/// ``Event/written(_:)`` follows each.
 package enum Action: Sendable {
   case append([RecordBatch], WriteID)
   case truncate(from: LogIndex, WriteID)

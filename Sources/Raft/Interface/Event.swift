@@ -14,12 +14,12 @@ package struct FetchID: Hashable, Sendable {
   package let number: UInt64
 }
 
-/// What happens to a node.
+/// An input to a node's core.
 package enum Event: Sendable {
   /// ``RaftCore/deadline`` has come.
   case timer
   case received(Message, from: Peer)
-  /// What was sent to it may not have arrived.
+  /// Messages sent to the peer may not have arrived.
   case disconnected(Peer)
 
   /// Append these batches, not yet stamped, one after the other.

@@ -20,7 +20,7 @@ package enum PlantedBug: String, CaseIterable, Sendable {
   case staleAppendTruncates
   /// A completion of before a truncation counts for what was written in its place (openraft cecb5de8).
   case staleCompletionCounts
-  /// What learners and removed voters have counts for the commit index (nats-server#7589).
+  /// The entries of learners and removed voters count toward the commit index (nats-server#7589).
   case nonVoterCounts
   /// A membership change while one is in flight (nats-server#7565).
   case concurrentChanges

@@ -9,7 +9,7 @@ package struct Settings: Hashable, Sendable {
   package var commitNoticeDelay: Duration = .milliseconds(1)
   /// Bytes of batches on their way to one follower and not yet acknowledged: what a slow one costs. At 100 MB/s, 80 ms.
   package var maximumInflightBytes = 8 << 20
-  /// Of batches in one message, unless a single one is larger.
+  /// The maximum size of the batches in one message, unless a single batch is larger.
   package var maximumMessageBytes = 1 << 20
   /// Bytes of batches that are proposed and not committed; more are refused.
   package var maximumUncommittedBytes = 64 << 20

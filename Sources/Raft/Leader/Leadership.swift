@@ -7,20 +7,20 @@ struct PendingChange: Hashable, Sendable {
   var index: LogIndex
 }
 
-/// What a leader has besides what every node has.
+/// The state that only a leader has.
 struct Leadership: Sendable {
-  /// Of its own term: with it, what came before is committed, too.
+  /// The first index of the leader's own term: committing it commits all earlier entries, too.
   let firstIndex: LogIndex
   /// In no order that matters; learners too, and those that a change in flight removes.
   var followers: [Progress] = []
-  /// Of heartbeats. Each read that is begun begins a new one.
+  /// The current round of heartbeats. Each new read starts a new round.
   var round: UInt64 = 0
   var heartbeatAt: Instant
   var quorumCheckAt: Instant
   /// When a follower that lacks the commit index is told; nil: all have it or will have it with what is on its way.
   var commitNoticeAt: Instant?
   var reads = PendingReads()
-  /// What a quorum held of this log at the last look, until something of this term is committed.
+  /// The last index that a quorum held at the previous check. It matters until an entry of this term is committed.
   var quorumHeld: LogIndex?
   var change: PendingChange?
   var disks = DiskComparison()

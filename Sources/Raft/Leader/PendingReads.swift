@@ -9,7 +9,7 @@ struct PendingRead: Hashable, Sendable {
   }
 
   var asker: Asker
-  /// What was committed when it was begun.
+  /// The commit index when the read began.
   var index: LogIndex
 }
 

@@ -1,7 +1,7 @@
 import CommitLog
 import DequeModule
 
-/// What a leader knows of one follower's log, and what is on its way there.
+/// A leader's view of one follower's log, and of the entries in flight to it.
 struct Progress: Sendable {
   enum Mode: Hashable {
     /// Where the logs part is not known: one message at a time.
@@ -30,11 +30,11 @@ struct Progress: Sendable {
   /// Since when it has flushed none of the entries that it was sent. Unlike `isOwed`, this outlasts a retry.
   private(set) var unflushedSince: Instant?
   private(set) var setbacks = Setbacks()
-  /// Of reading what it lacks from the leader's own log: no fault of the follower's.
+  /// Failures to read the follower's missing entries from the leader's own log: no fault of the follower's.
   private(set) var unreadable = Setbacks()
   /// The entry at which that last failed.
   private var unreadableEntry: LogIndex?
-  /// What the shell was asked to read for it.
+  /// The pending request to the shell to read entries for the follower.
   var fetch: FetchID?
   /// When it last answered.
   var heard: Instant?
@@ -105,7 +105,7 @@ struct Progress: Sendable {
       guard matched >= next.preceding else { return }
       next = matched.following
       mode = .replicate
-      // What has arrived and is not on its disk still counts against the bound.
+      // Entries that have arrived but are not on the follower's disk still count against the bound.
       while let last = inflight.last, last.last > matched {
         inflight.removeLast()
         inflightBytes -= last.bytes
@@ -115,7 +115,8 @@ struct Progress: Sendable {
     }
   }
 
-  /// What has arrived may still be refused by its disk, also what was sent as a question and is not counted as on its way.
+  /// Sets the retransmission timeout. The follower's disk may still refuse entries that have arrived, including those
+  /// that were sent as a probe and do not count as in flight.
   private mutating func watchForLoss(at now: Instant, _ settings: Settings) {
     lossAt = match == next.preceding ? nil : now + settings.retransmissionTimeout
   }
@@ -146,7 +147,7 @@ struct Progress: Sendable {
   mutating func rejected(previous: LogIndex, possibleMatch: LogIndex) -> Bool {
     switch mode {
     case .snapshot: return false
-    // Of another message than the last (stale) or of what it has acknowledged (stale, too).
+    // A rejection is stale if it answers a message other than the last, or concerns acknowledged entries.
     case .probe: guard previous == next.preceding, previous > match else { return false }
     case .replicate: guard previous > match else { return false }
     }
@@ -156,7 +157,7 @@ struct Progress: Sendable {
     return true
   }
 
-  /// What the shell was asked for has come, or could not be read.
+  /// Records that the entries requested from the shell have arrived, or could not be read.
   mutating func fetched(isRead: Bool, at now: Instant, _ settings: Settings) {
     fetch = nil
     if isRead { unreadable = Setbacks() } else { unreadable.add(at: now, settings) }
@@ -173,7 +174,7 @@ struct Progress: Sendable {
     isOwed = true
   }
 
-  /// What was sent is taken for lost.
+  /// Treats the unanswered messages as lost.
   mutating func failed(at now: Instant, _ settings: Settings) {
     guard isOwed else { return }
     isOwed = false
@@ -194,7 +195,7 @@ struct Progress: Sendable {
     if !isHeard { setbacks = Setbacks() }
   }
 
-  /// What is on its way may be lost, or wait for a slow disk: the answer tells.
+  /// Starts probing. The entries in flight may be lost, or waiting for a slow disk: the answer tells.
   mutating func probe() { becomeProbe(next: match.following) }
 
   private mutating func becomeProbe(next: LogIndex) {

@@ -1,7 +1,7 @@
 package import CommitLog
 package import NIOCore
 
-/// What a node must not forget (paper, figure 2): on disk before any answer that rests on it.
+/// The state that a node must not forget (paper, figure 2): on disk before any answer that rests on it.
 package struct HardState: Hashable, Sendable {
   package var term: Term
   /// The one candidate of this term that has this node's vote.

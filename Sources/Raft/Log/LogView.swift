@@ -1,7 +1,7 @@
 import CommitLog
 import DequeModule
 
-/// What the core knows of its log: where it starts and ends, the terms between, and the batches that are not on disk yet.
+/// The core's view of its log: where it starts and ends, the terms between, and the batches that are not on disk yet.
 /// The log itself is the shell's.
 struct LogView: Sendable {
   /// The first index, and what precedes it.
@@ -67,7 +67,7 @@ struct LogView: Sendable {
     self = LogView(start: newStart, end: newStart, terms: TermHistory())
   }
 
-  /// What is on disk is read from there.
+  /// Drops the flushed batches from memory: they are read from disk from now on.
   mutating func flushed(through index: LogIndex) {
     while let batch = unstable.first, batch.index <= index {
       unstable.removeFirst()

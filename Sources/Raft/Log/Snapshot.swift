@@ -5,7 +5,7 @@ package import NIOCore
 package struct Snapshot: Hashable, Sendable {
   package var start: LogEnd
   package var configuration: ConfigurationHistory.Entry
-  /// What else follows from the batches before, as CommitLog encodes it; opaque here.
+  /// The rest of the state derived from the batches before `start`, as CommitLog encodes it; opaque here.
   package var state: ByteBuffer
 
   package init(start: LogEnd, configuration: ConfigurationHistory.Entry, state: ByteBuffer) {

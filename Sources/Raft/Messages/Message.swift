@@ -1,6 +1,6 @@
 package import CommitLog
 
-/// What nodes tell each other. Each is fenced by its term and may be lost, doubled, delayed or reordered.
+/// A message between nodes. Each is fenced by its term and may be lost, doubled, delayed or reordered.
 package enum Message: Hashable, Sendable {
   case voteRequest(VoteRequest)
   case voteResponse(VoteResponse)
@@ -40,7 +40,7 @@ package struct VoteRequest: Hashable, Sendable {
 }
 
 package struct VoteResponse: Hashable, Sendable {
-  /// Of the request when granted, else the answerer's own.
+  /// The request's term if the vote is granted, otherwise the responder's own.
   package var term: Term
   package var isPreVote: Bool
   package var isGranted: Bool

@@ -7,7 +7,8 @@ package import NIOCore
 ///
 /// The checksum covers what no batch's own checksums do: a flipped bit is never a vote. Batches are checked as they are decoded.
 package struct MessageCodec: Sendable {
-  /// What a frame has at most, in bytes after its length. A longer one ends the connection before anything is allocated.
+  /// The maximum size of a frame, in bytes after its length field. A longer one ends the connection before anything is
+  /// allocated.
   package var maximumFrameBytes: Int
 
   package init(maximumFrameBytes: Int) {
@@ -159,7 +160,7 @@ extension MessageCodec {
     else { preconditionFailure("\(source.readableBytes) readable bytes hold no frame of \(length)") }
     let whole = frame
     let head = Self.readHead(of: &frame)
-    // What the checksum does not cover means nothing.
+    // The decoded head means nothing unless the checksum confirms it.
     let headBytes = whole.readableBytesView.prefix(whole.readableBytes - frame.readableBytes)
     guard let head, Self.checksum(of: headBytes) == checksum else {
       throw DecodingError("a frame of \(length) bytes that is damaged or comes from an unknown version")
@@ -169,7 +170,7 @@ extension MessageCodec {
     return message
   }
 
-  /// What stands before the batches.
+  /// The part of a frame that precedes the batches.
   private enum Head {
     case message(Message)
     case append(AppendRequest, batches: UInt32)

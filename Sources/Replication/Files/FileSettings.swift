@@ -15,7 +15,7 @@ package struct FileSettings: Hashable, Sendable {
   package var archiveURL: String?
   package var archiveInterval = Duration.seconds(10)
   package var archiveRetention = Duration.seconds(7 * 86_400)
-  /// What segments and merged files should take on the disk; 0: no file is stored or evicted.
+  /// The target size of the segments and merged files on disk; 0: no file is stored or evicted.
   package var localBytes = 0
   /// One request of a download or a verification gets this much.
   package var remotePartBytes = RemoteFiles.partBytes

@@ -3,7 +3,7 @@ package import NIOCore
 package import Raft
 package import ReplicaInterface
 
-/// What a leader decides about merges: the members' reports and the time in, actions out. A value without I/O.
+/// A leader's decision logic for merges: the members' reports and the time in, actions out. A value without I/O.
 ///
 /// A round is ``beginRound(_:at:)``, then ``decide(_:at:)``, and after ``Action/plan(_:)`` one of ``planned(_:_:for:at:)`` and
 /// ``planFailed(_:)``.
@@ -38,11 +38,11 @@ package struct MergeLeader: Sendable {
     var erasureRequest: LogIndex
   }
 
-  /// What the leader knows when the members have answered.
+  /// The leader's view once the members have answered.
   package struct Observation: Sendable {
     package var committed: CommittedState
     package var members: Raft.Configuration
-    /// Of the members that have answered, the leader among them.
+    /// The reports of the members that have answered, including the leader.
     package var reports: [Peer: MemberReport]
     /// The members that answer but accept no entries, as on a full disk.
     package var refusing: Set<Peer> = []
@@ -67,7 +67,8 @@ package struct MergeLeader: Sendable {
   }
 
   package enum Action: Sendable {
-    /// What a quorum's disks have at least: producers are refused once that is short. nil: no merge needs space.
+    /// Sets the disk space that a quorum has at least: producers are refused once that is short. nil: no merge needs
+    /// space.
     case setSpace(DiskSpace?)
     /// The leader lacks merged files, and this member has all.
     case handOver(to: Peer)
@@ -84,7 +85,7 @@ package struct MergeLeader: Sendable {
   package struct PlanRequest: Sendable {
     package let survey: LogSurvey
     package let limits: MergePlanner.Limits
-    /// What a quorum's clocks show at least.
+    /// The latest time that a quorum's clocks have reached.
     package let time: Timestamp
     fileprivate let observation: Observation
     /// A member is no copy, or the disks are short of space.
@@ -101,7 +102,7 @@ package struct MergeLeader: Sendable {
   private let settings: Settings
   private var survey = LogSurvey()
   private var lastTrigger: Trigger?
-  /// Of the last plan, if it found nothing to do: the log that it saw, and for how long that stays so.
+  /// The last plan, if it found nothing to do, and the log that it saw. The plan says how long it stays valid.
   private var idle: (end: LogEnd, lacking: [MergedFile], plan: MergePlanner.Plan)?
   /// nil until this node leads and knows the members' notes.
   private var erasure: Erasure?
@@ -139,7 +140,7 @@ package struct MergeLeader: Sendable {
     // A member that accepts no entries never hears of a merge, and may have no space until that is over. So it counts as down.
     let accepting = answering.filter { !observation.refusing.contains($0) }
     let voters = (accepting.count >= members.quorum ? accepting : answering).compactMap { observation.reports[$0] }
-    // What a quorum has at least: one full disk or one wrong clock decides nothing.
+    // Use the disk space and time that a quorum has at least: one full disk or one wrong clock decides nothing.
     let fullest = voters.sorted { $0.freeBytes > $1.freeBytes }[members.quorum - 1]
     let time = voters.map(\.time).sorted(by: >)[members.quorum - 1]
     let space = DiskSpace(
@@ -149,7 +150,7 @@ package struct MergeLeader: Sendable {
     skippedUntil = skippedUntil.filter { $0.value > now }
 
     let copies = members.members.filter { observation.reports[$0.peer]?.files.isCopy(of: state.manifest) == true }
-    // What a full disk made this node remove early is in no file: the next plan moves the start past it.
+    // Records that a full disk made this node remove early are in no file: the next plan moves the start past them.
     let awaitsFiles = observation.startAfterGap.map { $0 <= state.topics.neededFrom } ?? false
     if !observation.lackingFiles.isEmpty || awaitsFiles || observation.lacksArchive,
       let other = copies.first(where: { $0.role == .voter })

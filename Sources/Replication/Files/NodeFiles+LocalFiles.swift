@@ -7,7 +7,7 @@ import Synchronization
 
 extension NodeFiles: LocalFiles {
   private static let partBytes = MemberFile.partBytes
-  /// What one call of ``verifyEntries(from:before:)`` reads: a second of a slow disk.
+  /// The number of bytes that one call of ``verifyEntries(from:before:)`` reads: a second of a slow disk.
   private static let verifiedBytes = 64 << 20
 
   func report(at time: Timestamp) -> MemberReport {

@@ -24,7 +24,7 @@ package final class NodeFiles: Sendable {
   let environment: any FileEnvironment
   let members: any MemberFiles
   let logger: Logger
-  /// What ``MergeWorker`` or ``SegmentRepairing`` is doing, for people.
+  /// A human-readable description of the current work of ``MergeWorker`` or ``SegmentRepairing``.
   let activity = Mutex("")
   /// Set while ``Archiving`` runs.
   let remoteFiles = Mutex<RemoteFiles?>(nil)
@@ -55,7 +55,7 @@ package final class NodeFiles: Sendable {
   var log: Log { replica.log }
   var segmentBytes: UInt64 { UInt64(log.configuration.maximumStoreBytes) }
 
-  /// Of the log's file system, in bytes. The reserve counts as free, for merges can have it.
+  /// The free and total space of the log's file system, in bytes. The reserve counts as free, for merges can have it.
   var disk: (free: UInt64, all: UInt64) {
     reserve.withBytes { reserved in
       let (free, all) = fileSystem

@@ -4,7 +4,7 @@ import Synchronization
 
 /// The ``RetentionNote`` on this node's disk. Its methods block on the disk.
 final class RetentionNoteFile: Sendable {
-  /// What the node starts with.
+  /// The note that the node starts with.
   let initial: RetentionNote
   private let path: String
   private let environment: any FileEnvironment

@@ -1,8 +1,8 @@
 import CommitLog
 import ReplicaInterface
 
-/// What the calls of one turn of the event loop append to topics. It becomes one entry of the log, however many partitions it has: one
-/// entry for each would cost a thousand topics a thousand times what one costs.
+/// The records that the calls in one turn of the event loop append to topics. They become one log entry, however many
+/// partitions they span: with an entry for each, a thousand topics would cost a thousand times as much as one.
 ///
 /// A value type without I/O. `Completion` is what the shell calls when the entry's fate is known.
 struct OpenTopics<Completion> {
@@ -36,7 +36,7 @@ struct OpenTopics<Completion> {
   /// The idempotent producers that have a batch here.
   private var pairs: Set<TopicProducers.Pair> = []
   private var calls: [Call] = []
-  /// Of the entry, as far as it goes.
+  /// The size of the entry so far.
   private(set) var byteCount = 0
 
   var isEmpty: Bool { calls.isEmpty }
@@ -68,7 +68,7 @@ struct OpenTopics<Completion> {
         OpenBatch(
           partition: write.partition, producer: write.producer, builder: TopicBatch.Builder(), finished: batch))
       byteCount += RecordBatch.topicOverheadBytes + batch.byteCount
-      // What comes later for the partition comes behind it.
+      // Later records for the partition must follow this batch.
       shared[write.partition] = nil
       return Call.Part(batch: batches.count - 1, first: 0, count: batch.count)
     case .records(let records):

@@ -2,8 +2,8 @@ import CommitLog
 import DequeModule
 import NIOCore
 
-/// What this node proposed as a leader and is not committed yet, in log order: which of it a commit completes, and which a new
-/// leader's log cuts off.
+/// The uncommitted proposals that this node made as a leader, in log order. Tracks which of them a commit completes,
+/// and which a new leader's log truncates.
 ///
 /// A value type without I/O. `Completion` is what the shell calls when a proposal's fate is known.
 struct PendingProposals<Completion> {
@@ -18,7 +18,7 @@ struct PendingProposals<Completion> {
     var proposedAt: NIODeadline
     /// One for each of the batch's records, in their order; or one for a producer's own batch, at its first record.
     var completions: [Completion]
-    /// Of retries of the batch.
+    /// The completions of retries of the batch.
     var retries: [Completion] = []
   }
 

@@ -17,7 +17,7 @@ final class ProducerQuota {
   private let environment: any NodeEnvironment
   private let logger: Logger
   private var shares = ProducerShares(capacity: 0)
-  /// Of the leadership that the shares belong to.
+  /// The term of the leadership that the shares belong to.
   private var term: Term?
   private var ticks = 0
   private var throttle = LogThrottle(interval: .minutes(1))

@@ -4,7 +4,7 @@ import CommitLog
 enum ProducerRefusal: Hashable, Sendable, CustomStringConvertible {
   /// The leader's own disk takes no records.
   case diskFull
-  /// What is left on a quorum's disks is kept for merges.
+  /// The space left on a quorum's disks is reserved for merges.
   case diskSpaceLow(DiskSpace)
   case overloaded
   case tooManyProducers

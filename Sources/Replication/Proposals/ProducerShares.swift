@@ -21,7 +21,7 @@ struct ProducerShares {
   private var owners = PagedDictionary<Pair, Team>()
   /// The same pairs, in the order in which they are reviewed.
   private var queue: Deque<Pair> = []
-  /// Of the teams that have pairs.
+  /// The number of pairs of each team that has any.
   private(set) var counts: [Team: Int] = [:]
 
   init(capacity: Int) { self.capacity = capacity }

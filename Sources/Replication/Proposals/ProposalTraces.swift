@@ -20,7 +20,7 @@ struct ProposalTraces {
 
   private struct Proposal {
     var requests: [Request]
-    /// Of the last batch that was proposed together with them.
+    /// The index of the last batch that was proposed together with the requests.
     var index: LogIndex
     var term: Term
     var proposedAt: Time

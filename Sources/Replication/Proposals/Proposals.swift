@@ -18,7 +18,7 @@ final class Proposals {
   typealias TopicCompletion = (Result<[AppendResult], ProduceError>) -> Void
   private typealias Proposal = PendingProposals<Completion>.Proposal
 
-  /// What an idle node holds ready for the next batch at most: that of some hundred small records.
+  /// The maximum capacity that an idle node reserves for the next batch: enough for a few hundred small records.
   private static let maximumExpectedBytes = 16 << 10
 
   /// nil when tracing is off.
@@ -309,12 +309,12 @@ final class Proposals {
 extension Proposals {
   /// Closed batches and the callers of each.
   fileprivate struct Turn {
-    /// What is remembered of a batch once the core has it.
+    /// The facts about a batch that are kept once the core has it.
     struct Summary {
       var bytes: Int
       /// How many offsets of topic `log` it takes.
       var offsets: UInt32
-      /// Of topics too.
+      /// The number of records, including those of topics.
       var records: Int
       var completions: [Completion]
     }

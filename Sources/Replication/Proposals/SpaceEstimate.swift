@@ -18,7 +18,7 @@ struct SpaceEstimate {
 
   mutating func roleChanged(isLeader: Bool) { reported(isLeader ? ownSpace : nil, includedBytes: proposedBytes) }
 
-  /// What is left, if merges need all of it and producers are to be refused.
+  /// The remaining disk space, if merges need all of it and producers are to be refused.
   var shortage: DiskSpace? {
     guard case (var space, let includedBytes)? = known else { return nil }
     space.freeBytes -= min(space.freeBytes, proposedBytes - includedBytes)

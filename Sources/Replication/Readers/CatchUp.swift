@@ -9,7 +9,7 @@ struct CatchUp: Hashable, Sendable {
   /// Between questions to the leader, of a node that nobody reads from.
   static let interval = TimeAmount.seconds(5)
 
-  /// What the leader had committed.
+  /// The highest commit index that the leader has reported.
   private var wanted = LogIndex(0)
   private var readable = LogIndex(0)
   private var movedAt: NIODeadline?

@@ -1,7 +1,7 @@
 import Archive
 import CommitLog
 
-/// What is wrong with object storage, by the requests of one node. A value without I/O.
+/// The faults of object storage that one node's requests have found. A value without I/O.
 ///
 /// An outage ends with the next request that succeeds. A finding lasts until the whole object has been verified.
 struct RemoteFaults: Sendable {

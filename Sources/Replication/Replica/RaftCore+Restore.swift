@@ -7,7 +7,7 @@ package struct RestoreError: Error, Equatable, CustomStringConvertible {
 }
 
 extension RaftCore.Restored {
-  /// What a log that was opened tells the core.
+  /// Creates the core's initial state from an opened log.
   init(from log: Log) throws(RestoreError) {
     guard let hardState = HardState(decoding: log.vote) else {
       throw RestoreError(

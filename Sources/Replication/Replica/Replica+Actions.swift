@@ -68,7 +68,8 @@ extension Replica {
     "check the disk. The node gets them back from a leader and cannot lead until then; if no other member has them, "
     + "stop it and accept the loss with 'logctl log repair --discard-from-damage'"
 
-  /// What a full disk must have free again before this node takes part: a batch of the default size, and the file system's own.
+  /// The space that a full disk must regain before this node takes part again: a batch of the default size, plus the
+  /// file system's overhead.
   private static let spaceProbeBytes = 2 << 20
 
   // MARK: Log

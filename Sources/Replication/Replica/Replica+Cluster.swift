@@ -52,13 +52,14 @@ extension Replica: ClusterControl {
     return state.disk.cause.map { "\(lack): \($0)" } ?? lack
   }
 
-  /// What others are told of this node's settings.
+  /// Sets the settings that this node reports to others.
   package func tell(settings: SharedSettings) { state.peers.settings = settings }
 
   package func reported(_ addresses: [Peer: String]) { state.peers.transport?.setReported(addresses) }
 
-  /// What was noted. Before that, as the configuration says, committed or not, but for a log that is being copied: the first
-  /// configurations in it may be those of a cluster that was given up (``ForceNewCluster``). It belongs to those who send it.
+  /// The cluster ID in the log's metadata or, until that is written, in the configuration, committed or not. A log that
+  /// is being copied belongs to its senders' cluster instead: its first configurations may be those of an abandoned
+  /// cluster (``ForceNewCluster``).
   var clusterID: String? {
     if let noted = state.affiliation.notedID { return noted }
     guard let members = state.cluster.members else { return nil }

@@ -3,12 +3,12 @@ import NIOCore
 import Raft
 import ReplicaInterface
 
-/// What a replica knows of merged files and the archive, on its event loop.
+/// A replica's view of merged files and the archive, confined to its event loop.
 struct FileState {
   /// On a leader: what the members said last, itself among them.
   var reports: [Peer: FileReport] = [:]
   var space = SpaceEstimate()
-  /// What this node is fetching, as a clause; nil: nothing.
+  /// A clause that describes the data this node is fetching; nil: nothing.
   var lack: String?
   /// The first damaged segment of this node, as a sentence; nil: none.
   var damage: String?
@@ -22,7 +22,7 @@ struct FileState {
 }
 
 extension Replica {
-  /// What the tasks beside the event loop go by.
+  /// A snapshot of the replica for the tasks that run off the event loop.
   struct FileView: Sendable {
     var committed: CommittedState
     var status: NodeStatus
@@ -107,7 +107,8 @@ extension Replica {
   /// From any thread.
   func noteStart() { housekeeping.noteStart() }
 
-  /// What a reader is told of a failed read: damage here is no loss of data while other members have the records.
+  /// The error that a reader gets for a failed read: damage here is no loss of data while other members have the
+  /// records.
   func readError(_ error: any Error) -> any Error {
     guard let error = error as? LogError, error.damagedFile != nil, state.cluster.members?.members.count ?? 1 > 1 else {
       return error

@@ -44,7 +44,7 @@ extension Replica {
       status, applied: appliedIndex.rawValue, missing: state.readers.missing ?? 0)
   }
 
-  /// Of a leader: each member once, for as long as it lasts.
+  /// On a leader, warns of each member that refuses entries, once for as long as it keeps refusing.
   private func reportRefusingMembers() {
     let refusing = Set(state.core.status.followers.filter(\.refusesEntries).map(\.peer.id))
     for member in refusing.subtracting(state.reports.refusing).sorted() {

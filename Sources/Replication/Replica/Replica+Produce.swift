@@ -40,7 +40,8 @@ extension Replica {
     return state.isLeader ? nil : .notLeader(nil)
   }
 
-  /// What is not proposed yet counts with what is: the core bounds the rest.
+  /// The error for a write that finds too little disk or queue space, or nil. Bytes not yet proposed count together
+  /// with proposed ones: the core bounds the rest.
   func overload(adding bytes: Int) -> ProduceError? {
     let state = state
     if state.files.space.shortage != nil { return .refused(.noSpace(file: log.path)) }

@@ -234,7 +234,7 @@ extension Replica: ReplicatedLog {
   }
 }
 
-/// What becomes readable, and what does not.
+/// Tracks which entries become readable.
 extension Replica {
   /// After each step of the core.
   func advanceViews() {
@@ -259,7 +259,7 @@ extension Replica {
     }
   }
 
-  /// Of a batch that was found in the log when it was opened, where it ends is not known here.
+  /// Reads a batch to find its end, which is not known for batches that were already in the log when it was opened.
   private func locate(_ index: LogIndex) {
     environment.runBlocking { [log] in
       try log.read(from: index, maximumBytes: 1).first

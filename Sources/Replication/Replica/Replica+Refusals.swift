@@ -1,7 +1,7 @@
 import CoreMetrics
 import Logging
 
-/// What a replica knows of the producers that it has refused, on its event loop.
+/// A replica's record of the producers that it has refused, confined to its event loop.
 struct RefusalState {
   var overload = RefusalStreak.overload
   var fullTable = RefusalStreak.fullTable

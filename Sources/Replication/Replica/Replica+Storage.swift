@@ -4,7 +4,7 @@ import Logging
 import Raft
 import ReplicaInterface
 
-/// What the storage thread tells, on the event loop.
+/// Handles the storage thread's events on the event loop.
 extension Replica {
   func handle(_ event: LogWriterEvent) {
     guard !state.shutdown.isClosed else { return }
@@ -50,7 +50,7 @@ extension Replica {
         environment.exit(restarting: true)
       }
       // The kernel has marked the pages clean: nobody knows what is on the disk, and a second fsync would say yes.
-      // What was acknowledged is safe; recovery at the next start finds the rest.
+      // Acknowledged entries are safe; recovery at the next start finds the rest.
       logger.critical("the log has failed: ending the process", metadata: ["error": "\(error)"])
       environment.exit(restarting: false)
     }
@@ -70,11 +70,11 @@ extension Replica {
     logger.error("the log refuses writes", metadata: ["error": "\(error)", "end": "\(end)"])
     metrics.refusals.increment()
     state.disk.refusal = error
-    // Of all that is pending, nothing from there on was written here. Others may have it.
+    // No pending proposal from `end` on was written here. Other members may have them.
     let isAlone = state.cluster.members?.voters == [peer]
     state.proposals.failPending(from: end.nextIndex, isAlone ? .refused(error) : .leadershipLost)
     state.views.refused()
-    // What waited behind the refused write was dropped, this note too.
+    // The writes queued behind the refused one were dropped, including any note of a new cluster ID.
     newClusterRefused()
     storage.resume()
     step(.refused(end: end))

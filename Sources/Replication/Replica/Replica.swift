@@ -22,7 +22,7 @@ package final class Replica: Sendable {
     /// The largest batch that is taken from a producer; the largest record is taken in a batch of its own all the same.
     package var maximumProducerBatchBytes: Int
     package var raft: Raft.Settings
-    /// Of a cluster that this node begins with an empty log.
+    /// The version of a cluster that this node begins with an empty log.
     package var initialClusterVersion: ClusterVersion
 
     /// Bytes that may be proposed and not committed before producers are told to come back later.
@@ -183,8 +183,8 @@ extension Replica: PeerEvents {
 }
 
 extension Replica.Configuration {
-  /// What may wait for the disk: a leader's proposals, and what a leader before it has sent. The core bounds both; this is for the
-  /// storage thread's own bound, which must not be met first.
+  /// The maximum number of bytes that may wait for the disk: a leader's proposals, and entries that a previous leader
+  /// sent. The core bounds both; this is for the storage thread's own bound, which must not be met first.
   var maximumStorageBytes: Int {
     2 * (raft.maximumUncommittedBytes + raft.maximumInflightBytes + raft.maximumMessageBytes)
   }

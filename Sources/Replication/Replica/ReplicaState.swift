@@ -6,7 +6,7 @@ import Raft
 import ReplicaInterface
 import Telemetry
 
-/// What a replica holds, on its event loop.
+/// The mutable state of a replica, confined to its event loop.
 ///
 /// A class, for a box gives out a value by a copy of all that is in it, several times for each call. For the same reason its values are
 /// changed in place: name the one property that is meant, and do not take a whole value out.
@@ -52,8 +52,8 @@ final class ReplicaState {
     question(&core)
   }
 
-  // What is taken out leads to more being put in. Inlined into the loop that does so, Swift 6.3's optimizer lets the access that takes
-  // out last as long as the loop's body, and the check of exclusive access ends the process.
+  // Handling a dequeued event enqueues more. If this is inlined into that loop, Swift 6.3's optimizer extends the
+  // dequeuing access over the loop's body, and the exclusivity check ends the process.
 
   @inline(never) func nextEvent() -> Event? { steps.inbox.popFirst() }
 
@@ -66,7 +66,7 @@ final class ReplicaState {
 }
 
 extension ReplicaState {
-  /// What the core is still to be told, and when.
+  /// The events that wait for the core, and the schedule of its next steps.
   struct Steps {
     var inbox: Deque<Event> = []
     var isStepping = false
@@ -99,7 +99,7 @@ extension ReplicaState {
     var isStalled = false
     /// Why it takes nothing at the moment; nil: it has space.
     var refusal: LogError?
-    /// What was noted on it as committed.
+    /// The commit index that was last noted on disk.
     var notedCommit = LogIndex(0)
 
     var isFull: Bool { if case .noSpace? = refusal { true } else { false } }
@@ -117,7 +117,7 @@ extension ReplicaState {
     var flushIsScheduled = false
   }
 
-  /// What was last found and told of, for what is looked at once a second.
+  /// The last reported results of the checks that run once a second.
   struct Reports {
     var progress = ProgressMetrics()
     /// Members that answer this leader and take no entries.

@@ -50,7 +50,7 @@ struct RetentionClock {
   }
 }
 
-/// What is wrong with clocks, for the log.
+/// A problem with a clock, to be logged.
 enum ClockFinding: Equatable {
   /// This node's clock is not believed.
   case ahead(seconds: Int64)

@@ -1,11 +1,11 @@
 import CommitLog
 import DequeModule
 
-/// What follows from the batches that the core has, committed or not: topics, and which producers' batches are there, by which a leader tells a
-/// retry; and from where on the log is kept, once that is committed.
+/// The state derived from the core's batches, committed or not: topics, and the producers' batches, by which a leader
+/// recognizes a retry. It also has the log's start offset, once that is committed.
 ///
-/// A value type without I/O. What a cut leaves of it only the log knows, which keeps a checkpoint in each segment; until the storage
-/// thread has cut and told, it is unknown.
+/// A value type without I/O. Only the log, which keeps a checkpoint in each segment, knows the state after a
+/// truncation; it is unknown here until the storage thread has truncated and reported it.
 struct LogLedger {
   /// From where on the log is kept.
   struct Start: Equatable {

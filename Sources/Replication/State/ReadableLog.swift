@@ -42,7 +42,7 @@ struct ReadableLog: Equatable {
     }
   }
 
-  /// What is there from `index` on is cut off. It is not committed.
+  /// Records that the entries from `index` on were truncated. They were not committed.
   mutating func truncated(from index: LogIndex) {
     while let last = ends.last, last.lastIndex >= index { ends.removeLast() }
     // Where the rest ends is not known; what comes next will be.
@@ -97,6 +97,6 @@ struct ReadableLog: Equatable {
 }
 
 extension LogEnd {
-  /// Of the last batch before it.
+  /// The index of the last batch before this end.
   var lastIndex: LogIndex { LogIndex(nextIndex.rawValue - 1) }
 }

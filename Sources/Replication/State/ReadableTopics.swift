@@ -9,7 +9,7 @@ import ReplicaInterface
 final class ReadableTopics {
   /// As of ``index``, unless ``isLost``. Not an optional, because a test for nil would copy all of it, and that for every entry.
   private var known: DerivedState
-  /// What was known was cut off.
+  /// Whether a truncation has invalidated `known`.
   private var isLost = false
   private(set) var index: LogIndex
   /// Entries that change something and cannot be read yet, in log order.
@@ -44,7 +44,7 @@ final class ReadableTopics {
 
   private var isKnown: Bool { index <= readable && !isLost }
 
-  /// Of a partition other than `log`. nil: it was deleted, or is not known yet.
+  /// The readable offsets of a partition other than `log`. nil: it was deleted, or is not known yet.
   func extent(of number: PartitionNumber, _ isolation: Isolation) -> LogExtent? {
     guard isKnown, let partition = known.topics.livePartition(number) else { return nil }
     let end = isolation == .readCommitted ? known.transactions.stableEnd(of: partition) : partition.nextOffset
@@ -62,7 +62,7 @@ final class ReadableTopics {
     pending.append(contentsOf: batches.lazy.filter(\.changesTopics))
   }
 
-  /// What is there from `index` on is cut off.
+  /// Records that the entries from `cut` on were truncated.
   func truncated(from cut: LogIndex) {
     while let last = pending.last, last.index >= cut { pending.removeLast() }
     // The log will tell the state of what is left.
@@ -86,7 +86,7 @@ final class ReadableTopics {
     (isLost, pending, hasAccessNews) = (false, [], true)
   }
 
-  /// What there is to be seen that was not there before.
+  /// A change that has become visible to readers.
   enum News: Equatable {
     case none
     /// Records of these partitions.

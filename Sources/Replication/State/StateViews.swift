@@ -22,7 +22,7 @@ final class StateViews {
   /// Behind the last entry that can be read.
   var end: LogEnd { readable.end }
 
-  /// Of topic `log`.
+  /// The readable offsets of topic `log`.
   var logExtent: LogExtent {
     let end = readable.end.nextOffset
     return LogExtent(start: min(proposed.start, end), end: end)

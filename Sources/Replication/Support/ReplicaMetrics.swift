@@ -5,7 +5,7 @@ import NIOCore
 import Raft
 import ReplicaInterface
 
-/// What the log and the consensus of a node count. Names are Prometheus'; see docs/metrics.md.
+/// The metrics of a node's log and consensus. Names are Prometheus'; see docs/metrics.md.
 package struct ReplicaMetrics: Sendable {
   let appendedRecords = Counter(label: "proglog_log_appended_records_total")
   let appendedBatches = Counter(label: "proglog_log_appended_batches_total")
@@ -66,7 +66,8 @@ package struct ReplicaMetrics: Sendable {
   }
 }
 
-/// What changes too often to be counted with each change: looked at now and then. Confined to the replica's event loop.
+/// Metrics that change too often to record each change, and are sampled periodically. Confined to the replica's event
+/// loop.
 struct ProgressMetrics {
   private let lastIndex = Gauge(label: "proglog_raft_last_index")
   private let flushedIndex = Gauge(label: "proglog_raft_flushed_index")
@@ -77,7 +78,7 @@ struct ProgressMetrics {
   private let voters = Gauge(label: "proglog_raft_voters")
   private let learners = Gauge(label: "proglog_raft_learners")
   private let missingEntries = Gauge(label: "proglog_raft_missing_entries")
-  /// Of a leader: by member.
+  /// On a leader, the metrics of each follower.
   private var followers: [NodeID: Follower] = [:]
 
   private struct Follower {
