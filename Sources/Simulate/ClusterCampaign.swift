@@ -11,7 +11,7 @@ final class ClusterCampaign: Sendable {
     var reported: ContinuousClock.Instant
   }
 
-  /// Of one process: some seconds.
+  /// The number of seeds for one worker process: a few seconds of work.
   private static let seedsOfOne: UInt64 = 250
   private static let reportInterval = Duration.seconds(10)
 

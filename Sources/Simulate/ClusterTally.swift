@@ -1,6 +1,6 @@
 import Simulation
 
-/// What a number of runs without failure came to.
+/// The totals over a number of runs without failure.
 struct ClusterTally: Sendable {
   private(set) var seeds = 0
   private(set) var events = 0

@@ -1,7 +1,7 @@
 import Simulation
 import TestSupport
 
-/// What a worker process found.
+/// The results of a worker process.
 struct WorkerReport: Sendable {
   struct Failure: Sendable {
     var seed: UInt64
@@ -18,7 +18,7 @@ struct WorkerReport: Sendable {
 }
 
 enum ClusterWorker {
-  /// Of one process: some minutes in a debug build.
+  /// The timeout of one worker process, which takes a few minutes in a debug build.
   private static let timeLimit = Duration.seconds(1200)
 
   static func run(first: UInt64, seeds: UInt64, _ extent: ClusterExtent, goesOn: Bool) async throws -> WorkerReport {

@@ -141,7 +141,7 @@ struct NodeCommand: AsyncParsableCommand {
     return tally
   }
 
-  /// What workers print for these seeds, with a failure for each seed that ends its process.
+  /// The workers' output for these seeds, with a failure for each seed that ends its process.
   private func output(of seeds: Range<UInt64>) async throws -> String {
     let arguments = ["node", "--worker", "--first", "\(seeds.lowerBound)", "--seeds", "\(seeds.count)"]
     let (status, output, errors) = try await TestSupport.run(

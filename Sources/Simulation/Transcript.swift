@@ -1,7 +1,7 @@
 import Glibc
 import Synchronization
 
-/// What happened in a run, line by line, for a person who replays a seed.
+/// The events of a run, line by line, for a person who replays a seed.
 package final class Transcript: Sendable {
   private let text = Mutex<[String]>([])
 

@@ -7,7 +7,7 @@ import Simulation
 
 /// Runs the real merges, fetches, scrub, repair, holds and archive on every node, with faults and checks of their own.
 ///
-/// What loses records on purpose, or needs the disks to hold still, happens after the clients have left.
+/// Steps that lose records on purpose, or need the disks to hold still, run after the clients have left.
 final class FilesScenario: Scenario, @unchecked Sendable {  // Its tasks run on the scheduler's one thread.
   private enum Fault: CaseIterable {
     case flippedBit, fullDisk, failingStore, storeOutage, spoiledObject, hold, erasureRequest

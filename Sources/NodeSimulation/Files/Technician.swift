@@ -11,7 +11,7 @@ final class Technician: @unchecked Sendable {  // Its steps run on the scheduler
   let network: FileNetwork
   /// A machine of its own, which no fault touches.
   private let process: SimulatedProcess
-  /// What it waits for; nil: it has finished.
+  /// A description of the step that it waits for; nil: it has finished.
   private(set) var activity: String? = "the work on the files has not begun"
 
   init(_ cluster: Cluster, network: FileNetwork) {

@@ -4,7 +4,7 @@ import ReplicaInterface
 import Replication
 import Simulation
 
-/// What must hold at every moment while files leave the disks.
+/// Checks the invariants that must hold at every moment while files are evicted from the disks.
 struct TierChecker {
   let cluster: Cluster
 
@@ -46,14 +46,14 @@ struct TierChecker {
 }
 
 extension Node {
-  /// What its status says of object storage; nil while it is down.
+  /// The object storage problem in the node's status; nil if there is none or the node is down.
   var remoteProblem: String? {
     server.flatMap { server in server.process.loop.enter { server.replica.nodeStatus.remote?.problem } }
   }
 }
 
 extension Cluster {
-  /// What the leader's status says of the archive.
+  /// The archive's status, as the leader reports it.
   var archive: ArchiveStatus? {
     leader?.server.flatMap { server in server.process.loop.enter { server.replica.nodeStatus.archive } }
   }

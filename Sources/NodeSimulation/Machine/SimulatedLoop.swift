@@ -10,7 +10,7 @@ final class SimulatedLoop: EventLoop, @unchecked Sendable {  // Sendable for NIO
   let scheduler: Scheduler
   /// Monotonic clocks of different machines have nothing in common.
   private let uptimeAtZero: TimeAmount
-  /// What became ready while the process was paused; nil: it is not.
+  /// The tasks that became ready while the process was paused; nil if it is not paused.
   private var deferred: [() -> Void]?
   /// Timers fail from now on, as they do when a real loop shuts down.
   var isClosed = false

@@ -31,7 +31,7 @@ final class SimulatedProcess: NodeEnvironment, TaskExecutor, @unchecked Sendable
   private let wallClockOffset: TimeAmount
   private weak var writer: LogWriter?
   private var lastWriterEvent = NIODeadline.uptimeNanoseconds(0)
-  /// Of one round of the storage thread, and of blocking work.
+  /// The duration of one round of the storage thread, and of blocking work.
   var diskMicroseconds: ClosedRange<Int>
   var diskStall: DiskStall? {
     didSet { for work in exchange(&stalledWork, with: []) { work() } }

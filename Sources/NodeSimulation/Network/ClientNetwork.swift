@@ -23,9 +23,9 @@ final class ClientNetwork {
   let scheduler: Scheduler
   let recorder: Recorder
   var hosts: [Host]
-  /// Of each thousand packets, so many are lost and retransmitted much later.
+  /// The number of packets per thousand that are lost and retransmitted much later.
   var retransmissionsPerMille = 0
-  /// Of all packets that have been sent.
+  /// The latest arrival time of all packets that have been sent.
   private(set) var lastArrival = NIODeadline.uptimeNanoseconds(0)
   private var lastPort: UInt16 = 0
 

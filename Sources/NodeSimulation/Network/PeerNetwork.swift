@@ -35,7 +35,7 @@ final class PeerNetwork {
     return endpoint
   }
 
-  /// What the process has sent may still arrive.
+  /// Detaches a host's process from the network. Messages that it has sent may still arrive.
   ///
   /// - Parameter delay: until the others notice.
   func detach(_ host: Int, noticedAfter delay: TimeAmount) {

@@ -23,11 +23,11 @@ struct NodeSettings {
   var checksAccess: Bool
   /// Bits flip on some disks.
   var hasBitRot: Bool
-  /// What segments and merged files should take on a disk; 0: no tiering.
+  /// The target size of the segments and merged files on one disk; 0: no tiering.
   var localBytes = 0
   var raft = Raft.Settings()
   var log: Log.Configuration
-  /// Of topics that have none of their own.
+  /// The retention policy of topics that have none of their own.
   var retention = RetentionPolicy()
   var retentionInterval = TimeAmount.seconds(1)
   var diskMicroseconds: ClosedRange<Int>

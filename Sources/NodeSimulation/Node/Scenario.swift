@@ -10,7 +10,7 @@ protocol Scenario: AnyObject {
   func heal()
   /// The clients have left, and their checks have passed.
   func clientsFinished()
-  /// What it still waits for after the clients have finished; nil: nothing.
+  /// A description of the work that remains after the clients have finished; nil: nothing.
   var unfinished: String? { get }
   /// All nodes are up and have the same log. Report with ``Recorder/fail(_:_:)``.
   func check()

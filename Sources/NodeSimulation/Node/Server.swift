@@ -84,7 +84,7 @@ final class Server {
     return !isStopping && (try? connections.value.accept(channel) { principal }) != nil
   }
 
-  /// What TLS would find in a client's certificate.
+  /// The principal that TLS would find in a client's certificate.
   ///
   /// - Parameter user: nil: an administrator.
   func principal(_ user: String?) -> Principal? {

@@ -11,7 +11,7 @@ final class MemberAdministrator {
   private static let pollInterval = TimeAmount.milliseconds(20)
 
   private let cluster: Cluster
-  /// What it is doing; nil: all nodes are voters.
+  /// A description of the change in progress; nil: all nodes are voters.
   private(set) var unfinished: String?
   /// nil: the version is as planned.
   private(set) var unraised: String?

@@ -33,7 +33,7 @@ final class Nemesis {
   /// Each run has only some kinds, so that rare combinations are common in some runs ("swarm testing").
   private let kinds: [Fault]
   private let longestGapMilliseconds: Int
-  /// What ends each fault; nil once it has ended.
+  /// The closure that ends each fault; nil once it has ended.
   private var remedies: [(() -> Void)?] = []
   private var isActive = false
   /// The hosts that are not restarted.

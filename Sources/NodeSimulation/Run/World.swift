@@ -25,7 +25,7 @@ package final class World {
   }
 
   package struct Outcome: Equatable, Sendable {
-    /// Of the times of all events, the bytes that clients received, and the log.
+    /// A hash of the times of all events, the bytes that clients received, and the log.
     package let fingerprint: UInt64
     package let events: Int
     package let time: VirtualTime

@@ -2,7 +2,7 @@ import Broker
 import CommitLog
 import NIOCore
 
-/// What simulated clients see of the world: virtual time, seeded chance, and connections to the nodes' Kafka ports.
+/// The simulated clients' view of the world: virtual time, seeded chance, and connections to the nodes' Kafka ports.
 ///
 /// Everything runs on one thread, and no callback runs within the call that caused it.
 protocol ClientWorld: AnyObject {
@@ -83,6 +83,6 @@ protocol ClientWorkload: AnyObject {
   /// Whether a client has failed to go on since a ``LastingFault`` began, and is still trying.
   var isHeldUp: Bool { get }
 
-  /// What has not finished, for the message of a run that makes no progress.
+  /// A description of the unfinished work, for the message of a run that makes no progress.
   var unfinished: String { get }
 }

@@ -1,7 +1,7 @@
 import NIOCore
 import Simulation
 
-/// What a run leaves behind: its transcript, coverage, fingerprint and first failure.
+/// The record of a run: its transcript, coverage, fingerprint and first failure.
 final class Recorder {
   struct Violation {
     var check: String

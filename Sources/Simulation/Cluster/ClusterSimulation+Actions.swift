@@ -1,7 +1,7 @@
 import CommitLog
 import Raft
 
-/// What a core asks for is done, and checked on the way.
+/// Carries out and checks a core's actions.
 extension ClusterSimulation {
   func carryOut(_ action: Action, on node: SimulatedNode) throws(Violation) {
     switch action {
@@ -68,7 +68,7 @@ extension ClusterSimulation {
       node.leaderState?.apply(batch)
     }
     node.disk.submit(.append(batches, id))
-    // What was refused and comes again may be committed already.
+    // Entries that were refused and arrive again may be committed already.
     try verify(node)
   }
 
@@ -83,7 +83,7 @@ extension ClusterSimulation {
     }
   }
 
-  /// What is cut off is not in force any more (nats-server#8332).
+  /// Checks that a truncated configuration is no longer in force (nats-server#8332).
   func checkConfigurationInForce(on node: SimulatedNode) throws(Violation) {
     guard node.hasTruncated else { return }
     node.hasTruncated = false
@@ -139,7 +139,7 @@ extension ClusterSimulation {
     guard let configuration = node.configuration?.configuration, let term = node.mirror.term(at: index) else { return }
     let holds = configuration.hasQuorum { voter in
       let other = nodes[SimulatedNode.slot(of: voter.id)]
-      // What an earlier life had is not known any more.
+      // The log of an earlier incarnation is no longer known.
       guard other.peer == voter else { return true }
       // An acknowledgement from before a loss was true when it was given.
       return [other.storage, other.loss?.before].contains { disk in
@@ -163,7 +163,7 @@ extension ClusterSimulation {
     }
     while node.applied < end {
       guard let entry = node.mirror.entry(at: node.applied + 1) else { break }
-      // What the disk has there may be what is to be cut off still.
+      // The entry on disk at this index may still be waiting to be truncated.
       guard node.storage.term(at: LogIndex(node.applied + 1))?.rawValue == entry.term else { break }
       node.applied += 1
       node.appliedState.apply(entry.batch)
@@ -204,7 +204,7 @@ extension ClusterSimulation {
     meet(node)
   }
 
-  /// What follows from a node's log up to there, committed or not.
+  /// The state derived from a node's log through `last`, committed or not.
   func state(of node: SimulatedNode, through last: UInt64) -> DerivedState {
     var state = node.appliedState
     for index in stride(from: node.applied + 1, through: last, by: 1) {

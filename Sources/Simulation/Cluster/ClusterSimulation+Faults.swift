@@ -206,7 +206,8 @@ extension ClusterSimulation {
     }
   }
 
-  /// What it proposes is on no disk when it is heard again: its own writes end after its successor's entries have come.
+  /// Isolates a node and hangs its disk, so that its proposals are on no disk when it is reachable again: its own
+  /// writes end after its successor's entries have come.
   private func cutOffAndHang(_ node: SimulatedNode, _ fault: PlannedFault, _ dice: inout Dice) {
     coverage.hit(.hungDisk)
     activeFaults[fault.number] = ActiveFault(effect: .cuts(cutOff(node)))

@@ -91,9 +91,10 @@ extension ClusterSimulation {
     phase = .done
   }
 
-  /// Of an even number of voters half are no quorum: when one of them is full and the other half has more of the log, nothing can be committed,
-  /// a removal neither, until somebody makes room. So it is with one voter that is gone for good, or down to the end. The configuration in force counts, which
-  /// need not be committed.
+  /// Whether progress has to wait for disk space. Half of an even number of voters is no quorum: if one voter is full
+  /// and the other half has more of the log, nothing can be committed, not even a removal, until somebody frees space.
+  /// The same holds if one voter is gone for good, or down until the end. The configuration in force counts, committed
+  /// or not.
   private var waitsForRoom: Bool {
     (nodes.map(\.configuration) + [oracle.configuration]).compactMap(\.?.configuration.voters).contains { voters in
       let isOneShort =
@@ -103,7 +104,7 @@ extension ClusterSimulation {
     }
   }
 
-  /// What is not as it should be; nil when all is.
+  /// Describes the first liveness condition that is not met; nil if all are.
   private func missing() -> String? {
     let leaders = nodes.filter(\.isLeader)
     guard let leader = leaders.max(by: { $0.role.term < $1.role.term }) else { return "nobody leads" }

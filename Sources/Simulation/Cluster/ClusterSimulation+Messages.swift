@@ -26,7 +26,7 @@ extension ClusterSimulation {
     try give(.event(.received(message, from: sender)), to: node)
   }
 
-  /// What is said of votes and entries is on the disk of the one who says it (paper §5; openraft ee460f37).
+  /// Checks that the votes and entries that a node acknowledges are on its disk (paper §5; openraft ee460f37).
   private func checkAnswer(_ message: Message, from node: SimulatedNode, to receiver: Peer) throws(Violation) {
     switch message {
     case .voteResponse(let response) where response.isGranted && !response.isPreVote:

@@ -98,7 +98,7 @@ extension ClusterSimulation {
     let shown = actions.filter { action in
       if case .send(let message, _) = action { !message.isHeartbeat } else { true }
     }
-    // What happens all the time says nothing.
+    // Routine heartbeats add nothing to the transcript.
     guard !isHeartbeat || !shown.isEmpty else { return }
     note("\(node.id): \(event.text)")
     for action in shown { note("  \(node.id) \(action)") }
@@ -150,7 +150,7 @@ extension ClusterSimulation {
     heap.push(.diskDone(slot: node.slot, run: node.run), at: now + time)
   }
 
-  /// What was being written is on the disk, unless it hangs or is full.
+  /// Completes the writes in progress, unless the disk hangs or is full.
   func diskDone(on node: SimulatedNode) throws(Violation) {
     // Nothing comes back before it goes on.
     guard node.disk.hung == 0 else { return }
@@ -208,7 +208,7 @@ extension ClusterSimulation {
 }
 
 extension Message {
-  /// Of those that are always on their way.
+  /// Whether this is a heartbeat or its response, which are in flight all the time.
   var isHeartbeat: Bool {
     switch self {
     case .heartbeat, .heartbeatResponse: true

@@ -1,8 +1,8 @@
 import CommitLog
 import Raft
 
-/// What a node's shell removes from small disks, as the server's does: what the cluster has agreed on, and without room for records what is
-/// due by its own policy.
+/// Retention on small disks. Like the server, a node's shell removes the records that the cluster has agreed on and,
+/// when it has no disk space for records, those that have expired by its own policy.
 extension ClusterSimulation {
   func retain(on node: SimulatedNode) throws(Violation) {
     guard let disks = plan.smallDisks else { return }
@@ -31,8 +31,8 @@ extension ClusterSimulation {
     guard let healedAt, case .recovery = phase, let newest = oracle.configuration else { return }
     let request = ClientRequest(client: .max, serial: 0, kind: .read)
     heap.push(.request(slot: dice.below(nodes.count), request), at: now)
-    // Of an even number all but the longest log may lack what is before the next entry, and the half of them is no quorum.
-    // So it is with a change of members that the longest log alone has.
+    // With an even number of voters, all but the longest log may lack the entries before the next one, and half of the
+    // voters is no quorum. The same holds for a membership change that only the longest log has.
     if newest.configuration.voters.count.isMultiple(of: 2) || hasDeadVoters
       || oracle.highestConfiguration > newest.index.rawValue || lacksRoomForLostEntries(in: newest.configuration)
     {

@@ -2,7 +2,7 @@ import CommitLog
 import DequeModule
 import Raft
 
-/// What a node's shell does for clients: deduplication, acknowledgements, reads.
+/// The handling of client requests in a node's shell: deduplication, acknowledgements, reads.
 extension ClusterSimulation {
   func handle(_ request: ClientRequest, on node: SimulatedNode) throws(Violation) {
     switch request.kind {

@@ -7,13 +7,13 @@ package import Raft
 /// First things go wrong as planned, while everything that happens is checked. Then everything heals, and the cluster has to make
 /// progress within a bound of time; in some runs once more with a minority down.
 package final class ClusterSimulation {
-  /// What is going to happen.
+  /// A scheduled event.
   enum Happening {
     case message(Message, from: Peer, to: Peer, connection: UInt32)
     case disconnected(slot: Int, run: UInt32, peer: Peer)
     case timer(slot: Int, run: UInt32)
     case diskDone(slot: Int, run: UInt32)
-    /// Of the shell's own: what it was asked to read or to find out.
+    /// An input from the shell itself: the result of a read or a check that it was asked for.
     case input(slot: Int, run: UInt32, SimulatedNode.Input)
     case fault(Int)
     case faultEnds(Int)
@@ -119,7 +119,7 @@ package final class ClusterSimulation {
     if plan.smallDisks != nil { for slot in nodes.indices { heap.push(.retention(slot: slot), at: now) } }
   }
 
-  /// What all members have from the beginning unless one of them begins the cluster.
+  /// The entry that all members start with, unless one of them bootstraps the cluster.
   private func firstEntry() -> RecordBatch {
     let members = (0..<plan.voters + plan.learners).map { slot in
       let id = SimulatedNode.name(of: slot)

@@ -1,6 +1,6 @@
 import TestSupport
 
-/// What one loss of power keeps, drawn from a seed.
+/// The choice of unsynced data that survives one power loss, drawn from a seed.
 struct CrashOutcome: Sendable {
   enum Keeping: Sendable {
     case nothing

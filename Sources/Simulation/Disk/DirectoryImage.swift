@@ -39,7 +39,7 @@ struct DirectoryImage: Sendable {
     changes = []
   }
 
-  /// What may be found after a loss of power.
+  /// A possible state of the directory after a power loss.
   func crashed(_ outcome: inout CrashOutcome) -> DirectoryImage {
     var found = durable
     if !changes.isEmpty {

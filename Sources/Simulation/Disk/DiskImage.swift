@@ -42,7 +42,7 @@ package struct DiskImage: Sendable {
     }
   }
 
-  /// What may be found after a loss of power: the seed draws it.
+  /// A possible state of the disk after a power loss, drawn from the seed.
   package func afterCrash(seed: UInt64) -> DiskImage {
     var outcome = CrashOutcome(seed: seed)
     return afterCrash(&outcome)

@@ -46,7 +46,7 @@ package enum DiskOperation: Sendable {
     }
   }
 
-  /// What of it is done when the machine stops in its middle; nil when it is done at once.
+  /// The part of the operation that is done if the machine stops in its middle; nil if it is atomic.
   func part(_ random: inout some RandomNumberGenerator, length: Int) -> DiskOperation? {
     switch self {
     case .write(let path, let file, let content, let position) where content.count > 1:
@@ -72,7 +72,7 @@ extension DiskOperation: CustomStringConvertible {
   }
 }
 
-/// What happens at a step instead of what was asked for.
+/// A fault that happens at a step instead of the requested operation.
 package enum DiskFault: Hashable, Sendable {
   package enum Place: String, CaseIterable, Sendable {
     case before

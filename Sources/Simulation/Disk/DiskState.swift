@@ -2,7 +2,7 @@ import CommitLog
 import Glibc
 import TestSupport
 
-/// What a ``SimulatedDisk`` guards with its lock.
+/// The state that a ``SimulatedDisk`` guards with its lock.
 struct DiskState: Sendable {
   var image: DiskImage
   var random: SeededGenerator

@@ -32,7 +32,7 @@ struct FileImage: Sendable {
   /// A sync has failed: page cache and platter differ where nothing is dirty.
   private var hasLostPages = false
 
-  /// What a sector held after a write.
+  /// The contents of a sector after a write.
   private struct Version: Sendable {
     /// Place in `lengths` at the time.
     let change: Int
@@ -115,7 +115,7 @@ struct FileImage: Sendable {
 
   // MARK: Crashes
 
-  /// What may be found after a loss of power.
+  /// A possible state of the file after a power loss.
   func crashed(_ outcome: inout CrashOutcome) -> FileImage {
     guard !isClean else { return FileImage(durable: durable) }
     let change = outcome.choice(of: lengths.count)

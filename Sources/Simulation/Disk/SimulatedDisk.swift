@@ -75,7 +75,7 @@ package final class SimulatedDisk: FileSystem {
     }
   }
 
-  /// What the next process may find when the power was lost now.
+  /// The disk as the next process may find it if the power is lost now.
   package func afterCrash(seed: UInt64) -> SimulatedDisk {
     SimulatedDisk(seed: seed, image: image.afterCrash(seed: seed), transcript: transcript)
   }
@@ -86,7 +86,7 @@ package final class SimulatedDisk: FileSystem {
     return SimulatedDisk(seed: seed, image: image.afterCrash(&outcome), transcript: transcript)
   }
 
-  /// What the next process finds when this one is killed now: everything, synced or not.
+  /// The disk as the next process finds it if this one is killed now: everything, synced or not.
   package func afterKill(seed: UInt64) -> SimulatedDisk {
     SimulatedDisk(seed: seed, image: image, transcript: transcript)
   }

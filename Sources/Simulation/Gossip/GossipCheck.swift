@@ -1,4 +1,4 @@
-/// What must hold in every run of the gossip.
+/// An invariant that must hold in every run of the gossip simulation.
 package enum GossipCheck: String, Sendable, CaseIterable {
   case incarnations = "an incarnation never falls, and is one that its member gave itself"
   case resurrection = "who is gone comes back by its own word only"

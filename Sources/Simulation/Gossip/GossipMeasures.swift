@@ -1,4 +1,4 @@
-/// What a run measured.
+/// The measurements of a run.
 package struct GossipMeasures: Sendable {
   /// Seconds from a crash until the first, and until the last, of the others reported it.
   package var firstDetections: [Double] = []
@@ -45,7 +45,7 @@ package struct GossipMeasures: Sendable {
       + "\(falsePositivesOfHealthy), FP- \(healthyFalsePositives); \(suspicions) suspicions, \(refutations) refutations"
   }
 
-  /// Of some, sorted or not: 50 is the median. nil when there are none.
+  /// A percentile of `values`, which need not be sorted: 50 is the median. nil when there are none.
   package static func percentile(_ percent: Double, of values: [Double]) -> Double? {
     let sorted = values.sorted()
     guard !sorted.isEmpty else { return nil }

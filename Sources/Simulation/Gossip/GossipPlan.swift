@@ -1,6 +1,6 @@
 package import Gossip
 
-/// What goes wrong in a run, drawn from its seed.
+/// The faults of a run, drawn from its seed.
 package struct GossipPlan: Sendable {
   package enum Fault: Hashable, Sendable {
     case crash(node: Int)

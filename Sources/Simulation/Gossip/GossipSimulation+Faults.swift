@@ -1,6 +1,6 @@
 internal import Gossip
 
-/// What happens to nodes.
+/// The life cycle and faults of nodes.
 extension GossipSimulation {
   mutating func start(_ index: Int) throws(GossipFailure) {
     guard !nodes[index].isUp else { return }
@@ -75,7 +75,7 @@ extension GossipSimulation {
     disturb(index, until: now + time + slowness)
   }
 
-  /// What others think of a node that something was wrong with takes a while to be right again.
+  /// Marks a node as disturbed until a while after `end`: the others' view of it takes time to recover from a fault.
   mutating func disturb(_ index: Int, until end: VirtualTime) {
     nodes[index].disturbedUntil = max(nodes[index].disturbedUntil, end + .seconds(Self.aftermathSeconds))
   }

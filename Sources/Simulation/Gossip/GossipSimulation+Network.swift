@@ -1,6 +1,6 @@
 internal import Gossip
 
-/// What a shell does, and what the network does to it.
+/// The actions of a node's shell, and the network's effects on them.
 extension GossipSimulation {
   mutating func carryOut(_ action: GossipAction, of index: Int) throws(GossipFailure) {
     if nodes[index].blockedUntil > now, action.goesOut {

@@ -147,7 +147,7 @@ package struct GossipSimulation {
     scheduleTimer(index)
   }
 
-  /// What a socket keeps of packets.
+  /// The maximum number of packets that a socket buffers.
   private static let heldEvents = 4096
 
   private func isBlocked(_ index: Int, _ event: GossipEvent) -> Bool {

@@ -16,7 +16,7 @@ struct SimulatedGossipNode {
   var life = 0
   /// Until then nothing of the process runs.
   var pausedUntil: VirtualTime?
-  /// What came meanwhile, as a socket keeps it.
+  /// The events that arrived meanwhile, buffered as by a socket.
   var held: [GossipEvent] = []
   /// Until then packets wait so long before they are read.
   var slowUntil = VirtualTime.zero
@@ -32,7 +32,7 @@ struct SimulatedGossipNode {
   var crashedAt: VirtualTime?
   var leftAt: VirtualTime?
   var highestIncarnation = Incarnation(0)
-  /// What it knew of each other after the last step.
+  /// Its view of each other node after the last step.
   var views: [View?]
 
   struct View: Hashable {
@@ -61,6 +61,6 @@ struct SimulatedGossipNode {
     return Int(address.bytes[2]) * 250 + Int(address.bytes[3]) - 1
   }
 
-  /// Of `n17`, which every name is that a core knows.
+  /// The index in a name such as `n17`. Every name that a core knows has this form.
   static func index(of name: MemberName) -> Int? { Int(name.text.dropFirst()) }
 }

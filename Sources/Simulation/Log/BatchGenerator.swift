@@ -58,7 +58,8 @@ struct BatchGenerator: Sendable {
     return batch.stamped(index: end.nextIndex, term: term, baseOffset: end.nextOffset, appendTime: timestamp)
   }
 
-  /// What begins topics, changes them, or holds records of several.
+  /// Generates an entry that enables topics, changes topics, groups or transactions, or holds records of several
+  /// topics.
   private mutating func topicEntry(
     after state: DerivedState, _ timestamp: Timestamp, _ random: inout SeededGenerator
   ) -> RecordBatch? {

@@ -1,7 +1,7 @@
 package import CommitLog
 package import NIOCore
 
-/// What a log must hold, as one knows it who called it.
+/// The expected contents of a log, as its caller knows them.
 ///
 /// All batches since the first one ever are kept, those too that were removed from the front: the log's state follows from
 /// all of them.
@@ -64,7 +64,7 @@ package struct LogModel: Sendable {
     case .append(let added): add(added)
     case .cut(let count):
       cut(to: count)
-      // What stays was made durable along the way.
+      // The truncation also made the remaining batches durable.
       flushedCount = count
     case .setClusterID(let id):
       clusterID = id

@@ -12,7 +12,7 @@ package struct LogSimulation {
     package var actions = 30
     /// Ways of losing the power, for each moment.
     package var outcomes = 2
-    /// Of the moments within actions, how many are examined, in percent: each one, or some for a short run.
+    /// The percentage of the moments within actions that are examined: each one, or some for a short run.
     package var examinedPercent = 100
     /// Bits flipped, one at a time.
     package var flips = 16
@@ -26,7 +26,7 @@ package struct LogSimulation {
   private let transcript: Transcript?
   private var workload: LogWorkload
   private var random: SeededGenerator
-  /// Of what was done on copies of the disk.
+  /// The statistics of the work done on copies of the disk.
   private var statistics = SimulationStatistics()
   private var examined: UInt64 = 0
 

@@ -14,7 +14,7 @@ extension LogWorkload {
     do throws(Interruption) {
       try open()
       if Int.random(in: 0..<4, using: &random) == 0 {
-        // What the second opening finds is what the first one found.
+        // The second opening must find the same log as the first.
         kill()
         try open()
       }
@@ -43,7 +43,7 @@ extension LogWorkload {
     transcript?.add("flip bit \(bit) of byte \(position) of \(length) in \(path)")
     disk.flip(bit: bit, ofByte: position, in: path)
     statistics.flippedBits += 1
-    // What holds nothing of the log is made anew.
+    // Files that hold none of the log's data are rebuilt.
     let kept = paths.filter { !$0.hasSuffix(".index") && !$0.hasSuffix(".partitions") && !$0.hasSuffix(".new") }
     let before = kept.map { disk.content(of: $0) }
     guard let (error, isOpened) = try readAll() else { return }

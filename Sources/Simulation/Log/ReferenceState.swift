@@ -32,7 +32,7 @@ struct ReferenceState {
     }
   }
 
-  /// What the log's state says otherwise.
+  /// Describes how the log's state differs from this one; nil if they agree.
   func difference(from state: DerivedState) -> String? {
     let found = [state.previousConfiguration, state.configuration].compactMap(\.self)
     let expected = configurations.suffix(2)

@@ -4,7 +4,7 @@ package struct SimulationFailure: Error, Sendable, CustomStringConvertible {
   /// When it was noticed.
   package let place: String
   package let what: String
-  /// Of a run that keeps one.
+  /// The run's transcript, if it keeps one.
   package let transcript: [String]
 
   package var description: String { "seed \(seed), \(place): \(what)" }

@@ -1,4 +1,4 @@
-/// What a number of seeds came to.
+/// The totals over a number of seeds.
 package struct SimulationStatistics: Sendable {
   package var seeds = 0
   package var actions = 0
@@ -18,7 +18,7 @@ package struct SimulationStatistics: Sendable {
   package var refusals = 0
   package var failures = 0
   package var flippedBits = 0
-  /// Of the flipped bits: reported as damage; the others hurt nobody.
+  /// The number of flipped bits that were reported as damage; the others were harmless.
   package var damageReports = 0
   /// Crashes in the middle of and after each kind of operation.
   package var crashesAt: [String: Int] = [:]

@@ -1,7 +1,7 @@
 import CommitLog
 import NIOCore
 
-/// What was done to a store.
+/// Damage that was injected into a store.
 struct SegmentDamage {
   /// Whether the log may refuse to open with it, as docs/operations.md states.
   var canStopStart: Bool

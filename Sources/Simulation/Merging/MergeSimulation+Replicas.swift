@@ -13,7 +13,7 @@ final class MergingReplica {
   let keeper: FileKeeper
   /// Something has happened to it that excuses sending readers elsewhere.
   var mayLack = false
-  /// What was done to a segment since the last scrub that found nothing.
+  /// The damage done to a segment since the last scrub that found nothing.
   var segmentDamage: SegmentDamage?
 
   /// Each life has segments of another size, so that their borders differ as those of servers do.
@@ -36,7 +36,7 @@ final class MergingReplica {
   }
 }
 
-/// What a server's shell does with its files, and what can befall them.
+/// The handling of files in a server's shell, and the faults that can affect them.
 extension MergeSimulation {
   func catchUp(_ replica: MergingReplica) throws {
     if replica.log.flushedEnd.nextIndex < replicas[leader].log.start.nextIndex {

@@ -9,7 +9,7 @@ import TestSupport
 /// Consensus is taken as given, for ``ClusterSimulation`` tests it: an entry is committed when it is proposed, and one replica at a
 /// time is away. The planner, the keeper, the archiver and the restore are those of the server.
 package final class MergeSimulation {
-  /// What happened how often.
+  /// The number of occurrences of each kind of event.
   package typealias Counts = [String: Int]
 
   private final class Findings: Sendable {
@@ -32,7 +32,7 @@ package final class MergeSimulation {
   var away: Int?
   var term = Term(1)
   var survey = LogSurvey()
-  /// What came of each merge, by its point.
+  /// The files that each merge produced, by its point.
   var results: [LogIndex: [MergedFile]] = [:]
   let store: SimulatedStore
   var archiver: Archiver?

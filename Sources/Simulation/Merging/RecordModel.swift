@@ -18,7 +18,7 @@ struct RecordModel {
     var content: TopicRecord
     var appendTime: Timestamp
     var fate = Fate.committed
-    /// Of its batch, for the first record of one.
+    /// The size of the batch, if this is its first record; otherwise 0.
     var bytes = 0
     /// When a replica that was up to date last gave it out.
     var seen: Timestamp?
@@ -74,7 +74,7 @@ struct RecordModel {
     for (partition, offset) in starts.merging([.log: log], uniquingKeysWith: { $1 })
     where offset.rawValue > start(of: partition) {
       let (settings, all, first) = (settings(of: partition), records[partition] ?? [], Int(offset.rawValue))
-      // What compaction has removed has no time any more.
+      // Records that compaction has removed no longer have a time.
       guard settings.cleanup != .compact else {
         throw BrokenPromise("retention takes records of compacted partition \(partition)")
       }

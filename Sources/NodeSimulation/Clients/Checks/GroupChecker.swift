@@ -29,7 +29,7 @@ final class GroupChecker {
   private var owners: [Ownership: String] = [:]
   /// The newest with an assignment, by group.
   private var generations: [String: Int32] = [:]
-  /// Of the groups whose members have epochs of their own (KIP-848).
+  /// The names of the groups whose members have epochs of their own (KIP-848).
   var groupsWithEpochs: Set<String> = []
   private var newestOwners: [Key: (member: String, generation: Int32)] = [:]
   /// Those that a commit was sent for.

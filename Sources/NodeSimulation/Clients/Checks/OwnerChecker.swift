@@ -1,7 +1,7 @@
 import Broker
 import NIOCore
 
-/// What the running members of one group take themselves to own, from moment to moment.
+/// Checks the partitions that the running members of one group believe they own, from moment to moment.
 final class OwnerChecker {
   /// One member's view. Its timeouts count from when it sent a request, so they pass no later than the coordinator's.
   final class Claim {
@@ -22,7 +22,7 @@ final class OwnerChecker {
   static let rebalanceTimeout = TimeAmount.milliseconds(800)
 
   private let reporter: CheckReporter
-  /// Of the members that run.
+  /// The claims of the running members.
   private(set) var claims: [Claim] = []
   /// When a member last came back from a silence as long as its session.
   private var lastLapse = NIODeadline.distantPast

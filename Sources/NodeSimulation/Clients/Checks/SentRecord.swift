@@ -17,7 +17,7 @@ final class SentRecord: CustomStringConvertible {
   /// From an acknowledgement or a read.
   var offset: Int64?
   var isRefused = false
-  /// Of a conditional append: the only offset that it may get.
+  /// The only offset that the record may get, if its append is conditional.
   var expectedOffset: Int64?
 
   init(

@@ -10,13 +10,14 @@ final class AssignedConsumer {
   private let client: KafkaClient
   private let reader: GroupReader
   private let group: String
-  /// Of a static member.
+  /// The instance ID of a static member.
   private let instance: String?
   private let claim: OwnerChecker.Claim
   private let assignor: String?
   private let usesPattern: Bool
   private var epoch = Request.joinEpoch
-  /// What the coordinator has been told. A heartbeat leaves it out unless it has changed. nil: the last heartbeat failed.
+  /// The topics and partitions last sent to the coordinator. A heartbeat omits them unless they have changed. nil: the
+  /// last heartbeat failed.
   private var told: (topics: [WorkloadTopic], partitions: [PartitionKey])?
 
   private var member: String { client.name }

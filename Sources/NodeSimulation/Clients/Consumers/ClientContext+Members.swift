@@ -1,5 +1,5 @@
 extension ClientContext {
-  /// Of either protocol, so that a group is rolled from one to the other, and back.
+  /// Starts a member of either protocol, so that a group is rolled from one to the other, and back.
   func startMember(of group: String, instance: String?) {
     guard hasVersion3, world.random(below: 100) < consumerProtocolPercent else {
       return GroupConsumer(group: group, instance: instance, self).start()

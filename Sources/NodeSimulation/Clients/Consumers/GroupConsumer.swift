@@ -12,7 +12,7 @@ final class GroupConsumer {
   private let client: KafkaClient
   private let reader: GroupReader
   private let group: String
-  /// Of a static member.
+  /// The instance ID of a static member.
   private let instance: String?
   private let claim: OwnerChecker.Claim
   private var member = ""

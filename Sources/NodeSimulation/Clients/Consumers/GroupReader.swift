@@ -1,6 +1,6 @@
 import KafkaProtocol
 
-/// What members of both protocols do with their partitions: read them, and commit their positions.
+/// Reads a member's partitions and commits its offsets, for both group protocols.
 final class GroupReader {
   let fetcher: PartitionFetcher
   private let client: KafkaClient

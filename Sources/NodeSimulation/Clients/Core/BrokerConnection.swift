@@ -17,7 +17,7 @@ final class BrokerConnection {
   private var socket: (any ClientConnection)?
   private var pending: [Pending] = []
   private var correlation: Int32 = 0
-  /// What the node has advertised.
+  /// The API versions that the node has advertised.
   private var supported: [ApiVersionsRequest.Range] = []
   /// Requests that wait for the answer to ApiVersions, as those of every real client do; nil once it has come. So a node accepts a
   /// client's connections in the order in which the client uses them.

@@ -2,7 +2,7 @@ import CommitLog
 import KafkaProtocol
 import NIOCore
 
-/// What the clients of a run share: the world, the checks, and their pace.
+/// The context that the clients of a run share: the world, the checks, and their pace.
 final class ClientContext {
   let world: any ClientWorld
   let reporter: CheckReporter
@@ -17,11 +17,11 @@ final class ClientContext {
   private let longestPause: Int
   /// One in so many requests times out almost at once, so that retries meet their first copies without any fault.
   private let earlyTimeoutOdds: Int
-  /// Of the members that start at version 3, so many speak the consumer protocol.
+  /// The percentage of the members started at cluster version 3 that speak the consumer protocol.
   let consumerProtocolPercent: Int
 
   var hasVersion3 = false
-  /// Of ``WorkloadTopic``, by name.
+  /// The ID of each ``WorkloadTopic``, by name.
   var topicIDs: [String: KafkaID] = [:]
   /// The keys that producers write to the compacted topic at present.
   var priceKeys: [UInt8] = [0, 1, 2, 3, 4]

@@ -45,7 +45,7 @@ extension ProduceRequest: ClientRequest {
 }
 
 extension ProduceRequest.Response {
-  /// Of a request with one batch.
+  /// The result of a request with one batch.
   var result: ProduceRequest.PartitionResult? { topics.first?.partitions.first }
 }
 

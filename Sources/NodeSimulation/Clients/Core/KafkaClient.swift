@@ -1,7 +1,7 @@
 import KafkaProtocol
 import NIOCore
 
-/// What every simulated client has: connections, the leader and the coordinator, and retries.
+/// The common part of all simulated clients: connections, the leader and the coordinator, and retries.
 final class KafkaClient {
   enum Route {
     case leader
@@ -16,7 +16,8 @@ final class KafkaClient {
   let context: ClientContext
   private(set) var name = ""
   private(set) var leaderEpoch: Int32 = -1
-  /// Of the requests whose meaning depends on the version. Later versions of Fetch name topics by ID.
+  /// The versions to use for the requests whose meaning depends on the version. Later versions of Fetch name topics by
+  /// ID.
   var versions: [KafkaAPI: ClosedRange<Int16>] = [.fetch: 12...12]
   /// nil: an administrator, to which no ACL applies.
   private let user: String?

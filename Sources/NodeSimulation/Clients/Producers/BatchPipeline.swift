@@ -21,7 +21,7 @@ final class BatchPipeline {
   private var batches: [Batch] = []
   private var attemptsLeft: Int
   private var isRetry = false
-  /// Of the batch after these.
+  /// The sequence number of the batch after these.
   private(set) var nextSequence: Int32
 
   /// - Parameter batches: ``TopicProducers/batchesKept`` at most.

@@ -5,7 +5,7 @@ import NIOCore
 /// One instance of a transactional producer. It commits, aborts, stalls beyond its timeout, and goes on beside its successor until it
 /// is fenced.
 final class TransactionalProducer {
-  /// What the instances of one transactional ID share.
+  /// The state that the instances of one transactional ID share.
   final class Identity {
     let name: String
     fileprivate var transactions = 0

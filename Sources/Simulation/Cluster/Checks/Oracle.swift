@@ -10,7 +10,7 @@ struct Oracle {
     var baseOffset: UInt64
     var count: UInt32
     var bodyChecksum: UInt32
-    /// Of the leader that committed it.
+    /// The term of the leader that committed the entry.
     var committedIn: UInt64
   }
 
@@ -35,7 +35,7 @@ struct Oracle {
   private var chains: [(term: UInt64, chain: UInt64)] = []
   private var otherChains: [EntryKey: UInt64] = [:]
   private var producers: [UInt64: (epoch: UInt16, nextSequence: UInt64)] = [:]
-  /// What follows from all that is committed.
+  /// The state derived from all committed entries.
   private(set) var state = DerivedState()
 
   var committedIndex: UInt64 { UInt64(committed.count) }
@@ -91,7 +91,7 @@ struct Oracle {
     }
   }
 
-  /// What is committed stays in every log that has it.
+  /// Checks that a committed entry stays in every log that has it.
   func removed(_ entries: ArraySlice<LogMirror.Entry>, by peer: Peer) throws(Violation) {
     for entry in entries {
       let index = entry.batch.index.rawValue
@@ -136,7 +136,7 @@ struct Oracle {
           "\(peer) leads in term \(term) with the durable votes of \(given) among \(configuration.voters)")
       }
     }
-    // What was committed in earlier terms; a leader of a later one may be ahead already.
+    // Check only the entries committed in earlier terms; a leader of a later one may be ahead already.
     var last = committed.count
     while last > 0, committed[last - 1].committedIn >= term { last -= 1 }
     guard last == 0 || log.firstIndex > last || log.chain(at: UInt64(last)) == committed[last - 1].chain else {

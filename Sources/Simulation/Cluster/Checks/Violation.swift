@@ -1,4 +1,4 @@
-/// What must hold in every run.
+/// An invariant that must hold in every run.
 package enum ClusterCheck: String, Sendable, CaseIterable {
   case electionSafety = "election safety"
   case logMatching = "log matching"

@@ -2,7 +2,7 @@ import Raft
 
 /// Wants certain members and works towards them, one change at a time, as a person with `logctl` would.
 struct Administrator {
-  /// Of each slot; nil: no member.
+  /// The desired role of each slot; nil: no member.
   private(set) var wanted: [Member.Role?]
   /// The change that waits for its answer.
   private(set) var pending: (request: UInt64, since: VirtualTime, change: MembershipChange)?
@@ -38,7 +38,7 @@ struct Administrator {
     pending = (request, now, change)
   }
 
-  /// What is left to do; lives that are over first.
+  /// The membership changes that remain to be made; past incarnations are removed first.
   func differences(_ configuration: Configuration, _ nodes: [SimulatedNode]) -> [MembershipChange] {
     var changes: [MembershipChange] = []
     for member in configuration.members where nodes[SimulatedNode.slot(of: member.peer.id)].peer != member.peer {

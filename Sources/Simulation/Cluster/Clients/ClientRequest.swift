@@ -1,6 +1,6 @@
 import CommitLog
 
-/// What a client asks of a node.
+/// A request from a client to a node.
 struct ClientRequest {
   enum Kind {
     case produce(RecordBatch)
@@ -10,12 +10,12 @@ struct ClientRequest {
   }
 
   var client: Int
-  /// Of the client's: the same for each try of one batch.
+  /// The client's number for the request: the same for each try of one batch.
   var serial: UInt64
   var kind: Kind
 }
 
-/// What it is told.
+/// A node's reply to a client.
 struct ClientReply {
   enum Outcome {
     case acknowledged(offset: UInt64)

@@ -78,7 +78,7 @@ final class ProducerClient: SimulatedClient {
       isIdempotent ? Producer(id: UInt64(number) + 1, epoch: epoch, sequence: nextSequence) : Producer.none
     var builder = RecordBatch.Builder(producer: producer)
     for _ in 0..<dice.within(1...3) {
-      // Of different lengths, and each another one.
+      // The values vary in length, and each is distinct.
       var value = ByteBuffer(repeating: 0x2E, count: dice.below(24))
       value.writeInteger(dice.next())
       builder.append(value, timestamp: Timestamp(microseconds: 0))

@@ -3,7 +3,7 @@ protocol SimulatedClient: AnyObject {
   var pause: UInt64 { get }
   /// Nothing is waited for.
   var isIdle: Bool { get }
-  /// What it waits for, for people, where that is worth telling.
+  /// A human-readable description of what the client waits for, if that is worth reporting.
   var wish: String? { get }
   /// - Parameter isEnding: nothing new is begun any more.
   /// - Returns: what it sends, and to which node.

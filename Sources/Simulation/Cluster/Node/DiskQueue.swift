@@ -5,7 +5,7 @@ import Raft
 /// Writes that a node's core asked for and that are not on its disk yet; done one after the other, or all that wait at once.
 struct DiskQueue {
   private(set) var waiting: Deque<StorageWrite> = []
-  /// Of the first that wait: so many are being written.
+  /// The number of writes at the front of `waiting` that are in progress.
   private(set) var underWay = 0
   private(set) var byteCount = 0
   /// The log refused a write and its core does not know yet: everything is dropped until then.
@@ -13,9 +13,9 @@ struct DiskQueue {
   // Faults in force; two may overlap.
   var slow = 0
   var hung = 0
-  /// Of records.
+  /// The number of faults that leave no disk space for records.
   var full = 0
-  /// Of all else, too.
+  /// The number of faults that leave no disk space for other entries either.
   var fullToTheLast = 0
 
   mutating func submit(_ write: StorageWrite) {
@@ -39,7 +39,7 @@ struct DiskQueue {
     return done
   }
 
-  /// What is asked for is void until ``resume()``.
+  /// Discards the queued writes, and all new ones until ``resume()``.
   mutating func refuse() {
     clear()
     isRefusing = true

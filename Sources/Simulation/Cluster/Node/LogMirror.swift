@@ -5,11 +5,10 @@ struct LogMirror {
   struct Entry {
     var batch: RecordBatch
     var term: UInt64
-    /// Of this entry and all before it.
+    /// The hash of this entry and all before it.
     var chain: UInt64
   }
 
-  /// Of the first entry.
   private(set) var firstIndex: UInt64
   private var chainBefore: UInt64
   private(set) var termBefore: UInt64
@@ -47,7 +46,7 @@ struct LogMirror {
     return entry
   }
 
-  /// What is removed, from `index` on.
+  /// Removes the entries from `index` on and returns them.
   mutating func truncate(from index: UInt64) -> ArraySlice<Entry> {
     guard index <= lastIndex, index >= firstIndex else { return [] }
     let position = Int(index - firstIndex)

@@ -7,11 +7,11 @@ struct NodeClock {
   let rate: UInt64
   /// Machines do not begin at the same number.
   let offset: UInt64
-  /// Of the wall clock, microseconds.
+  /// The amount by which the wall clock has jumped, in microseconds.
   var jump: Int64 = 0
 
   private static let million: UInt64 = 1_000_000
-  /// Of the wall clock when the run begins: some day in 2026.
+  /// The wall clock's time when the run begins: some day in 2026.
   private static let wallStart: Int64 = 1_780_000_000_000_000
 
   private func local(_ time: VirtualTime) -> UInt64 {

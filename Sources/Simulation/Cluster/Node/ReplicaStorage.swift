@@ -8,7 +8,7 @@ package protocol ReplicaStorage: Sendable {
   var start: LogEnd { get }
   var end: LogEnd { get }
   var hardState: HardState { get }
-  /// What follows from the batches before `start`.
+  /// The state derived from the batches before `start`.
   var stateAtStart: DerivedState { get }
 
   func term(at index: LogIndex) -> Term?
@@ -16,7 +16,7 @@ package protocol ReplicaStorage: Sendable {
   func read(from index: LogIndex, maximumBytes: Int) -> [RecordBatch]
   /// Batches from the one with the record at `offset` on, `count` at most; nil before the start.
   func read(fromOffset offset: Offset, count: Int) -> [RecordBatch]?
-  /// Of all batches.
+  /// The total size of all batches.
   var byteCount: Int { get }
   /// Up to where the log is known to be committed, noted on a full disk.
   var committed: LogIndex? { get set }

@@ -4,7 +4,6 @@ import Raft
 
 /// A core with its disk, and the shell around it.
 final class SimulatedNode {
-  /// What reaches a node.
   enum Input {
     case event(Event)
     /// The log refused a write and ends there.
@@ -15,7 +14,7 @@ final class SimulatedNode {
   /// A proposal or read that the core has not answered.
   struct Asked {
     var request: ClientRequest
-    /// What was committed when it was asked.
+    /// The cluster's commit index when the node got the request.
     var committed: UInt64
     var offset: UInt64 = 0
   }
@@ -82,9 +81,9 @@ final class SimulatedNode {
   var loss: Loss?
   /// Its log refused a write and has not had room since.
   var lacksRoom = false
-  /// What the cluster has agreed on: records before it are not kept.
+  /// The start offset that the cluster has agreed on: records before it are not kept.
   var retainedFrom = Offset(0)
-  /// Of the term when the disk last had nothing to do.
+  /// The node's term when its disk was last idle.
   var termOfIdleDisk: UInt64 = 0
 
   init(slot: Int, slots: Int, clock: NodeClock, storage: any ReplicaStorage) {

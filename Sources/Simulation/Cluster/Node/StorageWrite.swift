@@ -1,7 +1,7 @@
 package import CommitLog
 package import Raft
 
-/// What a core asks its disk for.
+/// A write that a core requests from its disk.
 package enum StorageWrite: Sendable {
   case append([RecordBatch], WriteID)
   case truncate(from: LogIndex, WriteID)
@@ -14,7 +14,7 @@ package enum StorageWrite: Sendable {
     }
   }
 
-  /// Of batches.
+  /// The size of the appended batches; 0 for other writes.
   package var byteCount: Int {
     guard case .append(let batches, _) = self else { return 0 }
     return batches.reduce(0) { $0 + $1.byteCount }

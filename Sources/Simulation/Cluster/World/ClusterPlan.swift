@@ -31,7 +31,7 @@ package struct ClusterPlan: Sendable {
   /// nil: disks are full only as a fault.
   let smallDisks: SmallDisks?
   let groupsWrites: Bool
-  /// Of each slot: a clock's nanoseconds in a million of ours.
+  /// The clock rate of each slot, in its nanoseconds per million simulated ones.
   let clockRates: [UInt64]
   package var faults: [PlannedFault]
   package var clients: [PlannedClient]

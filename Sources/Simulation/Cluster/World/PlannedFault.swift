@@ -1,4 +1,3 @@
-/// What goes wrong.
 package enum FaultKind: String, CaseIterable, Sendable {
   case crash, crashOfAll, pause, wipe, slowDisk, hungDisk, fullDisk
   case symmetricPartition, oneWayPartition, bridge, isolation, stuckLeader, laggard, lossBurst, disconnection, clockJump
