@@ -11,7 +11,7 @@ import Synchronization
 
 /// Who may do what, for every API of a node. Without TLS there is none: nobody shows who they are.
 package final class AccessControl: Sendable {
-  /// What to answer to a request.
+  /// The result of a request's access check.
   package enum Answer: Equatable, Sendable {
     case permitted
     case unauthenticated(String)
@@ -182,7 +182,7 @@ package final class AccessControl: Sendable {
   }
 }
 
-/// What a client is called in the rules of who may do what.
+/// The source of the name that identifies a client in the access rules.
 package enum AccessSubject: String, CaseIterable, Sendable {
   /// The common name of its certificate.
   case commonName = "cn"

@@ -10,7 +10,7 @@ package struct Caller: Sendable {
   package var authority: String?
   /// When the token of an HTTP request expires. Streams of the other protocols are ended by their connections.
   package var loginEnd: NIODeadline?
-  /// What a Kafka client calls itself, which quotas may go by.
+  /// A Kafka client's self-reported ID, to which quotas may apply.
   package var clientID: String?
 
   package init(identity: Identity?, address: SocketAddress?, authority: String? = nil, clientID: String? = nil) {

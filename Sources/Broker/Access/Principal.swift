@@ -3,7 +3,7 @@ package import Authorization
 /// The owner of a certificate or a password.
 package struct Principal: Hashable, Sendable {
   package var identity: Identity
-  /// Of a node: its `--node-name`. nil for everybody else.
+  /// The `--node-name` if the principal is a node, and nil otherwise.
   package var nodeName: String?
 
   package init(identity: Identity, nodeName: String? = nil) {

@@ -3,10 +3,10 @@ package import ConfigFiles
 import Yams
 
 extension ClientAddressBook {
-  /// What a file may have in bytes. A cluster has 32 members at most, and names are 253 bytes at most: many times what that takes.
+  /// The maximum file size. It is many times enough for a cluster's limit of 32 members with names of up to 253 bytes.
   package static let maximumFileBytes = 64 << 10
 
-  /// Of a name in DNS (RFC 1035 §2.3.4), as text.
+  /// The maximum length of a DNS name in text form (RFC 1035 §2.3.4).
   private static let maximumHostBytes = 253
 
   private enum Key: String, CaseIterable {

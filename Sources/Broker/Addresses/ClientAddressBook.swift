@@ -25,7 +25,7 @@ package struct ClientAddressBook: Sendable, Hashable {
 
   package var memberCount: Int { members.count }
 
-  /// What a caller is told of a member.
+  /// Returns the address of a member to give to a caller.
   ///
   /// - Parameters:
   ///   - registered: where members and clients reach it, as it says itself.

@@ -22,7 +22,7 @@ package final class ClientAddresses: Sendable {
   /// As ``EditedFile/reload(isAsked:)``.
   package func reload(isAsked: Bool = false) -> EditedFile<ClientAddressBook>.Outcome { file.reload(isAsked: isAsked) }
 
-  /// What a caller is told of a member. Any thread.
+  /// Returns the address of a member to give to a caller. It can be called from any thread.
   ///
   /// - Parameters:
   ///   - registered: as the member says itself.

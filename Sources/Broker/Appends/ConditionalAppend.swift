@@ -4,7 +4,8 @@ package import CommitLog
 package struct ConditionalAppend: Equatable, Sendable {
   /// A refusal has the end of each in gRPC's trailers, of which clients accept 8 KiB.
   package static let maximumConditions = 128
-  /// Of partitions, and of offsets: all of the largest topic. Each costs a lookup on the event loop.
+  /// The most partitions, and the most offsets, in a request: enough for the largest topic. Each costs a lookup on the
+  /// event loop.
   package static let maximumPartitions = TopicTable.maximumPartitionsOfTopic
 
   package struct Part: Equatable, Sendable {
@@ -24,7 +25,8 @@ package struct ConditionalAppend: Equatable, Sendable {
 
   package init(parts: [Part] = [], commit: GroupCommit? = nil) { (self.parts, self.commit) = (parts, commit) }
 
-  /// What is wrong with it, whatever the cluster holds. Positions count from 0, as in the request.
+  /// The reason why the request is invalid regardless of the cluster's state, if any. Positions count from 0, as in the
+  /// request.
   package var problem: String? {
     guard parts.count <= Self.maximumPartitions, commit?.offsets.count ?? 0 <= Self.maximumPartitions else {
       return "an append can name at most \(Self.maximumPartitions) partitions"

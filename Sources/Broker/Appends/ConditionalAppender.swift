@@ -40,7 +40,7 @@ package final class ConditionalAppender: Sendable {
     }
   }
 
-  /// What a request appends to one topic.
+  /// The number of records and bytes that a request appends to one topic.
   private struct Load {
     var topic: String
     /// 0: the topic has only conditions.

@@ -8,7 +8,8 @@ package final class TableLimits: Sendable {
   package typealias Completion = (Result<(used: StateLimits, limits: StateLimits), BrokerError>) -> Void
 
   private let catalog: Catalog
-  /// What was proposed last, until it is answered. A change starts from it, or it would undo that one.
+  /// The limits that were proposed last, until that proposal is answered. A change starts from them, so that it does
+  /// not undo the proposal.
   private let inFlight: NIOLoopBoundBox<StateLimits?>
 
   init(catalog: Catalog) {
@@ -34,7 +35,7 @@ package final class TableLimits: Sendable {
     }
   }
 
-  /// What is nil stays as it is.
+  /// Changes the limits. A nil argument leaves its limit unchanged.
   package func set(
     producerPairs: Int?, groupBytes: Int?, transactionBytes: Int?, for caller: Caller,
     _ completion: @escaping Completion

@@ -20,7 +20,7 @@ struct ConsumerGroup {
   struct Member: Equatable {
     var id: String
     var instance: String?
-    /// What its client calls itself, and where it is.
+    /// The member's client ID and host.
     var client: String
     var host: String
     var sessionTimeout: TimeAmount
@@ -120,7 +120,7 @@ struct ConsumerGroup {
     protocols.reduce(memberBytes) { $0 + memberBytes + $1.name.utf8.count + $1.metadata.readableBytes }
   }
 
-  /// What its members read; nil where they are not consumers.
+  /// The topics that the members subscribe to, or nil if the members are not consumers.
   var subscribedTopics: Set<String>? {
     guard members.isEmpty || protocolType == ConsumerProtocol.type else { return nil }
     var topics: Set<String> = []

@@ -1,7 +1,7 @@
 import KafkaProtocol
 import NIOCore
 
-/// What Kafka's consumers tell each other through their coordinator: subscriptions and assignments.
+/// The messages that Kafka's consumers exchange through their coordinator: subscriptions and assignments.
 ///
 /// Later versions only add fields at the end. So version 0 is written, which every client reads.
 enum ConsumerProtocol {

@@ -1,4 +1,4 @@
-/// What metrics show of a group's membership.
+/// The metrics of a group's membership.
 package struct GroupActivity: Sendable, Equatable {
   package var members = 0
   /// Since the group was created: each one begins a generation.

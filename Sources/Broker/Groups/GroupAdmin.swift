@@ -3,7 +3,7 @@ package import CommitLog
 package import KafkaProtocol
 import ReplicaInterface
 
-/// What a caller sees of groups, and does to them, from outside.
+/// Lets a caller inspect and change groups without being a member.
 package struct GroupAdmin {
   let groups: Groups
   let caller: Caller

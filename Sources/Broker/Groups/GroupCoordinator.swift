@@ -5,9 +5,10 @@ import Logging
 import NIOCore
 import ReplicaInterface
 
-/// The coordinator of all groups, on the node that leads: carries out what each ``ConsumerGroup`` says. It runs on the log's event loop.
+/// The coordinator of all groups, on the node that leads: carries out what each ``ConsumerGroup`` says. It runs on the
+/// log's event loop.
 ///
-/// What it knows is of one term. Another leader begins with what the log has, and members go on there as they were.
+/// Its state lasts for one term. A new leader starts from the log, and members continue there as they were.
 final class GroupCoordinator {
   private static let tickInterval = TimeAmount.milliseconds(100)
   /// Kafka's `offsets.retention.minutes`.
@@ -16,7 +17,7 @@ final class GroupCoordinator {
   private static let expiryInterval = TimeAmount.minutes(10)
   /// Between counts of the teams' bytes: how long it takes until a team can use space that was freed.
   private static let countInterval = TimeAmount.seconds(1)
-  /// Of the name that a client gives itself, in characters.
+  /// The maximum length of a client ID, in Unicode scalars.
   private static let longestClient = 255
 
   enum Readiness {
@@ -304,7 +305,7 @@ final class GroupCoordinator {
     groups[name] ?? assignedGroup(named: name)?.asClassicGroup(assigned.topics) ?? storedGroup(named: name)?.group
   }
 
-  /// Of the groups that were used in this term, or had members when it began. The log has the others.
+  /// The activity of the groups that were used in this term, or had members when it began. The log has the others.
   var activities: [String: GroupActivity] {
     groups.mapValues(GroupActivity.init).merging(
       assigned.groups.mapValues { GroupActivity(members: $0.members.count, rebalances: Int($0.header.epoch)) }
@@ -433,7 +434,7 @@ final class GroupCoordinator {
     }
     if now >= nextCount {
       nextCount = now + Self.countInterval
-      // What was admitted in this turn has to be in the count.
+      // The count must include the changes that were admitted in this turn.
       log.proposeTurn()
       quota.count(groups, now: now)
     }

@@ -6,7 +6,7 @@ import KafkaProtocol
 package struct GroupCommit: Equatable, Sendable {
   package struct Position: Equatable, Sendable {
     package var partition: PartitionName
-    /// Of the next record that the group wants.
+    /// The offset of the next record that the group will read.
     package var offset: UInt64
     /// The ID that the topic had when the records were read; nil: any.
     package var topicID: String?
@@ -25,7 +25,7 @@ package struct GroupCommit: Equatable, Sendable {
     (self.group, self.member, self.offsets) = (group, member, offsets)
   }
 
-  /// What is wrong with it, whatever the cluster holds.
+  /// The reason why the commit is invalid regardless of the cluster's state, if any.
   var problem: String? {
     // Kafka's protocol has to be able to carry it.
     guard 1...Int(Int16.max) ~= group.utf8.count else {

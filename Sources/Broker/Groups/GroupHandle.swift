@@ -4,7 +4,7 @@ package import KafkaProtocol
 
 /// One group at its coordinator, for a caller that may use it. Use it in the turn in which ``Groups`` hands it out.
 package struct GroupHandle {
-  /// What clients may keep with an offset, in bytes: Kafka's `offset.metadata.max.bytes`.
+  /// The maximum size of the metadata that clients store with an offset: Kafka's `offset.metadata.max.bytes`.
   private static let maximumMetadataBytes = 4096
 
   let groups: Groups

@@ -1,7 +1,7 @@
 /// The member that a commit claims to come from.
 package struct GroupMember: Hashable, Sendable {
   package var id: String
-  /// Of a static member.
+  /// The instance ID of a static member.
   package var instance: String?
   package var generation: Int32
 

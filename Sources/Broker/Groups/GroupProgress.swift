@@ -6,7 +6,7 @@ package struct GroupProgress: Sendable {
   package struct Position: Sendable {
     package let partition: PartitionName
     package let offset: Offset
-    /// What can be read of the partition.
+    /// The partition's readable offsets.
     package let extent: LogExtent
   }
 

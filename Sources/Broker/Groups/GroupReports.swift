@@ -6,7 +6,7 @@ import NIOCore
 struct GroupClient {
   /// nil: it is not authenticated.
   var user: String?
-  /// What it calls itself.
+  /// The client's self-reported ID.
   var id = ""
   /// As Kafka shows it: `/10.0.0.1`.
   var host = ""
@@ -20,7 +20,7 @@ extension GroupClient {
 
 /// Shows in metrics and in the server's log how much space each team's groups take, and which teams are refused.
 final class GroupReports {
-  /// Of the teams with the most bytes, and of those that are refused: bounds the series and the lines.
+  /// The most teams to report, both of the largest and of the refused ones. This bounds the series and log lines.
   private static let maximumTeams = 50
   /// A team counts as refused for this long after a refusal, which is longer than clients wait between retries.
   private static let refusalLifetime = TimeAmount.minutes(2)

@@ -6,7 +6,7 @@ package struct PartitionName: Hashable, Sendable {
   package init(topic: String, index: Int) { (self.topic, self.index) = (topic, index) }
 }
 
-/// What went wrong with a request that names many partitions.
+/// The errors of a request that names many partitions.
 package struct PartitionErrors: Sendable {
   /// By the partition's position in the request.
   package var byPosition: [Int: BrokerError] = [:]

@@ -7,7 +7,7 @@ enum RangeAssignor {
 
   struct Subscriber {
     var id: String
-    /// Of a static member.
+    /// The instance ID of a static member.
     var instance: String?
     var topics: Set<String>
 

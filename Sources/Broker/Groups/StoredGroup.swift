@@ -2,10 +2,11 @@ import CommitLog
 import KafkaProtocol
 import NIOCore
 
-/// What the next coordinator needs of a group, and its bytes in ``GroupTable``: a version, a ``Generation``, and ``Additions``, which
-/// earlier releases neither write nor read.
+/// The group state that the next coordinator needs, and its encoding in ``GroupTable``: a version, a ``Generation``,
+/// and ``Additions``, which earlier releases neither write nor read.
 ///
-/// As in Kafka, only the metadata of the chosen protocol is stored. A consumer repeats all its topics in each protocol that it offers.
+/// As in Kafka, only the metadata of the chosen protocol is stored. A consumer repeats all its topics in each protocol
+/// that it offers.
 struct StoredGroup {
   private static let version: Int16 = 1
 

@@ -47,7 +47,7 @@ extension UsageLimits {
       }
       guard let most = limit.keptBytes, old == nil || after.isMore(than: old) else { continue }
       guard let mine = after.keptBytes else { throw .keepsAll(scope, limit: most) }
-      // Of others that keep everything nobody knows how much that is; they were there before the limit.
+      // Other topics without a size limit count as 0: their size is unknown, and they predate this limit.
       let bytes = others.reduce(mine) { sum, other in
         let (sum, overflows) = sum.addingReportingOverflow(other.keptBytes ?? 0)
         return overflows ? .max : sum
@@ -61,7 +61,7 @@ extension UsageLimits {
     name.utf8.starts(with: pattern.utf8.dropLast()) && limits(on: name).contains { $0.scope == .topics(pattern) }
   }
 
-  /// What a topic may come to.
+  /// The partitions and bytes that a topic may use.
   private struct Usage {
     var name: TopicName
     var partitions: Int

@@ -6,7 +6,7 @@ import Yams
 extension UsageLimits {
   /// In bytes.
   package static let maximumFileBytes = 256 << 10
-  /// Of users and patterns together.
+  /// The maximum number of users and patterns together.
   private static let maximumEntries = 2048
 
   private enum Part: String, CaseIterable {
@@ -32,7 +32,7 @@ extension UsageLimits {
   package init(bytes: [UInt8]) throws(EditedFileError) {
     let yaml: String
     do { yaml = try EditedText(decoding: bytes).text } catch { throw EditedFileError(description: "\(error)") }
-    // Of a file that is just being written nothing is there yet. Who wants no limits writes `topics:` and nothing below.
+    // An empty file is refused, as it may still be being written. For no limits, write `topics:` and nothing below.
     var parts: [Part: [String: Limit]] = [:]
     for (name, value) in try EditedYAML.mapping(of: yaml, shape: Self.shape) {
       guard let part = name.scalar.flatMap({ Part(rawValue: $0.string) }) else {

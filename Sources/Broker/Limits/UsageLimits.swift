@@ -3,20 +3,20 @@ package import ReplicaInterface
 
 /// How much users and teams may take of a cluster, so that one of them does not take what all have.
 package struct UsageLimits: Sendable, Hashable {
-  /// What one user, or everybody with the topics of one pattern, may use; nil: as much as there is.
+  /// The limits of one user, or of all users of the topics that match one pattern. nil means unlimited.
   package struct Limit: Sendable, Hashable {
     /// Bytes a second.
     package var produceRate: Int?
     package var consumeRate: Int?
-    /// Of all topics together.
+    /// The maximum number of partitions of all the topics together.
     package var partitions: Int?
-    /// What all topics together may be set to keep, in bytes.
+    /// The maximum sum of the topics' configured retention sizes, in bytes.
     package var keptBytes: UInt64?
     /// Whether these topics are outside the entries with shorter prefixes, because they are another team's. `*` still applies.
     package var isSeparate = false
   }
 
-  /// What a limit is about.
+  /// The user, topics or Kafka clients to which a limit applies.
   package typealias Scope = UsageScope
 
   package var users: [String: Limit] = [:]

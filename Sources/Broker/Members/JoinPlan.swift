@@ -6,7 +6,7 @@ package struct JoinRequest: Hashable {
   package var peer: Peer
   /// `host:port` where members and clients reach it.
   package var address: String
-  /// What it wants to be.
+  /// The role that the node requests.
   package var role: Member.Role
   /// The cluster that it was in; nil: none yet.
   package var clusterID: String?
@@ -22,9 +22,9 @@ package struct JoinRequest: Hashable {
   }
 }
 
-/// What a leader does next for a node that asks to join: one change at a time, until the node is what it wants to be.
+/// The leader's next step for a node that asks to join: one change at a time, until the request is fulfilled.
 package enum JoinPlan: Equatable {
-  /// It is.
+  /// The request is fulfilled.
   case done
   case change(MembershipChange)
   /// Nothing at the moment.
@@ -73,7 +73,7 @@ package enum JoinPlan: Equatable {
     peer == status.peer || status.raft.followers.contains { $0.peer == peer && $0.isActive }
   }
 
-  /// What to answer to a node whose change was refused: most pass by themselves, and the node asks again.
+  /// Returns the answer for a node whose change was refused. After a transient refusal the node waits and asks again.
   package static func after(_ refusal: ChangeRefusal) -> JoinPlan {
     switch refusal {
     case .changeInProgress: .wait(.change)
@@ -87,7 +87,7 @@ package enum JoinPlan: Equatable {
   }
 }
 
-/// What a node has to wait for.
+/// The reason why a joining node has to wait.
 package enum JoinWait: Equatable, CustomStringConvertible {
   /// Another one to be committed.
   case change

@@ -168,7 +168,7 @@ package final class ClientMemory: Sendable {
   }
 }
 
-/// What one reader, request or connection has of ``ClientMemory``. It is given back when the object is freed.
+/// The share of ``ClientMemory`` that one reader, request or connection holds. It is released when the object is freed.
 ///
 /// One thread at a time may use it. A hold that stays small never takes the budget's lock.
 package final class MemoryHold: Sendable {

@@ -10,7 +10,7 @@ package final class MirrorAdmin: Sendable {
   package struct Standing: Sendable {
     /// nil: no copier has reported to this leader.
     package var report: MirrorReport?
-    /// Of the report, or when this leader first saw the mirror.
+    /// The time of the report, or else the time when this leader first saw the mirror.
     package var time: Timestamp
   }
 
@@ -54,7 +54,7 @@ package final class MirrorAdmin: Sendable {
     }
   }
 
-  /// Of each mirror that has a topic; none unless this node leads.
+  /// Returns the standing of each mirror that has a topic. The result is empty unless this node leads.
   package func standings() -> [String: Standing] {
     var standings: [String: Standing] = [:]
     if log.termAsLeader != nil, let mirrors = log.mirrors, let topics = log.topics {

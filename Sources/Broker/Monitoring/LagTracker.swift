@@ -9,7 +9,7 @@ struct LagTracker {
   /// After the last append, a group that keeps up has committed within this time, and its partition need not be read.
   private static let quietSeconds = 10.0
 
-  /// What only the stored records can tell.
+  /// A question that only the stored records can answer.
   enum Question: Equatable {
     /// When the first and the last of these were appended; for ``learn(_:of:first:last:)``.
     case times(Range<Offset>, PartitionNumber)
@@ -19,7 +19,7 @@ struct LagTracker {
 
   private struct Watched {
     var timeline: AppendTimeline
-    /// Of all groups, the next offsets that they can read here.
+    /// The next offsets that the groups can read in this partition.
     var positions: Set<Offset> = []
     /// Markers and aborted records that were last found at the end.
     var hidden = Offset(0)..<Offset(0)

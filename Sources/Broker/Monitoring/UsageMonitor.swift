@@ -119,6 +119,6 @@ package actor UsageMonitor {
 }
 
 extension Range<Offset> {
-  /// Of one that is not empty.
+  /// The last offset. The range must not be empty.
   fileprivate var last: Offset { Offset(upperBound.rawValue - 1) }
 }

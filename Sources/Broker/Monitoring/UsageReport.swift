@@ -1,9 +1,9 @@
 package import CommitLog
 
-/// What one node has to say of topics and groups.
+/// One node's report on topics and groups.
 ///
-/// Each node counts its own clients, and only the leader adds what is true of the whole cluster. So a sum over all nodes counts
-/// nothing twice.
+/// Each node counts its own clients, and only the leader adds what is true of the whole cluster. So a sum over all
+/// nodes counts nothing twice.
 package struct UsageReport: Sendable {
   package struct Topic: Sendable {
     package var name: TopicName
@@ -17,7 +17,7 @@ package struct UsageReport: Sendable {
     package var topic: TopicName
     /// Between its offsets and the ends, as Kafka's tools count.
     package var records: UInt64 = 0
-    /// Of those, the ones that were deleted before the group read them.
+    /// The number of those records that were deleted before the group read them.
     package var lostRecords: UInt64 = 0
     /// The age of the oldest record that it has yet to read; nil: not known yet.
     package var seconds: Double? = 0

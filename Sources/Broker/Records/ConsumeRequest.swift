@@ -1,7 +1,7 @@
 package import CommitLog
 package import NIOCore
 
-/// What a consumer asks for.
+/// A consumer's request for records.
 package struct ConsumeRequest: Equatable {
   package var offset: Offset
   /// 0: not limited by the request.
@@ -35,7 +35,7 @@ package struct ConsumeRequest: Equatable {
   }
 }
 
-/// What one answer consists of.
+/// The form of one response.
 package enum ConsumeShape: Equatable {
   /// One record.
   case record

@@ -4,7 +4,7 @@ import NIOCore
 import ReplicaInterface
 package import Telemetry
 
-/// What a partition asks of the batches that producers encode. A value, for the thread that decodes them.
+/// A partition's rules for the batches that producers encode. It is a value, so the decoding thread can use it.
 package struct BatchRules: Sendable {
   /// Whether the records are taken one by one on the event loop, so that the batch has to be decompressed before.
   package let needsDecompression: Bool

@@ -3,7 +3,7 @@ package import NIOCore
 package import ReplicaInterface
 package import Telemetry
 
-/// What one request asks to append.
+/// The records that one request asks to append.
 package enum ProduceContents: Equatable {
   case record(ByteBuffer)
   /// Values for one batch.
@@ -23,7 +23,7 @@ extension ProduceContents {
     self = numbering.map { .numbered(values, $0, isSingle: false) } ?? .records(values)
   }
 
-  /// Of the values, or of the encoded batch.
+  /// The size of the values, or of the encoded batch.
   package var byteCount: Int {
     switch self {
     case .record(let bytes), .batch(let bytes): bytes.readableBytes

@@ -4,7 +4,7 @@ import ReplicaInterface
 
 /// Decides what a consumer of one partition does next. A value: it is told its position and what can be read.
 package struct ReadCursor: Hashable, Sendable {
-  /// What a consumer does at the end of the partition.
+  /// A consumer's behavior at the end of the partition.
   package enum AtEnd: Hashable, Sendable {
     case fail
     case wait(TimeAmount)
@@ -39,7 +39,7 @@ package struct ReadCursor: Hashable, Sendable {
 }
 
 extension ReadCursor.AtEnd {
-  /// Of a request that is answered once.
+  /// Creates the behavior for a request that has a single response.
   ///
   /// - Parameter timeout: nil: it does not wait.
   package init(waitingFor timeout: TimeAmount?) { self = timeout.map(Self.wait) ?? .fail }

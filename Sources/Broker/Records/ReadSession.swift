@@ -5,10 +5,11 @@ package import ReplicaInterface
 package import Telemetry
 import Tracing
 
-/// Gets batches for one consumer of gRPC or HTTP: carries out what a ``ReadCursor`` says, within the consumer's rights and limits.
+/// Gets batches for one consumer of gRPC or HTTP: carries out what a ``ReadCursor`` says, within the consumer's rights
+/// and limits.
 ///
-/// What the log has in memory is returned at once, if the consumer has memory left in ``ClientMemory``. The batches count there until the next
-/// poll. Use it on the event loop.
+/// Batches that the log has in memory are returned at once, if the consumer has memory left in ``ClientMemory``. They
+/// count against it until the next poll. Use the session on the event loop.
 package final class ReadSession {
   package enum Outcome {
     /// At least one, from the one that holds the offset.
@@ -25,7 +26,7 @@ package final class ReadSession {
   /// Begins the span of a read; nil when tracing is off.
   package var traceRead: (() -> RecordedSpan?)?
   private var cursor: ReadCursor
-  /// Of what was pending, until the next poll.
+  /// The outcome of the operation that was pending, kept until the next poll.
   private var outcome: Outcome?
   /// After a wait, the caller's right may be gone, and there may be records that were written since.
   private var hasWaited = false

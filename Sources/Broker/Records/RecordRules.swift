@@ -1,8 +1,8 @@
 import CommitLog
 import ReplicaInterface
 
-/// What a topic's settings ask of records, whichever protocol brings them: `max.message.bytes`, the bounds on timestamps, and
-/// `LogAppendTime`. A value.
+/// The rules that a topic's settings impose on records from any protocol: `max.message.bytes`, the bounds on
+/// timestamps, and `LogAppendTime`. It is a value.
 struct RecordRules: Sendable {
   /// Kafka's timestamp of a record that has none. No bound applies to it.
   private static let noTimestamp: Int64 = -1

@@ -15,7 +15,7 @@ package final class AccessAdmin: Sendable {
     case quotas = "quotas in the log"
   }
 
-  /// Of one request. Each may have to visit every ACL.
+  /// The most filters in one request. Each may have to visit every ACL.
   package static let maximumFilters = 1000
 
   /// Changes of ACLs that may wait while the filters of an earlier one are evaluated.

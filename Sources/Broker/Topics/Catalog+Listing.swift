@@ -39,6 +39,6 @@ extension TopicTable {
 extension Catalog {
   package var view: CatalogView { CatalogView(gate: gate, table: table ?? TopicTable()) }
 
-  /// Of the topic with this ``CatalogTopic/listedID``, without a check of access.
+  /// Returns the name of the topic with this ``CatalogTopic/listedID``, without an access check.
   package func name(of id: TopicID) -> TopicName? { view.name(of: id) }
 }

@@ -16,7 +16,7 @@ package struct CatalogView: Sendable {
   /// Without a check of access.
   package func lookUp(_ name: String) -> CatalogTopic? { table.catalogTopic(named: name) }
 
-  /// Of the topic with this ``CatalogTopic/listedID``, without a check of access.
+  /// Returns the name of the topic with this ``CatalogTopic/listedID``, without an access check.
   package func name(of id: TopicID) -> TopicName? { table.name(ofListed: id) }
 
   /// Those of ``allTopics`` that the caller may see.
@@ -38,7 +38,7 @@ package struct CatalogView: Sendable {
     }
   }
 
-  /// What users call those of the partitions that exist and that the caller is to know of, in order.
+  /// Returns the topic names and indices of those partitions that exist and that the caller may see, in order.
   func names(of numbers: some Sequence<PartitionNumber>, shownTo caller: Caller) -> [(topic: TopicName, indices: [Int])]
   {
     table.names(of: numbers).filter { gate.allows(.seeTopic, on: $0.topic.rawValue, to: caller) }

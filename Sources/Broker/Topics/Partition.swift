@@ -13,14 +13,14 @@ package struct Partition: Sendable {
   package let number: PartitionNumber
   package let isolation: Isolation
 
-  /// What this reader can read; nil: the topic was deleted.
+  /// The offsets that this reader can read, or nil if the topic was deleted.
   package var extent: LogExtent? { log.extent(of: number, isolation) }
   /// Behind the last record, though an open transaction may keep this reader from it for now.
   package var highWatermark: Offset? { log.extent(of: number, .readUncommitted)?.end }
   /// In front of the first open transaction.
   package var stableEnd: Offset? { log.extent(of: number, .readCommitted)?.end }
 
-  /// Of its topic; nil: that was deleted.
+  /// The counters of the partition's topic, or nil if the topic was deleted.
   var counters: TopicCounters? { traffic.counters(of: number) }
 
   private var hidesAborted: Bool { isolation == .readCommitted && number != .log }

@@ -84,7 +84,7 @@ extension TopicConfigs {
     return entries.values.sorted { $0.name < $1.name }
   }
 
-  /// What a user of Kafka would not expect of the setting; nil: it works as in Kafka.
+  /// Describes how the setting differs from Kafka's, or returns nil if it works as in Kafka.
   package static func documentation(of name: String, largestBatch: String) -> String? {
     switch name {
     case Name.largestBatch: "Applies up to the cluster's limit of \(largestBatch) bytes."

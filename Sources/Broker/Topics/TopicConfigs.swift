@@ -5,7 +5,7 @@ import KafkaProtocol
 package enum TopicConfigs {
   private typealias Name = TopicConfig.Name
 
-  /// What holds for all topics, whatever was accepted.
+  /// The values in effect for all topics, regardless of the values that were accepted.
   private static let inForce = ["compression.type": "producer", "unclean.leader.election.enable": "false"]
 
   private static let noLimit = TopicConfig.noLimit

@@ -12,7 +12,7 @@ package struct TopicOperation: Sendable {
       text: "create topic \(name) with \(partitions) partition\(partitions == 1 ? "" : "s")")
   }
 
-  /// What is nil stays as it is.
+  /// Returns an operation that alters a topic. A nil argument leaves that property unchanged.
   package static func alter(_ topic: Topic, partitions: Int?, settings: TopicSettings?) -> Self {
     Self(change: .alter(id: topic.id, partitions: partitions, settings: settings), text: "change topic \(topic.name)")
   }

@@ -1,6 +1,6 @@
 import Synchronization
 
-/// What clients have written to one topic and read from it through this node, since the node started. From any thread.
+/// Counts clients' writes to and reads from one topic through this node, since the node started. It is thread-safe.
 ///
 /// Bytes are those that travelled, so a compressed batch counts with its compressed size.
 package final class TopicCounters: Sendable {

@@ -1,7 +1,7 @@
 package import CommitLog
 import ReplicaInterface
 
-/// What a caller sees of transactions, and does to them.
+/// Lets a caller inspect and act on transactions.
 package struct TransactionAdmin {
   let catalog: Catalog
   let caller: Caller

@@ -10,7 +10,8 @@ import ReplicaInterface
 package final class LongWork: Sendable {
   /// Work on this many rows is done at once. A row costs up to 10 µs on a slow processor.
   package static let smallRows = 2000
-  /// Of one caller's requests that can be refused. A gRPC message has up to 4 MiB.
+  /// The number of one caller's waiting requests at which new ones are refused, if they can be. A gRPC message has up
+  /// to 4 MiB.
   static let maximumWaiting = 64
 
   /// Each pool has two threads or more, so producers and consumers keep one in either.

@@ -2,7 +2,7 @@
 struct Relay: Hashable, Sendable {
   /// Ours, in our ping.
   let number: ProbeNumber
-  /// Of who asked.
+  /// The probe number in the asker's request.
   let original: ProbeNumber
   let asker: GossipDestination
   /// When to say that no answer came; nil once said, or when the asker would not understand.

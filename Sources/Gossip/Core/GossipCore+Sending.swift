@@ -1,6 +1,6 @@
 import Glibc
 
-/// What goes out: messages with news on their back (SWIM §4.1), and news alone.
+/// Outgoing packets: messages with piggybacked broadcasts (SWIM §4.1), and broadcasts alone.
 extension GossipCore {
   /// Sends a message, and with it what news there is room for.
   mutating func send(_ message: MemberlistMessage, and second: MemberlistMessage? = nil, to receiver: GossipDestination)
@@ -12,7 +12,7 @@ extension GossipCore {
     actions.append(.send(packet.messages, to: receiver))
   }
 
-  /// What is news of members first, then what Serf says.
+  /// Adds the membership broadcasts first, then Serf's.
   private mutating func addNews(to packet: inout Packet) {
     broadcasts.take(into: &packet, limit: transmissionLimit(members: clusterSize))
     serf.addNews(to: &packet, limit: transmissionLimit(members: serf.count))

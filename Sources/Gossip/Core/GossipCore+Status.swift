@@ -1,4 +1,4 @@
-/// What a shell may ask.
+/// The status that the shell can read.
 extension GossipCore {
   /// All members as Serf has them, this one too, by name.
   package var memberViews: [MemberView] { serf.views }
@@ -29,13 +29,13 @@ extension GossipCore {
 
   package var hasLeft: Bool { departure == .left }
 
-  /// What memberlist knows of another, for tests and metrics.
+  /// Returns another member's state in the memberlist layer, for tests and metrics.
   package func state(of name: MemberName) -> MemberSummary.State? { members.record(of: name)?.state }
 
   package func incarnation(of name: MemberName) -> Incarnation? { members.record(of: name)?.incarnation }
 }
 
-/// What may be believed of what a packet says.
+/// Validation of the contents of received packets.
 extension GossipCore {
   func isWellFormed(_ name: MemberName) -> Bool {
     (1...settings.maximumNameBytes).contains(name.text.utf8.count)
@@ -79,7 +79,8 @@ extension Incarnation {
   var following: Self { value == .max ? self : Self(value + 1) }
 }
 
-/// What must hold after every step, in production too: a node that finds itself wrong stops before others believe it.
+/// The invariants that are checked after every step, in production too: a node with inconsistent state stops before
+/// others believe it.
 extension GossipCore {
   mutating func checkAll() {
     checkBounds()
@@ -111,7 +112,7 @@ extension GossipCore {
   }
 }
 
-/// What happened since the node was started, for metrics. Nothing is decided by them.
+/// Counts of events since the node started, for metrics. No decision depends on them.
 package struct GossipCounters: Hashable, Sendable {
   package var probes = 0
   package var failedProbes = 0

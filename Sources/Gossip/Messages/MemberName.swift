@@ -1,5 +1,5 @@
-/// What a member is called. Unique in a cluster. Compared byte by byte, as memberlist and Serf do: Swift's strings
-/// would take two spellings of "é" for one member.
+/// A member's name, unique in its cluster. Names are compared byte by byte, as in memberlist and Serf: Swift's strings
+/// would treat two spellings of "é" as one member.
 package struct MemberName: Hashable, Comparable, Sendable, CustomStringConvertible {
   package var text: String
 

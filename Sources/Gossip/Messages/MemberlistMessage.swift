@@ -7,7 +7,7 @@ package enum MemberlistMessage: Hashable, Sendable {
   case suspect(Suspicion)
   case alive(Alive)
   case dead(Death)
-  /// What memberlist carries for its user: here a message of Serf.
+  /// A payload for the layer above memberlist: here, a Serf message.
   case user([UInt8])
 }
 
@@ -53,7 +53,8 @@ package struct IndirectPing: Hashable, Sendable {
 
 package struct Ack: Hashable, Sendable {
   package var number: ProbeNumber
-  /// Of memberlist's user: a NetworkCoordinate, encoded, in the answer to a direct ping; else nothing.
+  /// The payload of the layer above memberlist: an encoded NetworkCoordinate in the answer to a direct ping, and empty
+  /// otherwise.
   package var payload: [UInt8]
 
   package init(number: ProbeNumber, payload: [UInt8] = []) {
@@ -79,7 +80,7 @@ package struct Alive: Hashable, Sendable {
   package var member: MemberName
   /// Port 0: where everybody gossips, says a member of memberlist's protocol 1.
   package var address: GossipAddress
-  /// Of memberlist's user: Serf's tags, encoded. At most 512 bytes.
+  /// The metadata of the layer above memberlist: Serf's tags, encoded. At most 512 bytes.
   package var meta: [UInt8]
   package var versions: ProtocolVersions
 
@@ -111,7 +112,7 @@ package struct Death: Hashable, Sendable {
 package struct PushPull: Hashable, Sendable {
   package var isJoin: Bool
   package var members: [MemberSummary]
-  /// Of memberlist's user: a SerfState, encoded.
+  /// The state of the layer above memberlist: an encoded SerfState.
   package var userState: [UInt8]
 
   package init(isJoin: Bool, members: [MemberSummary], userState: [UInt8]) {
@@ -121,7 +122,7 @@ package struct PushPull: Hashable, Sendable {
   }
 }
 
-/// What a member knows of another.
+/// One member's view of another.
 package struct MemberSummary: Hashable, Sendable {
   /// In memberlist's order on the wire.
   package enum State: UInt8, Hashable, Sendable {
@@ -169,6 +170,6 @@ package struct ProtocolVersions: Hashable, Sendable {
     self.userCurrent = userCurrent
   }
 
-  /// What this implementation speaks: memberlist 1 to 5, of which 2 is what current agents announce, and Serf 2 to 5.
+  /// The versions that this implementation supports: memberlist 1 to 5 (current agents announce 2), and Serf 2 to 5.
   package static let ours = Self(minimum: 1, maximum: 5, current: 2, userMinimum: 2, userMaximum: 5, userCurrent: 5)
 }

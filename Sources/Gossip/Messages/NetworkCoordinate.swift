@@ -1,14 +1,14 @@
 import Basics
 import Glibc
 
-/// Where a node stands in a space in which distances are round trips (Dabek, Cox, Kaashoek and Morris, "Vivaldi", 2004).
-/// Of all agents of Serf alike, so that `serf rtt` has an answer for two that never spoke with each other.
+/// Where a node stands in a space in which distances are round trips (Dabek, Cox, Kaashoek and Morris, "Vivaldi",
+/// 2004). All Serf agents share this space, so `serf rtt` has an estimate even for two that never exchanged a message.
 package struct NetworkCoordinate: Hashable, Sendable {
   /// Seconds.
   package var position: SIMD8<Double> = .zero
   /// How much the node doubts it, from 0 to 1.5. No unit.
   package var error = maximumError
-  /// What both ways between the node and the core of the network take, in seconds: whatever the direction.
+  /// The round-trip time between the node and the network's core, in seconds. It applies in every direction.
   package var height = minimumHeight
   /// By how much recent estimates were wrong for this node, halved, in seconds (Lee et al., "On suitability of Euclidean
   /// embedding for host-based network coordinate systems", 2010).

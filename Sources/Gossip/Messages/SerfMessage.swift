@@ -106,10 +106,10 @@ package struct QueryResponse: Hashable, Sendable {
   }
 }
 
-/// What Serf adds to memberlist's push/pull.
+/// The state that Serf adds to memberlist's push/pull.
 package struct SerfState: Hashable, Sendable {
   package var time: LamportTime
-  /// Of each member, when it was last heard to join or leave.
+  /// The Lamport time of each member's last known join or leave.
   package var statusTimes: [MemberName: LamportTime]
   package var leftMembers: [MemberName]
   package var eventTime: LamportTime

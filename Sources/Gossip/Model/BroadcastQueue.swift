@@ -44,7 +44,7 @@ struct BroadcastQueue: Sendable {
     let entry = Entry(id: BroadcastID(number: nextNumber), message: message, subject: subject, bytes: bytes)
     nextNumber += 1
     insert(entry)
-    // What was sent the most often has spread the furthest.
+    // Drop the messages that were sent most often: they have spread the furthest.
     while self.bytes > maximumBytes, !entries.isEmpty {
       remove(at: entries.count - 1)
       dropped += 1

@@ -13,8 +13,8 @@ package struct GossipDestination: Hashable, Sendable {
   }
 }
 
-/// What a shell does for a core, in order. Nothing but ``GossipAction/exchange(_:_:with:)`` and
-/// ``GossipAction/pingOverStream(_:to:within:)`` is answered; what is sent may be lost.
+/// An action that the shell performs for the core, in order. Only ``GossipAction/exchange(_:_:with:)`` and
+/// ``GossipAction/pingOverStream(_:to:within:)`` are answered. Anything that is sent may be lost.
 package enum GossipAction: Hashable, Sendable {
   /// In one packet: alone, or as a compound.
   case send([MemberlistMessage], to: GossipDestination)
@@ -107,7 +107,7 @@ struct Packet: Sendable {
 
   /// A compound message counts its parts in a byte.
   private static let maximumMessages = 255
-  /// What a compound says of each part: its length.
+  /// The size of each part's length field in a compound message.
   private static let bytesOfLength = 2
 
   init(room: Int) {
@@ -122,7 +122,7 @@ struct Packet: Sendable {
     return true
   }
 
-  /// What is sent in any case.
+  /// Adds a message that must be sent, without checking that it fits.
   mutating func start(with message: MemberlistMessage, bytes: Int) {
     messages.append(message)
     room -= bytes + Self.bytesOfLength

@@ -15,7 +15,7 @@ package enum GossipDefect: String, CaseIterable, Sendable {
   case refutationNotRaised
   /// Who leaves is taken for dead.
   case leaveIsFailure
-  /// What another says is dead in an exchange of states is dead here too, without a suspicion.
+  /// A member that a state exchange reports as dead is marked dead here too, without being suspected first.
   case mergedDeathCounts
   /// The newest claim to a name has it.
   case conflictTakesOver

@@ -12,7 +12,7 @@ package struct StreamID: Hashable, Sendable {
   package init(number: UInt64) { self.number = number }
 }
 
-/// What happens to a member.
+/// An input to a member's ``GossipCore``.
 package enum GossipEvent: Sendable {
   /// ``GossipCore/deadline`` has come.
   case timer
@@ -37,7 +37,7 @@ package enum GossipEvent: Sendable {
   case remove(MemberName, prunes: Bool)
   case fire(name: String, payload: [UInt8], coalesces: Bool)
   case ask(QueryRequest)
-  /// What this node answers to a query that ``GossipAction/query(_:)`` gave it.
+  /// This node's answer to a query that it received through ``GossipAction/query(_:)``.
   case answer(Query, payload: [UInt8])
 }
 

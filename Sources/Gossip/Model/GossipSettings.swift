@@ -31,7 +31,7 @@ package struct GossipSettings: Sendable {
 
   /// Whole states are exchanged with one member in this time; less often in a large cluster.
   package var pushPullInterval: Duration = .seconds(30)
-  /// What a shell should allow a stream.
+  /// The timeout that the shell should apply to a stream.
   package var streamTimeout: Duration = .seconds(10)
 
   // Serf.
@@ -51,9 +51,9 @@ package struct GossipSettings: Sendable {
   package var leavePropagation: Duration = .seconds(1)
 
   // Bounds.
-  /// Of a UDP packet: below Ethernet's 1500 less the headers of IPv6 and UDP.
+  /// The maximum size of a UDP packet: below Ethernet's 1500 bytes minus the IPv6 and UDP headers.
   package var maximumPacketBytes = 1400
-  /// What a shell puts around messages, at most: checksum 5, encryption 1 + 12 + 16, compound 2.
+  /// The most bytes that the shell adds around messages: checksum 5, encryption 1 + 12 + 16, compound 2.
   package var packetOverheadBytes = 36
   package var maximumMembers = 1024
   /// All that a DNS name has, and two of them in a message leave room in a packet. Serf's own bound, 128, is only for agents
@@ -61,12 +61,12 @@ package struct GossipSettings: Sendable {
   package var maximumNameBytes = WireLimits.nameBytes
   /// memberlist's own bound.
   package var maximumMetaBytes = 512
-  /// Of each of the four queues of messages that wait to be gossiped: a thousand small ones.
+  /// The size limit of each of the four queues of messages that wait to be gossiped: a thousand small messages.
   package var maximumQueueBytes = 128 << 10
   package var maximumUserEventBytes = 512
   package var maximumQueryBytes = 1024
   package var maximumAnswerBytes = 1024
-  /// Of events and queries that are remembered, so that none is passed on twice.
+  /// The size limit of each history, of events and of queries, that keeps a message from being forwarded twice.
   package var maximumRecentBytes = 256 << 10
   package var maximumRecentIntents = 1024
 
@@ -100,7 +100,7 @@ package struct GossipSettings: Sendable {
   }
 }
 
-/// What Lifeguard (Dadgar, Phillips and Currey, 2017) adds to SWIM; each can be left out, to measure what it is worth.
+/// Lifeguard's extensions to SWIM (Dadgar, Phillips and Currey, 2017). Each can be turned off to measure its benefit.
 package struct Lifeguard: OptionSet, Hashable, Sendable {
   package var rawValue: UInt8
 

@@ -1,6 +1,6 @@
 import Basics
 
-/// What memberlist knows of a member.
+/// A member's state in the memberlist layer.
 struct MemberRecord: Hashable, Sendable {
   let name: MemberName
   var address: GossipAddress
@@ -10,7 +10,7 @@ struct MemberRecord: Hashable, Sendable {
   var state: MemberSummary.State
   /// When the state began.
   var since: GossipInstant
-  /// Of a suspect, and only of one.
+  /// The suspicion timer, which is set if and only if the member is suspected.
   var suspicion: SuspicionTimer?
   var roundTrips = RoundTrips()
 
@@ -112,7 +112,7 @@ struct MemberTable: Sendable {
   }
 }
 
-/// What Serf says of a member.
+/// A member's status in the Serf layer.
 package enum MemberStatus: String, Hashable, Sendable {
   case alive
   /// It said that it will go, and is still there.

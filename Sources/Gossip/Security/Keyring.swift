@@ -53,7 +53,7 @@ package struct GossipKey: Hashable, Sendable {
 
   package var base64: String { Data(bytes).base64EncodedString() }
 
-  /// Of 32 bytes.
+  /// Returns a random 32-byte key.
   package static func random() -> Self {
     var generator = SystemRandomNumberGenerator()
     do {
@@ -90,7 +90,7 @@ package enum KeyringError: Error, Hashable, CustomStringConvertible {
 /// AES-GCM as memberlist uses it (its `security.go`): a version, a nonce of 12 bytes, the ciphertext, a tag of 16
 /// bytes.
 extension Keyring {
-  /// What encryption adds to a packet.
+  /// The number of bytes that encryption adds to a packet.
   package static let packetOverhead = 1 + nonceBytes + tagBytes
   /// Before the encrypted bytes on a stream: a type, and how many they are in 32 bits. Authenticated with them.
   static let streamPrefixBytes = 5

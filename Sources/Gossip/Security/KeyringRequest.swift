@@ -1,4 +1,4 @@
-/// What Serf asks all members about their keyrings, as queries with a name each (its `internal_query.go`).
+/// A keyring request that Serf sends to all members, each kind as a named query (see Serf's `internal_query.go`).
 package enum KeyringRequest: Hashable, Sendable {
   case install(GossipKey)
   case use(GossipKey)
@@ -14,7 +14,7 @@ package enum KeyringRequest: Hashable, Sendable {
     }
   }
 
-  /// What goes into the query: a list asks with an empty key.
+  /// The query's payload. A list request carries an empty key.
   package var payload: [UInt8] {
     var writer = MessagePackWriter(type: SerfType.keyRequest.rawValue)
     writer.map(count: 1)
@@ -56,7 +56,7 @@ package enum KeyringRequest: Hashable, Sendable {
   }
 }
 
-/// What a member answers.
+/// A member's answer to a ``KeyringRequest``.
 package struct KeyringAnswer: Hashable, Sendable {
   package var isDone: Bool
   package var message = ""

@@ -1,4 +1,4 @@
-/// What Serf asks all members when two nodes have one name (its `internal_query.go`).
+/// The query that Serf sends to all members when two nodes have the same name (see Serf's `internal_query.go`).
 enum ConflictQuery {
   static let name = "_serf_conflict"
 

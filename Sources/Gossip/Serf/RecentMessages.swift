@@ -13,9 +13,9 @@ struct RecentMessages<Message: Equatable & Sendable>: Sendable {
 
   /// Serf's event and query buffers.
   private static var times: Int { 512 }
-  /// Of one time: as many nodes may speak before they hear each other.
+  /// The most messages with the same Lamport time: this many nodes may send before they hear each other.
   private static var messagesOfOneTime: Int { 64 }
-  /// What remembering a message costs beside its own bytes.
+  /// The memory cost of a remembered message beyond its own size, in bytes.
   private static var overhead: Int { 64 }
 
   init(maximumBytes: Int) {
@@ -106,7 +106,7 @@ struct RecentIntents: Sendable {
 
 /// Serf's logical clock: what is said after something was heard has a later time (Lamport 1978).
 struct LamportClock: Hashable, Sendable {
-  /// What the next message says. From 1, for 0 is what those have who said nothing.
+  /// The time of the next message. It starts at 1, because 0 stands for a member that has sent nothing.
   private(set) var time = LamportTime(1)
 
   /// Nobody says so much in earnest, and a clock that is set so high would soon be at its end.

@@ -5,7 +5,7 @@ struct OwnQuery: Hashable, Sendable {
   let end: GossipInstant
 }
 
-/// What others say: it is passed on once, as the bytes that came.
+/// Handling of messages from other members. Each is forwarded once, as the bytes that were received.
 extension SerfLayer {
   static let maximumOwnQueries = 64
 
@@ -150,7 +150,7 @@ extension SerfLayer {
 }
 
 extension QueryResponse {
-  /// Of ``flags``: the query arrived.
+  /// The bit in ``flags`` that acknowledges receipt of the query.
   static let acknowledgement: UInt32 = 1
 }
 
@@ -179,7 +179,7 @@ enum QueryFilter {
   }
 }
 
-/// What the core needs of the wire formats: bytes of Serf inside messages of memberlist, and how long those are.
+/// The part of the wire formats that the core needs: Serf's payloads inside memberlist's messages.
 enum SerfCoding {
   static func message(_ message: SerfMessage) -> MemberlistMessage { .user(SerfCodec.encode(message)) }
 
@@ -195,7 +195,7 @@ enum SerfCoding {
 }
 
 enum MessageBytes {
-  /// Of a message in a packet.
+  /// Returns the encoded size of a message in a packet.
   static func count(of message: MemberlistMessage) -> Int {
     if case .user(let bytes) = message { return bytes.count + 1 }
     return MemberlistCodec.encode(message).count

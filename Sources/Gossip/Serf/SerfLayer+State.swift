@@ -1,4 +1,4 @@
-/// What Serf tells with memberlist's state.
+/// Serf's part of memberlist's state exchange.
 extension SerfLayer {
   var state: SerfState {
     SerfState(
@@ -47,14 +47,14 @@ extension LamportTime {
   var following: Self { value == .max ? self : Self(value + 1) }
 }
 
-/// What Serf knows of a member beyond memberlist: it remembers those that failed or left for a day and more.
+/// A member's state in the Serf layer. Unlike memberlist, Serf remembers members that failed or left for a day or more.
 struct SerfMember: Hashable, Sendable {
   let name: MemberName
   var address: GossipAddress
   var meta: [UInt8]
   var versions: ProtocolVersions
   var status: MemberStatus
-  /// Of the newest join or leave that counted.
+  /// The Lamport time of the newest join or leave that was accepted.
   var statusTime: LamportTime
   /// When its status last became `leaving`.
   var leavingSince: GossipInstant?

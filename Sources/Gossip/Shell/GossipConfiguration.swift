@@ -5,7 +5,7 @@ package struct GossipConfiguration: Sendable {
   package var name: MemberName
   /// UDP and TCP, both on the one port. Port 0 is one of the system's choice.
   package var bindAddress: SocketAddress
-  /// What others are told; nil: the address that is bound. A wildcard cannot be told.
+  /// The address that other members are given, or nil for the bound address. A wildcard cannot be advertised.
   package var advertisedAddress: GossipAddress?
   package var tags: [String: String]
   package var settings: GossipSettings
@@ -33,15 +33,15 @@ package struct GossipConfiguration: Sendable {
     self.limits = limits
   }
 
-  /// Of the streams that others open.
+  /// Limits on the streams that other nodes open.
   package struct Limits: Hashable, Sendable {
     /// At once. memberlist's maxPushPullRequests.
     package var streams = 128
     /// Whoever connects has something to say.
     package var firstByteTimeout: TimeAmount = .seconds(5)
-    /// Of one stream, as it came and expanded.
+    /// The size limit of one stream, both as received and after decompression.
     package var streamBytes = WireLimits.streamBytes
-    /// Of all streams, as they came.
+    /// The size limit of all streams together, as received.
     package var allStreamBytes = 32 << 20
 
     package init() {}

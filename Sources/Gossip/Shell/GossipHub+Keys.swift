@@ -2,7 +2,7 @@ import Logging
 import NIOCore
 import NIOPosix
 
-/// What members said to a change of their keyrings.
+/// The members' answers to a keyring change.
 package struct KeyringReport: Hashable, Sendable {
   package var answers: [MemberName: KeyringAnswer] = [:]
   /// How many were asked.
@@ -17,7 +17,7 @@ package struct KeyringQueryUnderWay: Error, CustomStringConvertible {
   package var description: String { "another keyring change is in progress: wait until it has finished" }
 }
 
-/// Of this node's own: one at a time.
+/// A keyring query that this node started. Only one runs at a time.
 final class KeyringQuery {
   let name: String
   var id: UInt32?
@@ -33,7 +33,7 @@ final class KeyringQuery {
 }
 
 extension GossipHub {
-  /// Of queries that wait for the disk: an operator asks for one at a time.
+  /// The most key changes that may wait for the disk. An operator requests one at a time.
   private static let maximumKeyChanges = 16
   /// Serf's time for a query: 16 gossip intervals for each tenfold of members.
   private static let queryIntervals = 16
@@ -97,7 +97,7 @@ extension GossipHub {
   }
 
   private func answer(_ query: Query, _ answer: KeyringAnswer) {
-    // What is around the payload in an answer: its fields and the name of this node.
+    // Reserve bytes for the rest of the answer: its other fields and this node's name.
     let overhead = 96 + configuration.name.text.utf8.count
     handle(.answer(query, payload: answer.encode(limit: configuration.settings.maximumAnswerBytes - overhead)))
   }

@@ -44,13 +44,13 @@ final class GossipHub {
   private var leaves: [EventLoopPromise<Bool>] = []
   private var refusal: GossipRefusal?
 
-  // What is said of strangers and of failing sends, at most so often.
+  // These throttle the log lines about refused peers and failed sends.
   private var refusedLog = LogThrottle()
   private var sendLog = LogThrottle()
   private var conflictLog = LogThrottle()
   private var claims = NameClaims()
   private var overflowLog = LogThrottle()
-  /// Of clusters that are none of this node's business: a node without others tries again and again.
+  /// Throttles the log lines about foreign clusters, because a node without peers keeps retrying its join.
   private var apartLog = LogThrottle(interval: .minutes(10))
 
   init(
@@ -73,7 +73,7 @@ final class GossipHub {
       seed: UInt64.random(in: .min ... .max), at: .current)
   }
 
-  /// What is around the messages of a packet that is not encrypted.
+  /// The number of bytes around the messages of an unencrypted packet.
   private static let plainOverhead = MemberlistCodec.checksumOverhead + MemberlistCodec.compoundOverhead
 
   func start() throws {
@@ -332,7 +332,7 @@ final class PacketHandler: ChannelInboundHandler {
     hub.receive(Array(buffer: envelope.data), from: sender)
   }
 
-  /// Of reading: a datagram that another host refused. The socket stays open.
+  /// Logs a read error, which reports a datagram that another host refused. The socket stays open.
   func errorCaught(context: ChannelHandlerContext, error: any Error) {
     hub.logger.debug("UDP: \(error)")
   }

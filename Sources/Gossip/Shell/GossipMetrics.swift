@@ -1,7 +1,7 @@
 import CoreMetrics
 import NIOCore
 
-/// What a gossiping node counts, made once. Confined to the event loop.
+/// The metrics of a gossiping node. They are created once and confined to the event loop.
 final class GossipMetrics {
   private let sentPackets: Counter
   private let sentBytes: Counter
@@ -79,7 +79,7 @@ final class GossipMetrics {
 
   func refused(_ error: any Error) { refusals[Refusal(error)]?.increment() }
 
-  /// What the core counts, now and then.
+  /// Publishes the core's counters and gauges, at most once per interval.
   func publish(_ core: GossipCore, at now: NIODeadline) {
     guard now >= nextPublication else { return }
     nextPublication = now + Self.interval

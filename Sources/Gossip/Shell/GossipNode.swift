@@ -8,7 +8,7 @@ import NIOPosix
 /// Gossip speaks no TLS. What keeps strangers out is the keyring: whoever has none of its keys can neither read nor say
 /// anything, and is refused, counted and logged.
 package final class GossipNode: Sendable {
-  /// What happens, told on the event loop.
+  /// An event that the node reports on its event loop.
   package enum Event: Sendable {
     case member(MemberEvent)
     case userEvent(UserEvent)

@@ -28,7 +28,7 @@ final class GossipStream: ChannelInboundHandler {
   private let hub: GossipHub
   private(set) var channel: (any Channel)?
   private(set) var hasSpoken = false
-  /// What it holds of the bytes that all streams may hold.
+  /// The bytes that this stream has charged to the budget that all streams share.
   private var charged = 0
   private var decoder: StreamDecoder
   private var onOutcome: ((Result<StreamMessage, any Error>) -> Void)?
@@ -67,7 +67,8 @@ final class GossipStream: ChannelInboundHandler {
 
   // MARK: Channel
 
-  /// Of one that is dialed: it is closed where it came too late.
+  /// Attaches the channel of an outgoing stream. Throws if the stream is already closed, so that the late channel
+  /// closes.
   func attach(_ channel: any Channel) throws {
     guard !isClosed else { throw ChannelError.alreadyClosed }
     self.channel = channel

@@ -19,7 +19,8 @@ struct NameClaims {
 
   /// Above the longest suspicion and the time for which a name is kept.
   static let gracePeriod = TimeAmount.minutes(2)
-  /// Of a claim that is not repeated. Members of large clusters exchange states every few minutes.
+  /// The time after which a claim expires unless it is repeated. Members of large clusters exchange states every few
+  /// minutes.
   static let memory = TimeAmount.minutes(10)
   /// Only a stranger claims more names.
   private static let maximumClaims = 64

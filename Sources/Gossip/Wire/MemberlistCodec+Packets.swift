@@ -1,7 +1,7 @@
-/// What a packet brought.
+/// The decoded contents of a packet.
 package struct PacketContents: Hashable, Sendable {
   package var messages: [MemberlistMessage] = []
-  /// Of messages that could not be read, beside which the others count: one each.
+  /// One error for each message that could not be decoded. The other messages remain valid.
   package var failures: [WireError] = []
 
   package init() {}
@@ -31,8 +31,8 @@ extension MemberlistCodec {
     return packet
   }
 
-  /// What a decrypted packet says. memberlist wraps messages in this order, each layer there or not: checksum,
-  /// compression, compound. Within a compound a message may be compressed where the packet is not.
+  /// Decodes a decrypted packet. memberlist wraps messages in optional layers, in this order: checksum, compression,
+  /// compound. A message within a compound may be compressed if the packet is not.
   ///
   /// - Throws: where the packet as a whole cannot be read.
   package static func decode(packet: [UInt8]) throws(WireError) -> PacketContents {

@@ -1,10 +1,10 @@
 /// Messages of memberlist as bytes: a type, and a msgpack map with the names of Go's fields as keys.
 package enum MemberlistCodec {
-  /// Of a packet of several messages, and of each message in it, beside the messages.
+  /// The framing bytes of a compound packet, and of each message in it.
   package static let compoundOverhead = 2
   package static let compoundPartOverhead = 2
   package static let maximumParts = 255
-  /// What the checksum adds to a packet.
+  /// The number of bytes that the checksum adds to a packet.
   package static let checksumOverhead = 5
 
   /// Fields are in the order of their names, as Go writes them.
@@ -127,7 +127,7 @@ extension ProtocolVersions {
   var bytes: [UInt8] { [minimum, maximum, current, userMinimum, userMaximum, userCurrent] }
 }
 
-/// What the first byte of a message of memberlist says (its `net.go`).
+/// The type of a memberlist message, stored in its first byte (see memberlist's `net.go`).
 enum MemberlistType: UInt8 {
   case ping = 0
   case indirectPing = 1
@@ -146,8 +146,8 @@ enum MemberlistType: UInt8 {
   case labelled = 244
 }
 
-/// What a first byte says that no message of memberlist has: a node that is given an address to join does not know what is
-/// spoken there, and tries.
+/// Recognizes other protocols by a first byte that no memberlist message has. A joining node does not know which
+/// protocol an address speaks, so it tries.
 enum OtherProtocol {
   static func name(beginningWith byte: UInt8) -> String? {
     switch byte {
@@ -279,7 +279,7 @@ extension MemberlistCodec {
       versions: fields.versions)
   }
 
-  /// What an alive message and a member of a push/pull say, which differ in the name of the name.
+  /// Decodes an alive message or a member of a push/pull. The two differ in the key of the name field.
   static func decodeMemberFields(
     _ reader: inout MessagePackReader, nameField: String
   ) throws(WireError) -> MemberSummary {
@@ -327,7 +327,7 @@ struct AddressFields {
 }
 
 extension ProtocolVersions {
-  /// What is missing is zero.
+  /// Missing bytes are read as zero.
   init(bytes: [UInt8]) {
     let all = bytes.prefix(6) + Array(repeating: 0, count: max(0, 6 - bytes.count))
     self.init(

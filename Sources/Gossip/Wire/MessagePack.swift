@@ -194,7 +194,7 @@ struct MessagePackReader {
 
   /// More than any message of ours has, so that a later version may add some.
   static let maximumFields = 32
-  /// Of an unknown field: what is skipped costs no memory, and still time.
+  /// The most elements of a map or array in an unknown field. Skipping them costs no memory, but takes time.
   private static let maximumSkipped = 4096
 
   /// Calls `field` for each key of a map, which reads the value and returns true, or returns false to have it skipped.
@@ -225,7 +225,7 @@ struct MessagePackReader {
     }
   }
 
-  /// Of numbers, bools, nil and extensions, behind the type.
+  /// Returns the number of bytes left to skip after the type of a number, bool, nil or extension.
   private mutating func trailingBytes(ofScalar type: UInt8) throws(WireError) -> Int {
     switch type {
     case 0...0x7f, 0xe0...0xff, 0xc0, 0xc2, 0xc3: return 0

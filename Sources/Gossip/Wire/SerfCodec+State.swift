@@ -1,5 +1,5 @@
 extension SerfCodec {
-  /// Of a push/pull. In an order of its own, so that the same state is always the same bytes.
+  /// Encodes the state for a push/pull. The order is fixed, so the same state always gives the same bytes.
   package static func encode(_ state: SerfState) -> [UInt8] {
     var writer = MessagePackWriter(type: SerfType.pushPull.rawValue, reserving: 128 + 32 * state.statusTimes.count)
     writer.map(count: 6)
@@ -134,7 +134,7 @@ extension SerfCodec {
   /// As many as fit, with an empty name and value.
   private static let maximumTags = WireLimits.metaBytes / 2
 
-  /// What goes into ``Alive/meta``.
+  /// Encodes tags for ``Alive/meta``.
   package static func encode(tags: [String: String]) throws(TagsTooLong) -> [UInt8] {
     var writer = MessagePackWriter(type: tagMark)
     writer.map(count: tags.count)

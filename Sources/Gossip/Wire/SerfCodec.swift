@@ -94,7 +94,7 @@ package enum SerfCodec {
   }
 }
 
-/// What the first byte of a message of Serf says (its `messages.go`).
+/// The type of a Serf message, stored in its first byte (see Serf's `messages.go`).
 enum SerfType: UInt8 {
   case leave = 0
   case join = 1
@@ -194,7 +194,7 @@ extension SerfCodec {
     return query
   }
 
-  /// What is behind the type of a relay: for whom the message is, and the message.
+  /// Decodes the bytes after a relay's type: the destination, and the message to forward.
   static func decode(relay body: [UInt8]) throws(WireError) -> (GossipAddress, message: [UInt8]) {
     var reader = MessagePackReader(body)
     var address = AddressFields()

@@ -68,13 +68,13 @@ package struct WireError: Error, Hashable, CustomStringConvertible {
   private func hexadecimal(_ number: some BinaryInteger) -> String { "0x" + String(number, radix: 16) }
 }
 
-/// What is taken from a peer at most. All of it is more than any real member sends.
+/// Limits on the data that is accepted from a peer. Each allows more than any real member sends.
 package enum WireLimits {
   /// Bytes of a member's name.
   package static let nameBytes = 255
   /// memberlist's MetaMaxSize, which senders keep to.
   package static let metaBytes = 512
-  /// Of a UDP datagram, and of what one may expand to.
+  /// The maximum size of a UDP datagram, both as received and after decompression.
   package static let packetBytes = 65_535
   /// memberlist's UDPBufferSize: what we put into one packet, so that it is not fragmented.
   package static let sentPacketBytes = 1400

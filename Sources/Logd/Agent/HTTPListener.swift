@@ -16,7 +16,7 @@ struct HTTPListener<Context: RequestContext>: Service where Context.Source == Ap
   let keeper: ConnectionKeeper
   let port: ConnectionTable.Port
   let address: HostPort
-  /// What it serves, and which setting chose its port: for the error that says that the port is taken.
+  /// The name of the service and the setting that chose its port, for the error that reports the port as taken.
   let what: String
   let setting: SettingKey
   /// How long requests in flight may take to end once a stop was asked for.
@@ -71,7 +71,7 @@ struct ListenError: Error, CustomStringConvertible {
   var what: String
   var address: HostPort
   var setting: SettingKey
-  /// What the system said (errno).
+  /// The `errno` value.
   var code: Int32
 
   var description: String {

@@ -52,7 +52,7 @@ extension NodeConfiguration {
       else { return nil }
       return (key, start, path.count)
     }
-    // Of `n1` and `n1.pem`, the text means the longer.
+    // If both `n1` and `n1.pem` match, the text refers to the longer path.
     return named.min { ($0.start, -$0.length) < ($1.start, -$1.length) }?.key
   }
 }

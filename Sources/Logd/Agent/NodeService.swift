@@ -180,7 +180,7 @@ struct NodeService: Service {
     try await ServiceGroup(configuration: .init(services: watched, logger: logger.quietened())).run()
   }
 
-  /// Of the files that may change while the node runs, beside certificates and rules.
+  /// Returns reloaders for the files that may change while the node runs, other than certificates and access rules.
   private func reloaders(
     _ addresses: ClientAddresses, _ limiter: UsageLimiter?, _ kafka: KafkaHandlers, readers: NIOThreadPool
   ) -> [EditedFileReloader] {
@@ -274,7 +274,7 @@ struct NodeService: Service {
 }
 
 extension NodeService {
-  /// What the log says that this node is called, if it says so.
+  /// Returns the node's name as stored in the log, or the configured name if the log has none.
   private func findName(in log: Log) throws -> String {
     let name = try NodeNaming.name(
       configured: configuration.nodeName, isGiven: configuration.isNodeNameGiven, known: NodeNaming.name(in: log),
@@ -338,7 +338,7 @@ struct LeadershipService: Service {
 }
 
 extension NodeConfiguration {
-  /// Of this node as a client of others: it shows what it shows them as a peer.
+  /// The security settings of this node as a client of other nodes. It presents its peer certificate.
   var clientSecurity: ClientSecurity {
     guard let server = serverTLS, let peer = peerTLS else { return .plaintext }
     return .tls(

@@ -4,7 +4,8 @@ import Transport
 
 /// The threads of a node, beside those of its storage, its files and its ops port.
 struct NodeThreads {
-  /// Of each pool. Two, so that one long job does not hold up all others; more than 16 would outrun the main loop.
+  /// The number of threads in each pool. Two keep one long job from holding up all others; more than 16 would outrun
+  /// the main loop.
   private static let poolSizes = 2...16
 
   /// The number of cores obeys a container's CPU limit.

@@ -189,7 +189,7 @@ struct PortMultiplexer: Sendable {
     ["peer": "\(channel.remoteAddress.map { "\($0)" } ?? "unknown")", "reason": "\(error)"]
   }
 
-  /// Of all connections of the port.
+  /// A log throttle that all connections of the port share.
   private final class Throttle: Sendable {
     private let state = Mutex(LogThrottle(interval: PortMultiplexer.interval))
 
@@ -197,7 +197,7 @@ struct PortMultiplexer: Sendable {
   }
 }
 
-/// What a connection to the one port speaks, as its first bytes tell.
+/// The protocol of a connection to the shared port, detected from its first bytes.
 enum PortProtocol: Hashable, Sendable {
   /// Another node.
   case peer

@@ -1,4 +1,4 @@
-/// What signals to stop mean. A pure value: it has no clock of its own.
+/// Interprets the signals that ask the node to stop. It is a pure value, without a clock of its own.
 struct StopSignals {
   /// `timeout` signals the process and then its group, and a shell passes on what Ctrl-C has sent already: one wish that comes twice,
   /// at once. Nobody who means two presses a key again so soon.

@@ -1,6 +1,6 @@
 import FoundationEssentials
 
-/// What a directory holds that was given for a log: one that has no log of ours is not always empty.
+/// The contents of a directory that was given for a log. A directory without one of our logs is not always empty.
 enum DirectoryContents: Equatable {
   /// A log of ours, whole or begun, or nothing.
   case usable
@@ -9,7 +9,7 @@ enum DirectoryContents: Equatable {
   /// The records of proglog, whose server has the same API and another format: begun anew, the log would seem to have lost them.
   case proglog
 
-  /// Of a log that was begun: then the rest is its own to judge.
+  /// The file that marks an initialized log. If it exists, the log checks the other files itself.
   private static let metadata = "meta"
   private static let own: Set = ["vote", "lock", "cut", "reset", "gossip-peers"]
 
@@ -27,7 +27,7 @@ enum DirectoryContents: Equatable {
     }
   }
 
-  /// What is read of a path; what is not there, or cannot be read, is for the log to find.
+  /// Classifies the directory at a path. A missing or unreadable directory is left for the log to detect.
   static func inspect(_ path: String) -> DirectoryContents {
     func names(_ path: String) -> [String] { (try? FileManager.default.contentsOfDirectory(atPath: path)) ?? [] }
     return DirectoryContents(names: names(path), logNames: names(path + "/log"))
@@ -45,7 +45,7 @@ enum DirectoryContents: Equatable {
       && ["store", "index"].contains(parts[1])
   }
 
-  /// Of a log that was being begun, or what a file system or a person has anywhere.
+  /// Whether the file belongs to a partly initialized log, or is one that a file system or a person leaves anywhere.
   private static func isOrdinary(_ name: String) -> Bool {
     name.hasPrefix(".") || name == "lost+found" || own.contains(name) || name.hasSuffix(".new") || isSegment(name)
   }

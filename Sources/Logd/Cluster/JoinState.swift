@@ -2,7 +2,7 @@ import Broker
 import Raft
 import ReplicaInterface
 
-/// What a node that is to be a member of a cluster does about it.
+/// Decides the next step of a node that should be a member of a cluster.
 ///
 /// A node that was a member and was removed does not ask to come back: its removal was meant. Its own log may not
 /// tell, for who is removed while it is down gets no entry that says so. So it says that it was a member, and is then
@@ -21,7 +21,7 @@ struct JoinState {
   /// cluster with a quorum has long elected one.
   static let maximumSilence = Duration.seconds(10)
 
-  /// What it wants to be.
+  /// The role that the node requests.
   let role: Member.Role
   private var memory = MembershipMemory()
 

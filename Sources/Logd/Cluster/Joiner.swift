@@ -9,8 +9,8 @@ import ServiceLifecycle
 /// Makes a node a member of its cluster: asks the nodes that it was given, and whom they name as the leader, one step
 /// at a time, until it is what it is to be. Then it is done for as long as the node runs.
 package struct Joiner: Service {
-  /// Of one call: a change needs two flushes of a quorum, and one that is not committed by then goes on without the
-  /// call.
+  /// The timeout of one call. A change needs two flushes on a quorum; if it is not committed in time, it continues
+  /// without the call.
   private static let callTimeout = Duration.seconds(5)
   /// A cluster that starts is there in a moment; one that is down is not asked more than it can bear when it comes
   /// back.
@@ -21,7 +21,7 @@ package struct Joiner: Service {
   private static let headStart = Duration.seconds(1)
   /// Nodes of a cluster that start together miss each other at first. From then on it is worth a warning.
   private static let quietPeriod = Duration.seconds(10)
-  /// Of lines in the log that say the same in other words.
+  /// The minimum interval between log lines about joining, which often say the same in different words.
   private static let reportInterval = Duration.seconds(10)
 
   private let control: any ClusterControl

@@ -1,7 +1,8 @@
 import CommitLog
 import Raft
 
-/// What a node is called. Its directory knows: a member is a name and an incarnation, and under another name the node would be none.
+/// Determines a node's name. The data directory decides: a member is identified by name and incarnation, so under
+/// another name the node would not be a member.
 enum NodeNaming {
   /// - Parameters:
   ///   - configured: what the settings say.

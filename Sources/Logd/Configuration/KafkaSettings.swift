@@ -11,7 +11,7 @@ struct KafkaSettings: Hashable, Sendable {
   var port: Int?
   /// Where clients reach the listener; nil: at the host of the gRPC API, and the port that it listens on.
   var advertised: HostPort?
-  /// Of topics that are created when a client first names them; nil: they are not.
+  /// The partition count of topics that are created when a client first names them. nil turns automatic creation off.
   var partitionsOfNewTopics: Int?
   /// Where the node is, such as a zone of a cloud: consumers who say the same read from it.
   var rack: String?
@@ -23,7 +23,7 @@ struct KafkaSettings: Hashable, Sendable {
   var externalPort: Int?
   /// Where those clients reach each member, as a ``ClientAddressBook``.
   var addressesFile: String?
-  /// What the external port presents instead of the server's certificate.
+  /// The certificate that the external port presents instead of the server's.
   var externalCertificateFile: String?
   var externalKeyFile: String?
 }

@@ -11,7 +11,7 @@ extension NodeConfiguration {
   /// Space that a batch and its segment need around a single record, in bytes; far above what they use.
   private static let recordOverheadBytes = 1024
 
-  /// What is wrong only in company.
+  /// Checks for settings that are invalid only in combination.
   func checkTogether(_ settings: RawSettings) throws(ConfigurationError) {
     try checkName(settings)
     try checkTimes(settings)
@@ -231,7 +231,7 @@ package struct ConfigurationError: Error, Equatable, CustomStringConvertible {
   /// `--rpc-port`, `LOGD_RPC_PORT`, `logd.yaml:3 (rpc-port)`, …
   package var origin: String
   package var problem: String
-  /// What to write instead; empty where the problem says it.
+  /// Advice on what to write instead. It is empty if `problem` already gives it.
   package var allowed: String
 
   package init(origin: String, problem: String, allowed: String) {

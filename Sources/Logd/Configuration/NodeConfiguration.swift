@@ -9,7 +9,7 @@ import Replication
 package import Telemetry
 package import Transport
 
-/// What a node runs with, checked. Sizes are bytes. What a property begins with is the setting's default.
+/// A node's validated configuration. Sizes are in bytes. Each property's initial value is its setting's default.
 package struct NodeConfiguration: Sendable, Equatable {
   /// Where the log is kept.
   package var dataDirectory = "proglog-data"
@@ -24,7 +24,7 @@ package struct NodeConfiguration: Sendable, Equatable {
   package var opsPort = 8402
   /// Where clients reach this node's gRPC API; nil: where it listens.
   package var advertiseRPCAddress: HostPort?
-  /// What callers from other networks are told of the members' addresses; nil: what members say themselves.
+  /// The file of member addresses for callers from other networks. If nil, they get the members' advertised addresses.
   package var clientAddressesFile: String?
   /// Begin a cluster of this node alone, if it has never been in one.
   package var bootstrap = false
@@ -58,7 +58,7 @@ package struct NodeConfiguration: Sendable, Equatable {
   package var maximumIndexBytes = Log.Configuration().maximumIndexBytes
   /// Blocks of a segment are reserved ahead in steps of this.
   package var preallocationBytes = Log.Configuration().preallocationBytes
-  /// What NATS and Kafka take by default.
+  /// The maximum size of a record. The default follows NATS and Kafka.
   package var maximumRecordBytes = 1 << 20
   /// The largest batch that a producer may send; no segment takes one that is larger than itself. A quarter of the largest message
   /// that gRPC's clients take unless told otherwise.
@@ -81,7 +81,8 @@ package struct NodeConfiguration: Sendable, Equatable {
   package var limitsFile: String?
   /// Event loops for the connections of gRPC clients; 0: the replica's serves them too.
   package var ioThreads = 0
-  /// Of topics and groups; 0: none. Enough for 1,500 topics, and as many groups that read two each.
+  /// The most metric series for topics and groups; 0 turns them off. The default is enough for 1,500 topics, and as
+  /// many groups that read two each.
   package var maximumMetricSeries = 30_000
   var kafka = KafkaSettings()
   var files = FileSettings()
@@ -89,7 +90,7 @@ package struct NodeConfiguration: Sendable, Equatable {
 }
 
 extension NodeConfiguration {
-  /// Of the gRPC and HTTP APIs; nil: plaintext.
+  /// The TLS files of the gRPC and HTTP APIs, or nil for plaintext.
   package var serverTLS: NodeTLSFiles? {
     guard let serverCertificateFile, let serverKeyFile, let serverCAFile else { return nil }
     return NodeTLSFiles(certificate: serverCertificateFile, key: serverKeyFile, authorities: serverCAFile)

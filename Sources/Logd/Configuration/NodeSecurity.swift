@@ -6,7 +6,7 @@ import ConfigFiles
 import Logging
 package import Transport
 
-/// What protects the APIs of a node: both, or neither.
+/// The TLS and access control that protect a node's APIs. A node has both or neither.
 package struct NodeSecurity: Sendable {
   package let tls: NodeTLS
   package let access: AccessControl

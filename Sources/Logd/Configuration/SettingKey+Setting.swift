@@ -3,7 +3,7 @@ import Raft
 import Replication
 
 extension SettingKey {
-  /// What each setting is, in the order of the help: the compiler asks for each new one here.
+  /// The definition of each setting, in the order of the help. The compiler requires a case here for each new key.
   var setting: Setting {
     switch self {
     case .dataDirectory: Setting(.path, \.dataDirectory, "Where the log is stored. One process at a time may use it.")

@@ -156,11 +156,11 @@ extension SettingType<Logger.Level> {
   static var level: Self { choice("level") { try? Logger.Level(parsing: $0) } }
 }
 
-/// What a setting is: where it stands in the configuration, how it is written, and what is said of it. `SettingKey` has the list;
-/// flags, variables, keys of the file, help and `--check-config` follow from it.
+/// The definition of a setting: its property in the configuration, its syntax and its help. `SettingKey` has the list;
+/// flags, environment variables, file keys, help and `--check-config` are derived from it.
 struct Setting {
   let shape: SettingShape
-  /// What stands for the value in the help: `--rpc-port <port>`.
+  /// The value's placeholder in the help, as in `--rpc-port <port>`.
   let placeholder: String
   let help: String
   /// For a default that is no text of a value, such as "where it listens".
@@ -189,7 +189,7 @@ struct Setting {
     text = { $0[keyPath: path].map(type.text) }
   }
 
-  /// What holds when nobody sets it; nil: nothing.
+  /// The default as text, or nil if there is none.
   var defaultText: String? {
     if let defaultNote { return defaultNote }
     let value = text(NodeConfiguration(nodeName: ""))

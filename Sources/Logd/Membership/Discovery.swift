@@ -7,7 +7,7 @@ import ReplicaInterface
 /// A node that is not seen changes nothing: a node that failed or restarts stays a member. Nothing is remembered from one look to
 /// the next, so that a new leader does what its predecessor left.
 enum Discovery {
-  /// What came of looking at one node.
+  /// The result of examining one node.
   struct Finding: Equatable {
     var peer: Peer
     var plan: JoinPlan

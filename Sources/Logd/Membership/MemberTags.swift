@@ -6,8 +6,8 @@ import Gossip
 import Raft
 import ReplicaInterface
 
-/// What a node says of itself in gossip, as Serf's tags. An agent of Serf that is no node of ours has none of them, and is no
-/// member of any log.
+/// The Serf tags with which a node describes itself in gossip. A Serf agent that is not one of our nodes has none of
+/// them, and is not a member of any log.
 struct MemberTags: Hashable, Sendable {
   private enum Key {
     static let id = "id"
@@ -18,7 +18,7 @@ struct MemberTags: Hashable, Sendable {
     static let member = "member"
   }
 
-  /// What the node asks for by being there.
+  /// The join request that the node's presence in gossip implies.
   var request: JoinRequest
 
   init(_ request: JoinRequest) { self.request = request }
@@ -45,7 +45,7 @@ struct MemberTags: Hashable, Sendable {
 
   init?(_ member: MemberView) { self.init(member.tags, of: member.name.text) }
 
-  /// Of a node of ours, whether it would be let in or not.
+  /// Whether the tags belong to one of our nodes, even one that would not be admitted.
   static func areOurs(_ tags: [String: String]) -> Bool { tags[Key.address] != nil && tags[Key.life] != nil }
 
   /// nil for tags that are none of a node of ours, or of one that would not be let in by the admin API either.

@@ -36,7 +36,8 @@ struct Membership {
       knownPeersFile: "\(configuration.dataDirectory)/\(Self.knownPeersFile)")
   }
 
-  /// What others are told where the node listens on all addresses: its first that is not for itself alone.
+  /// Returns the configured address to advertise or, if the node listens on a wildcard, its first address that others
+  /// can reach. Otherwise returns nil.
   private func advertisedAddress() throws -> GossipAddress? {
     if let advertised = configuration.advertiseGossipAddress {
       return GossipAddress(try address(of: advertised, .advertiseGossipAddress))
@@ -94,7 +95,7 @@ extension GossipAddress {
   private var isLoopbackOfIPv6: Bool { host.dropLast().allSatisfy { $0 == 0 } && host.last == 1 }
 }
 
-/// What a node says of itself in gossip, from one look at itself to the next.
+/// The state from which a node describes itself in gossip, kept between checks of its status.
 struct MembershipState {
   private var memory = MembershipMemory()
 

@@ -16,7 +16,7 @@ import ServiceLifecycle
 struct MembershipService: Service {
   /// Between checks of the members, besides those that gossip asks for.
   private static let checkInterval = Duration.milliseconds(500)
-  /// Of leaving, within which most others hear of it; a stop does not wait longer.
+  /// The timeout for leaving. Most members hear of the leave within it, and a shutdown waits no longer.
   private static let leaveTimeout = TimeAmount.seconds(3)
 
   let control: any ClusterControl

@@ -11,7 +11,7 @@ struct SettingsComparison {
 
   private static let key = "set"
 
-  /// What was told of each member, so that it is told once.
+  /// The differences last reported for each member, so that they are reported only once.
   private var told: [NodeID: [String]] = [:]
 
   static func tag(_ settings: SharedSettings) -> [String: String] { [key: settings.digest] }

@@ -32,7 +32,7 @@ package final class NodeHealth: Sendable {
 
   package func enter(_ phase: Phase) { state.withLock { $0.phase = phase } }
 
-  /// What the node is called; nil until its log is open, which knows.
+  /// The node's name. It is nil until the log, which stores the name, is open.
   package var nodeName: String? {
     get { state.withLock { $0.nodeName } }
     set { state.withLock { $0.nodeName = newValue } }
@@ -66,7 +66,7 @@ package final class NodeHealth: Sendable {
   }
 }
 
-/// What a probe is told.
+/// The response to a health probe.
 package enum ProbeAnswer: Sendable, Equatable {
   case passing
   case failing(String)

@@ -6,7 +6,7 @@ import ServiceLifecycle
 struct UsageMetricsService: Service {
   let monitor: UsageMonitor
   let scrapes: UsageScrapes
-  /// Of series.
+  /// The maximum number of series.
   let limit: Int
   let logger: Logger
 

@@ -13,7 +13,7 @@ extension AssignedGroup {
     group.generation.getInteger(at: group.generation.readerIndex) == version
   }
 
-  /// What has changed since the last call; nil: nothing.
+  /// Returns the changes since the last call, or nil if there are none.
   mutating func takeChange() -> GroupChange? {
     guard header != storedHeader || !changedMembers.isEmpty || !changedTargets.isEmpty else { return nil }
     var records: [String: ByteBuffer?] = [:]

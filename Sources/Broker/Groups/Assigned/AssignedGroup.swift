@@ -54,7 +54,7 @@ struct AssignedGroup {
   struct Header: Equatable {
     var epoch: Int32 = 0
     var targetEpoch: Int32 = 0
-    /// Of the IDs and sizes of the subscribed topics, as the target was computed with them.
+    /// A hash of the IDs and sizes that the subscribed topics had when the target was computed.
     var fingerprint: UInt64 = 0
     /// The user whose share the group counts towards.
     var owner: String?
@@ -77,7 +77,7 @@ struct AssignedGroup {
   /// Until then, a target waits for members to learn the new matches of their pattern.
   private var matchesDeadline: NIODeadline?
   private var nextTopicCheck = NIODeadline.distantPast
-  /// What ``takeChange()`` has to write.
+  /// The last stored header and the IDs changed since, from which ``takeChange()`` works out what to write.
   var storedHeader: Header?
   var changedMembers: Set<String> = []
   var changedTargets: Set<String> = []
@@ -231,7 +231,7 @@ struct AssignedGroup {
     member.assigned = member.assigned.filter { target.contains($0.key) }
     member.revoking = isSettled && reported?.isDisjoint(with: lost.keys) == true ? [:] : lost
     deadlines[id]?.release = member.revoking.isEmpty ? nil : now + member.rebalanceTimeout
-    // What it has released may be in its target again.
+    // Partitions that the member has released may be in its target again.
     set(id, to: member)
     guard member.revoking.isEmpty else { return }
     if member.epoch != header.targetEpoch { (member.previousEpoch, member.epoch) = (member.epoch, header.targetEpoch) }

@@ -22,7 +22,7 @@ struct UniformAssignor {
   }
 
   private var pools: [Pool] = []
-  /// Of each subscriber, in all pools.
+  /// The number of partitions that each subscriber has across all pools.
   private var loads: [Int]
 
   /// - Returns: for each subscriber, in their order, which also decides ties.
