@@ -13,7 +13,7 @@ final class ClientPaceHandler: ChannelDuplexHandler, RemovableChannelHandler {
   private var pace = ClientPace()
   private var timer: Scheduled<Void>?
   private var requests = 0
-  /// Of the body that is on its way; nil when there is none.
+  /// The bytes received so far of the current request body, or nil if no body is arriving.
   private var received: Int?
   /// Whether the answer that is being written has no length, and so perhaps no end.
   private var isStreaming = false
@@ -91,7 +91,7 @@ struct ClientPace {
     case taking(write: Int, bytesLeft: Int)
   }
 
-  /// What a client has to send or to take from one look to the next, in bytes: no network that is of any use is as slow.
+  /// The fewest bytes that a client must send or read between two checks. No usable network is this slow.
   static let minimumBytes = 16 << 10
 
   private var last = Turn.server

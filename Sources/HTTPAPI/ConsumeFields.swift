@@ -2,7 +2,7 @@ import Broker
 import CommitLog
 import FoundationEssentials
 
-/// What a `GET /` gives, by name: in a JSON object or in the query.
+/// The named parameters of a `GET /`, from a JSON object or from the query.
 struct ConsumeFields {
   /// One value. Text is taken too where it holds a number: protobuf's JSON writes 64 bits so, because JavaScript would round
   /// them.

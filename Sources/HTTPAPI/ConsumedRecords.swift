@@ -2,7 +2,7 @@ import Broker
 import CommitLog
 import ReplicaInterface
 
-/// What one request of the HTTP API reads.
+/// The records that one request of the HTTP API reads.
 struct ConsumedRecords {
   private(set) var records: [(offset: Offset, record: TopicRecord)] = []
   /// The offset to ask for next.

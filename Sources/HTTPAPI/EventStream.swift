@@ -9,7 +9,8 @@ import ServiceLifecycle
 /// One answer of server-sent events. It asks for more records only when the connection has taken the last ones, and encodes them
 /// off the broker's event loop.
 struct EventStream: Sendable {
-  /// Of events that are written at once. A batch of small records grows many times over, so it is not encoded in one piece.
+  /// The size at which pending events are written. A batch of small records grows many times over, so it is not encoded
+  /// in one piece.
   private static let writeBytes = 64 << 10
 
   private static let headers: HTTPFields = [

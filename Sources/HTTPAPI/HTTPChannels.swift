@@ -64,7 +64,7 @@ final class ContinueHandler: ChannelDuplexHandler, RemovableChannelHandler {
   /// Triggered on the channel by the handler that is about to read the body of the request that is being answered.
   struct BodyIsWanted {}
 
-  /// Of the request whose head came last.
+  /// Whether the request whose head came last is waiting for `100 Continue`.
   private var isAsked = false
   /// Requests that came and have no answer yet. A client may send more than one, and only the last one can be waiting.
   private var unanswered = 0

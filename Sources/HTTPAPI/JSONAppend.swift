@@ -80,7 +80,7 @@ enum JSONAppend {
     struct Partition: Encodable {
       var topic: String
       var partition: Int
-      /// Of the first record; only where records were appended.
+      /// The offset of the first record, present only if records were appended.
       var offset: UInt64?
       /// Only in a refusal.
       var expectedEndOffset: UInt64?

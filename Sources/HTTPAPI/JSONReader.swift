@@ -6,8 +6,8 @@ import NIOCore
 struct JSONReader {
   typealias BadBody = RecordMessages.BadBody
 
-  /// Of arrays and objects in one value. With an answer's own three levels, this is less than the 64 at which the strictest
-  /// common parser, .NET's, gives up on the whole answer.
+  /// The maximum nesting depth of arrays and objects in one value. With a response's own three levels, this is less
+  /// than the 64 at which the strictest common parser, .NET's, rejects the whole response.
   static let maximumDepth = 60
 
   private let buffer: ByteBuffer
@@ -234,7 +234,7 @@ struct JSONReader {
     BadBody(description: "the body is not JSON: expected \(what) at \(current == nil ? "its end" : position)")
   }
 
-  /// What is there may not even be JSON, and then that is the better thing to say.
+  /// Returns the error for a value of the wrong type, or the more useful syntax error if the value is not even JSON.
   private mutating func mismatch(_ field: String, _ noun: String) -> BadBody {
     do throws(BadBody) { _ = try value() } catch { return error }
     return BadBody(description: "\(field) is not \(noun)")

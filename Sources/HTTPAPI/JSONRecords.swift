@@ -82,7 +82,7 @@ enum JSONRecords {
     return TopicRecord.Header(name: headerName, value: value)
   }
 
-  /// Of a string, which is text or base64 as its name says.
+  /// Reads the bytes of a string field, which is text or base64 depending on its name.
   private static func bytes(_ reader: inout JSONReader, _ name: String, in path: String) throws(BadBody) -> ByteBuffer {
     let text = try reader.string("\(path).\(name)")
     guard name.hasSuffix("_base64") else { return ByteBuffer(string: text) }

@@ -7,7 +7,7 @@ import NIOCore
 enum RecordMessages {
   struct ProduceResponse: Codable, Equatable {
     var offset: UInt64
-    /// Of the records, when several were sent.
+    /// The number of records, if several were sent.
     var count: UInt32?
   }
 
@@ -15,7 +15,7 @@ enum RecordMessages {
   struct Record: Codable, Equatable {
     var offset: UInt64
     var value: String?
-    /// Of a record that is no text, where values are text.
+    /// The value in base64, if values are written as text but this one is not text.
     var base64: String?
 
     private enum CodingKeys: String, CodingKey {
@@ -86,7 +86,7 @@ enum RecordMessages {
 
   static let notText = BadBody(description: "the body is neither UTF-8, which JSON requires, nor gzip")
 
-  /// What a record is in a request. Either field, whichever way values are written: so what was read can be sent.
+  /// A record in a request. Either field is accepted however values are written, so a record that was read can be sent.
   private struct Value: Decodable {
     var value: String?
     var base64: String?

@@ -4,8 +4,8 @@ import CommitLog
 ///
 /// It holds all that a server needs, so that any member can resume the stream.
 struct StreamPosition: Equatable, Sendable, CustomStringConvertible {
-  /// Of one stream. Every event carries all their offsets, and a client sends them back in a header: with this many, the longest
-  /// ID is below the 8 KiB that common proxies allow.
+  /// The most partitions in one stream. Every event carries all their offsets, and a client sends them back in a
+  /// header: with this many, the longest ID is below the 8 KiB that common proxies allow.
   static let maximumPartitions = 256
 
   /// Tells the topic from an earlier one of its name, whose offsets mean other records.

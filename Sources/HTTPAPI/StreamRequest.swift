@@ -3,7 +3,7 @@ import CommitLog
 import HTTPTypes
 import ReplicaInterface
 
-/// What a request for a stream of events asks for, and what that means for a topic. A value.
+/// The parameters of a request for an event stream, and how they apply to a topic. It is a value.
 struct StreamRequest: Equatable, Sendable {
   typealias BadBody = RecordMessages.BadBody
 

@@ -27,7 +27,7 @@ extension Timestamp {
     }
   }
 
-  /// Of the Gregorian calendar, from the year 0 on. Years are counted from March here, so that a leap day is a year's last.
+  /// Converts a Gregorian date from the year 0 on. Years start in March here, so that a leap day is a year's last day.
   private static func daysSince1970(_ year: Int, _ month: Int, _ day: Int) -> Int {
     let year = month > 2 ? year : year - 1
     let monthFromMarch = (month + 9) % 12

@@ -126,7 +126,7 @@ enum TopicJSON {
   struct Place: Codable, Equatable {
     var partition: UInt32
     var offset: UInt64
-    /// Of the records, when several were sent.
+    /// The number of records, if several were sent.
     var count: UInt32?
   }
 

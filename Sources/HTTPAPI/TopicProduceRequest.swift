@@ -1,6 +1,6 @@
 import CommitLog
 
-/// What the body of a `POST` to a topic says, in either of its forms.
+/// The decoded body of a `POST` to a topic, in either of its forms.
 struct TopicProduceRequest: Equatable {
   var records: [TopicRecord] = []
   var partition: UInt32?

@@ -22,7 +22,7 @@ final class TopicTail {
   /// Well below the minute after which common proxies give up a silent answer. It is also how soon a silent stream notices a
   /// withdrawn right, new partitions, and a client that has left.
   static let idleInterval = TimeAmount.seconds(5)
-  /// Of one read, so that a partition with a long backlog does not keep the others waiting.
+  /// The size limit of one read, so that a partition with a long backlog does not keep the others waiting.
   private static let readBytes = 128 << 10
 
   private struct Reader {

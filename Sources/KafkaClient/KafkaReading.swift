@@ -1,9 +1,10 @@
 package import KafkaProtocol
 package import NIOCore
 
-/// What a mirror asks of its source. Nothing here changes the source.
+/// The operations that a mirror needs from its source. None of them changes the source.
 ///
-/// A call tries once. It throws a ``KafkaClientError`` if it has no answer at all, and else reports errors for each partition or group.
+/// A call tries once. It throws a ``KafkaClientError`` if it has no answer at all, and else reports errors for each
+/// partition or group.
 package protocol KafkaReading: Sendable {
   /// Asks for all topics, and remembers the leaders for the other calls.
   func cluster() async throws -> KafkaClusterView
@@ -157,7 +158,7 @@ package struct KafkaClientError: Error, Hashable, Sendable, CustomStringConverti
   package var code: KafkaErrorCode?
   /// Whether trying again can help without a person: a broker that is away or no longer leads, but not a wrong password.
   package var isTransient: Bool
-  /// What was wrong, where, and what to do.
+  /// A message that says what went wrong, where, and what to do.
   package var description: String
 
   package init(code: KafkaErrorCode? = nil, isTransient: Bool, _ description: String) {

@@ -1,4 +1,5 @@
-/// What a client may do with a topic, a group or the cluster (KIP-430). Each bit has the number of an operation in Kafka's ACLs.
+/// The operations that a client may perform on a topic, a group or the cluster (KIP-430). Each bit's position is the
+/// operation's code in Kafka's ACLs.
 package struct AuthorizedOperations: OptionSet, Hashable, Sendable {
   package var rawValue: Int32
 

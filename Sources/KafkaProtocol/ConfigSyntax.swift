@@ -47,7 +47,7 @@ enum ConfigSyntax: Sendable {
     }
   }
 
-  /// What to write instead of a value that is not valid.
+  /// A description of the valid values, to suggest instead of an invalid one.
   var advice: String {
     switch self {
     case .integer(let range) where range.upperBound == .max: "a whole number of at least \(range.lowerBound)"

@@ -1,5 +1,4 @@
-/// What a response says of a request, by Kafka's numbers. Clients act by them: some make them look for another server, some make them try
-/// again, and some end the program.
+/// Kafka's error codes in responses. Depending on the code, a client looks for another server, retries or exits.
 package enum KafkaErrorCode: Int16, Error, Sendable {
   case unknownServerError = -1
   case none = 0
@@ -98,7 +97,7 @@ package enum KafkaErrorCode: Int16, Error, Sendable {
   case invalidRegularExpression = 128
 }
 
-/// What came of a part of a request, with room for a sentence about it.
+/// The result of one part of a request, with an optional error message.
 package protocol ExplainedResult {
   var error: KafkaErrorCode { get set }
   var message: String? { get set }

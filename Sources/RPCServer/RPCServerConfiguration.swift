@@ -45,7 +45,7 @@ package struct RPCServerConfiguration: Sendable {
     /// A message must be whole this long after its first byte, while its handler reads; looked at four times in this
     /// time.
     package var messageTimeout: TimeAmount = .seconds(60)
-    /// What frames without work, cancellations and errors a client may send before it is cut off.
+    /// The limits on a client's frames without work, cancellations and errors. Beyond them it is cut off.
     package var abuse = AbuseBudget.Limits()
   }
 
@@ -69,7 +69,7 @@ package struct RPCServerConfiguration: Sendable {
   /// The largest frame taken, in bytes (SETTINGS_MAX_FRAME_SIZE).
   package var maximumFrameBytes = 64 << 10
 
-  /// What a call may have of headers and metadata, in bytes by HPACK's count; one with more is refused.
+  /// The maximum size of a call's headers and metadata, in bytes as HPACK counts them. A call with more is refused.
   package var maximumMetadataBytes = 16 << 10
 
   /// The largest block of headers that is read at all, by the same count (SETTINGS_MAX_HEADER_LIST_SIZE). Beyond it HPACK's
@@ -79,8 +79,8 @@ package struct RPCServerConfiguration: Sendable {
   /// The largest message taken, in bytes, after decompression too.
   package var maximumReceiveMessageBytes = 4 << 20
 
-  /// What all calls of a connection may hold of messages that have begun and not ended, in bytes; at least one message
-  /// of the largest size is let through. The call that goes beyond is stopped.
+  /// The maximum total size of the incomplete messages in all calls of a connection. At least one message of the
+  /// largest size is allowed. The call that exceeds the limit is stopped.
   package var maximumPartialMessageBytes = 32 << 20
 
   /// A call is not writable while more than this many bytes of it wait for the client.

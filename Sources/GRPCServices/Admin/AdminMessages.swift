@@ -9,7 +9,7 @@ import ReplicaInterface
 import Telemetry
 import Transport
 
-/// What the messages of `proglog.admin.v1` ask for, checked.
+/// Validation and conversion of `proglog.admin.v1` requests.
 extension JoinRequest {
   init(_ request: Proglog_Admin_V1_JoinRequest) throws(RPCStatus) {
     let role: Member.Role
@@ -81,7 +81,7 @@ extension ForceNewCluster {
 
 /// The fields that several messages have.
 enum AdminField {
-  /// Of the longest DNS name in brackets, and a port.
+  /// The length of the longest DNS name, plus brackets and a port.
   private static let maximumAddressBytes = NodeID.maximumBytes + 8
 
   static func name(_ text: String, _ field: String) throws(RPCStatus) -> NodeID {
@@ -107,7 +107,7 @@ enum AdminField {
         "\"\(text.prefix(maximumAddressBytes))\" is not a valid address; write HOST:PORT, with an IPv6 host in brackets"
       )
     }
-    // What a node listens on is often that, and to others it is themselves.
+    // Nodes often listen on a wildcard address, but another node that dials it reaches itself.
     guard address.host != "0.0.0.0", address.host != "::" else {
       throw .invalidField(
         "rpc_addr",
@@ -125,7 +125,7 @@ extension RPCStatus {
   }
 }
 
-/// What a node knows, as the messages of `proglog.admin.v1`.
+/// Conversion of a node's status to `proglog.admin.v1` messages.
 extension Proglog_Admin_V1_GetStatusResponse {
   /// - Parameter security: nil: the node speaks plaintext.
   init(_ status: NodeStatus, _ security: NodeFingerprints?) {
@@ -209,7 +209,7 @@ extension Proglog_Admin_V1_JoinResponse {
     self.step = step
     self.reason = reason
     clusterID = status.configuration?.clusterID ?? ""
-    // What is not committed may never have been.
+    // An uncommitted configuration may still be rolled back.
     if status.raft.isConfigurationCommitted, let member = status.configuration?[peer] {
       role = Proglog_Admin_V1_Role(member.role)
     }

@@ -4,7 +4,7 @@ import RPCServer
 package import Raft
 package import ReplicaInterface
 
-/// What the admin API refuses: what was wrong, why it is not done, and what to do.
+/// The statuses for the admin API's refusals. They say what was wrong, why it is refused, and what to do.
 extension RPCStatus {
   /// Where a caller reaches a member.
   package typealias LeaderAddress = (Member) -> String

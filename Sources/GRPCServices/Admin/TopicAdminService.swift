@@ -13,7 +13,7 @@ package struct TopicAdminService: Sendable {
 
   private typealias Listing = Proglog_Admin_V1_ListTopicsResponse
 
-  /// Of one listing. By naming a large topic again and again, a small request could ask for gigabytes.
+  /// The most partitions in one listing. By naming a large topic repeatedly, a small request could ask for gigabytes.
   private static let maximumListedPartitions = 2 * TopicTable.maximumPartitions
 
   let broker: Broker
@@ -136,7 +136,7 @@ package struct TopicAdminService: Sendable {
   @Sendable private func alter(_ request: Proglog_Admin_V1_AlterTopicRequest, _ call: RPCCall) throws(RPCStatus) {
     let name = try permittedName(request.name, to: request.rights, call)
     let topic = try topic(named: name, for: call.caller)
-    // What the request leaves out stays as it is.
+    // Settings that the request omits stay unchanged.
     let latest = admin.latestSettings(of: topic)
     let present = Proglog_Admin_V1_Topic(latest)
     var settings = try TopicSettings(

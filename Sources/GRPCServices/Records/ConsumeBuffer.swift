@@ -62,7 +62,7 @@ struct ConsumeBuffer: ConsumeBuffering {
     precondition(!batches.isEmpty, "a read at offset \(next) gave \(read.count) batches, and none of them holds it")
   }
 
-  /// What must be added before an answer can be written. Throws when the records at `next` cannot be read.
+  /// Returns the input still needed to write a response. Throws if the records at `next` cannot be read.
   mutating func prepare() throws(BatchError) -> ConsumeNeed {
     guard let first = batches.first else { return .batches }
     if case .batches = shape { return .nothing }
@@ -140,7 +140,7 @@ struct ConsumeBuffer: ConsumeBuffering {
     var records: UInt64 = 0
     while let batch = batches.first {
       let length = batch.byteCount + LogMessages.maximumBatchOverheadBytes
-      // Of the first one, only what comes from `next` on.
+      // In the first batch, only the records from `next` on count.
       let added = batch.nextOffset.rawValue - max(batch.baseOffset, next).rawValue
       if records > 0 {
         guard records + added <= UInt64(limits.records), buffer.writerIndex - start + length <= limits.bytes else {

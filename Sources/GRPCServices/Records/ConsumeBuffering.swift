@@ -12,7 +12,7 @@ protocol ConsumeBuffering {
 
   func bytesToRead(forStream: Bool) -> Int
 
-  /// What must be added before an answer can be written. Throws when the records at `next` cannot be read.
+  /// Returns the input still needed to write a response. Throws if the records at `next` cannot be read.
   mutating func prepare() throws -> ConsumeNeed
   /// Takes what was read from `next` on.
   mutating func add(_ batches: [StoredRecords])
@@ -25,7 +25,7 @@ protocol ConsumeBuffering {
   func writeOffsets(of partition: Partition, to buffer: inout ByteBuffer)
 }
 
-/// What a consumer lacks for its next answer.
+/// The input that a consumer still needs for its next response.
 enum ConsumeNeed {
   /// Batches from its next offset on.
   case batches

@@ -13,10 +13,10 @@ enum ConsumeCallKind {
   case stream
 }
 
-/// One call that reads: Consume, which is answered once, or ConsumeStream, which goes on for as long as its client stays. It
-/// reads only while its client keeps up.
+/// One call that reads: Consume, which is answered once, or ConsumeStream, which goes on for as long as its client
+/// stays. It reads only while its client keeps up.
 ///
-/// What the log has in memory is answered in the same turn of the event loop.
+/// Records that the log has in memory are sent in the same turn of the event loop.
 final class ConsumeCall<Buffer: ConsumeBuffering> {
   /// A tenth of what is left before the deadline, but not more than this, is kept for the answer's way back.
   private static var answerTime: TimeAmount { .milliseconds(100) }

@@ -7,7 +7,7 @@ import ReplicaInterface
 import Telemetry
 import Tracing
 
-/// What `log.v1` appends. A class, for each record's closures hold it.
+/// The produce methods of `log.v1`. This is a class because each record's closures capture it.
 final class LogProduceMethods: ProduceMethods {
   /// A few full batches, so that the disk always has work.
   static let maximumUnacknowledgedBytes = 4 << 20

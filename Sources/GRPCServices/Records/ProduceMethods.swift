@@ -5,7 +5,8 @@ import ReplicaInterface
 import Telemetry
 import Tracing
 
-/// What the requests of one API append, and how they are answered: what Produce and ProduceStream need to know of `log.v1`, and of `log.v2`.
+/// Decodes, appends and answers the requests of one API, so that Produce and ProduceStream can serve both `log.v1` and
+/// `log.v2`.
 protocol ProduceMethods: Sendable {
   associatedtype Contents
   associatedtype Appended

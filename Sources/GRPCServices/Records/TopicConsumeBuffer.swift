@@ -31,7 +31,7 @@ struct TopicConsumeBuffer: ConsumeBuffering {
     precondition(!batches.isEmpty, "a read at offset \(next) gave \(read.count) batches, and none of them holds it")
   }
 
-  /// What must be added before an answer can be written. Throws when the records at `next` cannot be read.
+  /// Returns the input still needed to write a response. Throws if the records at `next` cannot be read.
   mutating func prepare() throws -> ConsumeNeed {
     if upcoming != nil { return .nothing }
     guard let first = batches.first else { return .batches }

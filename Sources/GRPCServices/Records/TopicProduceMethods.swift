@@ -6,7 +6,7 @@ import RPCServer
 import Telemetry
 import Tracing
 
-/// What `log.v2` appends. A class, for each request's closures hold it.
+/// The produce methods of `log.v2`. This is a class because each request's closures capture it.
 final class TopicProduceMethods: ProduceMethods {
   /// Less than for `log.v1`: producers of other topics wait behind it. `make bench BENCH=topics` shows how long.
   static let maximumUnacknowledgedBytes = 1 << 20

@@ -24,7 +24,7 @@ extension Gate {
     ]
   }
 
-  /// What the caller is told of an error.
+  /// Returns the status that reports an error to this caller.
   func status(of error: BrokerError, for call: RPCCall) -> RPCStatus { RPCStatus(tailor(error, to: call.caller)) }
 
   /// Where the caller reaches a member that it is referred to.

@@ -3,7 +3,7 @@ import ProgLogAPI
 import RPCServer
 import ReplicaInterface
 
-/// What the log's failures are to a gRPC client.
+/// The gRPC statuses for the log's failures.
 extension RPCStatus {
   /// Proglog's clients read the LocalizedMessage, others the ErrorInfo.
   static func outOfRange(_ offset: Offset, _ extent: LogExtent) -> RPCStatus {

@@ -15,11 +15,12 @@ struct BrokerAddress: Hashable, Sendable, CustomStringConvertible {
 
 /// A connection that one call has to itself.
 struct BrokerConnection: Sendable {
-  /// Of a response, beyond the records that were asked for: the metadata of a million partitions, or a batch larger than any broker's default.
+  /// The maximum size of a response beyond the requested records: enough for the metadata of a million partitions, or a
+  /// batch larger than any broker's default.
   static let maximumResponseBytes = 256 << 20
   /// Versions and logins take a few hundred bytes. So low a bound also tells at once what is not Kafka.
   static let maximumGreetingBytes = 1 << 20
-  /// Of all lists of a response. Metadata has seven for a partition with three replicas.
+  /// The most elements in all lists of a response together. Metadata has seven for a partition with three replicas.
   private static let maximumElements = 10_000_000
   /// Reads grow to this while records flow, so that a system call brings many.
   private static let largestReadBytes = 1 << 20

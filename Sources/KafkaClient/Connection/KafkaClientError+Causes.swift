@@ -5,7 +5,7 @@ import NIOCore
 import NIOPosix
 import NIOSSL
 
-/// What an ACL has to allow for a request.
+/// The permission that an ACL must grant for a request.
 enum KafkaRight {
   case topic(String, operation: String)
   case group(String)

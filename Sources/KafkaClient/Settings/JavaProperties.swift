@@ -12,7 +12,7 @@ package struct JavaProperties: Sendable {
     package var value: String? { JavaProperties.unescape(literal) }
   }
 
-  /// Of several with one key, the last.
+  /// The entries by key. If a key is repeated, the last entry wins.
   package private(set) var entries: [String: Entry] = [:]
 
   package init(parsing bytes: [UInt8]) throws(EditedTextError) {

@@ -21,7 +21,7 @@ extension KeyStore {
       [1, 2, 840, 113_549, 2, 7]: .insecureSHA1, [1, 2, 840, 113_549, 2, 9]: .sha256,
       [1, 2, 840, 113_549, 2, 10]: .sha384, [1, 2, 840, 113_549, 2, 11]: .sha512,
     ]
-    /// Of AES in CBC mode.
+    /// The key sizes of AES in CBC mode.
     static let keyBytes: [ASN1ObjectIdentifier: Int] = [
       [2, 16, 840, 1, 101, 3, 4, 1, 2]: 16, [2, 16, 840, 1, 101, 3, 4, 1, 22]: 24,
       [2, 16, 840, 1, 101, 3, 4, 1, 42]: 32,

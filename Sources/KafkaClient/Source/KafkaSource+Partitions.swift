@@ -1,6 +1,6 @@
 import KafkaProtocol
 
-/// What the leaders of partitions are asked.
+/// The requests that go to the leaders of partitions.
 extension KafkaSource {
   private typealias Results<Value> = [KafkaPartition: Result<Value, KafkaClientError>]
 

@@ -1,6 +1,6 @@
 import KafkaProtocol
 
-/// What any broker can tell.
+/// The requests that any broker can answer.
 extension KafkaSource {
   /// A topic's settings take 2 kB.
   private static let topicsPerRequest = 1000

@@ -6,7 +6,7 @@ import Synchronization
 
 /// Reads from a Kafka cluster. It connects when a call needs it, and again after a failure. A cancelled call throws `CancellationError`.
 package final class KafkaSource: KafkaReading {
-  /// What the last metadata said.
+  /// The brokers and partition leaders from the latest metadata.
   struct Routes {
     var brokers: [Int32: BrokerAddress] = [:]
     var leaders: [String: [Int32?]] = [:]

@@ -12,7 +12,7 @@ package struct ConfigEntry: Fields, Hashable {
   }
 }
 
-/// What settings are about.
+/// The resource that settings belong to, such as a topic or a broker.
 package struct ConfigResource: Fields, Hashable {
   package static let topic: Int8 = 2
   package static let broker: Int8 = 4

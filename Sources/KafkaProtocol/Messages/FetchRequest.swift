@@ -10,7 +10,7 @@ package struct FetchRequest: KafkaRequest, Hashable {
   /// From here on an answer can send a consumer to another replica.
   package static let firstVersionWithRack: Int16 = 11
 
-  /// Of a broker that copies; -1 for a client.
+  /// The ID of the replicating broker, or -1 for a client.
   package var replica: Int32 = -1
   package var maximumWaitMilliseconds: Int32 = 0
   package var minimumBytes: Int32 = 0
@@ -60,7 +60,7 @@ package struct FetchRequest: KafkaRequest, Hashable {
       try coder.code(&partitions)
     }
 
-    /// What came of each, in the same order.
+    /// Maps each partition to its result, keeping the order.
     package func map(_ result: (Element) -> PartitionResult) -> TopicResult {
       .with { ($0.name, $0.id, $0.partitions) = (name, id, partitions.map(result)) }
     }
@@ -97,7 +97,7 @@ package struct FetchRequest: KafkaRequest, Hashable {
     /// 0: there are no sessions, so that each request names all its partitions (KIP-227).
     private var sessionID: Int32 = 0
     package var topics: [TopicResult] = []
-    /// Of the leaders that errors name.
+    /// The endpoints of the leaders that the errors name.
     package var endpoints: [MetadataRequest.Broker] = []
 
     package init() {}

@@ -10,7 +10,7 @@ package struct JoinGroupRequest: KafkaRequest, Hashable {
   package var rebalanceTimeoutMilliseconds: Int32 = -1
   /// Empty: it has none yet.
   package var member = ""
-  /// Of a member that keeps its place when it comes back (KIP-345).
+  /// The instance ID of a static member, which keeps its membership when it returns (KIP-345).
   package var instance: String?
   /// `consumer`, `connect`, or whatever its clients agree on.
   package var protocolType = ""
@@ -106,7 +106,7 @@ package struct SyncGroupRequest: KafkaRequest, Hashable {
   package var generation: Int32 = 0
   package var member = ""
   package var instance: String?
-  /// What the member takes the group to have agreed on; nil before version 5.
+  /// The protocol type and name that the member believes the group agreed on; nil before version 5.
   package var protocolType: String?
   package var protocolName: String?
   package var assignments: [Assignment] = []

@@ -4,7 +4,7 @@ package struct InitProducerIDRequest: KafkaRequest, Hashable {
 
   package var transactionalID: String?
   package var transactionTimeoutMilliseconds: Int32 = 0
-  /// What the producer had until now; -1: nothing.
+  /// The producer's previous ID, or -1 if it had none.
   package var producerID: Int64 = -1
   package var epoch: Int16 = -1
 

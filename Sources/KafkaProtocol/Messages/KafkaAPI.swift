@@ -150,7 +150,6 @@ package enum KafkaAPI: Int16, CaseIterable, Sendable {
 
   package var request: any KafkaRequest.Type { row.request }
 
-  /// What clients are told.
   package var advertisedVersions: ClosedRange<Int16> {
     // librdkafka before 2.11.1 sends nothing compressed to a server without version 0, though it uses a later one (KAFKA-18659).
     self == .produce ? 0...versions.upperBound : versions

@@ -75,7 +75,7 @@ package struct ListOffsetsRequest: KafkaRequest, Hashable {
   package struct PartitionResult: Fields, Hashable {
     package var index: Int32 = 0
     package var error = KafkaErrorCode.none
-    /// Of the record that was found; -1 for an end.
+    /// The timestamp of the record that was found, or -1 for either end of the partition.
     package var time: Int64 = -1
     /// -1: there is no record of that time or later.
     package var offset: Int64 = -1
@@ -110,7 +110,7 @@ package struct OffsetForLeaderEpochRequest: KafkaRequest, Hashable {
   package struct Partition: Fields, Hashable {
     package var index: Int32 = 0
     private var currentLeaderEpoch: Int32 = -1
-    /// Of the last record that the consumer has read.
+    /// The leader epoch of the last record that the consumer has read.
     package var leaderEpoch: Int32 = -1
 
     package init() {}

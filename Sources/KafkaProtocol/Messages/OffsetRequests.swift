@@ -58,7 +58,7 @@ package struct OffsetCommitRequest: KafkaRequest, Hashable {
   package typealias TopicResult = TopicPartitions<PartitionOutcome>
 }
 
-/// What a commit says of one partition, in a transaction or outside.
+/// One partition's entry in an offset commit, transactional or not.
 package protocol OffsetToCommit: Fields, Hashable {
   var index: Int32 { get }
   var offset: Int64 { get }
@@ -118,7 +118,7 @@ package struct OffsetFetchRequest: KafkaRequest, Hashable {
 
   package struct Group: Fields, Hashable {
     package var name = ""
-    /// Of a member that asks, in a group whose coordinator assigns the partitions.
+    /// The ID of the requesting member, in a group whose coordinator assigns the partitions.
     package var member: String?
     package var memberEpoch: Int32 = -1
     /// nil: all that it has read.

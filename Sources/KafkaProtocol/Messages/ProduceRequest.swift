@@ -55,11 +55,11 @@ package struct ProduceRequest: KafkaRequest, Hashable {
   package struct PartitionResult: Fields, Hashable, ExplainedResult {
     package var index: Int32 = 0
     package var error = KafkaErrorCode.none
-    /// Of the first record; -1 with an error.
+    /// The offset of the first record, or -1 on error.
     package var baseOffset: Int64 = -1
-    /// What clients are to take for the records' time in place of their own; -1: nothing.
+    /// The timestamp that clients should use for the records instead of their own, or -1 if there is none.
     package var appendTime: Int64 = -1
-    /// Of the partition; -1 with an error.
+    /// The partition's start offset, or -1 on error.
     package var startOffset: Int64 = -1
     package var recordErrors: [RecordError] = []
     package var message: String?

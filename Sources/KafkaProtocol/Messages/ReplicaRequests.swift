@@ -1,4 +1,4 @@
-/// What came of a partition, with a reason.
+/// The result for one partition, with an error message.
 package struct ExplainedPartition: Fields, Hashable, ExplainedResult {
   package var index: Int32 = 0
   package var error = KafkaErrorCode.none
@@ -155,7 +155,7 @@ package struct DescribeLogDirsRequest: KafkaRequest, Hashable {
     package var error = KafkaErrorCode.none
     package var path = ""
     package var topics: [TopicPartitions<Partition>] = []
-    /// Of the file system; -1: unknown.
+    /// The file system's total and usable disk space, or -1 if unknown.
     package var totalBytes: Int64 = -1
     package var usableBytes: Int64 = -1
 

@@ -1,13 +1,13 @@
 package import NIOCore
 
-/// What every request begins with.
+/// The header that begins every request.
 package struct RequestHeader: Hashable, Sendable {
   /// As the client says; ``KafkaAPI`` has those that are known.
   package var api: Int16
   package var version: Int16
   /// Given back with the response.
   package var correlation: Int32
-  /// What the client calls itself.
+  /// The client's self-reported ID.
   package var client: String?
 
   package init(api: KafkaAPI, version: Int16, correlation: Int32, client: String? = nil) {
@@ -25,7 +25,7 @@ package struct RequestHeader: Hashable, Sendable {
     (self.api, self.version, self.correlation) = (api, version, correlation)
     // Its length has two bytes in flexible versions, too.
     var reader = FieldReader(request, version: version, isFlexible: false)
-    // Of a version that nobody knows yet, what follows may be anything.
+    // In an unknown version, the rest of the header may have any layout.
     if let known = KafkaAPI(rawValue: api), known.advertisedVersions.contains(version) {
       try reader.code(&client)
       if known.isFlexible(version) { try reader.codeTags() }

@@ -12,13 +12,13 @@ package struct TopicPartitions<Partition: Fields & Hashable>: Fields, Hashable {
     try coder.code(&partitions)
   }
 
-  /// What came of each, in the same order.
+  /// Maps each partition to its result, keeping the order.
   package func map<Result: Fields & Hashable>(_ result: (Partition) -> Result) -> TopicPartitions<Result> {
     TopicPartitions<Result>(name: name, partitions: partitions.map(result))
   }
 }
 
-/// What came of a partition, where an answer says no more than that.
+/// The result for one partition, in responses that give only an error code.
 package struct PartitionOutcome: Fields, Hashable {
   package var index: Int32 = 0
   package var error = KafkaErrorCode.none

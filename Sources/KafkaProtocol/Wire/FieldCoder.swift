@@ -5,7 +5,7 @@ package import NIOCore
 /// Kafka has two ways to write lengths. Since KIP-482 a version of a message may be *flexible*: its lengths are varints, and each structure
 /// ends with tagged fields, of which an old reader skips what it does not know.
 package protocol FieldCoder {
-  /// Of the request; its response has the same.
+  /// The API version of the request and of its response.
   var version: Int16 { get }
   var isFlexible: Bool { get }
 
@@ -75,7 +75,7 @@ extension FieldCoder {
   }
 }
 
-/// What a list can hold, and a message itself.
+/// A type that can be coded as a list element or as a whole message.
 package protocol Fields: Sendable {
   /// Whether a list holds it without tagged fields behind it.
   static var isScalar: Bool { get }

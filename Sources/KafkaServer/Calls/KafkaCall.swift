@@ -5,7 +5,7 @@ import NIOCore
 import Telemetry
 import Tracing
 
-/// What the requests of one connection share.
+/// The state that the requests of one connection share.
 final class KafkaSession {
   /// Counts the node's connections.
   let number: Int
@@ -67,7 +67,7 @@ final class KafkaCall {
   let began: NIODeadline
   /// nil when the request is not being traced.
   var span: RecordedSpan?
-  /// Of a Produce request that was too large to keep: see ``OversizedProduce/Request/omitted``.
+  /// The sizes of the batches cut from an oversized Produce request: see ``OversizedProduce/Request/omitted``.
   var omittedBatches: [Int: Int] = [:]
   /// The client is gone, or has its answer.
   private(set) var isEnded = false
@@ -99,7 +99,7 @@ final class KafkaCall {
 
   var trace: TraceContext? { span?.context.traceContext }
 
-  /// What the client sends next comes after this.
+  /// Lets the client's next request begin, now that it will be ordered after this one.
   func handOver() { onHandOver() }
 
   func answer<Request: KafkaRequest>(_ request: Request.Type, _ response: Request.Response, pause: Pause? = nil) {

@@ -9,7 +9,7 @@ import KafkaProtocol
 struct RefusedBatches {
   private struct Refusal {
     var epoch: Int16
-    /// Of the last batch that was refused.
+    /// The sequence number of the last batch that was refused.
     var sequence: Int32
     var code: KafkaErrorCode
   }

@@ -136,7 +136,7 @@ package final class KafkaAddresses: Sendable {
   /// This node listens there.
   package func listen(at address: HostPort, rack: String?) { state.withLock { ($0.own, $0.ownRack) = (address, rack) } }
 
-  /// What this node says of itself.
+  /// The gossip tags that advertise this node's Kafka address and rack.
   package var tags: [String: String] {
     state.withLock { state in
       var tags: [String: String] = [:]

@@ -17,7 +17,8 @@ final class KafkaConnection: ChannelDuplexHandler {
 
   private typealias Answer = KafkaCall.Answer
 
-  /// What a client may send before it is known: enough for a login without its bearer token, and too little to count against ``ClientMemory``.
+  /// The size limit for a client that has not authenticated: enough for a login without its bearer token, and too
+  /// little to count against ``ClientMemory``.
   private static let maximumLoginBytes = 4 << 10
   /// For the TLS handshake and the login together.
   private static let loginTimeout = TimeAmount.seconds(30)
@@ -53,7 +54,7 @@ final class KafkaConnection: ChannelDuplexHandler {
   private let opened: NIODeadline
   /// When a request last began to arrive, or the socket took an answer.
   private var lastActive: NIODeadline
-  /// Of `frames`, and of answers that the socket has not taken.
+  /// The total size of `frames` and of the responses that the socket has not accepted yet.
   private var queuedBytes = 0
 
   /// - Parameter onHold: is told how much memory the connection holds.

@@ -101,7 +101,8 @@ package struct KafkaListener: Service {
     try await eventLoop.flatSubmit { connections.value.drain(within: TimeAmount(settings.shutdownTimeout)) }.get()
   }
 
-  /// Of several nodes on one machine the first gets the usual port, and tells clients where the others are.
+  /// Opens the internal listener. When nodes share a machine, the first gets the default port and tells clients where
+  /// the others are.
   private func listenInside(on port: Int, _ connections: NIOLoopBound<KafkaConnections>) async throws -> any Channel {
     do {
       return try await listen(on: port, connections, isExternal: false)

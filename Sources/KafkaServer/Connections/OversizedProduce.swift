@@ -27,7 +27,7 @@ struct OversizedProduce {
 
   /// Kafka's `socket.request.max.bytes`.
   static let maximumBytes = 100 << 20
-  /// Of the fields between two batches: more than the two longest texts that Kafka allows.
+  /// The maximum size of the fields between two batches: more than two of the longest strings that Kafka allows.
   private static let maximumFieldBytes = 80 << 10
 
   private let length: Int

@@ -10,11 +10,11 @@ struct RequestOrder<Answer> {
     case answered(Answer)
   }
 
-  /// What requests that are not answered may have, in bytes. At least one can always begin.
+  /// The maximum total size of unanswered requests. At least one request can always begin.
   static var maximumBytes: Int { 4 << 20 }
 
   private var requests: Deque<(state: State, bytes: Int)> = []
-  /// Of the oldest.
+  /// The number of the oldest request in `requests`.
   private var first: UInt64 = 0
   private(set) var bytes = 0
 

@@ -25,7 +25,7 @@ struct Accounts {
   /// Whether the node can tell if there is such a user.
   func canTell(of name: String) -> Bool { table != nil || file?.users[name] != nil }
 
-  /// What checks the user's password by SCRAM, and the login that it gives; nil: nothing does.
+  /// Returns the user's SCRAM credential and the login that it grants, or nil if there is no such credential.
   func scramUser(_ name: String, _ mechanism: ScramMechanism) -> (credential: ScramCredential, login: KafkaLogin)? {
     guard let file, let user = file.users[name] else { return userInLog(name, mechanism) }
     return user.keys[ScramHash(mechanism)].map { keys in
@@ -45,8 +45,9 @@ struct Accounts {
     return (credential, KafkaLogin(identity: identity, basis: basis))
   }
 
-  /// What an unknown user is challenged with, so that nobody can find out which users exist. It is made like a real user's: for the log,
-  /// with the first one's iterations and kind of salt, and alike on all nodes. Its keys match no password.
+  /// Returns a fake credential to challenge an unknown user with, so that nobody can find out which users exist. It
+  /// resembles a real one: for users in the log, it has the first user's iterations and kind of salt, and is the same
+  /// on all nodes. Its keys match no password.
   func decoy(for name: String, _ mechanism: ScramMechanism) -> ScramCredential {
     var decoy = ScramCredential(
       salt: (file ?? PasswordUsers(secret: [0])).salt(of: name), iterations: ScramKeys.iterations, storedKey: [],

@@ -25,7 +25,7 @@ struct SaslExchange {
     case check(PasswordCheck)
   }
 
-  /// What SCRAM's first round has settled.
+  /// The state that SCRAM's first round established.
   private struct Challenge {
     var name: String
     /// The GS2 header, which the client repeats under its proof.
@@ -137,13 +137,13 @@ struct SaslExchange {
 }
 
 extension String {
-  /// Of an attribute, `n=alice`.
+  /// Returns the value of an attribute such as `n=alice`.
   func value(of attribute: String) -> String? {
     let length = attribute.utf8.count + 1
     guard utf8.starts(with: "\(attribute)=".utf8), utf8.count > length else { return nil }
     return String(decoding: utf8.dropFirst(length), as: UTF8.self)
   }
 
-  /// Of a user's name in a message (RFC 5802 §5.1).
+  /// The user name from a SCRAM message, with its escapes decoded (RFC 5802 §5.1).
   var unescapedName: String { replacing("=2C", with: ",").replacing("=3D", with: "=") }
 }

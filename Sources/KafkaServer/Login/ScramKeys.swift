@@ -2,7 +2,7 @@ import CommitLog
 import Crypto
 import CryptoExtras
 
-/// What a server needs for SCRAM (RFC 5802 §3).
+/// The keys that a server needs for SCRAM (RFC 5802 §3).
 struct ScramKeys: Hashable, Sendable {
   /// Kafka's default, and the least that its clients accept.
   static let iterations = 4096

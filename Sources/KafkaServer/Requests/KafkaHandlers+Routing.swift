@@ -5,7 +5,7 @@ import NIOCore
 import Raft
 import ReplicaInterface
 
-/// What a request needs of the cluster's leader.
+/// The way in which a request depends on the cluster's leader.
 enum KafkaRoute: Hashable {
   /// Nothing. It is answered even without a quorum.
   case always

@@ -17,7 +17,7 @@ import Tracing
 package final class KafkaHandlers: Sendable {
   package struct Settings: Sendable {
     package var electionTimeout: Duration
-    /// Of topics that have none of their own.
+    /// The retention policy of topics that have none of their own.
     package var retention: RetentionPolicy
     /// The users that may log in with a password; nil: there are none.
     package var usersFile: String?
@@ -54,7 +54,7 @@ package final class KafkaHandlers: Sendable {
   /// nil: a follower answers NOT_CONTROLLER.
   let forwarder: (any KafkaForwarder)?
   let maximumRequestBytes: Int
-  /// Of topics that have none of their own.
+  /// The retention policy of topics that have none of their own.
   let retention: RetentionPolicy
   let followerReads: Bool
   /// nil: there is no file of users.
@@ -62,7 +62,7 @@ package final class KafkaHandlers: Sendable {
   let passwordChecks: NIOLoopBound<PasswordChecks>
   /// nil: nobody can log in with a token.
   let tokens: TokenVerifier?
-  /// What clients of the external port are told.
+  /// The member addresses that clients of the external port are given.
   package let externalAddresses: EditedFile<ClientAddressBook>?
   let broker: Broker
   let environment: any NodeEnvironment

@@ -1,8 +1,8 @@
 package import NIOCore
 
-/// What a client may cost without doing any work, in tokens. Each frame that a well-behaved client sends rarely takes
-/// some; time gives some back, and so does every message that the client is sent, because who calls also updates
-/// windows, pings and cancels. A client that runs out is cut off.
+/// A token bucket that limits the load that a client may cause without useful work. Each frame that a well-behaved
+/// client rarely sends costs tokens. Tokens are refilled over time and by every message sent to the client, because an
+/// active client also updates windows, pings and cancels. A client that runs out is cut off.
 ///
 /// One budget for all kinds of frames, so that a mixture buys no more than the worst of them: rapid reset
 /// (CVE-2023-44487), resets provoked from the server (CVE-2025-8671), floods of PING, SETTINGS, PRIORITY and empty DATA

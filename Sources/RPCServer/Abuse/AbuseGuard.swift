@@ -32,7 +32,7 @@ final class AbuseGuard: ChannelInboundHandler {
   }
 
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-    // What comes after the end is read only to be dropped.
+    // Data that arrives after the client was cut off is discarded.
     guard !isCutOff else { return }
     var isWithinBudget = true
     let (bytes, frameStart) = (unwrapInboundIn(data), scanner.bytesBeforeFrame)

@@ -84,7 +84,7 @@ package final class RPCCall {
   func releaseCallbacks() { (onCancel, onWritabilityChange, onDrain) = (nil, nil, nil) }
 }
 
-/// What carries out the requests of an ``RPCCall``: its HTTP/2 stream, or a stand-in for one on another event loop.
+/// The stream that performs an ``RPCCall``'s operations: its HTTP/2 stream, or a proxy for one on another event loop.
 protocol CallStream: AnyObject {
   var isEnded: Bool { get }
   var isWritable: Bool { get }
@@ -128,7 +128,7 @@ extension RPCCall {
   }
 }
 
-/// What is known of a call before its first message. Interceptors judge by it.
+/// The information about a call that is available before its first message. Interceptors base their decisions on it.
 package struct RPCCallContext: Sendable {
   package let method: RPCMethod
   package let metadata: RPCMetadata

@@ -18,7 +18,7 @@ final class FlushCoalescingHandler: ChannelDuplexHandler {
 
   /// Longer ones, in bytes, are passed on as they are.
   private static let copyLimit = 1024
-  /// What is gathered goes on at this size, in bytes, so that the socket's watermarks see it.
+  /// The size in bytes at which gathered writes are passed on, so that the socket's watermarks see them.
   private static let gatheredLimit = 32 << 10
   /// A long read is answered in parts of this many flushes, about as many calls. Otherwise a client with many calls on one connection
   /// would be idle until the last is answered, and the server while the client reads all answers.
@@ -81,7 +81,7 @@ final class FlushCoalescingHandler: ChannelDuplexHandler {
   }
 
   func close(context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?) {
-    // What was said before the close must get out: a GOAWAY, the trailers of the last call.
+    // Writes that precede the close must be sent, such as a GOAWAY or the trailers of the last call.
     isReading = false
     release()
     context.close(mode: mode, promise: promise)

@@ -1,6 +1,6 @@
 import NIOCore
 
-/// What the calls of a connection may hold of messages that are not whole, and for how long.
+/// The size limit and timeout for the incomplete messages that a connection's calls hold.
 extension RPCConnectionHandler {
   /// How often in `messageTimeout` the messages are looked at.
   private static let looksPerMessageTimeout: Int64 = 4

@@ -2,7 +2,7 @@ import Logging
 package import NIOCore
 package import Tracing
 
-/// What all connections of a server share.
+/// The configuration and services that all connections of a server share.
 struct RPCServerEnvironment: Sendable {
   let configuration: RPCServerConfiguration
   let router: RPCRouter
@@ -63,8 +63,8 @@ package struct RPCRouter: Sendable {
 /// interceptors of a server run in order, and the first refusal stands.
 package typealias RPCInterceptor = @Sendable (RPCCallContext) -> RPCStatus?
 
-/// What a server tells of itself, for metrics. Called on event loops, of which there may be several: be quick, and be
-/// safe. `method` is `nil` for a path that no method has, so that strangers cannot invent labels.
+/// Receives a server's events, for metrics. It may be called on several event loops, so it must be fast and
+/// thread-safe. `method` is `nil` for an unknown path, so that clients cannot invent labels.
 package protocol RPCObserver: AnyObject, Sendable {
   func connectionOpened()
   func connectionClosed()

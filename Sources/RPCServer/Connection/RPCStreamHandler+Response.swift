@@ -4,7 +4,7 @@ import NIOCore
 import NIOHPACK
 import NIOHTTP2
 
-/// What the handler of the call sends.
+/// Sending of the response that the call's handler produces.
 extension RPCStreamHandler {
   /// Messages from this size on go out in a frame of their own instead of being copied into one with others, in bytes.
   private static let copyLimit = 4096

@@ -34,7 +34,7 @@ final class RPCStreamHandler: CallStream {
   private var partialBytes = 0
   /// When that message began; `nil` while there is none, or the handler does not read.
   private(set) var partialSince: NIODeadline?
-  /// What the client may still send, in bytes; `nil` once it has ended the request.
+  /// The number of bytes that the client may still send; `nil` once it has ended the request.
   private var receiveWindow: Int?
   /// Bytes of the message of a call that takes one, which its handler keeps until the request ends.
   private var keptBytes = 0
@@ -374,7 +374,7 @@ final class RPCStreamHandler: CallStream {
       cancelHandler(.failed(RPCStatus(.internal, "the stream was reset with \(code)")))
       ended(.internal)
     }
-    // What waits for a frame would come behind the reset.
+    // Discard data that is waiting for a frame: it would be sent after the reset.
     pendingData = ByteBuffer()
     write(.rstStream(code))
     flushSoon()

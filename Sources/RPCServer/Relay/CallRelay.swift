@@ -32,12 +32,12 @@ final class CallRelay: Sendable {
 
   /// Windows bound each open call. This bounds calls that end, by their deadlines say, faster than the handlers' loop takes them.
   private static let maximumWaitingBytes = 64 << 20
-  /// What a call counts as before its first message: the default limit on metadata.
+  /// The size that a call is charged before its first message: the default limit on metadata.
   private static let callBytes = 16 << 10
 
   let events: Mailbox<(RelayedStream, Event)>
   let actions: Mailbox<(RelayingHandler, Action)>
-  /// What a handler may send to a call that is not writable.
+  /// The most bytes that a handler may send to a call that is not writable.
   let maximumBufferedBytes: Int
 
   init(from connectionLoop: any EventLoop, to handlerLoop: any EventLoop, maximumBufferedBytes: Int) {

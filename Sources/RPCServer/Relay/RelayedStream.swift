@@ -13,13 +13,13 @@ final class RelayedStream: CallStream, @unchecked Sendable {  // Only the handle
   private(set) var isEnded = false
   private var isSettled = false
 
-  /// Of the request, not yet delivered.
+  /// The request messages that have not been delivered yet.
   private var messages = CircularBuffer<ByteBuffer>(initialCapacity: 2)
   private var isEndPending = false
   private var isPaused = false
   private var isDelivering = false
   private var owedCredit = 0
-  /// Of the response.
+  /// The response bytes for which no flow-control credit has come back yet.
   private var uncreditedBytes = 0
   private(set) var bufferedBytes = 0
 

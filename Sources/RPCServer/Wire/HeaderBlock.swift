@@ -1,9 +1,9 @@
 import NIOHPACK
 
-/// What HTTP/2 demands of the header blocks of a request (RFC 9113, 8.2 and 8.3.1).
+/// Validates a request's header blocks against HTTP/2's rules (RFC 9113, 8.2 and 8.3.1).
 ///
-/// NIO's handler would check the same, of what is sent too, and takes a sixth of the time of a small call for it. What we
-/// send is well formed by the way it is made.
+/// NIO's handler would check the same, of what is sent too, and takes a sixth of the time of a small call for it. What
+/// we send is well formed by the way it is made.
 enum HeaderBlock {
   /// Why a block is malformed, and its stream reset with PROTOCOL_ERROR (8.1.1). Names are as the peer sent them.
   enum Malformed: Error, Equatable {
@@ -27,7 +27,7 @@ enum HeaderBlock {
     static let path = PseudoHeaders(rawValue: 1 << 2)
     static let authority = PseudoHeaders(rawValue: 1 << 3)
     static let mandatory: PseudoHeaders = [.method, .scheme, .path]
-    /// Of CONNECT (8.5).
+    /// The pseudo-headers of a CONNECT request (8.5).
     static let tunnel: PseudoHeaders = [.method, .authority]
   }
 

@@ -30,7 +30,7 @@ struct RequestHead {
   /// The client's trace context (W3C Trace Context).
   var traceParent: String?
   var traceState: String?
-  /// Of the whole block, by HPACK's count (RFC 7541, 4.1).
+  /// The size of the whole block, as HPACK counts it (RFC 7541, 4.1).
   private(set) var bytes = 0
 
   /// `te: trailers` is demanded by the specification only to detect broken proxies; its absence is tolerated, as by
@@ -87,7 +87,7 @@ struct RequestHead {
 
 /// The value of `grpc-timeout`: one to eight digits and a unit (gRPC over HTTP/2, "Timeout").
 package enum TimeoutHeader {
-  /// What a longer timeout is cut to: a hundred years. 99999999 hours do not fit in nanoseconds, and none of us waits.
+  /// The cap on timeouts: a hundred years, which nobody waits for. 99999999 hours do not fit in nanoseconds.
   package static let longest = TimeAmount.hours(24 * 365 * 100)
 
   /// Returns `nil` if `value` is malformed.

@@ -2,7 +2,7 @@ import Broker
 import CommitLog
 import KafkaProtocol
 
-/// What the requests about ACLs, users and quotas share.
+/// Helpers shared by the requests about ACLs, users and quotas.
 extension KafkaHandlers {
   /// Why the caller does not have a right to the cluster; nil: it has.
   func refusal(of right: Right, _ call: KafkaCall) -> KafkaFailure? {

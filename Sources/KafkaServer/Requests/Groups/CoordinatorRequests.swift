@@ -2,7 +2,7 @@ import Broker
 import CommitLog
 import KafkaProtocol
 
-// What the requests of groups and transactions share.
+// Helpers shared by the group and transaction requests.
 
 extension KafkaHandlers {
   /// Goes on with the group when this node coordinates it and the caller may use it, unless the client has left meanwhile.

@@ -36,7 +36,7 @@ extension KafkaHandlers {
     case .success(let offsets): result.topics = results(in: group.topics ?? .init(offsets.partitions), offsets.offset)
     case .failure(let refusal):
       result.error = KafkaErrorCode(ofCoordinator: refusal)
-      // Of version 1 the answer has no error of its own, so each partition has it.
+      // A version 1 response has no top-level error, so each partition carries it.
       result.topics = results(in: group.topics ?? []) { _ throws(BrokerError) in throw refusal }
     }
     return result

@@ -8,7 +8,7 @@ import ReplicaInterface
 
 /// Reads for one Fetch request until ``FetchPlan`` has enough.
 final class FetchCall {
-  /// What one answer has at most, whatever its client would take: it is held until the client has read it.
+  /// The size limit of a response, even if the client accepts more: it stays in memory until the client has read it.
   static let maximumBytes = 4 << 20
   /// The partitions of one request that wait for object storage. Many more would push each other out of the cache before they are read.
   private static let maximumLoads = 32
@@ -44,7 +44,7 @@ final class FetchCall {
   private var hasWaited = false
   /// Some records were no longer in memory.
   private var isBehind = false
-  /// What is sent instead of the stored batches of some partitions.
+  /// The converted records that are sent instead of the stored batches of some partitions.
   private var converted: [Int: ByteBuffer] = [:]
   private var loadCount = 0
   /// The partitions that are postponed until one of the loads ends.
@@ -146,7 +146,7 @@ final class FetchCall {
         hold?.note(plan.bytes, for: call.caller.user, madeProgress: false)
         guard !call.isEnded else { return }
         let indexes = open.filter { !sources[$0].isWatched }
-        // Of what was removed meanwhile nothing comes.
+        // Waiting is pointless where the topic or the requested records were deleted in the meantime.
         let lost = indexes.filter { index in
           sources[index].partition?.extent.map { plan.partitions[index].next < $0.start } ?? true
         }

@@ -1,9 +1,11 @@
 import CommitLog
 
-/// What a Fetch request has been given of its partitions, and what to read next. A value: the shell reads and waits.
+/// Tracks the batches that a Fetch request has got from its partitions, and decides what to read next. It is a value:
+/// the shell reads and waits.
 ///
-/// Kafka's rules: partitions are served in the order of the request; the first that has anything gives one whole batch at least, however small
-/// the limits are, or one large batch would stop a consumer for ever; the answer waits until there are so many bytes, or the time is over.
+/// Kafka's rules: partitions are served in the order of the request; the first that has anything gives one whole batch
+/// at least, however small the limits are, or one large batch would stop a consumer for ever; the answer waits until
+/// there are so many bytes, or the time is over.
 struct FetchPlan<Batch> {
   struct Limits: Hashable {
     var minimumBytes: Int
@@ -11,7 +13,7 @@ struct FetchPlan<Batch> {
   }
 
   struct Partition {
-    /// Of the next batch to be read.
+    /// The offset of the next batch to read.
     var next: Offset
     var maximumBytes: Int
     /// Nothing more is read of it: it has an error, or is full.
@@ -41,7 +43,7 @@ struct FetchPlan<Batch> {
   private let limits: Limits
   private(set) var partitions: [Partition]
   private(set) var bytes = 0
-  /// Of this round through the partitions.
+  /// The current index in this round through the partitions.
   private var turn = 0
   private var answersAtOnce: Bool
   private var misfits = 0

@@ -7,7 +7,7 @@ import ReplicaInterface
 
 extension KafkaHandlers {
   func listOffsets(_ request: ListOffsetsRequest, _ call: KafkaCall) {
-    // What was acknowledged before is there, in all partitions.
+    // Make sure that all earlier acknowledged writes are visible, in all partitions.
     broker.catalog.confirmEnd { [self] unconfirmed in
       call.work.compute(rows: request.topics.partitionCount()) { [isStrict] in
         var request = request

@@ -2,7 +2,7 @@ import Broker
 import CommitLog
 import KafkaProtocol
 
-/// What the requests that create, change and delete topics share.
+/// Helpers shared by the requests that create, change and delete topics.
 extension KafkaHandlers {
   typealias Outcome = Result<Void, KafkaFailure>
 
@@ -19,7 +19,7 @@ extension KafkaHandlers {
     operation: @escaping (Wanted) throws(KafkaFailure) -> TopicOperation, completion: @escaping ([Outcome]) -> Void
   ) {
     let admin = broker.topicAdmin
-    // What was created a moment ago is there.
+    // Make sure that a topic that was just created is visible.
     broker.catalog.confirmEnd { unconfirmed in
       if let unconfirmed {
         return completion(wanted.map { _ in .failure(KafkaFailure(.notController, unconfirmed.description)) })

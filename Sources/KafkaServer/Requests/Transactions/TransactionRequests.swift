@@ -3,7 +3,7 @@ import CommitLog
 import KafkaProtocol
 import ReplicaInterface
 
-// What the requests of transactions share.
+// Helpers shared by the transaction requests.
 
 extension KafkaHandlers {
   /// The code for a change of a transaction. The answers have no field for the reason of a refusal, so that is logged.
