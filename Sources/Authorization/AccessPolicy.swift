@@ -96,7 +96,7 @@ package struct AccessPolicy: Sendable {
   /// The names that were given with the texts.
   package var modelName: String { storage.modelName }
   package var policyName: String { storage.policyName }
-  /// What is read, and probably does not do what its author believes.
+  /// Warnings about lines that are accepted, but probably do not do what their author intends.
   package var warnings: [PolicyWarning] { storage.warnings }
   /// How many lines allow or deny, and how many give roles.
   package var ruleCount: Int { storage.rules.count }

@@ -1,7 +1,7 @@
-/// What each method of the gRPC API needs. A method that is not listed is denied, so that one that is added to a
-/// service is closed until somebody has thought about it.
+/// The permission that each gRPC method requires. An unlisted method is denied, so a method that is added to a service
+/// stays closed until its permission is chosen.
 package struct MethodPermissions: Sendable {
-  /// What an interceptor does with a call.
+  /// The decision that an interceptor applies to a call.
   package enum Verdict: Sendable, Equatable {
     /// With the decision of the policy, if it was asked.
     case permitted(Decision?)
@@ -18,7 +18,7 @@ package struct MethodPermissions: Sendable {
   /// - Parameter kinds: by path, `/log.v1.Log/Produce`.
   package init(_ kinds: [String: RequestKind]) { self.kinds = kinds }
 
-  /// Of all services of `Proto/`.
+  /// The permissions of all services in `Proto/`.
   package static let all = MethodPermissions(
     methods(
       of: "log.v1.Log",

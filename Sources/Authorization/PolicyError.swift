@@ -22,10 +22,10 @@ package struct PolicyError: Error, Equatable, CustomStringConvertible {
   }
 }
 
-/// Something in a model or policy file that is read, and that probably does not do what its author believes. It goes to the server's log
-/// and to whoever checks the files.
+/// Something in a model or policy file that is read, and that probably does not do what its author believes. It goes to
+/// the server's log and to whoever checks the files.
 ///
-/// Of one kind there is one, so that a file of a thousand such lines makes a line of the log.
+/// Warnings of the same kind are merged, so a file with a thousand such lines produces one log line.
 package struct PolicyWarning: Sendable, Equatable, CustomStringConvertible {
   /// The first such place, what is odd there, and what to write instead.
   package let first: PolicyError

@@ -12,7 +12,7 @@ package struct ProxyServer: Sendable, Hashable {
 
   package var host: String
   package var port: Int
-  /// What the proxy itself asks for.
+  /// The credentials for the proxy itself.
   package var login: Login?
 
   package init(host: String, port: Int, login: Login? = nil) {

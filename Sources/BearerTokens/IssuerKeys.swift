@@ -7,18 +7,18 @@ import Synchronization
 /// Keeps an issuer's keys up to date: reads them periodically, and when a token names one that is unknown. If that fails, the last good
 /// ones stay. From any thread.
 package final class IssuerKeys: Sendable {
-  /// Of a JWKS. A key takes 2 KiB with its certificates.
+  /// The maximum size of a JWKS. A key takes 2 KiB with its certificates.
   package static let maximumBytes = 256 << 10
   /// A waiting gRPC call may hold a megabyte of its request.
   static let maximumWaiting = 128
 
   private struct State {
     var keys = SigningKeys()
-    /// What `keys` were made of.
+    /// The JSON from which `keys` were parsed.
     var json: [UInt8]?
     /// Counts the changes of `keys`.
     var generation = 0
-    /// Of the last read; nil: it failed, or there was none.
+    /// The time of the last read, or nil if it failed or there was none.
     var succeededAt: ContinuousClock.Instant?
     /// Each learns whether the read succeeded.
     var waiting: [CheckedContinuation<Bool, Never>] = []

@@ -28,7 +28,7 @@ struct SignedToken {
   let algorithm: SignatureAlgorithm
   let keyID: String?
   let claims: Claims
-  /// What the signature covers.
+  /// The bytes that the signature covers.
   let signed: [UInt8]
   let signature: Data
 
@@ -80,7 +80,7 @@ struct SignedToken {
   }
 }
 
-/// What a token says. Times are in seconds since 1970.
+/// A token's claims. Times are in seconds since 1970.
 struct Claims: Decodable {
   private struct Name: CodingKey, ExpressibleByStringLiteral {
     var stringValue: String

@@ -1,7 +1,7 @@
 package import Authorization
 package import NIOCore
 
-/// What a token has to say to be accepted.
+/// The requirements that a token's claims must meet.
 package struct TokenRules: Hashable, Sendable {
   var issuer: String
   var audience: String
@@ -50,7 +50,7 @@ package struct TokenRules: Hashable, Sendable {
   }
 }
 
-/// What an accepted token gives.
+/// The identity that an accepted token grants, and when it expires.
 struct Grant: Hashable, Sendable {
   var identity: Identity
   /// In seconds since 1970.

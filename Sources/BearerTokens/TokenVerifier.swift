@@ -18,7 +18,7 @@ package final class TokenVerifier: Sendable {
   private struct Cache {
     /// By digest, so that no token stays in memory.
     var grants: [SHA256Digest: Grant] = [:]
-    /// Of the keys that verified them.
+    /// The generation of the keys that verified the cached tokens.
     var generation = 0
   }
 

@@ -33,16 +33,16 @@ extension EditedYAML {
   }
 }
 
-/// What a file says that may change while the node runs.
+/// The contents of a file that may change while the node runs.
 ///
 /// One that is broken or gone changes nothing: the last good one stays in force. Only an optional file may be removed.
 package final class EditedFile<Contents: Sendable & Hashable>: Sendable {
-  /// What came of a look at it.
+  /// The result of checking the file for changes.
   package enum Outcome: Sendable, Hashable {
     /// It is what it was. When it could not be used then, it still cannot, and that was told.
     case unchanged
     case replaced(Contents)
-    /// What was in force stays. Known already: said again to somebody who asks.
+    /// The previous contents stay in effect. An error that is not new is reported again only on an explicit reload.
     case failed(EditedFileError, isNew: Bool)
   }
 
@@ -57,7 +57,7 @@ package final class EditedFile<Contents: Sendable & Hashable>: Sendable {
   package let path: String?
   private let hasPasswords: Bool
   private let maximumBytes: Int
-  /// What is in force while an optional file does not exist; nil if it must exist.
+  /// The contents in effect while an optional file does not exist, or nil if the file must exist.
   private let contentsIfAbsent: Contents?
   private let decode: @Sendable ([UInt8]) throws(EditedFileError) -> Contents
   private let state: Mutex<State>

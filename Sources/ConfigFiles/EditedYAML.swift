@@ -56,7 +56,7 @@ extension EditedYAML.Problem {
     }
   }
 
-  /// What the parser stumbles over stands in the line that it names, or in the one before.
+  /// Looks for the cause of a parse error in the line that the parser names, and in the line before.
   private init(_ problem: String, line: Int, in text: String) {
     let lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
     for number in [line - 1, line] where lines.indices.contains(number - 1) {

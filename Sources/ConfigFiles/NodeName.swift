@@ -1,6 +1,6 @@
-/// What a node may be called: what fits a DNS label sequence, a certificate and gossip.
+/// The rules for node names, which must fit a DNS label sequence, a certificate and gossip.
 package enum NodeName {
-  /// Of a name in DNS, which gossip takes too.
+  /// The maximum length of a DNS name, which gossip also accepts.
   package static let maximumBytes = 253
   package static let rule = "1 to \(maximumBytes) letters, digits, hyphens, dots and underscores"
 

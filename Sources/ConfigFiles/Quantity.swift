@@ -95,7 +95,8 @@ extension Quantity {
     return .milliseconds(Int64(total))
   }
 
-  /// What is not nothing must not become nothing, which often means "without end"; and `1.000` may be a thousand.
+  /// Refuses a nonzero value that rounds to zero, which often means "unlimited". It also refuses decimals in the
+  /// smallest unit, because `1.000` may mean a thousand.
   private func checked(_ size: Int, _ text: String, _ least: String) throws(UnusableValue) -> Int128 {
     let count = count(size)
     guard size > 1 || decimals == 0, count > 0 || digits == 0 else {

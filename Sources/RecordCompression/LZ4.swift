@@ -14,7 +14,7 @@ package enum LZ4 {
     var output = ByteBuffer()
     try payload.withUnsafeReadableBytes { input throws(PayloadError) in
       var position = 0
-      // What the library says is left of the frame; 0: it is whole.
+      // The library's hint of how many more input bytes it expects; 0 when the frame is complete.
       var missing = 1
       while missing != 0 {
         guard output.readableBytes <= maximumBytes else { throw .tooLarge(limit: maximumBytes) }

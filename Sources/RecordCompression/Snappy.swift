@@ -32,7 +32,7 @@ package enum Snappy {
       guard snappy_uncompressed_length(input.characters, input.count, &length) == SNAPPY_OK else {
         throw .invalid("a block has no length")
       }
-      // What a block claims is believed only within the limit.
+      // Trust a block's declared length only within the limit.
       guard length <= maximumBytes - output.readableBytes else { throw .tooLarge(limit: maximumBytes) }
       var isValid = true
       output.writeWithUnsafeMutableBytes(minimumWritableBytes: length) { space in

@@ -17,7 +17,7 @@ package struct FrameAssembler {
   /// In bytes after the length.
   package var maximumFrameBytes: Int
   private let endianness: Endianness
-  /// What was read and not yet taken.
+  /// The bytes that were read but not consumed yet.
   private var source = ByteBuffer()
   /// The beginning of a frame.
   private var partial = ByteBuffer()

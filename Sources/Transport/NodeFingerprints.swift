@@ -3,9 +3,9 @@ import Certificates
 /// Which certificates a node goes by, as SHA-256 fingerprints in lower-case hexadecimal.
 package struct NodeFingerprints: Sendable, Hashable {
   package struct Use: Sendable, Hashable {
-    /// What the node shows.
+    /// The fingerprint of the certificate that the node presents.
     package var certificate: String
-    /// Whom it trusts.
+    /// The fingerprints of the authorities that it trusts.
     package var authorities: [String]
 
     package init(certificate: String, authorities: [String]) {

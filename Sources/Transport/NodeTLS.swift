@@ -18,7 +18,7 @@ package struct NodeTLS: Sendable {
     self.reports = reports
   }
 
-  /// What new connections go by at the moment.
+  /// The fingerprints of the certificates that new connections currently use.
   package var fingerprints: NodeFingerprints {
     var fingerprints = NodeFingerprints(server: .init(server.current.material), peer: .init(peer.current.material))
     fingerprints.isExternalKafkaLoaded = externalKafka.map { $0.current != nil }

@@ -46,7 +46,7 @@ struct LineTable: Sendable {
 
 /// Finds the lines whose fields equal a request's values: by a value itself, or by the roles of one.
 struct LineIndex: Sendable {
-  /// What is known of a value of the request.
+  /// The constraint on one value of the request.
   enum Part: Sendable, Equatable {
     case unbound
     /// It equals this field.
@@ -86,7 +86,7 @@ struct LineIndex: Sendable {
     }
   }
 
-  /// What has one key.
+  /// The policy lines that share one key.
   struct Bucket: Sendable {
     let key: Key
     /// Its lines, in `lines`.
@@ -155,7 +155,7 @@ struct LineIndex: Sendable {
     var key = Key()
     for field in RequestField.allCases where parts[field.rawValue] != .unbound {
       key[field] = request.symbol(of: field)
-      // What stands in no line equals no line's field, and has no roles.
+      // A value that appears in no line equals no line's field, and has no roles.
       if key[field] == .none { return }
     }
     if let bucket = bucket(key) { body(bucket) }

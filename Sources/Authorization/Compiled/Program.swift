@@ -112,11 +112,11 @@ struct CheckCompiler {
 
 /// One of the conditions that a matcher joins by `||`, taken apart by what each of its parts needs.
 struct Alternative: Sendable {
-  /// What does not depend on the line, and is tested once.
+  /// The tests that do not depend on the line, and so run once.
   let guards: Program
   /// Which lines can match.
   let index: LineIndex
-  /// What is left to test for each of these; nil where nothing is.
+  /// The tests that remain for each of those lines, or nil if there are none.
   let remainder: Program?
 }
 

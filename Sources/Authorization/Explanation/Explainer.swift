@@ -6,7 +6,7 @@ struct Explainer {
   private let roles: RoleNames
   private let values: [String]
 
-  /// What of a condition made it hold, or not.
+  /// A condition's result, and the parts of the condition that caused it.
   private struct Finding {
     let holds: Bool
     let reasons: [String]
@@ -56,8 +56,8 @@ struct Explainer {
     }
   }
 
-  /// Of `&&`, what fails; of `||`, what holds. Where nothing is decisive by itself, for `&&` all of it is the reason,
-  /// and for `||` what came nearest.
+  /// Explains `&&` by its failing operands, and `||` by one that holds. If no operand decides alone, the reason is all
+  /// operands for `&&`, and the one that came closest for `||`.
   private func join(_ conditions: [Condition], _ rule: PolicyRule, decisive: Bool) -> Finding {
     let findings = conditions.map { find($0, rule) }
     let deciding = findings.filter { $0.holds == decisive }

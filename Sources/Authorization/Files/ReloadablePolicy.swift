@@ -4,7 +4,7 @@ import Synchronization
 /// The policy in force, which can be read anew while requests are decided. A policy that cannot be read changes
 /// nothing.
 package final class ReloadablePolicy: Sendable {
-  /// What came of looking at the files.
+  /// The result of checking the files for changes.
   package enum Outcome: Sendable {
     /// They are what they were. Where they could not be used then, they still cannot, and that was told.
     case unchanged
@@ -16,7 +16,7 @@ package final class ReloadablePolicy: Sendable {
   private struct State {
     var policy: AccessPolicy
     var version: ContentHash
-    /// Of the files as they were read last, whether they could be used or not.
+    /// The hash of the files as they were last read, whether or not they were valid.
     var seen: ContentHash
     /// Why these could not be used.
     var contentError: PolicyError?

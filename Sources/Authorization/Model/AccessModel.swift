@@ -1,4 +1,4 @@
-/// What a `model.conf` says.
+/// The parsed contents of a `model.conf`.
 struct AccessModel: Sendable {
   /// A line has a handful of fields.
   static let maximumFields = 16

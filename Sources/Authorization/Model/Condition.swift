@@ -5,10 +5,10 @@ indirect enum Condition: Sendable {
   case all([Condition])
   case any([Condition])
 
-  /// What all has to hold, whatever the parentheses.
+  /// The conditions that must all hold, with nested `&&` flattened.
   var conjuncts: [Condition] { if case .all(let parts) = self { parts.flatMap(\.conjuncts) } else { [self] } }
 
-  /// What one has to hold of, whatever the parentheses.
+  /// The conditions of which one must hold, with nested `||` flattened.
   var alternatives: [Condition] { if case .any(let parts) = self { parts.flatMap(\.alternatives) } else { [self] } }
 
   /// The tests in it.

@@ -2,7 +2,7 @@ import Basics
 
 /// Reads a matcher: tests joined by `||`, `&&`, `!` and parentheses, in casbin's order of precedence.
 struct MatcherParser {
-  /// Of parentheses and `!` in each other, so that no text exhausts the stack.
+  /// The maximum nesting depth of parentheses and `!`, so that no input exhausts the stack.
   static let maximumDepth = 32
   /// Tests of a matcher; each is made for each policy line that an index does not exclude.
   static let maximumTests = 64
@@ -231,7 +231,7 @@ struct MatcherParser {
 /// A text in quotes within a matcher. casbin rewrites the matcher before it reads it, texts included, so that it compares with another
 /// text than the one that stands there; such a one is refused.
 enum MatcherLiteral {
-  /// What is wrong with a text, if anything.
+  /// Returns the reason why a string literal is refused, if any.
   ///
   /// - Parameter matcher: the whole of it.
   static func problem(of text: ArraySlice<UInt8>, in matcher: ArraySlice<UInt8>) -> String? {

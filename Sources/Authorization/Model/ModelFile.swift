@@ -28,7 +28,7 @@ struct ModelFile {
     }
   }
 
-  /// What stands on the right of a definition's `=`, and where in the text that begins.
+  /// The right-hand side of a definition's `=`, and its position in the text.
   struct Definition {
     let text: ModelText
     let range: Range<Int>

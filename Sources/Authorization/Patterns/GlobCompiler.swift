@@ -4,7 +4,7 @@
 struct GlobCompiler {
   /// Patterns that choices may multiply to.
   static let maximumChoices = 64
-  /// Of all choices together, so that a policy of many globs stays small in memory.
+  /// The most elements in all choices together, so that a policy with many globs stays small in memory.
   static let maximumElements = 4096
 
   private(set) var classes: [CharacterClass] = []

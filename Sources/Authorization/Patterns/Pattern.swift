@@ -30,7 +30,7 @@ struct Pattern: Sendable, Equatable {
     let advice: String
   }
 
-  /// Of a brace's choices, one has to match.
+  /// The alternatives that braces expand to. One of them must match.
   let choices: [[Element]]
   let classes: [CharacterClass]
 

@@ -7,7 +7,7 @@ enum CSVLine {
     var text: [UInt8]
     /// Where it begins in the line.
     let start: Int
-    /// What makes it another name to casbin, or than it looks.
+    /// The reason why casbin reads the field as another name, or why the name is not what it looks like.
     var remark: Remark?
   }
 
@@ -104,9 +104,9 @@ enum CSVLine {
       advice: "remove it, unless the name in the certificate has it too")
   }
 
-  /// What of a name cannot be seen, or is taken for the quotes around it.
+  /// Finds a character in a name that is invisible, or could be mistaken for quotes around the name.
   ///
-  /// - Returns: its place in the text, in bytes, and how an error names it.
+  /// - Returns: its offset in the text, in bytes, and how an error names it.
   private static func trap(in text: ArraySlice<UInt8>) -> (place: Int, name: String)? {
     if let tab = text.firstIndex(of: Byte.tab) { return (tab - text.startIndex, "a tab") }
     let string = text.text

@@ -1,4 +1,4 @@
-/// What a `policy.csv` says under a model.
+/// The contents of a `policy.csv`, parsed according to a model.
 struct PolicyFile: Sendable {
   /// In bytes. Some 30,000 lines: far beyond what people write, and read in a fraction of a second.
   static let maximumBytes = 1024 * 1024
@@ -167,7 +167,7 @@ struct PolicyRule: Sendable, Equatable {
 /// A `g` line: who has a role. A role may have roles itself.
 struct RoleLink: Sendable, Equatable {
   let line: Int
-  /// Of the role, in characters, counted from 1.
+  /// The column of the role, in characters, counted from 1.
   let column: Int
   let member: String
   let role: String

@@ -1,4 +1,4 @@
-/// What the name in a request stands for. `produce` and `consume` apply to a name of any kind, and each kind has narrower
+/// The kind of object that a request names. `produce` and `consume` apply to every kind, and each kind has narrower
 /// actions that apply to it alone.
 package enum ObjectKind: Sendable, Hashable, CaseIterable {
   case topic

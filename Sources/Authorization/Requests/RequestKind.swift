@@ -1,4 +1,4 @@
-/// What a request is for, by whichever API it comes.
+/// The purpose of a request, regardless of the API that it arrives through.
 package enum RequestKind: Sendable, Hashable, CaseIterable {
   case produce
   case consume
@@ -19,7 +19,7 @@ package enum RequestKind: Sendable, Hashable, CaseIterable {
   /// Something about a topic that the request names: its handler asks again, for `produce`, `consume` or `admin` on that topic.
   case topic
 
-  /// What it needs.
+  /// The authorization that a request needs.
   package enum Requirement: Sendable, Hashable {
     /// Whoever has shown a certificate of the cluster's CA may do it.
     case authenticated
@@ -67,7 +67,7 @@ package struct Subject: Sendable, Hashable, CustomStringConvertible {
   package static func == (left: Self, right: Self) -> Bool { left.text.isSame(as: right.text) }
 }
 
-/// What is asked for: a topic, a group or a transactional ID by its name, or `*`.
+/// The target of a request: a topic, a group or a transactional ID by its name, or `*`.
 package struct Object: Sendable, Hashable, CustomStringConvertible {
   package let text: String
 
@@ -83,7 +83,7 @@ package struct Object: Sendable, Hashable, CustomStringConvertible {
   package static func == (left: Self, right: Self) -> Bool { left.text.isSame(as: right.text) }
 }
 
-/// What is to be done to an object.
+/// An operation on an object.
 package struct Action: Sendable, Hashable, CustomStringConvertible {
   package let text: String
 
@@ -95,7 +95,7 @@ package struct Action: Sendable, Hashable, CustomStringConvertible {
   /// Looks at topics, groups and the cluster, and neither reads records nor changes anything.
   package static let monitor = Action("monitor")
 
-  /// What the server asks about.
+  /// The general actions that the server checks. ``narrow`` has those for one kind of object.
   package static let known: [Action] = [produce, consume, admin, monitor]
 
   package var description: String { text }
@@ -109,13 +109,14 @@ enum RequestField: Int, Sendable, CaseIterable {
   case object
   case action
 
-  /// Of a name in a request or a policy. Common names have 64 characters at most; URIs may be longer.
+  /// The maximum length of a name in a request or a policy. Common names have at most 64 characters; URIs may be
+  /// longer.
   static let maximumBytes = 512
 }
 
 /// Who is at the other end of a connection, as its certificate says.
 package struct Identity: Sendable, Hashable {
-  /// What the certificate is for.
+  /// The purpose of the certificate.
   package enum Profile: Sendable, Hashable {
     case client
     /// A member of the cluster.

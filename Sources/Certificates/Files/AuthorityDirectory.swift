@@ -191,7 +191,7 @@ extension RollStage: CustomStringConvertible {
 }
 
 extension RollStage {
-  /// What can be done.
+  /// Advice on the commands that can be run next.
   package var next: String {
     switch self {
     case .none: "'logctl certs roll start' begins one"
@@ -217,7 +217,7 @@ extension AuthorityDirectory {
     let new = try issuing(path) { () throws(IssuingError) in
       try CertificateAuthority(creating: name, lifetime: lifetime, now: now)
     }
-    // What an attempt that was interrupted has left in the bundle goes, as nobody has its key.
+    // Drop any authority that an interrupted attempt left in the bundle, because nobody has its key.
     let bundle = try pem(bundlePath) { () throws(PEMError) in try TrustBundle([old]).adding(new.certificate) }
     try write(bundle.text, bundlePath, .shared, true)
     try write(new.privateKeyText, nextKeyPath, .secret, false)

@@ -65,7 +65,7 @@ package struct KeyPairFiles: Sendable, Hashable {
   }
 }
 
-/// What there is to see in a certificate.
+/// The details of a certificate, for display.
 package struct CertificateSummary: Sendable {
   /// Its subject and its issuer, such as `CN=n1`.
   package let subject: String

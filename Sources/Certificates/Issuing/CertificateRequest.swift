@@ -1,7 +1,7 @@
 import FoundationEssentials
 package import X509
 
-/// What a certificate is to be.
+/// The specification of a certificate to issue.
 package struct CertificateRequest: Sendable, Hashable {
   package var profile: CertificateProfile
   /// The common name of its subject: the node's name, or whom the access control list knows.

@@ -38,7 +38,7 @@ package enum AlternativeName: Sendable, Hashable {
     self = .uri(text)
   }
 
-  /// What a certificate holds, where it is one of these kinds and no mark.
+  /// Converts a name from a certificate. Returns nil for other kinds of name, and for role marks.
   init?(_ name: GeneralName) {
     switch name {
     case .dnsName(let name): self = .dns(name)

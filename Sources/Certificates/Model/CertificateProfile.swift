@@ -1,4 +1,4 @@
-/// What a certificate is for.
+/// The purpose of a certificate.
 ///
 /// Two profiles have a mark that the others cannot have (``RoleMark``): a node's, because whoever passes for a node
 /// may vote and take part in gossip, and an administrator's, which works when no policy file lets anybody in.

@@ -9,7 +9,7 @@ package enum HandshakeFailure: Error, Hashable {
   case noCertificate
   /// The other end refuses us, by this alert (RFC 8446 §6.2). In TLS 1.3 a client hears of it when its handshake is over.
   case refusedByPeer(alert: String)
-  /// What came is no TLS.
+  /// The received bytes are not TLS.
   case notTLS
   /// A version before TLS 1.2.
   case unsupportedVersion

@@ -65,7 +65,7 @@ package final class PeerAdmissionHandler: ChannelInboundHandler, RemovableChanne
   }
 
   package func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-    // What was on its way when the peer was refused.
+    // Drop data that was in flight when the peer was refused.
     if case .admitted = state { context.fireChannelRead(data) }
   }
 

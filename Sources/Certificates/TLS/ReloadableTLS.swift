@@ -83,7 +83,7 @@ package final class ReloadableTLS: Sendable {
 
 /// When a set of files is loaded, and when its failure is worth telling.
 struct ReloadStateMachine: Sendable {
-  /// What was wrong when it was looked at last. Without a digest the files could not be read.
+  /// The failure that the last check found. The digest is nil if the files could not be read.
   private struct Failure: Sendable {
     let digest: SHA256Digest?
     let error: TLSMaterialError
@@ -140,7 +140,7 @@ package enum ReloadTrigger: Sendable, Hashable {
   case asked
 }
 
-/// What came of a look at the files.
+/// The result of checking the files for changes.
 package enum ReloadOutcome: Sendable {
   /// They are what they were.
   case unchanged

@@ -3,7 +3,7 @@ package import FoundationEssentials
 package import NIOSSL
 package import X509
 
-/// What one end of mutual TLS needs: its certificate with what leads to an authority, its key, and whom it trusts.
+/// The material for one end of mutual TLS: its certificate chain, its key, and the authorities that it trusts.
 package struct TLSMaterial: Sendable {
   /// The leaf first.
   package let chain: [Certificate]
@@ -11,7 +11,8 @@ package struct TLSMaterial: Sendable {
   package let trust: TrustBundle
   /// Who this end is.
   package let identity: CertificateIdentity
-  /// Of the leaf, and of the authorities in their order. Computed once: whoever asks does so again and again.
+  /// The fingerprints of the leaf, and of the authorities in order. They are computed once, because they are read
+  /// often.
   package let fingerprint: String
   package let authorityFingerprints: [String]
   package let sources: TLSSources
@@ -76,7 +77,7 @@ extension TLSMaterial {
   }
 }
 
-/// What is wrong with a set of certificate, key and trusted authorities, and where.
+/// A problem with a set of certificate, key and trusted authorities, and the file that has it.
 package struct TLSMaterialError: Error, Hashable {
   /// The file, or what stands for it.
   package let source: String

@@ -34,7 +34,7 @@ package struct CertificateIdentity: Sendable, Hashable {
     self.isForCalling = parts.isForCalling
   }
 
-  /// Of the certificate that a TLS connection has.
+  /// Reads the identity from the certificate of a TLS connection.
   package init(_ certificate: NIOSSLCertificate) throws(IdentityError) {
     let parsed: Certificate
     do { parsed = try Certificate(derEncoded: certificate.toDERBytes()) } catch { throw .malformed("\(error)") }
@@ -104,7 +104,7 @@ package struct CertificateIdentity: Sendable, Hashable {
   }
 }
 
-/// What of a certificate is the subject of the access control list.
+/// The part of a certificate that serves as the subject in the access control list.
 package enum SubjectSource: String, Sendable, CaseIterable {
   /// The common name.
   case commonName = "common-name"
@@ -115,7 +115,7 @@ package enum SubjectSource: String, Sendable, CaseIterable {
 /// Whose certificate is wanted at the other end of a connection.
 package struct PeerRequirement: Sendable, Hashable {
   package var profile: CertificateProfile
-  /// What was called, where a server is asked. A peer that calls us has no name that we could know.
+  /// The name that was dialed, if the peer is a server. A peer that connects to us has no name that we could know.
   package var serverName: ServerName?
 
   package init(_ profile: CertificateProfile, serverName: ServerName? = nil) {

@@ -24,7 +24,7 @@ package struct CertificateVerifier: Sendable {
     }
     let path = try await CertificatePath.find(
       from: leaf, through: chain.dropFirst(), to: trust.authorities, now: now)
-    // What it says is looked at only now that somebody vouches for it.
+    // Read the leaf's identity only now that a trusted authority vouches for it.
     let identity = try Self.identity(of: leaf, for: requirement)
     if let name = requirement.serverName { try await name.check(leaf, identity.names) }
     return VerifiedChain(certificates: path, identity: identity)
@@ -164,8 +164,8 @@ enum CertificatePath {
   }
 }
 
-/// What `RFC5280Policy` leaves out: that issuers may sign (RFC 5280 §6.1.4 n). The extensions of the leaf that it does not
-/// know are read by whoever verifies it.
+/// Checks that issuers may sign (RFC 5280 §6.1.4 n), which `RFC5280Policy` omits. The code that verifies the leaf reads
+/// the extensions that `RFC5280Policy` does not know.
 private struct IssuerPolicy: VerifierPolicy {
   let verifyingCriticalExtensions: [ASN1ObjectIdentifier] = [
     .X509ExtensionID.subjectAlternativeName, .X509ExtensionID.extendedKeyUsage,

@@ -61,7 +61,7 @@ package enum PEM {
     // A long SEQUENCE, which no text begins with.
     if bytes.starts(with: [0x30, 0x82]) { throw .binary }
     do { return try EditedText(decoding: bytes).text } catch {
-      // What stands around the blocks may be in any encoding; they are ASCII.
+      // The text around the blocks may be in any encoding; the blocks are ASCII.
       if case .notUTF8 = error { return String(decoding: bytes, as: UTF8.self) }
       throw .malformed("\(error)")
     }
@@ -87,11 +87,11 @@ extension PEM {
   }
 }
 
-/// What stands between `-----BEGIN LABEL-----` and `-----END LABEL-----`.
+/// The contents between `-----BEGIN LABEL-----` and `-----END LABEL-----`.
 ///
-/// It is read as `openssl` reads it: lines may have any length, and blanks at their ends or a carriage return; what stands before,
-/// between and behind the blocks is ignored. swift-asn1's own parser wants lines of 64 characters, and ends without a word at a
-/// first line that it does not take, so that a bundle would lose its last authorities.
+/// It is read as `openssl` reads it: lines may have any length, and blanks at their ends or a carriage return; what
+/// stands before, between and behind the blocks is ignored. swift-asn1's own parser wants lines of 64 characters, and
+/// ends without a word at a first line that it does not take, so that a bundle would lose its last authorities.
 struct PEMBlock: Hashable {
   private static let begin = "-----BEGIN "
   private static let end = "-----END "
@@ -169,7 +169,7 @@ struct PEMBlock: Hashable {
   }
 }
 
-/// What is wrong with a text that should hold certificates or a key.
+/// An error in a text that should hold certificates or a key.
 package enum PEMError: Error, Hashable {
   case tooLong(bytes: Int, limit: Int)
   case nothing(expected: String)

@@ -1,7 +1,7 @@
 import SwiftASN1
 import X509
 
-/// What a client calls, to be found among the names of the server's certificate.
+/// The host or address that a client connects to. It must be among the names in the server's certificate.
 package enum ServerName: Sendable, Hashable {
   case host(String)
   /// An IPv4 or IPv6 address.

@@ -1,8 +1,9 @@
 package import FoundationEssentials
 package import X509
 
-/// What a client wants of whatever serves it, which may be a proxy before the cluster: a certificate of an authority that it trusts,
-/// good for servers, with the name that it asked for. ``CertificateVerifier`` asks for more, which only a cluster's own have.
+/// Verifies a client's server, which may be a proxy in front of the cluster. The certificate must come from a trusted
+/// authority, be valid for servers, and have the requested name. ``CertificateVerifier`` has further requirements,
+/// which only a cluster's own certificates meet.
 package struct ServerVerifier: Sendable {
   /// `nil`: the system's.
   private let authorities: [Certificate]?

@@ -85,7 +85,7 @@ package struct LogSink: Sendable {
 struct LogTimestamp: Sendable {
   /// Seconds since the epoch.
   let seconds: Int
-  /// Of the second, 0 to 999.
+  /// The milliseconds within the second, 0 to 999.
   let milliseconds: Int
 
   static func now() -> LogTimestamp {
@@ -111,8 +111,8 @@ struct LogTimestamp: Sendable {
 }
 
 extension Logger.Metadata {
-  /// What a line shows: the handler's metadata, over it the provider's, the statement's and the error, by the keys that
-  /// swift-log's own handler gives it.
+  /// Returns a log line's metadata: the handler's, overridden by the provider's, the statement's and the error, in that
+  /// order. The error has the same keys as in swift-log's own handler.
   static func merged(base: Self, provider: Logger.MetadataProvider?, event: LogEvent) -> Self {
     var result = base
     if let provided = provider?.get() {

@@ -2,7 +2,7 @@ import Glibc
 
 /// The process as the kernel sees it, by the names that every Prometheus client uses.
 package struct ProcessMetrics: Sendable {
-  /// What `/proc/self/stat` tells (proc(5)).
+  /// The statistics in `/proc/self/stat` (proc(5)).
   struct Statistics: Equatable {
     /// User and system time, in clock ticks.
     var cpuTicks: UInt64

@@ -97,7 +97,7 @@ package enum ExpositionFormat: CaseIterable, Sendable {
   }
 }
 
-/// What a scrape callback reports: samples that live for this one scrape.
+/// The samples that a scrape callback reports. They last for this scrape only.
 package struct ScrapeSamples {
   struct Family {
     let kind: MetricKind

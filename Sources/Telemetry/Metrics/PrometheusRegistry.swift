@@ -19,7 +19,7 @@ package final class PrometheusRegistry: Sendable {
     package static let defaults = Limits()
   }
 
-  /// What a name is for, and the buckets of its histogram.
+  /// A metric's help text, and the buckets of its histogram.
   package struct Description: Sendable {
     package let name: String
     package let help: String

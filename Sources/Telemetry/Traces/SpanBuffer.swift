@@ -122,7 +122,7 @@ package struct FinishedSpan: Sendable {
     return bytes
   }
 
-  /// Of the span itself, or of an event or a link in it.
+  /// Estimates the size of the span itself, or of one of its events or links, with these attributes.
   private static func bytes(_ attributes: [Attribute]) -> Int {
     attributes.reduce(ownBytes) { $0 + attributeBytes + $1.key.utf8.count + $1.value.textBytes }
   }

@@ -4,7 +4,7 @@ import Tracing
 /// Which traces to keep and where to send them. Off unless a destination is set.
 package struct TraceSettings: Sendable {
   package var sampler = Sampler.always
-  /// What produced the spans: the program, its version, its instance.
+  /// The attributes of the spans' producer: the program, its version and its instance.
   package var resource: [FinishedSpan.Attribute] = []
   package var collector: Collector?
   /// A file for lines of OTLP JSON.
