@@ -1,4 +1,4 @@
-/// What an API server can do, put together from its answers to `/version`, `/apis` and `/apis/GROUP/VERSION`.
+/// The capabilities of an API server, put together from its answers to `/version`, `/apis` and `/apis/GROUP/VERSION`.
 ///
 /// A group may be listed though it cannot be asked: the server behind an aggregated API is down, say. What is then
 /// unknown stays unknown, and says nothing about the rest.

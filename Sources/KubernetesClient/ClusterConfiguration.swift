@@ -18,7 +18,7 @@ package struct ClusterConfiguration: Sendable, Hashable {
   package var execPlugin: ExecPlugin?
   package var impersonation: Impersonation?
   package var proxy: ProxyServer?
-  /// What was asked for and is not done, in sentences for the log of whoever connects.
+  /// Warnings about requested settings that are ignored, as sentences for the connecting program to log.
   package var warnings: [String] = []
 
   package init(

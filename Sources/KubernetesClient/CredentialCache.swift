@@ -8,7 +8,7 @@ final class CredentialCache: Sendable {
   struct Credentials: Sendable {
     var token: String?
     var tls: TLSConfiguration?
-    /// What the plugin gave, if there is one.
+    /// The credential that the plugin returned, if there is a plugin.
     fileprivate var executed: ExecCredential?
   }
 

@@ -11,7 +11,7 @@ package final class EventRecorder: Sendable {
     case warning = "Warning"
   }
 
-  /// What makes two events the same.
+  /// The fields that make two events the same.
   private struct Identity: Hashable {
     var uid: String
     var severity: Severity

@@ -24,9 +24,9 @@ package struct ExecPlugin: Sendable, Hashable {
   package var variables: [Variable]
   /// Whether it is told which API server the credentials are for.
   package var wantsCluster: Bool
-  /// What the kubeconfig's cluster has for the plugin; passed on with the rest of the cluster.
+  /// The plugin's settings in the kubeconfig's cluster; passed on with the rest of the cluster.
   package var clusterSettings: JSONValue?
-  /// What to tell somebody who has not got the program.
+  /// The advice to show when the program is not installed.
   package var installHint: String?
   /// Where it was asked for, for error messages.
   package var origin: String
@@ -104,7 +104,7 @@ extension ClusterConfiguration {
   }
 }
 
-/// What a credential plugin answered: a token, a client certificate with its key, or both.
+/// A credential plugin's answer: a token, a client certificate with its key, or both.
 struct ExecCredential: Sendable, Hashable {
   var token: String?
   var clientCertificate: ClientCertificate?

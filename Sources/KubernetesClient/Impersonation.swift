@@ -12,7 +12,7 @@ package struct Impersonation: Sendable, Hashable {
     self.extra = extra
   }
 
-  /// What every request carries.
+  /// The headers that every request carries.
   var headers: [(name: String, value: String)] {
     var headers = [(name: "Impersonate-User", value: user)]
     if let uid { headers.append(("Impersonate-Uid", uid)) }

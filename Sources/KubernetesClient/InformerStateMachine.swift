@@ -1,5 +1,5 @@
-/// What an informer does next, decided from what came of the last thing it did: list, then watch; on an error wait and
-/// go on from the last resource version; list again when that version is gone from the server's history.
+/// Decides an informer's next action from the result of its last one: list, then watch; on an error wait and go on from
+/// the last resource version; list again when that version is gone from the server's history.
 struct InformerStateMachine {
   enum State: Hashable {
     case listing
@@ -8,7 +8,7 @@ struct InformerStateMachine {
     case waiting(Duration, next: Next)
   }
 
-  /// What a wait is followed by.
+  /// The action that follows a wait.
   enum Next: Hashable {
     case list
     case watch(from: String)
@@ -39,7 +39,7 @@ struct InformerStateMachine {
   static let watchFailuresBeforeRelist = 5
 
   private(set) var state = State.listing
-  /// Of the list that is due, or of the last one.
+  /// The reason for the pending list, or for the last one.
   private(set) var listReason = ListReason.start
   /// Whether the next list may be a streamed one. After a failure it is a plain one: a proxy that lets the unknown
   /// options through would give us a watch that never says `listed`.

@@ -30,7 +30,7 @@ struct Kubeconfig: Decodable {
     var proxyURL: String?
     var extensions: [Extension]?
 
-    /// What the credential plugin wants to know of this cluster.
+    /// This cluster's settings for the credential plugin.
     var pluginSettings: JSONValue? { extensions?.lazy.compactMap(\.pluginSettings).first }
 
     enum CodingKeys: String, CodingKey {

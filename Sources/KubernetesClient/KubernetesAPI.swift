@@ -54,7 +54,7 @@ package struct ObjectList: Sendable {
   }
 }
 
-/// What must hold of an object for it to be deleted.
+/// The conditions that an object must meet to be deleted.
 package struct DeletePreconditions: Sendable, Hashable {
   /// It is that very object, and not another of its name.
   package var uid: String

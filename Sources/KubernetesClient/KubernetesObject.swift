@@ -41,7 +41,7 @@ package struct KubernetesObject: Sendable, Hashable {
   }
 }
 
-/// What tells an object from the others of its type.
+/// The key that distinguishes an object from the others of its type.
 package struct ObjectKey: Sendable, Hashable, CustomStringConvertible {
   package var namespace: String
   package var name: String

@@ -19,7 +19,7 @@ package final class Leadership: Sendable {
     acquired.fire()
   }
 
-  /// Of a process that is known to be the only one.
+  /// The leadership of a process that is known to be the only one.
   package static var unconditional: Leadership { Leadership(.unconditional) }
 
   package var isHeld: Bool { isHeld(at: .now) }

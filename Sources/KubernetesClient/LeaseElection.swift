@@ -29,7 +29,7 @@ package struct LeaseElection: Sendable {
     case over(LeaseLost?)
   }
 
-  /// What we know of the Lease in the API server, as of the last answer.
+  /// Our knowledge of the Lease in the API server, as of the last answer.
   private enum Knowledge: Hashable {
     case stale
     case absent
@@ -69,7 +69,7 @@ package struct LeaseElection: Sendable {
   /// From now on the lease is given back instead of renewed.
   package mutating func stop() { isStopping = true }
 
-  /// What to do now. After `read`, `create` and `update` the outcome must be told before the next call.
+  /// Returns the next action. After `read`, `create` and `update` the outcome must be reported before the next call.
   ///
   /// - Parameters:
   ///   - time: what the wall clock says; it is only written down.

@@ -87,7 +87,7 @@ package final class ObjectStore: Sendable {
   }
 }
 
-/// What happened to one object: created (`old` is nil), changed, or deleted (`new` is nil).
+/// A change to one object: created (`old` is nil), changed, or deleted (`new` is nil).
 package struct ObjectChange: Sendable, Hashable {
   package var key: ObjectKey
   package var old: KubernetesObject?

@@ -109,7 +109,7 @@ extension ResourceType {
 package struct Scale: Sendable, Hashable {
   package var desired: Int64
   package var current: Int64
-  /// Of the object's pods, as list requests write it.
+  /// The label selector of the object's pods, in the syntax of list requests.
   package var selector: String
   package var resourceVersion: String
 

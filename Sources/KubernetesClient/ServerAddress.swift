@@ -6,7 +6,7 @@ package struct ServerAddress: Sendable, Hashable, CustomStringConvertible {
   /// A name or an address; IPv6 without brackets.
   package var host: String
   package var port: Int
-  /// What stands before `/api`: empty, or a path without a slash at its end.
+  /// The prefix before `/api`: empty, or a path without a trailing slash.
   package var path: String
 
   package init(usesTLS: Bool, host: String, port: Int, path: String = "") {

@@ -59,7 +59,7 @@ package enum WatchEvent: Sendable, Hashable {
   case deleted(KubernetesObject)
   /// Everything up to this resource version has been sent, though nothing that we watch changed.
   case bookmark(resourceVersion: String)
-  /// Of a streamed list: every object of it has been sent, as of this resource version.
+  /// The end of a streamed list: all its objects have been sent, as of this resource version.
   case listed(resourceVersion: String)
   /// The server gives up on this watch; 410 says that its resource version is too old.
   case error(APIStatus)

@@ -1,6 +1,6 @@
 import KubernetesClient
 
-/// What API discovery found, where versions of Kubernetes differ.
+/// The features that differ between versions of Kubernetes, as API discovery found them.
 struct Capabilities: Sendable, Hashable {
   /// `policy/v1` from 1.21, `policy/v1beta1` before; nil: the cluster has no disruption budgets.
   var disruptionBudget: ResourceType? = .disruptionBudget

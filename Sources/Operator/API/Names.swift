@@ -14,7 +14,7 @@ enum Names {
   static let application = "proglog"
   /// On what is made in the namespace of a team: where its log is.
   static let logNamespaceLabel = "proglog.io/log-namespace"
-  /// What the informers of child objects select.
+  /// The label selector of the informers that watch child objects.
   static let childSelector = "\(managedByLabel)=\(fieldManager)"
   /// Set by the StatefulSet controller on each pod.
   static let podNameLabel = "statefulset.kubernetes.io/pod-name"
@@ -145,7 +145,7 @@ enum Names {
     return ordinal
   }
 
-  /// What a member of the cluster is told to others as: a name that outlives the pod (consul-k8s#561).
+  /// The host name that a member of the cluster advertises. It outlives the pod (consul-k8s#561).
   static func memberHost(_ instance: String, _ ordinal: Int, in namespace: String) -> String {
     "\(pod(instance, ordinal)).\(headlessService(instance)).\(namespace).svc"
   }

@@ -3,7 +3,7 @@ import KubernetesClient
 struct ObjectReference: Sendable, Hashable, CustomStringConvertible {
   var type: ResourceType
   var name: String
-  /// Of a team; nil: the ProgLog's own.
+  /// The namespace of a team; nil: the ProgLog's own.
   var namespace: String?
 
   var description: String { "\(type.kind) \(namespace.map { "\($0)/" } ?? "")\(name)" }

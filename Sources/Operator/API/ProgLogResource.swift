@@ -1,7 +1,7 @@
 import KubernetesClient
 
 extension ResourceType {
-  /// What the operator makes or, for pods and claims, has made by the StatefulSet controller.
+  /// The types of objects that the operator creates, directly or (pods and claims) through the StatefulSet controller.
   static func children(_ capabilities: Capabilities) -> [ResourceType] {
     let everywhere: [ResourceType] = [
       .statefulSet, .service, .configMap, .secret, .serviceAccount, .networkPolicy, .pod, .persistentVolumeClaim,
@@ -9,10 +9,10 @@ extension ResourceType {
     return everywhere + [capabilities.disruptionBudget].compactMap(\.self)
   }
 
-  /// What a log may have in other namespaces than its own.
+  /// The types of objects that a log may have outside its own namespace.
   static let foreign: Set<ResourceType> = [.progLogTopic, .progLogUser, .secret]
 
-  /// What people make for a log in the namespaces of their teams.
+  /// The types of resources that teams create for a log in their namespaces.
   static func ofTeams(_ capabilities: Capabilities) -> [ResourceType] {
     capabilities.hasTeams ? [.progLogTopic, .progLogUser] : []
   }

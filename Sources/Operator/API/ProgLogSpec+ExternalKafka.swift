@@ -5,7 +5,7 @@ extension ProgLogSpec {
   struct ExternalKafka: Sendable, Hashable {
     var bootstrapHost: String?
     var bootstrapPort: Int64?
-    /// Of the Service in front of all servers; nil: Kubernetes chooses.
+    /// The node port of the Service in front of all servers; nil: Kubernetes chooses.
     var bootstrapNodePort: Int64?
     /// A template, in which `{pod}` and `{ordinal}` are replaced.
     var brokerHost: String?
@@ -30,7 +30,7 @@ extension ProgLogSpec {
 }
 
 extension ProgLogSpec.ExternalKafka {
-  /// What Kubernetes' API server allocates unless it is configured otherwise.
+  /// The range from which Kubernetes' API server allocates node ports by default.
   static let nodePorts: ClosedRange<Int64> = 30_000...32_767
   private static let ports: ClosedRange<Int64> = 1...65_535
 

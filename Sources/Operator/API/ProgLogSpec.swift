@@ -25,7 +25,7 @@ struct ProgLogSpec: Sendable, Hashable {
   var users: [User] = []
   var pods = PodSettings()
   var additions = PodAdditions()
-  /// Of every object that is made for the log.
+  /// The labels and annotations of every object that is created for the log.
   var common = Metadata()
   var serviceAccount = ServiceAccountSettings()
   var networkPolicy = NetworkPolicySettings()
@@ -39,7 +39,7 @@ struct ProgLogSpec: Sendable, Hashable {
   var kafka = Kafka()
   /// Where the log is copied to all the time; nil: nowhere.
   var archive: Archive?
-  /// What a new log begins with; nil: nothing.
+  /// The archive that a new log is restored from; nil: it starts empty.
   var restore: Restore?
 
   struct Kafka: Sendable, Hashable {
@@ -47,7 +47,7 @@ struct ProgLogSpec: Sendable, Hashable {
     var usersSecret: String?
     /// Whether ProgLogUsers can have generated passwords.
     var hasUserPasswords = false
-    /// Of topics that are created when a client first names them; nil: they are not.
+    /// The partition count of topics that are created when a client first names them; nil: none are created that way.
     var autoCreatePartitions: Int64?
   }
 
@@ -122,14 +122,15 @@ struct ProgLogSpec: Sendable, Hashable {
     /// CIDRs; of load balancers.
     var loadBalancerSourceRanges: [String] = []
     var loadBalancerClass: String?
-    /// Of the types that are reached from outside; nil: as Kubernetes has it, and as somebody may have set it.
+    /// The policy for Service types that are reachable from outside; nil: keep Kubernetes' default, or the value that
+    /// somebody else has set.
     var externalTrafficPolicy: TrafficPolicy?
   }
 
   /// The Services of single pods.
   struct Access: Sendable, Hashable {
     var common = ServiceSettings(type: .loadBalancer)
-    /// What is different for single pods, by their names.
+    /// The settings that differ for individual pods, by pod name.
     var overrides: [String: Override] = [:]
 
     struct Override: Sendable, Hashable {
@@ -148,12 +149,13 @@ struct ProgLogSpec: Sendable, Hashable {
 
   struct TLS: Sendable, Hashable {
     var mode = Mode.managed
-    /// Of certificates that the operator issues, in seconds.
+    /// The lifetime of certificates that the operator issues, in seconds.
     var leafLifetime: Int64 = 90 * 86_400
     /// For how long both authorities are trusted before the next stage of a roll: by then every client must have read the
     /// bundle. In seconds.
     var trustGracePeriod: Int64 = 600
-    /// Of the mode Secrets: `NAME-0`, … hold `tls.crt`, `tls.key` and `ca.crt` of each server; `ADMIN` those of the operator.
+    /// The Secrets' names in the mode Secrets: `NAME-0`, … hold `tls.crt`, `tls.key` and `ca.crt` of each server;
+    /// `ADMIN` holds those of the operator.
     var secretPrefix: String?
     var adminSecret: String?
     /// Further names and IP addresses of every server's certificate.
@@ -216,14 +218,14 @@ struct ProgLogSpec: Sendable, Hashable {
     var terminationGracePeriodSeconds: Int64 = 60
   }
 
-  /// What a person adds to the pods, each in the words of a pod's spec.
+  /// A user's additions to the pods, each written as in a pod's spec.
   struct PodAdditions: Sendable, Hashable {
     /// Variables of logd's environment.
     var environment: [JSONValue] = []
     var sidecars: [JSONValue] = []
     var initContainers: [JSONValue] = []
     var volumes: [JSONValue] = []
-    /// Of logd's container.
+    /// Additional mounts of logd's container.
     var volumeMounts: [JSONValue] = []
   }
 
@@ -252,13 +254,13 @@ struct ProgLogSpec: Sendable, Hashable {
     var prefix: String
     var limits = Limits()
 
-    /// What these topics may use together; nil: as much as there is.
+    /// The limits that these topics share; nil: unlimited.
     struct Limits: Sendable, Hashable {
       /// Bytes a second.
       var produceRate: Int64?
       var consumeRate: Int64?
       var partitions: Int64?
-      /// What they may be set to keep, in bytes.
+      /// The total size that they may be configured to retain, in bytes.
       var keptBytes: Int64?
     }
   }

@@ -250,7 +250,7 @@ extension SpecReader {
 struct InvalidSpec: Error, Hashable, CustomStringConvertible {
   /// The path of the field, such as `spec.storage.size`.
   var field: String
-  /// What is wrong with it and what is allowed.
+  /// An explanation of the mistake and of the values that are allowed.
   var message: String
 
   var description: String { "\(field) \(message)" }

@@ -1,19 +1,20 @@
 import Certificates
 
-/// What Kubernetes and certificates take for a name, an address or a key. The CRD says the same by patterns, as far as those can.
+/// The syntax of names, addresses and keys in Kubernetes and in certificates. The CRD has the same rules, as far as
+/// patterns can express them.
 enum Syntax {
   /// RFC 1123: of a Service, a user, one part of a host's name.
   static func isLabel(_ text: String) -> Bool { text.utf8.count <= 63 && isNamePart(text[...]) }
 
-  /// Of a client: `alice`, `ada@example.com`. What a certificate's common name holds (RFC 5280: 64 characters), without what looks
-  /// like something else.
+  /// Whether the text can name a client: `alice`, `ada@example.com`. It must fit a certificate's common name (RFC 5280:
+  /// 64 characters) and have no characters that could be mistaken for something else.
   static func isUserName(_ text: String) -> Bool {
     guard let first = text.utf8.first, let last = text.utf8.last else { return false }
     return text.utf8.count <= 64 && isAlphanumeric(first) && isAlphanumeric(last)
       && text.utf8.allSatisfy { isAlphanumeric($0) || "-_.@+".utf8.contains($0) }
   }
 
-  /// What most objects may be called.
+  /// Whether the text is a valid name for most kinds of objects.
   static func isObjectName(_ text: String) -> Bool {
     text.utf8.count <= 253 && text.split(separator: ".", omittingEmptySubsequences: false).allSatisfy(isNamePart)
   }
@@ -32,7 +33,7 @@ enum Syntax {
       && text.utf8.allSatisfy { isAlphanumeric($0) || "-_.".utf8.contains($0) }
   }
 
-  /// Of the environment, as every version of Kubernetes takes it.
+  /// Whether every version of Kubernetes accepts the text as the name of an environment variable.
   static func isVariableName(_ text: String) -> Bool {
     guard let first = text.utf8.first, !(UInt8(ascii: "0")...UInt8(ascii: "9")).contains(first) else { return false }
     return text.utf8.allSatisfy { isAlphanumeric($0) || "-_.".utf8.contains($0) }
@@ -66,7 +67,7 @@ enum Syntax {
     return units[text.dropFirst(digits.count)].map { $0 * number }
   }
 
-  /// Of a topic, in characters.
+  /// The maximum length of a topic's name, in characters.
   static let longestTopicName = 249
 
   /// Kafka's rule: letters, digits, `.`, `_` and `-`.

@@ -37,7 +37,7 @@ struct TopicSpec: Sendable, Hashable {
     try readConfig(reader)
   }
 
-  /// What the spec makes of a topic's cleanup.
+  /// Returns a topic's cleanup settings with the spec applied to them.
   func cleanup(from present: TopicCleanup = TopicCleanup()) -> TopicCleanup {
     var cleanup = present
     cleanup.policy = cleanupPolicy ?? present.policy

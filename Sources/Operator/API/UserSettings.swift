@@ -1,6 +1,6 @@
 import KubernetesClient
 
-/// What a ProgLogUser asks for beside its rules.
+/// The settings of a ProgLogUser other than its rules.
 struct UserSettings: Sendable, Hashable {
   /// How its Kafka clients identify themselves.
   enum Authentication: String, CaseIterable {

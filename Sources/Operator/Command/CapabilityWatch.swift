@@ -88,7 +88,7 @@ extension ResourceType {
 }
 
 extension Capabilities {
-  /// What discovery is asked about.
+  /// The resource types to look up by API discovery.
   static let questions = [ResourceType.disruptionBudget, .disruptionBudgetBeta, .podMonitor, .progLogTopic]
 
   /// `unhealthyPodEvictionPolicy` is on without being asked for from here on. An older server would drop the field
@@ -96,7 +96,8 @@ extension Capabilities {
   private static let unhealthyPodEviction = APIDiscovery.ServerVersion(major: 1, minor: 27)
   private static let namespaceNames = APIDiscovery.ServerVersion(major: 1, minor: 21)
 
-  /// What was found; where that is unknown, what was known before, but for disruption budgets.
+  /// Returns the capabilities that discovery found. An unknown one keeps its previous value, except for disruption
+  /// budgets.
   func updated(by discovery: APIDiscovery) -> Capabilities {
     var new = self
     switch (discovery.serves(.disruptionBudget), discovery.serves(.disruptionBudgetBeta)) {
@@ -128,7 +129,7 @@ final class DiscoveredController: Service {
     self.make = make
   }
 
-  /// What is not known yet, as `/readyz` says it.
+  /// The names of everything that is not loaded yet, as `/readyz` lists them.
   var unsynced: [String] { made.withLock { $0?.unsynced } ?? ["the API server's capabilities"] }
 
   func run() async throws {

@@ -4,7 +4,7 @@ import Hummingbird
 import Logging
 import Telemetry
 
-/// What the kubelet and Prometheus ask of the operator itself.
+/// The HTTP server for the operator's own probes (for the kubelet) and metrics (for Prometheus).
 enum OpsServer {
   /// - Parameter unsynced: the collections that are not yet in the caches.
   static func make(
@@ -49,7 +49,7 @@ extension HostPort {
   /// All addresses, of IPv4 too.
   static let everywhere = "::"
 
-  /// What to bind on this machine: where the kernel was told to do without IPv6, everywhere is all of IPv4.
+  /// The address to bind on this machine: if IPv6 is disabled in the kernel, `::` becomes `0.0.0.0`.
   func bindable(hasIPv6: Bool) -> HostPort {
     host == Self.everywhere && !hasIPv6 ? HostPort(host: "0.0.0.0", port: port) : self
   }

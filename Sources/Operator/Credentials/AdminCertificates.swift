@@ -4,7 +4,7 @@ import KubernetesClient
 import Synchronization
 import X509
 
-/// What the operator shows to servers when it administers them, and whom it trusts. PEM.
+/// The certificate and key with which the operator administers servers, and the authorities that it trusts, as PEM.
 struct AdminCredentials: Sendable, Hashable {
   var authorities: String
   var certificate: String

@@ -3,7 +3,8 @@ import FoundationEssentials
 import KubernetesClient
 import X509
 
-/// What the authority's Secret holds: one key that signs, in a roll a second one, and whom everybody is to trust.
+/// The contents of the authority's Secret: the signing key, a second key during a roll, and the authorities that
+/// everybody should trust.
 ///
 ///     stage      signs   next   trusted
 ///     lost       –       –      whatever is left
@@ -48,7 +49,7 @@ struct AuthorityState: Sendable {
   /// Who signs what must be made now.
   var issuer: CertificateAuthority? { signing ?? next }
 
-  /// What is wrong with a Secret that has an authority all the same.
+  /// The defect of a Secret that has an authority but omits it from the trust bundle.
   var damage: String? {
     let keys = [signing, next].compactMap { $0?.certificate }
     return keys.first { !trusted.contains($0) }.map { "\(Names.trustKey) lacks \($0.subject)" }

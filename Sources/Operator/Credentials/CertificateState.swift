@@ -13,12 +13,12 @@ struct CertificateState: Sendable {
   /// By the user's name; of those only that are to have one.
   let users: [String: CertificateSecret]
   let time: Int64
-  /// What is trusted, as every Secret is to have it; nil without an authority.
+  /// The trust bundle that every Secret should have; nil without an authority.
   let trustText: String?
   /// All that is asked for: of the servers, and of each user by name.
   let serverRequests: [LeafRequest]
   let userRequests: [String: LeafRequest]
-  /// What there is for each.
+  /// The existing key pair for each request, or the reason why there is none.
   private let found: [LeafRequest: Result<KeyPair, LeafProblem>]
   private let answers: [MemberAnswer]
 
@@ -53,7 +53,7 @@ struct CertificateState: Sendable {
     }
   }
 
-  /// What is wrong with the certificate that there is.
+  /// The problem with the existing certificate, if it has one.
   ///
   /// Without an authority that signs, only what is of no use at all is made anew: the next one is not trusted by all
   /// yet.

@@ -27,7 +27,7 @@ struct CertificatesInUse {
       }
   }
 
-  /// What is to be done for them, waited for or refused.
+  /// The steps for these certificates: actions, waits and refusals.
   var steps: [Step] {
     switch source {
     case .managed(let managed): managed.steps + surplusUsers

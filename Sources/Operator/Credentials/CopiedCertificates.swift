@@ -4,7 +4,7 @@ import KubernetesClient
 import ProgLogClient
 import X509
 
-/// What the servers' Secret is to hold when its certificates come from Secrets that somebody else writes.
+/// The desired contents of the servers' Secret when its certificates come from Secrets that somebody else writes.
 ///
 /// Others renew when they like, and may change their authority between two pods. So trust goes ahead here as well: a
 /// certificate of an authority that is new waits until every server trusts it, and an authority that is in no Secret
@@ -12,7 +12,7 @@ import X509
 struct CopiedCertificates {
   private let builder: ObjectBuilder
   private let observation: Observation
-  /// What the servers use at the moment.
+  /// The Secret that the servers currently use.
   let server: CertificateSecret
   private var pairs: [String: KeyPair] = [:]
   private var trusted: [Certificate] = []
@@ -44,7 +44,7 @@ struct CopiedCertificates {
     return data
   }
 
-  /// Of the certificates, which tell their keys.
+  /// A fingerprint of the certificates alone, since they identify their keys.
   var digest: String {
     let certificates = (data ?? [:]).filter { $0.key.hasSuffix(".crt") }
     return Fingerprint(.object(certificates.mapValues { .string($0) })).text
@@ -122,7 +122,7 @@ extension CopiedCertificates {
     return sources
   }
 
-  /// What a pod shows now, if it may.
+  /// The key pair that a pod presents now, if it is valid and trusted.
   private func current(_ pod: String) -> KeyPair? {
     let keys = (Names.nodeCertificate(pod), Names.nodeKey(pod))
     guard let pair = try? KeyPair(server.contents, certificate: keys.0, key: keys.1),
@@ -153,7 +153,7 @@ extension CopiedCertificates {
     pairs[pod] = waits.isEmpty ? source.pair : current
   }
 
-  /// What has to happen before somebody may show what an authority has signed.
+  /// The waits that must end before anybody may present a certificate that `anchor` has signed.
   private func waits(before anchor: Certificate) -> [Step] {
     let because = "it does not trust \(anchor.subject) yet"
     guard server.trusted.contains(anchor) else { return [wait(.secret, reference.name, because)] }

@@ -39,7 +39,7 @@ extension CertificateWork.LeafRequest {
 }
 
 extension ObjectBuilder {
-  /// What every pod shows: to other nodes, and to clients.
+  /// The requests for each pod's two certificates: one to present to other nodes, and one to clients.
   var serverRequests: [CertificateWork.LeafRequest] {
     inputs.ordinals.flatMap { ordinal in
       let pod = Names.pod(name, ordinal)

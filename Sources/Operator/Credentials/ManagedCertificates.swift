@@ -3,8 +3,8 @@ import FoundationEssentials
 import KubernetesClient
 import X509
 
-/// What is to be done for certificates of an own authority. Everything follows from what is in the Secrets, so that the
-/// operator may stop anywhere.
+/// Plans the steps for certificates from the operator's own authority. They follow from the Secrets' contents alone, so
+/// the operator may stop at any point.
 ///
 /// First the authority, then what it signs and who is trusted, in every Secret; and only when all that is there, the
 /// next stage of a roll. Trust goes ahead of what relies on it: nobody is shown a certificate before trusting its
@@ -114,7 +114,7 @@ extension ManagedCertificates {
     guard secret.object != nil else {
       return step(.issueForServers(requests, keep: []), name, .certificateMissing, "it does not exist", secret)
     }
-    // What is there can be judged only by an authority.
+    // The existing certificates cannot be checked without an authority.
     guard state.authority.stage != .lost else { return nil }
     let problems = requests.compactMap { request in state.problem(request).map { (request, $0) } }
     let stale = Set(problems.map(\.0))

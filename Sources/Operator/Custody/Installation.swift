@@ -25,7 +25,7 @@ struct Installation: Sendable, Hashable, CustomStringConvertible {
   var description: String { lease.description }
 }
 
-/// What the Lease of another installation tells: whether that one is still there.
+/// An observation of another installation's Lease, which shows whether that installation still runs.
 struct LeaseSighting: Sendable, Hashable {
   typealias Instant = ContinuousClock.Instant
 
@@ -58,7 +58,7 @@ struct LeaseSighting: Sendable, Hashable {
     }
   }
 
-  /// Of a Lease that we may not read.
+  /// Creates a sighting of a Lease that we may not read.
   init(unreadable why: String, at now: Instant) { (finding, since, time) = (.unreadable(why), now, now) }
 
   /// Why the installation must be taken for one that runs, in a clause; nil: it is gone.
@@ -75,7 +75,7 @@ struct LeaseSighting: Sendable, Hashable {
   }
 }
 
-/// What an installation does about a ProgLog that it sees.
+/// An installation's decision whether to serve a ProgLog that it sees.
 enum Custody: Sendable, Hashable {
   /// It serves it.
   case ours

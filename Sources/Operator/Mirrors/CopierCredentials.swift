@@ -3,7 +3,8 @@ import FoundationEssentials
 import KubernetesClient
 import X509
 
-/// What a copier shows to the servers: an administrator's certificate, which needs no line in the access list.
+/// The credentials that a copier presents to the servers: an administrator's certificate, which needs no line in the
+/// access list.
 enum CopierCredentials {
   /// Nothing revokes it when its mirror is deleted, so it is short; its last third outlasts a weekend without an operator.
   private static let lifetime = Duration.seconds(9 * 24 * 60 * 60)

@@ -34,7 +34,7 @@ struct MirrorHealth: Error, Hashable {
 
   init(_ reason: Reason, _ message: String) { (self.reason, self.message) = (reason, message) }
 
-  /// Of a mirror whose objects are as they should be.
+  /// Determines the health of a mirror whose objects are up to date.
   /// - Parameter time: in seconds since 1970.
   init(_ seen: MirrorObservation, time: Int64) {
     switch seen.answer {

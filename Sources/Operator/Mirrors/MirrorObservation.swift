@@ -1,6 +1,6 @@
 import KubernetesClient
 
-/// What is known of one ProgLogMirror beside its log; all that its plan may depend on.
+/// The observed state of one ProgLogMirror, apart from its log; all that its plan may depend on.
 struct MirrorObservation: Sendable {
   var resource: KubernetesObject
   var sourceSecret: KubernetesObject?
@@ -9,7 +9,7 @@ struct MirrorObservation: Sendable {
   var pods: [KubernetesObject] = []
   var answer = Answer.silent("the log has no leader")
 
-  /// What the log's leader says of the mirror, or why it says nothing.
+  /// The description of the mirror from the log's leader, or the reason why there is none.
   enum Answer: Sendable, Hashable {
     case described(MirrorDescription)
     case silent(String)

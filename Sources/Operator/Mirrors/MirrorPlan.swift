@@ -1,7 +1,7 @@
 import KubernetesClient
 import ProgLogClient
 
-/// What is to be written for a ProgLogMirror, and how it is doing. Pure.
+/// The objects to write for a ProgLogMirror, and the mirror's health. Computing it has no side effects.
 struct MirrorPlan {
   /// To be applied in this order; none when all is as the spec asks.
   private(set) var writes: [DesiredObject] = []

@@ -16,7 +16,7 @@ struct Difference: Hashable, CustomStringConvertible {
 }
 
 extension DesiredObject {
-  /// What an apply leaves though it must not be there, as a merge patch.
+  /// A merge patch that removes the unwanted fields that an apply leaves behind.
   func removals(from stored: KubernetesObject) -> JSONValue? { Comparison().removals(object.spec, stored.spec) }
 }
 
@@ -28,8 +28,8 @@ private struct Comparison {
   var isExact = false
   var isMap = false
 
-  /// What is one value, in which the server fills in nothing: a peer or port range that somebody adds changes whom a policy lets in, a
-  /// label whom a Service finds or where a pod may run.
+  /// Fields that are compared as a whole, and in which the server fills in nothing. An added peer or port range changes
+  /// whom a policy admits; an added label changes which pods a Service selects or where a pod may run.
   private static let exactFields: Set<String> = ["ingress", "selector", "podSelector", "nodeSelector"]
 
   /// Their keys are people's, and an empty value is one.
@@ -105,7 +105,7 @@ private struct Comparison {
   private func first(_ desired: [JSONValue], _ observed: [JSONValue], at path: String) -> String? {
     // An empty list has elements of any kind; what stands in its place tells.
     let elements = desired.isEmpty ? observed : desired
-    // Of mounts a volume may have several.
+    // `mountPath` comes before `name` because a volume may have several mounts.
     for name in ["uid", "mountPath", "name"] where !isExact && elements.allSatisfy({ $0[name]?.string != nil }) {
       for element in desired {
         let id = element[name]?.string ?? ""

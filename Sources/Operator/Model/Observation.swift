@@ -1,14 +1,14 @@
 import KubernetesClient
 import ProgLogClient
 
-/// What is known of one ProgLog and its objects at one moment; all that a plan may depend on.
+/// The observed state of one ProgLog and its objects at one moment; all that a plan may depend on.
 struct Observation: Sendable, Hashable {
   var resource: KubernetesObject
   /// Every object that has a name which we need, ours or not, and every object that bears the ProgLog's labels.
   var objects: [ObjectReference: KubernetesObject] = [:]
   /// Objects that were looked up and do not exist. Those that the operator may not read are not among them.
   var absent: Set<ObjectReference> = []
-  /// What the server in each pod answered, by the pod's name. A pod that is not here was not asked: it does not run.
+  /// The answer of each pod's server, by pod name. A pod that is missing here is not running, and was not asked.
   var answers: [String: MemberAnswer] = [:]
   /// Steps that were refused a moment ago and are not to be tried again yet, in the words of whoever refused them.
   var refusals: [Step.Action: String] = [:]
@@ -18,9 +18,9 @@ struct Observation: Sendable, Hashable {
   var turn = RolloutTurns.Turn.none
   /// In seconds since 1970; certificates end at some time.
   var time: Int64 = 0
-  /// What the API server can do.
+  /// The features that the API server supports.
   var capabilities = Capabilities()
-  /// Of the kinds of routes that were listed.
+  /// The API server's support for each kind of route that was listed.
   var routeSupport: [RouteKind: RouteSupport] = [:]
 
   var identity: Identity { Identity(resource) }
@@ -35,7 +35,7 @@ struct Observation: Sendable, Hashable {
     objects.filter { $0.key.type == type && $0.key.namespace == nil }.values.sorted { $0.name < $1.name }
   }
 
-  /// What people have made for the log, in any namespace; the oldest first.
+  /// The resources of one type that teams have created for the log, in any namespace, oldest first.
   func ofTeams(_ type: ResourceType) -> [KubernetesObject] {
     objects.filter { $0.key.type == type }.values.sorted(by: KubernetesObject.isOlder)
   }
@@ -60,7 +60,7 @@ struct Observation: Sendable, Hashable {
   }
 }
 
-/// What a server says of itself and of its cluster, or why it says nothing.
+/// A server's report on itself and its cluster, or the reason why it gave none.
 enum MemberAnswer: Sendable, Hashable {
   case report(NodeReport)
   case silent(String)
@@ -80,7 +80,7 @@ extension KubernetesObject {
       ?? false
   }
 
-  /// Of a pod that no node was found for, in seconds since 1970.
+  /// The time since which no node could be found for this pod, in seconds since 1970.
   var unschedulableSince: Int64? {
     guard let scheduled = condition("PodScheduled"), scheduled["reason"]?.string == "Unschedulable" else { return nil }
     return scheduled["lastTransitionTime"]?.string.flatMap(OperatorClock.seconds(of:))

@@ -7,7 +7,7 @@ struct OperatorClock: Sendable {
 
   static let system = OperatorClock { Int64(Date.now.timeIntervalSince1970) }
 
-  /// Of a time as RFC 3339.
+  /// Converts an RFC 3339 time to seconds since 1970.
   static func seconds(of text: String) -> Int64? {
     (try? Date(text, strategy: .iso8601)).map { Int64($0.timeIntervalSince1970) }
   }

@@ -25,7 +25,7 @@ struct RolloutTurns: Sendable, Hashable {
     case waiting(String)
   }
 
-  /// What a look at a log has shown.
+  /// A log's need for a rollout, as it was last observed.
   struct Wish: Sendable, Hashable {
     var change: TemplateChange?
     /// Whether servers are still to come back from a change that had its turn.

@@ -8,7 +8,7 @@ struct Step: Sendable, Hashable {
   var reason: Reason
   /// Says why in a clause that can follow `because`.
   var because: String
-  /// What must be true before this step may be taken; nil when it may be taken now.
+  /// The condition that must hold before this step may be taken; nil when it may be taken now.
   var heldBackBy: String?
   /// In whose words it was refused, if it was tried.
   var refusal: String?
@@ -38,7 +38,7 @@ struct Step: Sendable, Hashable {
     case refuse
   }
 
-  /// What is asked of a member by the admin API; `at` is the pod that is asked.
+  /// A request to a member's admin API; `at` is the pod that receives it.
   enum MembershipChange: Sendable, Hashable {
     case bootstrap(at: String, clusterID: String)
     case add(NodeIdentity, address: String, at: String)
@@ -54,7 +54,7 @@ struct Step: Sendable, Hashable {
     case endHold(until: Int64, at: String)
   }
 
-  /// What a quorum's loss was decided on: the node refuses when it finds anything else.
+  /// The state on which the decision to recover from a lost quorum was based. The node refuses if it finds another.
   struct RecoveryClaim: Sendable, Hashable {
     /// The cluster that is given up, and the one that goes on.
     var clusterID: String
@@ -218,7 +218,7 @@ extension Step.MembershipChange {
     }
   }
 
-  /// What follows the pod's name in a step's title.
+  /// The text that follows the pod's name in a step's title.
   fileprivate var complement: String {
     switch self {
     case .add: " as a learner"

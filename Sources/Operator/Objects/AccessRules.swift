@@ -13,18 +13,18 @@ extension AccessRules {
   static let sourceModelFile = "model.conf"
   static let sourcePolicyFile = "policy.csv"
 
-  /// What a ConfigMap that `spec.acl.configMap` names holds; nil unless it has both files.
+  /// Reads the rules from the ConfigMap that `spec.acl.configMap` names; nil unless it has both files.
   init?(copying configMap: KubernetesObject) {
     self.init(configMap, model: Self.sourceModelFile, policy: Self.sourcePolicyFile)
   }
 
-  /// What our own ConfigMap says now: a source that is missing for a while must not shut everybody out.
+  /// Reads the current rules from our own ConfigMap: a source that is missing for a while must not lock everybody out.
   init?(inForceIn configMap: KubernetesObject) {
     self.init(configMap, model: Names.aclModelFile, policy: Names.aclPolicyFile)
   }
 
-  /// What logd would refuse, with the place and what to do about it. Servers that run would keep their rules; one that
-  /// starts would not, and an access list is no reason to lose servers.
+  /// The error with which logd would refuse these rules, with its location and remedy. Running servers would keep their
+  /// rules, but a starting one would not, and an access list is no reason to lose servers.
   var problem: String? {
     do throws(PolicyError) {
       _ = try AccessPolicy(

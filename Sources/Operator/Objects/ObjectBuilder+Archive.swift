@@ -1,7 +1,7 @@
 import Basics
 import KubernetesClient
 
-/// What an archive and a restore add to the pods.
+/// The additions to the pods for an archive and a restore.
 extension ObjectBuilder {
   /// A bucket as one container reaches it.
   struct BucketAccess {

@@ -1,7 +1,7 @@
 import KubernetesClient
 
 extension ObjectBuilder {
-  /// What logd reads: `logd.yaml` when it starts, the other files again whenever they change.
+  /// The ConfigMap that logd reads: `logd.yaml` when it starts, the other files again whenever they change.
   func configMap() -> DesiredObject {
     var files = [
       Names.configurationFile: inputs.settingsInForce?.text ?? configurationText(),
@@ -44,8 +44,8 @@ extension ObjectBuilder {
     return header + "topics:\n" + lines.sorted { $0.key < $1.key }.map(\.value).joined()
   }
 
-  /// What the pods' annotation has, so that another one restarts them: of the settings alone, not of what is said about
-  /// them, since another version of the operator may say it otherwise.
+  /// The fingerprint in the pods' annotation, so that a change restarts them. It covers the settings but not their
+  /// comments, which another version of the operator may word differently.
   var configurationFingerprint: String { Fingerprint(lines).text }
 
   /// The first line of each file.
@@ -123,7 +123,8 @@ extension String {
 }
 
 extension ObjectBuilder {
-  /// What the servers are given. A ConfigMap that is named and not there grants nothing.
+  /// The access rules that the servers are given. If the named ConfigMap is missing, the rules in force stay; without
+  /// any, nothing is granted.
   var grantedAccess: AccessRules {
     if spec.acl.configMap == nil {
       return AccessRules(

@@ -1,7 +1,7 @@
 import Basics
 import KubernetesClient
 
-/// What Kafka's clients add to a log's objects.
+/// The additions to a log's objects for Kafka clients.
 extension ObjectBuilder {
   /// - Parameter nodePort: of the external port.
   func kafkaServicePorts(_ ports: [Port], nodePort: Int64? = nil) -> [JSONValue] {

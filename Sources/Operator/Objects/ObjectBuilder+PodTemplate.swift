@@ -148,7 +148,8 @@ extension ObjectBuilder {
     return .array(mounts + spec.additions.volumeMounts)
   }
 
-  /// What differs between pods, and where their certificates are. A variable can only use those before it.
+  /// The environment variables: settings that differ between pods, and the paths of their certificates. A variable can
+  /// only use those before it.
   private func environment() -> JSONValue {
     let service = "\(Names.headlessService(name)).\(identity.namespace).svc"
     var variables = [

@@ -60,7 +60,7 @@ struct CertifiedUser: Sendable, Hashable {
 }
 
 extension ObjectBuilder {
-  /// What a user's Secret tells beside certificate and key: where the servers are, and how `logctl` reaches them.
+  /// The entries of a user's Secret besides certificate and key: the servers' addresses and a `logctl` configuration.
   /// - Parameter data: the Secret's texts, with the certificates.
   func contact(_ data: (String) -> String?) -> [String: String] {
     let outside = outsideAddresses.map(\.address)
@@ -108,7 +108,7 @@ extension Names {
   // MARK: Types of Secrets
 
   static let opaqueSecret = "Opaque"
-  /// Of users' Secrets, which many programs know how to read.
+  /// The type of users' Secrets, which many programs know how to read.
   static let tlsSecret = "kubernetes.io/tls"
 
   static func copiedSecret(_ prefix: String, _ ordinal: Int) -> String { "\(prefix)-\(ordinal)" }

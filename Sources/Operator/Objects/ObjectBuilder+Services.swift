@@ -1,8 +1,8 @@
 import KubernetesClient
 
-/// What Services have in common.
+/// The parts that Services have in common.
 extension ObjectBuilder {
-  /// What the Services that clients come to have in common.
+  /// The common spec of the Services that clients connect to.
   /// - Parameters:
   ///   - settings: of which only those are used that the type has: the API server refuses the others.
   ///   - kafkaNodePort: of the external port.
@@ -35,7 +35,7 @@ extension ObjectBuilder {
     return service
   }
 
-  /// What `appProtocol` says of a port that speaks `plaintext` where there is no TLS.
+  /// The `appProtocol` of a port whose protocol without TLS is `plaintext`.
   ///
   /// With TLS it is `tls` in every Service, whatever is inside: to Istio's sidecars `http` and `grpc` mean plaintext, and the name of
   /// the port would where `appProtocol` is missing. Not `https`, which Azure's load balancers would probe without a certificate.

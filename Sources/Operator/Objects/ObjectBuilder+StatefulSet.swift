@@ -56,9 +56,9 @@ extension ObjectBuilder {
     return ["metadata": ["name": .string(Names.dataVolume), "labels": .object(labels)], "spec": claim]
   }
 
-  /// What we say about a claim: how much it asks for, and whether it goes when the ProgLog goes. An owner reference lets
-  /// Kubernetes' garbage collector do that, also while no operator runs; applying without one gives up ours and leaves those of
-  /// others. The size is always named: what an apply no longer names it takes away.
+  /// The fields that we apply to a claim: its size, and whether it is deleted with the ProgLog. An owner reference lets
+  /// Kubernetes' garbage collector delete it, even while no operator runs; applying without one removes ours and leaves
+  /// those of others. The size is always included, because an apply removes the fields that it no longer names.
   func claim(of claim: KubernetesObject, isReplaced: Bool = false) -> DesiredObject {
     let type = ResourceType.persistentVolumeClaim
     var metadata: JSONValue = [

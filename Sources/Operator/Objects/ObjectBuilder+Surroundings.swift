@@ -49,7 +49,7 @@ extension ObjectBuilder {
     return clients + [["namespaceSelector": namespaces, "podSelector": pods]]
   }
 
-  /// What the operator's own pods are called, by its chart and its manifests.
+  /// The name label that the operator's chart and manifests give its own pods.
   private static let operatorApplication: JSONValue = "proglog-operator"
 
   private static func policyPort(_ port: Port, protocol: String = "TCP") -> JSONValue {

@@ -50,12 +50,12 @@ struct ObjectBuilder {
 }
 
 extension ObjectBuilder {
-  /// What the objects depend on beside the spec: what was observed, and what the planner makes of it.
+  /// The inputs to the objects besides the spec: observations, and the planner's conclusions from them.
   struct Inputs {
     var capabilities = Capabilities()
-    /// What the servers run with, which is not at once what the spec asks for.
+    /// The TLS mode that the servers run with, which may lag behind the spec.
     var tlsMode = ProgLogSpec.TLS.Mode.disabled
-    /// What the servers understand.
+    /// The version of the settings that the servers understand.
     var settingsVersion = SettingsVersion.current
     /// Pods that are there or are to be: while the cluster shrinks, more than the spec asks for.
     var ordinals = 0..<1
@@ -75,7 +75,8 @@ extension ObjectBuilder {
     var hasCluster = false
     /// `Names.restartAnnotation` of the ProgLog. Pods that were made under another one are restarted.
     var restartToken: String?
-    /// What the ConfigMap that `spec.acl.configMap` names holds; nil: it is not there, and then nobody may do anything.
+    /// The rules from the ConfigMap that `spec.acl.configMap` names or, if it is missing or invalid, those in force.
+    /// Nil: there are neither, and then nobody may do anything.
     var accessFiles: AccessRules?
     /// ProgLogUsers that name the log.
     var teams = TeamUsers()
@@ -88,7 +89,8 @@ extension ObjectBuilder {
     var isInTurn = false
     /// Whether the StatefulSet that is there keeps the template that it has.
     var isTemplateKept = false
-    /// What a server finds that is made anew meanwhile: one of an older image may not know today's settings.
+    /// The settings for a server that is recreated while the template is kept: an older image may not know the newest
+    /// settings.
     var settingsInForce: (text: String, version: String?)?
   }
 }
@@ -116,7 +118,7 @@ extension ObjectBuilder {
   }
 }
 
-/// What a ProgLog gets where its spec is silent; set on the operator's command line.
+/// The defaults for fields that a ProgLog's spec omits; set on the operator's command line.
 struct OperatorDefaults: Sendable, Hashable {
   /// The image of logd.
   var image: String

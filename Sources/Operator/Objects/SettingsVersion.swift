@@ -1,14 +1,14 @@
-/// What `logd.yaml` may hold. A server does not start on a setting that it does not know, and where `spec.image` names the image
-/// it may be older than the operator.
+/// The version of the settings that `logd.yaml` may hold. A server does not start with a setting that it does not know,
+/// and an image that `spec.image` names may be older than the operator.
 enum SettingsVersion: Int, Comparable {
-  /// Of 0.1.0.
+  /// The settings of 0.1.0.
   case first = 1
-  /// Of 0.2.0: `client-addresses-file`.
+  /// The settings of 0.2.0, which adds `client-addresses-file`.
   case second = 2
 
   static let current = Self.second
 
-  /// Of the release that an image's tag names, such as `registry:5000/proglog/logd:0.1.0`; nil where it names none.
+  /// The version for the release in an image's tag, such as `registry:5000/proglog/logd:0.1.0`; nil if it names none.
   init?(image: String) {
     let name = image.prefix { $0 != "@" }.split(separator: "/").last ?? ""
     guard let colon = name.firstIndex(of: ":") else { return nil }

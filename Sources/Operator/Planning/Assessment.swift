@@ -3,7 +3,7 @@ struct Assessment {
   let observation: Observation
   let contents: Result<Contents, InvalidSpec>
 
-  /// Of a spec that is valid.
+  /// The assessment of a valid spec.
   struct Contents {
     let situation: Situation
     /// All that the spec asks for but the StatefulSet, in the order in which it should be there.

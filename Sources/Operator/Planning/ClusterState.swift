@@ -6,7 +6,7 @@ struct ClusterState: Sendable, Hashable {
   /// A voter that takes entries as they come is behind by what is on its way. In entries.
   static let caughtUpLag: UInt64 = 1024
 
-  /// What servers reported, by pod; those that were silent are not here.
+  /// The servers' reports, by pod. Servers that did not answer are left out.
   var reports: [String: NodeReport] = [:]
   /// Pods that were asked and said nothing, and why.
   var silent: [String: String] = [:]

@@ -14,7 +14,7 @@ struct LeaderMove: Hashable {
 
   struct Target: Hashable {
     var pod: String
-    /// Of the leader that is to hand over.
+    /// The term of the leader that is to hand over.
     var term: Int64
   }
 

@@ -1,6 +1,6 @@
 import KubernetesClient
 
-/// What takes something from the cluster for a while, or changes who is in it: one at a time.
+/// Steps that take something from the cluster for a while or change its membership. They run one at a time.
 extension Planner {
   /// All such steps in their order, of which the first alone may be taken, and none while something that was begun is not
   /// done: a server that comes up, a change of members, a hand-over.
@@ -15,7 +15,7 @@ extension Planner {
     var result: [Step] = []
     for step in mends + membership + replacement {
       result.append(heldBack(step, by: blocker))
-      // What stands in a restart's way is another restart; members may change while a new server's pod starts.
+      // A restart waits for another restart; members may change while a new server's pod starts.
       if case .restart = step.action, let other = goingOrComing.leaving {
         result[result.count - 1] = heldBack(result[result.count - 1], by: "one at a time: Pod \(other) first")
       }

@@ -1,8 +1,8 @@
 import KubernetesClient
 import ProgLogClient
 
-/// What can be done when more voters are gone than a quorum can spare: nothing, by itself. A person who knows that they will not
-/// come back says so with a token, and one survivor goes on.
+/// The loss of more voters than a quorum can spare. Recovery is never automatic: a person who knows that they will not
+/// come back confirms it with a token, and one survivor continues.
 struct QuorumLoss: Sendable, Hashable {
   /// The cluster that has no quorum, and what it would be called afterwards.
   var clusterID: String
@@ -38,7 +38,7 @@ struct QuorumLoss: Sendable, Hashable {
 
   var lostFrom: String { lostAfter.map { "offset \($0)" } ?? "the end of its log" }
 
-  /// What a cluster is called that goes on from an entry of another one: whoever finds it knows where it came from.
+  /// The ID of a cluster that continues from an entry of another. It is derived from both, so its origin can be told.
   static func newClusterID(after clusterID: String, lastIndex: Int64) -> String {
     (1...2).map { Fingerprint("recovered \($0) \(clusterID) \(lastIndex)").text }.joined()
   }
@@ -141,7 +141,7 @@ extension Planner {
       .recover(at: survivor, loss.claim), survivor, .recovering,
       because: "the annotation \(Names.recoverAnnotation) gives up cluster \(loss.clusterID); records from "
         + "\(loss.lostFrom) on may be lost")
-    // What is lost would be told by nobody, should the operator die in between.
+    // Record the loss first: otherwise nobody would report it if the operator died in between.
     if situation.observation.resource.status[path: "recovery", "token"]?.string != loss.token {
       step.heldBackBy = "it must be recorded in status.recovery first"
     }

@@ -26,7 +26,7 @@ extension Planner {
   /// How long the StatefulSet's controller has to make its pods before somebody asks why it does not. In seconds.
   private static let podGrace: Int64 = 5
 
-  /// Of which server a new pod is to be made: one that would be stopped for it now, or one that has none.
+  /// The ordinal of a server that needs a new pod: one that is about to be stopped for it, or one that has none.
   func podToTry(_ steps: [Step], _ situation: Situation) -> Int? {
     guard let statefulSet = situation.statefulSet, !statefulSet.isBeingDeleted else { return nil }
     let stopped = steps.first { step in if case .restart = step.action { step.isExecutable } else { false } }

@@ -52,7 +52,7 @@ extension Planner {
   /// Its probe and our own call may both fail while its server runs: the one for want of a leader, the other on its way.
   private func mend(_ pod: KubernetesObject, _ why: String, _ situation: Situation) -> Step {
     let cluster = situation.cluster
-    // What was down a moment ago, by a cache that lags, may be up again and about to be elected.
+    // A server that a lagging cache shows as down may be up again and about to be elected.
     var step = restart(pod, .notReady, asSeen: true, because: "it is not serving, and \(why)")
     if cluster.hearsVoter(pod.name), !cluster.keepsQuorum(without: [pod.name]) {
       step.heldBackBy = "its leader still hears from it: a quorum of the other voters must be caught up"
@@ -196,7 +196,7 @@ extension Planner {
     (pod.status["containerStatuses"]?.array ?? []).contains { isServer($0) && $0["ready"]?.bool == true }
   }
 
-  /// Of the statuses of a pod's containers.
+  /// Whether an entry in a pod's container statuses is the server's.
   private static func isServer(_ container: JSONValue) -> Bool {
     container["name"].map { $0.string == Names.container } ?? true
   }

@@ -34,7 +34,7 @@ extension Planner {
       || resource.status["observedGeneration"]?.integer != resource.generation
   }
 
-  /// What waits for other logs, told beside all that goes on.
+  /// The step that waits for other logs' rollouts, if any. It is reported beside the steps that go ahead.
   func waitingForTurn(_ situation: Situation) -> [Step] {
     guard case .waiting(let obstacle) = situation.observation.turn, let statefulSet = situation.statefulSet else {
       return []

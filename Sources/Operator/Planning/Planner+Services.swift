@@ -1,6 +1,6 @@
 import KubernetesClient
 
-/// What Kubernetes never changes of a Service.
+/// The handling of a Service's immutable fields.
 extension Planner {
   /// The steps that make everything but the StatefulSet what it should be. The class of a load balancer stays as it was made: asked for
   /// another one, the API server would refuse all that has changed of the Service.

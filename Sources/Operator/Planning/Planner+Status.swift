@@ -7,7 +7,7 @@ extension Planner {
   ///   - steps: what is still to be done.
   ///   - now: the time as RFC 3339, for conditions that change.
   func status(_ assessment: Assessment, steps: [Step], now: String) -> JSONValue {
-    // What stands in the way of a team is told to the team.
+    // A team's obstacles are reported to that team.
     let steps = steps.filter(\.isOfLog)
     let resource = assessment.observation.resource
     var status = resource.status
@@ -16,7 +16,7 @@ extension Planner {
       describe(valid.situation, in: &status)
       describeLeaderZone(valid.situation, steps, in: &status)
       let certificates = valid.certificates.status
-      // Of a map that has lost all that was applied to it, Kubernetes 1.20 makes `null`, which the schema refuses.
+      // Kubernetes 1.20 turns a map that has lost all its applied fields into `null`, which the schema refuses.
       status["certificates"] = certificates == [:] ? .none : certificates
     }
     status["observedGeneration"] = .integer(resource.generation)
@@ -35,8 +35,9 @@ extension Planner {
     return status
   }
 
-  /// Of which generation `Ready` speaks while steps are under way: servers that are ready are none of a new spec yet, and who waits for the
-  /// condition waits for that (`kubectl wait` compares the generations). Nil: the spec has not changed since all was done.
+  /// The generation that `Ready` refers to while steps are under way. Ready servers do not run a new spec yet, and
+  /// whoever waits for the condition waits for that spec (`kubectl wait` compares the generations). Nil: the spec has
+  /// not changed since all steps were done.
   private func generationServed(before resource: KubernetesObject) -> Int64? {
     let previous = resource.condition("Ready")
     let generation = previous?["observedGeneration"]?.integer ?? 0
@@ -111,9 +112,9 @@ extension Planner {
       return Condition(
         "Ready", false, "Hibernated", "spec.hibernated is true: no servers are running, and all data is kept")
     }
-    // What hinders nobody who reads or writes; everything else that is refused or waited for does.
+    // Harmless steps hinder no reader or writer; every other step that is refused or waiting does.
     let obstacles = steps.filter { ($0.isRefused || $0.isWaiting) && !Step.Reason.harmless.contains($0.reason) }
-    // What was refused is why others are waited for.
+    // A refused creation is the reason why other steps wait.
     let refused = steps.first { $0.refusal != nil && $0.isCreation }
     if let step = obstacles.first(where: \.isRefused) ?? (refused == nil ? obstacles.first : nil) {
       return Condition("Ready", false, step.reason.rawValue, step.sentence)

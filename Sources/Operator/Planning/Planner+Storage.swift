@@ -162,7 +162,8 @@ extension Planner {
 
 // MARK: - Volumes that are replaced
 
-/// What no volume can become is had by another one: with three servers or more each gets it in turn, by way of a learner.
+/// Replaces volumes that cannot be changed to match the spec: with three servers or more, each in turn gets a new one
+/// and rejoins as a learner.
 extension Planner {
   private func canReplace(_ situation: Situation) -> Bool { situation.spec.replicas >= 3 }
 
@@ -250,6 +251,6 @@ extension Planner {
 }
 
 extension KubernetesObject {
-  /// Of a claim: whether its server is to get another one.
+  /// Whether this claim's server is to get a new claim.
   var isToBeReplaced: Bool { annotations[Names.replacedAnnotation] != nil }
 }

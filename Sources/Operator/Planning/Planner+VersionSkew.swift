@@ -15,13 +15,14 @@ extension Planner {
     return min(.current, SettingsVersion(rawValue: recorded) ?? .current)
   }
 
-  /// Of the pods where there is no StatefulSet: it is made anew around them when volumes grow.
+  /// The servers' image. Without a StatefulSet it is read from the pods: the StatefulSet is recreated around them when
+  /// volumes grow.
   private static func runningImage(_ observation: Observation) -> String? {
     let pod = observation.statefulSet?.spec[path: "template", "spec"] ?? observation.pods.first?.spec
     return pod.flatMap(serverImage)?.string
   }
 
-  /// Of a pod's spec, whatever runs beside the server.
+  /// The image of the server's container in a pod's spec, ignoring sidecars.
   static func serverImage(_ pod: JSONValue) -> JSONValue? {
     pod["containers"]?.array?.first { $0["name"]?.string == Names.container }?["image"]
   }

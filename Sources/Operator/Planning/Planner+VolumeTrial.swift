@@ -5,7 +5,7 @@ import KubernetesClient
 extension Planner {
   /// After this a trial claim without a volume needs attention. Cloud disks are provisioned within a minute. In seconds.
   static let volumeTrialTimeout: Int64 = 120
-  /// Of classes whose volumes an administrator creates. A trial would use one of them up.
+  /// The provisioner of storage classes whose volumes an administrator creates. A trial would use up one such volume.
   private static let staticProvisioner = "kubernetes.io/no-provisioner"
 
   /// Why no volume may be replaced yet, as a step's `heldBackBy`; nil: new volumes can be had, or none is needed.

@@ -135,8 +135,8 @@ struct Planner: Sendable {
     return (inForce, problem.map { .invalid($0) } ?? .missing)
   }
 
-  /// What the servers run with. Servers with TLS and servers without do not understand each other, so a log changes only
-  /// while none of them runs.
+  /// The TLS mode that the servers run with. Servers with and without TLS cannot talk to each other, so the mode
+  /// changes only while none of them runs.
   private static func tlsMode(_ spec: ProgLogSpec, _ observation: Observation) -> ProgLogSpec.TLS.Mode {
     func mode(_ text: String?) -> ProgLogSpec.TLS.Mode? { text.flatMap { ProgLogSpec.TLS.Mode(rawValue: $0) } }
     let recorded = mode(observation.resource.status["tlsMode"]?.string)
@@ -148,8 +148,8 @@ struct Planner: Sendable {
     return mode(statefulSet.annotations[Names.tlsModeAnnotation]) ?? .disabled
   }
 
-  /// What the cluster can lose without losing its quorum, less what a change in flight may cost. One server can lose none, and
-  /// a budget would only keep its node from ever being drained.
+  /// The number of pods that the cluster can lose and keep its quorum, less one for a change in flight. A single server
+  /// can spare none, and a budget would only keep its node from ever being drained.
   private static func disruptionsAllowed(
     _ spec: ProgLogSpec, _ cluster: ClusterState, hasClaimsAtRisk: Bool
   ) -> Int? {
@@ -257,7 +257,7 @@ struct Planner: Sendable {
     }
   }
 
-  /// What only stopped servers can change.
+  /// Refuses a change of the TLS mode, which is possible only while the servers are stopped.
   private func modes(_ situation: Situation) -> [Step] {
     let (mode, wanted) = (situation.builder.inputs.tlsMode, situation.spec.tls.mode)
     guard mode != wanted else { return [] }

@@ -36,7 +36,7 @@ enum PodTrial {
   }
 }
 
-/// What a quota says that it refuses: `exceeded quota: NAME, requested: pods=1, used: pods=3, limited: pods=3`.
+/// The amounts in a quota's refusal: `exceeded quota: NAME, requested: pods=1, used: pods=3, limited: pods=3`.
 private struct QuotaExcess {
   private var requested: [Substring: Quantity]
   private var used: [Substring: Quantity]
@@ -80,7 +80,7 @@ private struct QuotaExcess {
 }
 
 extension String {
-  /// What follows the first place of a text; nothing where it is not.
+  /// The part after the first occurrence of `text`; empty if there is none.
   fileprivate func components(after text: String) -> Substring {
     firstRange(of: text).map { self[$0.upperBound...] } ?? ""
   }

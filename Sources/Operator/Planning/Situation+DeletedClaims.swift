@@ -15,7 +15,7 @@ extension Situation {
     guard let claim = deletedClaim(ordinal), pod(ordinal)?.isBeingDeleted == false, !hasLeftCluster(ordinal) else {
       return nil
     }
-    // What is in no cluster holds nothing, unless the log is just about to begin there.
+    // A server that is in no cluster holds no records, unless the log is just about to begin there.
     let isFirst = cluster.clusterIDs.isEmpty && recordedFirstMember?.name == podName(ordinal)
     if let report = cluster.reports[podName(ordinal)], report.clusterID == nil, !isFirst { return nil }
     return claim

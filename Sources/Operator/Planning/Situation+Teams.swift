@@ -1,7 +1,7 @@
 import KubernetesClient
 import ProgLogClient
 
-/// What the state of the servers means for the teams of a log.
+/// The consequences of the servers' state for the teams of a log.
 extension Situation {
   /// How long a log may have no leader before its users say so, in seconds. An election takes a few.
   static let leaderlessGrace: Int64 = 30
@@ -23,7 +23,7 @@ extension Situation {
     status["leaderlessSince"] = since.map { time in .string(OperatorClock { time }.text()) }
   }
 
-  /// Of a user whose credentials and rules are in place, which is of no use to it unless the servers work.
+  /// The `Ready` condition of a user whose credentials and rules are set up. They are useless unless the servers work.
   /// - Parameter ready: what to say if they do.
   func condition(ofUser resource: KubernetesObject, otherwise ready: Condition) -> Condition {
     guard cluster.leader != nil else { return conditionWithoutLeader(resource) }

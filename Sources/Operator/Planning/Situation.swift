@@ -54,7 +54,7 @@ struct Situation {
     return NodeIdentity(name: name, incarnation: incarnation)
   }
 
-  /// Of the StatefulSet; nil when there is none.
+  /// The replica count in the StatefulSet's spec; nil when there is no StatefulSet.
   var currentReplicas: Int? { statefulSet.map { Int($0.spec["replicas"]?.integer ?? 1) } }
 
   /// Whether a server is no member any more. Only a leader's committed configuration is believed.

@@ -1,7 +1,7 @@
 import KubernetesClient
 import Synchronization
 
-/// What we have done that the caches do not show yet. Without it a cache that lags would make us do it again.
+/// Our writes and deletions that the caches do not show yet. Without them a lagging cache would make us repeat work.
 ///
 /// Resource versions are compared as numbers, which Kubernetes promises from 1.35 on and has always kept within one type;
 /// where one is no number, the cache is believed.
@@ -91,7 +91,7 @@ final class Expectations: Sendable {
     return object
   }
 
-  /// What we wrote for a log and the cache may not show yet, of one type.
+  /// The keys of the objects of one type that we wrote for a log and that the cache may not show yet.
   func written(_ type: ResourceType, for log: ObjectKey) -> Set<ObjectKey> {
     state.withLock { $0.written[type]?.keys(of: log) ?? [] }
   }

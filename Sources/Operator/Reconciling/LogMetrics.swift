@@ -3,7 +3,7 @@ import ProgLogClient
 import Synchronization
 import Telemetry
 
-/// What alerts want to know of each ProgLog, as of its last pass. Only the operator that leads has any.
+/// The metrics that alerts need for each ProgLog, as of its last pass. Only the leading operator has any.
 final class LogMetrics: Sendable {
   /// One ProgLog's.
   struct Sample: Sendable, Hashable {
@@ -86,8 +86,8 @@ extension LogMetrics.Sample {
       if pod?.isReady == true { readyMembers[member.role, default: 0] += 1 }
     }
     planLength = steps.count
-    // What was refused is Degraded, and has an alert of its own.
-    // Nor does it matter to a log that others come first; the one that does not come back has its own.
+    // A refused step makes the log Degraded, which has its own alert. Waiting for other logs is no obstacle either: a
+    // log that does not come back raises its own alert.
     if let first = steps.first(where: { !$0.isRefused && !$0.isWaitingForTurn }), !first.isExecutable {
       obstacle = first.title
     }

@@ -23,7 +23,7 @@ struct MemberEndpoint: Sendable, Hashable {
   var pod: String
   /// The pod's own, for names are slow to follow it. IPv6 without brackets.
   var ip: String
-  /// What its certificate is checked against.
+  /// The name that its certificate is checked against.
   var serverName: String
   var credentials: Credentials
 

@@ -6,7 +6,7 @@ struct ObjectCache: Sendable {
   var stores: [ResourceType: [ObjectStore]]
   var expectations: Expectations
 
-  /// What stores of children must be indexed by.
+  /// The indexers that stores of child objects must have.
   static let indexers = [
     ObjectIndexer(name: instanceIndex) { object in object.log.map { ["\($0)"] } ?? [] }
   ]

@@ -26,7 +26,8 @@ extension Reconciler {
     }
   }
 
-  /// Of two that do so at once one is refused: the mark goes into the very version that was seen.
+  /// Marks the ProgLog as ours. If two installations do so at once, one is refused, because the write names the
+  /// resource version that was seen.
   private func mark(_ resource: KubernetesObject, logger: Logger) async throws(KubernetesError) -> KubernetesObject {
     var status = resource.status
     status[Installation.statusField] = installation.map { .string($0.description) }

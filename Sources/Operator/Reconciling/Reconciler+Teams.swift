@@ -1,8 +1,8 @@
 import KubernetesClient
 import Logging
 
-/// What people ask of a log from the namespaces of their teams: ProgLogTopics and ProgLogUsers. Their certificates and rules are part of the log's own
-/// plan; topics are not, for the log is well without them.
+/// Serves the ProgLogTopics and ProgLogUsers in teams' namespaces. Users' certificates and rules are part of the log's
+/// own plan; topics are not, because the log is healthy without them.
 extension Reconciler {
   /// Does what is to be done for topics, and tells everybody how things are.
   /// - Parameter steps: what is still to be done for the log itself.

@@ -26,7 +26,7 @@ struct Reconciler: Sendable {
 
   enum Outcome: Sendable, Hashable {
     case done
-    /// What is to come is not watched: look again after a while.
+    /// No watch reports the awaited change: reconcile again after a while.
     case again(after: Duration)
 
     func noLater(than pause: Duration?) -> Outcome {
@@ -89,7 +89,7 @@ struct Reconciler: Sendable {
         than: untilArchiveIsDue(assessment))
   }
 
-  /// What there is, and what is to be done.
+  /// Observes the current state and plans the steps to take.
   private func plan(_ resource: KubernetesObject) async throws(KubernetesError) -> (Assessment, [Step]) {
     var assessment = try await observer.observe(resource, planner)
     let turn = rollouts.turn(of: assessment, planner, in: view)
@@ -136,7 +136,7 @@ struct Reconciler: Sendable {
         logger.log(
           level: level, "cannot \(step.title)", metadata: ["reason": "\(step.reason.rawValue)", "error": "\(error)"])
         failure = failure ?? error
-        // What may pass by itself concerns the others as well: nobody answers, or things are not as they were seen.
+        // A transient error affects the other steps too: nobody answers, or the observation is stale.
         guard error.isRefusal else { break }
         observer.refusals.refused(step.action, for: key, error.description, at: assessment.observation.time)
         refused.append(step)
@@ -272,7 +272,7 @@ extension Reconciler {
   static let trustInterval = Duration.seconds(5)
   /// Elections and addresses of a log at rest are for the status only.
   static let restInterval = Duration.seconds(60)
-  /// What was just done shows at once.
+  /// The pause after a step. It is short because the step's effect shows at once.
   static let nextStepInterval = Duration.milliseconds(200)
 
   private func outcome(_ steps: [Step], _ assessment: Assessment, hasActed: Bool) -> Outcome {
@@ -316,14 +316,14 @@ extension Reconciler {
 }
 
 extension Step.Reason {
-  /// What changes without any object of Kubernetes.
+  /// Reasons that can end without a change to any Kubernetes object.
   fileprivate static let betweenServers: Set<Step.Reason> = [
     .memberSilent, .memberCatchingUp, .leaderMissing, .changeInFlight, .quorumLost, .configurationPending,
   ]
 }
 
 extension Step.Reason {
-  /// What others change that no cache shows.
+  /// Reasons that depend on changes by others that no cache shows.
   fileprivate static let unwatched: Set<Step.Reason> = [
     .notOwned, .deletionPending, .secretMissing, .claimDeleted, .storageUnavailable,
     .usersSecretMissing, .usersSecretInvalid, .configurationIgnored,

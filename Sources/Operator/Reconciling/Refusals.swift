@@ -14,12 +14,12 @@ final class Refusals: Sendable {
   /// After the first refusal, in seconds; each further one doubles it.
   private static let firstPause: Int64 = 2
   private static let longestPause: Int64 = 60
-  /// What is wanted no more is forgotten after so long.
+  /// The time after which a refused action that is no longer wanted is forgotten, in seconds.
   private static let lifetime: Int64 = 600
 
   private let entries = Mutex<[ObjectKey: [Step.Action: Entry]]>([:])
 
-  /// What is not to be tried yet at a time, with the reason of each.
+  /// The actions that must not be retried yet at `time`, each with the reason for its refusal.
   func standing(for log: ObjectKey, at time: Int64) -> [Step.Action: String] {
     entries.withLock { entries in
       guard let known = entries[log] else { return [:] }

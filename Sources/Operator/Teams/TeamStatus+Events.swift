@@ -22,7 +22,7 @@ extension TeamStatus {
       && severity(of: ready, after: previous) == .normal
   }
 
-  /// Of the event that tells of a new reason of `Ready`.
+  /// The severity of the event that reports a new reason of `Ready`.
   /// - Parameter previous: the condition before; nil: the resource is new.
   static func severity(of ready: JSONValue, after previous: JSONValue?) -> EventRecorder.Severity {
     let reason = ready["reason"]?.string ?? ""

@@ -135,7 +135,7 @@ enum TeamStatus {
     return Condition("Ready", true, "Serving", "Secret \(resource.name) has its certificate and the servers' addresses")
   }
 
-  /// Of a resource whose log cannot serve anybody.
+  /// The status of a resource whose log cannot serve anybody.
   static func status(of resource: KubernetesObject, _ refusal: TeamRefusal, now: String) -> JSONValue {
     var status = resource.status
     return finish(

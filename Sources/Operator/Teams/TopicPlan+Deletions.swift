@@ -38,7 +38,7 @@ extension TopicPlan {
   /// Each takes up to 1.5 KiB of the ProgLog's status. Further deletions are announced when these are done.
   static let mostPending = 200
 
-  /// What becomes of a topic that is marked for deletion with its resource.
+  /// The outcome for a topic that is marked for deletion with its resource.
   private enum Fate {
     case inUse
     case kept(because: String)

@@ -1,7 +1,8 @@
 import KubernetesClient
 import ProgLogClient
 
-/// What is to be done for the topics of a log, and what to tell of each ProgLogTopic that names it. A value: it follows from what was seen.
+/// The changes to make to a log's topics, and the verdict for each ProgLogTopic that names the log. It depends only on
+/// the observed state.
 struct TopicPlan {
   enum Change: Sendable, Hashable {
     case create(TopicSpec, owner: TopicOwner)
@@ -26,13 +27,13 @@ struct TopicPlan {
     }
   }
 
-  /// What a log is found to have.
+  /// The topics that a log has, or the reason why they are unknown.
   enum Topics: Sendable, Hashable {
     case unknown(TeamRefusal)
     case known([TopicDescription], clusterID: String)
   }
 
-  /// What one ProgLogTopic is told.
+  /// The result that is reported to one ProgLogTopic.
   enum Verdict: Sendable, Hashable {
     case refused(TeamRefusal)
     case changing(Change)
@@ -70,7 +71,7 @@ struct TopicPlan {
     }
   }
 
-  /// Of the resources that name the log.
+  /// The verdicts for the resources that name the log.
   private(set) var verdicts: [ObjectKey: Verdict] = [:]
   /// The resources whose status describes a topic that no longer exists.
   private(set) var losses: Set<ObjectKey> = []
@@ -226,7 +227,7 @@ struct TopicPlan {
     let retention = spec.retention == topic.retention ? nil : spec.retention
     let cleanup = spec.cleanup(from: topic.cleanup)
     let isRestDone = partitions == nil && retention == nil
-    // Of two steps, the one that keeps more records comes first.
+    // When two steps are needed, the one that keeps more records comes first.
     if cleanup != topic.cleanup, isRestDone || cleanup.policy == .compact { return .setCleanup(spec.topic, cleanup) }
     guard isRestDone else { return .alter(spec.topic, partitions: partitions, retention: retention) }
     let config = topic.config.map { present in spec.config.filter { present[$0.key] != $0.value } } ?? [:]

@@ -8,7 +8,7 @@ struct TeamUser: Sendable, Hashable {
   /// `spec.deny`. A field of its own, because an earlier operator would read a rule with a flag as a permission.
   var denials: [TopicRule] = []
   var settings = UserSettings()
-  /// What its rules come to under the log's grants.
+  /// The permissions that its rules yield under the log's grants.
   var permissions: [Permission] = []
 
   /// In rules and as the common name of its certificate. No other user has a `/` in its name, so that nobody can take the name of another
@@ -24,7 +24,7 @@ struct TeamUser: Sendable, Hashable {
   }
 }
 
-/// What somebody may do with some topics.
+/// A rule about the actions that a user may take on some topics.
 struct TopicRule: Sendable, Hashable {
   /// Names, or their beginnings with a `*` behind.
   var topics: [String]
