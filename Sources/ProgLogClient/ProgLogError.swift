@@ -45,7 +45,7 @@ public enum ProgLogError: Error, Sendable, Hashable {
   case unreachable(address: String, cause: String)
   /// The server, or the connection to it, failed during the call.
   case unavailable(address: String, cause: String)
-  /// What the call waited for did not happen in time.
+  /// The event that the call waited for did not happen within the timeout.
   case deadlineExceeded(waitingFor: String, timeout: Duration)
   /// The log has no record at that offset. It has `range`, if the server said so.
   case outOfRange(requested: UInt64, range: Range<UInt64>?)

@@ -8,7 +8,7 @@ extension AdminClient {
   package typealias ACL = Proglog_Admin_V1_Acl
   private typealias AccessStub = Proglog_Admin_V1_Access.Client<HTTP2ClientTransport.Posix>
 
-  /// Of the longest listing: the table has 8 MiB, and a message spends more bytes than the table does.
+  /// The maximum size of a listing: the table holds up to 8 MiB, and a message takes more bytes than the table does.
   private static let maximumListingBytes = 16 << 20
 
   /// - Parameter filter: its fields that are empty or unspecified select any value.

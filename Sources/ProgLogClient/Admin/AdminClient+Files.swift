@@ -40,7 +40,7 @@ extension AdminClient {
     }
   }
 
-  /// What is wrong with the file; `nil`: nothing, or a merge has replaced it.
+  /// Returns a description of the file's damage; `nil`: it is intact, or a merge has replaced it.
   package func verifyFile(_ name: String, at address: NodeAddress) async throws -> String? {
     try await self.callFiles(address) { files, options in
       do {

@@ -9,7 +9,7 @@ extension AdminClient {
     }
   }
 
-  /// What is `nil` stays as it is. Needs cluster version 3.
+  /// Sets the limits that are not `nil` and leaves the others unchanged. Needs cluster version 3.
   package func setLimits(
     producerPairs: UInt64? = nil, groupBytes: UInt64? = nil, transactionBytes: UInt64? = nil, at address: NodeAddress
   ) async throws -> Proglog_Admin_V1_LimitsResponse {

@@ -3,13 +3,14 @@ package import GRPCNIOTransportHTTP2Posix
 package import ProgLogAPI
 import SwiftProtobuf
 
-/// Of topics that are copied from another cluster. Only the leader answers, from cluster version 3 on.
+/// The stub for topics that are copied from another cluster. Only the leader answers, from cluster version 3 on.
 package typealias MirrorStub = Proglog_Admin_V1_Mirrors.Client<HTTP2ClientTransport.Posix>
 /// For the ACLs and quotas that a mirror copies.
 package typealias RightsStub = Proglog_Admin_V1_Access.Client<HTTP2ClientTransport.Posix>
 
 extension CallOptions {
-  /// Of a request or an answer. The server has its own limit for requests, and a listing of all offsets fits.
+  /// The maximum size of a request or a response. The server has its own limit for requests, and a listing of all
+  /// offsets fits.
   private static let maximumMirrorMessageBytes = 256 << 20
 
   fileprivate var forMirrors: CallOptions {

@@ -3,7 +3,7 @@ import GRPCNIOTransportHTTP2Posix
 package import ProgLogAPI
 import SwiftProtobuf
 
-/// What a node says of holds and erasure.
+/// A node's report on holds and erasure.
 package struct RetentionReport: Sendable, Hashable {
   package struct Hold: Sendable, Hashable {
     package enum State: String, Sendable {
@@ -23,7 +23,7 @@ package struct RetentionReport: Sendable, Hashable {
   /// The last one, even if it is over.
   package var hold: Hold?
   package var isHeld: Bool
-  /// Of a leader: why removed records are still stored after their deadline.
+  /// The reason why removed records are still stored after their deadline. Only a leader reports it.
   package var erasureProblem: String?
 
   package init(hold: Hold? = nil, isHeld: Bool = false) { (self.hold, self.isHeld) = (hold, isHeld) }

@@ -1,6 +1,6 @@
 import ProgLogAPI
 
-/// What a member of a cluster can do, as it says itself.
+/// The cluster version that a member supports, by its own report.
 package struct MemberVersion: Sendable, Hashable {
   package var identity: NodeIdentity
   /// Where the members look for it.

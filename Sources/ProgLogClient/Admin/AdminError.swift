@@ -6,14 +6,14 @@ package import ProgLogAPI
 ///
 /// A cancelled task throws `CancellationError` instead.
 package enum AdminError: Error, Sendable, Hashable {
-  /// What a node refused, and so is as it was.
+  /// A node's refusal of a call, which therefore changed nothing.
   package struct Refusal: Sendable, Hashable {
     package var address: String
     /// `nil` for a refusal that is none of the admin API's own, and for one that this program does not know.
     package var reason: AdminReason?
     /// gRPC's name of the status, such as `NOT_FOUND`.
     package var code: String
-    /// What the node says, which tells what to do.
+    /// The node's message, which says what to do.
     package var message: String
     package var metadata: [String: String]
     /// The same call may be made again, and may fare better.
@@ -45,7 +45,7 @@ package enum AdminError: Error, Sendable, Hashable {
   case refused(Refusal)
   /// Another node leads: that one, where the node that was asked knows it.
   case notLeader(address: String, leader: LeaderHint?)
-  /// What was asked for may have been done.
+  /// The request may have been carried out.
   case outcomeUnknown(address: String, cause: String)
   /// It was not done: nothing could be sent, or nothing was to be changed, or the server knows no such call.
   case failed(ProgLogError)
@@ -92,7 +92,7 @@ extension AdminError: CustomStringConvertible {
 }
 
 extension AdminError {
-  /// What a call's failure means.
+  /// Classifies the error that a call failed with.
   ///
   /// - Parameters:
   ///   - tls: of the connection; `nil`: plaintext, or there was none.

@@ -1,9 +1,9 @@
-/// What a node that wants to be a member asks, again and again until it is one.
+/// A node's request to join a cluster, which it repeats until it is a member.
 package struct JoinQuestion: Sendable, Hashable {
   package var identity: NodeIdentity
   /// `HOST:PORT` where members and clients reach it.
   package var address: String
-  /// What it wants to be.
+  /// The role that it asks for.
   package var role: ClusterMember.Role
   /// The cluster that it was in.
   package var clusterID: String?
@@ -21,7 +21,7 @@ package struct JoinQuestion: Sendable, Hashable {
   }
 }
 
-/// What it is told.
+/// The answer to a ``JoinQuestion``.
 package struct JoinAnswer: Sendable, Hashable {
   package enum Step: Sendable, Hashable {
     /// It is what it asked to be.
@@ -34,7 +34,7 @@ package struct JoinAnswer: Sendable, Hashable {
 
   package var step: Step
   package var clusterID: String
-  /// What it is now; `nil`: no member.
+  /// The node's current role; `nil`: it is not a member.
   package var role: ClusterMember.Role?
 
   package init(step: Step, clusterID: String, role: ClusterMember.Role?) {

@@ -65,13 +65,13 @@ package struct MemberProgress: Sendable, Hashable {
   }
 }
 
-/// What a node's TLS goes by at the moment, as SHA-256 fingerprints of the certificates in hexadecimal: they change without a
-/// restart, and who changed them wants to know when they are in use.
+/// The certificates that a node currently uses for TLS, as SHA-256 fingerprints in hexadecimal. They change without a
+/// restart, and whoever changed them needs to know when they are in use.
 package struct NodeTLSReport: Sendable, Hashable {
-  /// What it trusts of other nodes, and of clients.
+  /// The authorities that it trusts for other nodes, and for clients.
   package var peerAuthorities: [String]
   package var serverAuthorities: [String]
-  /// What it shows to other nodes, and to clients.
+  /// The certificates that it presents to other nodes, and to clients.
   package var peerCertificate: String
   package var serverCertificate: String
 
@@ -85,7 +85,7 @@ package struct NodeTLSReport: Sendable, Hashable {
   }
 }
 
-/// What a node says of itself and of its cluster.
+/// A node's report on itself and its cluster.
 package struct NodeReport: Sendable, Hashable {
   package enum State: String, Sendable, Hashable {
     case follower
@@ -106,7 +106,7 @@ package struct NodeReport: Sendable, Hashable {
   package var leaderAddress: String?
   package var firstIndex: UInt64 = 1
   package var lastIndex: UInt64 = 0
-  /// Of the entry at `lastIndex`.
+  /// The term of the entry at `lastIndex`.
   package var lastTerm: UInt64 = 0
   /// Behind the entry at `lastIndex`, committed or not; 0 of servers that do not tell it.
   package var logEndOffset: UInt64 = 0
@@ -127,16 +127,17 @@ package struct NodeReport: Sendable, Hashable {
   package var version = ""
   /// Why it does not take or get what the leader has, in a sentence.
   package var problem: String?
-  /// What all nodes of a cluster should have alike; empty: of a version that does not tell.
+  /// The settings that should be equal on all nodes of a cluster; empty if the node's release does not report them.
   package var settings: [String: String] = [:]
   /// The versions of the files in force. It is empty outside Kubernetes, and for releases before 0.3.0.
   package var fileVersions: [ReloadedFile: String] = [:]
   /// `nil`: it speaks plaintext.
   package var tls: NodeTLSReport?
-  /// What its cluster can do, and the newest version that it supports itself: 1 is the log alone, 2 adds topics.
+  /// The version of its cluster, and the newest version that it supports itself: 1 is the log alone, 2 adds topics.
   package var clusterVersion: UInt32 = 1
   package var supportedVersion: UInt32 = 1
-  /// Of a leader that has an archive: the newest moment that can be restored, in seconds since 1970, and why uploads fail.
+  /// The newest moment that can be restored, in seconds since 1970, and the reason why uploads fail. Only a leader that
+  /// has an archive reports them.
   package var restorableUntil: Int64?
   package var archiveProblem: String?
   /// `nil`: no records are in object storage only.
@@ -272,12 +273,12 @@ extension String {
   fileprivate var nonEmpty: String? { self.isEmpty ? nil : self }
 }
 
-/// What a cluster was begun with after most of another one was lost.
+/// The starting state of a cluster that was recovered after most of another one was lost.
 package struct RecoveredCluster: Sendable, Hashable {
   package var clusterID: String
   /// Up to here the node knew entries to be committed. Those up to `lastIndex` are kept, whether they were or not.
   package var commitIndex: UInt64
-  /// What the old cluster may have committed after this is lost.
+  /// The last index that is kept. Any entries that the old cluster committed after it are lost.
   package var lastIndex: UInt64
 
   package init(clusterID: String, commitIndex: UInt64, lastIndex: UInt64) {

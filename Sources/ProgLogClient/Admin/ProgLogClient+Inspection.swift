@@ -8,7 +8,7 @@ import FoundationEssentials
 import Foundation
 #endif
 
-/// What tools look at, and applications do not.
+/// Inspection calls, which are meant for tools and not for applications.
 extension ProgLogClient {
   /// The partitions that the members of a group read.
   package func assignments(group: String) async throws -> [Proglog_Admin_V1_ListAssignmentsResponse.Assignment] {
@@ -85,7 +85,7 @@ private struct Fetch: Sendable {
 }
 
 extension Log_V2_Record {
-  /// Of its key, value and headers.
+  /// The total size of its key, value and headers.
   package var contentBytes: Int {
     self.headers.reduce(self.key.count + self.value.count) { $0 + $1.name.utf8.count + $1.value.count }
   }

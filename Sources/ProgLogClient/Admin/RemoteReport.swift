@@ -2,9 +2,9 @@
 package struct RemoteReport: Hashable, Sendable {
   package var files: Int
   package var bytes: UInt64
-  /// Of `bytes`, those that are still in the folder of the cluster that this one was restored from.
+  /// The part of `bytes` that is still in the folder of the cluster that this one was restored from.
   package var borrowedBytes: UInt64
-  /// Of the segments and merged files on the node's disk.
+  /// The size of the segments and merged files on the node's disk.
   package var localBytes: UInt64
   /// Why the node cannot read some of the files.
   package var problem: String?

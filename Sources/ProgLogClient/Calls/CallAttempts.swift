@@ -37,7 +37,7 @@ struct CallAttempts: Sendable {
   /// Whether an attempt has ended because nothing came.
   var hasMetSilence: Bool { self.silences > 0 }
 
-  /// What an attempt may take that begins now.
+  /// The timeout for an attempt that begins now.
   func timeLeft(at now: Instant) -> Duration {
     min(self.answerTimeout, max(self.end - now, .zero))
   }

@@ -120,7 +120,7 @@ extension CallFailure {
     }
   }
 
-  /// What the server takes at most, where it refused something for its size and told.
+  /// The server's size limit, if it refused something as too large and reported the limit.
   var maximumBytes: Int? {
     guard case .server(let server) = self.error else { return nil }
     return server.metadata["maximum"].flatMap { Int($0) }

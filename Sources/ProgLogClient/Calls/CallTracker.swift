@@ -37,7 +37,7 @@ final class CallTracker: Sendable {
 }
 
 extension ClientSecurity {
-  /// Of every connection. The tracker is last: a call that gets no token has sent nothing.
+  /// The interceptors of every connection. The tracker is last: a call that gets no token has sent nothing.
   var interceptors: [any ClientInterceptor] {
     (self.token.map { [BearerToken.Interceptor(token: $0)] } ?? []) + [
       UserAgentInterceptor(), CallTracker.Interceptor(),

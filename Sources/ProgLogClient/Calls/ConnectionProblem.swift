@@ -17,7 +17,8 @@ struct ConnectionProblem: CustomStringConvertible {
       ?? ProgLogError.rootCause(of: error)
   }
 
-  /// What another service answers, or one that expects TLS. The libraries have no types for it that could be told apart.
+  /// Explains an error from reaching another service, or one that expects TLS. It matches the error's text, because the
+  /// libraries have no distinct types for these cases.
   private static func text(_ root: any Error, isSecure: Bool) -> String? {
     let text = "\(root)"
     if text.hasPrefix("UnableToParseFrame") {

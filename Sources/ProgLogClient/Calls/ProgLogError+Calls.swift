@@ -12,7 +12,7 @@ extension ProgLogError {
     static let end = "end"
   }
 
-  /// What a call's failure means.
+  /// Classifies the error that a call failed with.
   ///
   /// - Parameters:
   ///   - tls: of the connection; `nil`: plaintext, or there was none.
@@ -55,15 +55,16 @@ extension ProgLogError {
     }
   }
 
-  /// What our servers say beside the status. Details that do not parse are a server's mistake; its status still counts.
+  /// The details that our servers send with a status. If they do not parse, that is the server's mistake, and its
+  /// status still counts.
   static func info(of error: RPCError) -> ErrorDetails.ErrorInfo? {
     (try? error.unpackGoogleRPCStatus())?.details.compactMap(\.errorInfo).first { $0.domain == errorDomain }
   }
 
-  /// What a call that appends failed with, when it may have appended `records` records.
+  /// This error as an unknown outcome, for a call that may have appended `records` records.
   func ofAppend(records: Int) -> ProgLogError { .outcomeUnknown(records: records, cause: self.cause) }
 
-  /// What happened, without what to do about it: it stands within another sentence.
+  /// A description of the failure without advice, for use within another sentence.
   var cause: String {
     switch self {
     case .outcomeUnknown(_, let cause): cause

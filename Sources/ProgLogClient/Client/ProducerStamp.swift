@@ -32,7 +32,7 @@ struct ProducerIdentity: Sendable, Hashable {
   }
 }
 
-/// What one request appends.
+/// A request that appends records to the log, and their count.
 struct Appending: Sendable {
   private(set) var request = Log_V1_ProduceRequest()
   let records: Int

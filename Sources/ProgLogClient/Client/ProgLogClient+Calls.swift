@@ -98,7 +98,7 @@ extension ProgLogClient {
     }
   }
 
-  /// What is told when there is no other attempt: what failed, or, when it could have passed, also for how long it was tried.
+  /// The error to report after the last attempt. A retryable timeout reports the time allowed for all attempts.
   private func lastError(_ failure: CallFailure) -> ProgLogError {
     guard failure.mayPass else { return failure.error }
     switch failure.error {

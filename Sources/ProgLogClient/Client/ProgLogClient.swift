@@ -19,7 +19,7 @@ import Synchronization
 ///
 /// All work happens in ``run()``. Every call throws ``ProgLogError`` or `CancellationError`.
 public final class ProgLogClient: Sendable {
-  /// What ``run()`` runs.
+  /// A task that ``run()`` runs.
   private enum Work: Sendable {
     case connection(Node.Connection)
     /// Until the client is closed.

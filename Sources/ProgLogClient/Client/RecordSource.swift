@@ -2,13 +2,13 @@ import FoundationEssentials
 import GRPCCore
 import ProgLogAPI
 
-/// What records are read from.
+/// The log or partition that records are read from.
 enum RecordSource: Sendable, Hashable {
   /// The log that every cluster has.
   case log
   case partition(TopicPartition)
 
-  /// What to look for.
+  /// The offset to look up.
   enum Place: Sendable, Hashable {
     case earliest
     /// Confirmed by the leader, as the other two are not.
@@ -19,7 +19,7 @@ enum RecordSource: Sendable, Hashable {
 
   struct Found: Sendable, Hashable {
     let offset: UInt64
-    /// What the server has.
+    /// The range of offsets that the server has.
     let extent: Range<UInt64>
   }
 

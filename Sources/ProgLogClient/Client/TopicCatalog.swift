@@ -1,6 +1,6 @@
 import Synchronization
 
-/// What a client needs to know of a topic.
+/// The facts about a topic that a client needs.
 struct TopicLayout: Sendable, Hashable {
   /// Empty for the topic that every cluster has.
   var id = ""

@@ -5,7 +5,7 @@ import Synchronization
 package final class BoundedChannel<Element: Sendable>: Sendable {
   private struct State {
     var elements: [Element] = []
-    /// Of `elements`.
+    /// The total size of `elements`.
     var bytes = 0
     var end: Result<Void, any Error>?
     /// Waiting for room.

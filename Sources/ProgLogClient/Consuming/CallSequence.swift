@@ -1,5 +1,5 @@
-/// What a streaming call yields. Each iteration is a call of its own, which starts with the first `next()` and is
-/// cancelled when its iterator goes away.
+/// The elements that a streaming call yields. Each iteration is a call of its own, which starts with the first `next()`
+/// and is cancelled when its iterator goes away.
 struct CallSequence<Element: Sendable>: AsyncSequence, Sendable {
   /// Bytes that the call may run ahead of its reader.
   let limit: Int
@@ -26,7 +26,7 @@ struct CallSequence<Element: Sendable>: AsyncSequence, Sendable {
       return self.batch.popFirst()
     }
 
-    /// What has come since, at least one.
+    /// Returns the elements that have arrived since the last batch, at least one.
     mutating func nextBatch() async throws -> [Element]? {
       if self.hasEnded { return nil }
       let running = self.running ?? RunningCall(self.sequence)

@@ -37,7 +37,7 @@ final class ConsumeStream<Position: ReadPosition>: Sendable {
   /// Behind the records that have been handed over.
   private let place: Mutex<Position>
 
-  /// Of one message: it is to come whole within the time of an attempt.
+  /// The maximum size of one message, which must arrive whole within an attempt's timeout.
   private static var maximumMessageBytes: Int { 256 << 10 }
   /// Less makes a server send records one by one.
   private static var minimumMessageBytes: Int { 4 << 10 }

@@ -15,7 +15,7 @@ struct ConsumerPosition: Sendable, Hashable {
 
   var isAtEnd: Bool { self.next == self.end }
 
-  /// What to ask for.
+  /// The request that reads on from this position.
   ///
   /// - Parameter maximumBytes: of one message.
   func request(maximumBytes: Int) -> Log_V1_ConsumeRequest {

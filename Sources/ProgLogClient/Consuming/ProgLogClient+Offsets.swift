@@ -29,15 +29,15 @@ extension ProgLogClient {
     try await self.routed(.reader) { node, options in try await source.find(place, at: node, options) }
   }
 
-  /// What the log has, if it ends before `offset`. A stream that begins there would wait, at a server that does not refuse it, and
-  /// leave out what comes before.
+  /// The log's range of offsets, if it ends before `offset`. Unless the server refused it, a stream that began there
+  /// would wait, and skip the records before `offset`.
   ///
   /// - Returns: `nil` when the record is there, or is the next to be written.
   func extent(
     of source: RecordSource, endingBefore offset: UInt64, at node: Node, _ options: CallOptions
   ) async throws -> Range<UInt64>? {
     do {
-      // What a server has is there, whoever leads. What it lacks may be on its way.
+      // Records that a server has exist, whoever leads. Records that it lacks may be on their way.
       if try await source.find(.earliest, at: node, options).extent.upperBound >= offset { return nil }
       let log = try await source.find(.latest, at: node, options).extent
       return log.upperBound < offset ? log : nil

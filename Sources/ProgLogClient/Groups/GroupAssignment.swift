@@ -5,9 +5,9 @@ struct GroupAssignment: Sendable, Hashable {
   struct Topic: Sendable, Hashable {
     var name: String
     var id: String
-    /// Of the topic.
+    /// The number of partitions in the whole topic.
     var partitionCount: Int
-    /// Of the member; there may be none.
+    /// The partitions assigned to the member; there may be none.
     var partitions: [Int]
   }
 

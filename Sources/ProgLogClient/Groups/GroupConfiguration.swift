@@ -1,6 +1,6 @@
 /// How a ``GroupConsumer`` takes part in its group.
 public struct GroupConfiguration: Sendable {
-  /// What the program calls itself. Tools show it, and the member's ID begins with it.
+  /// The name that the program gives itself. Tools show it, and the member's ID begins with it.
   public var clientName = "proglog-swift"
   /// How long the group waits for a member that has crashed or is cut off, before others get its partitions. From 1
   /// second to 30 minutes. Heartbeats are sent in the background, so this does not limit the time for a record.

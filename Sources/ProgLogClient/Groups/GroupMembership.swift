@@ -47,7 +47,7 @@ struct GroupMembership: Sendable {
     case end
   }
 
-  /// What the readers have to do.
+  /// The assignment that the readers have to read.
   struct Reading: Sendable, Hashable {
     /// Counts the assignments. Generations cannot: a member may join one twice.
     let turn: Int
@@ -87,7 +87,7 @@ struct GroupMembership: Sendable {
   private var hasReadAll = false
   /// How many records the program still wants.
   private var left: UInt64
-  /// What becomes processed when the program has finished with the records that it has.
+  /// The offset that counts as processed once the program has finished with its current records.
   private var inHand: (source: TopicPartition, next: UInt64)?
   /// When the program last had its turn; nil: it waits for records.
   private var busySince: Instant?
@@ -119,7 +119,7 @@ struct GroupMembership: Sendable {
     return Reading(turn: self.turn, assignment: assignment, originalCounts: self.originalCounts)
   }
 
-  /// What is processed and may still be committed.
+  /// The offsets that are processed and may still be committed.
   var uncommitted: (offsets: Offsets, assignment: GroupAssignment)? {
     self.processed.isEmpty ? nil : self.assignment.map { (self.processed, $0) }
   }
@@ -259,7 +259,8 @@ struct GroupMembership: Sendable {
     self.nextCommit = now
   }
 
-  /// What such an append commits; nil: the program has no records, or the member has lost their partition.
+  /// The offset that an append commits for the program's current records; nil: it has none, or the member has lost
+  /// their partition.
   var offsetInHand: (source: TopicPartition, next: UInt64, assignment: GroupAssignment)? {
     guard let (source, next) = self.inHand, let assignment = self.assignment else { return nil }
     return (source, next, assignment)

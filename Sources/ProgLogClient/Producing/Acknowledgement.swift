@@ -17,7 +17,7 @@ public struct Acknowledgement: Sendable {
   package func isOfSameBatch(as other: Acknowledgement) -> Bool { self.batch === other.batch }
 }
 
-/// What becomes of a batch.
+/// The eventual result of a batch.
 final class BatchOutcome: Sendable {
   private struct State {
     /// In their order; most batches have one.

@@ -1,7 +1,7 @@
 /// The queue of a producer for the log.
 typealias ProducerQueue = BatchQueue<[UInt8]>
 
-/// What can be queued: the value of a record, or a record of a topic.
+/// An element that can be queued: the value of a record, or a record of a topic.
 protocol Batchable: Sendable, Hashable {
   /// Its size, in bytes.
   var byteCount: Int { get }
@@ -11,8 +11,8 @@ extension [UInt8]: Batchable {
   var byteCount: Int { self.count }
 }
 
-/// What a producer has yet to send, and what it waits for the answers of: batches, their numbers, and what becomes of them
-/// when a stream ends. A value without clock and I/O.
+/// A producer's unsent and unacknowledged batches, their sequence numbers, and their handling when a stream ends. A
+/// value without clock and I/O.
 ///
 /// Batches go to the leader over one stream in their order, with at most five between the oldest that is not acknowledged and
 /// the newest, which is what servers remember of a producer. A stream that ends is followed by another one, which begins with
@@ -47,11 +47,11 @@ struct BatchQueue<Value: Batchable>: Sendable {
     /// It has the last record of the batch that was begun.
     var isLastPart = true
     var values: [Value] = []
-    /// Of the values, with what is charged for each.
+    /// The size of the values, including the overhead charged for each.
     var bytes = 0
     /// When the oldest record came.
     let began: Instant
-    /// Of its first record; `nil`: not sent yet.
+    /// The sequence number of its first record; `nil`: not sent yet.
     var sequence: UInt64?
     var doubt = Doubt.none
   }
@@ -81,9 +81,9 @@ struct BatchQueue<Value: Batchable>: Sendable {
   /// The open batch does not wait for more.
   private var isFlushing = false
   private(set) var isClosing = false
-  /// What the producer ended with.
+  /// The error that ended the producer.
   private(set) var failure: ProgLogError?
-  /// What the last attempt failed with.
+  /// The error of the last attempt.
   private var lastError: ProgLogError?
 
   /// - Parameter firstID: of its batches.
@@ -172,7 +172,7 @@ struct BatchQueue<Value: Batchable>: Sendable {
     return .send(batch, by: self.identity)
   }
 
-  /// Of the batch that the next answer is for; `nil`: none is due.
+  /// The number of records in the batch that the next response is for; `nil`: no response is expected.
   var recordsDue: Int? { self.inFlight.first?.values.count }
 
   /// Takes in an answer, which is that of the oldest.
@@ -227,8 +227,8 @@ struct BatchQueue<Value: Batchable>: Sendable {
       self.renumber(from: head.sequence ?? self.nextSequence, as: self.identity)
       return (.goOn(afterPause: false), [self.complete(head, .failure(failure.error))])
     case .notLeader, .away, .silent, .busy, .final, .sequenceGap:
-      // What comes under the same number is appended once, however often. When the oldest was refused, nothing behind it can
-      // have been appended, unless it was there already.
+      // A batch is appended once, however often it is sent with the same sequence number. When the oldest was refused,
+      // no later one can have been appended, unless the oldest was in the log already.
       self.mark(sent, failure.leavesDoubt ? .real : head.doubt)
       return (.goOn(afterPause: true), [])
     }
@@ -290,7 +290,7 @@ struct BatchQueue<Value: Batchable>: Sendable {
     return completions
   }
 
-  /// What a record fails with that could not be sent in its time.
+  /// The error for a record that could not be sent within the delivery timeout.
   private var lateness: ProgLogError {
     let wait =
       switch self.lastError {

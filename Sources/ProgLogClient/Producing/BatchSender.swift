@@ -3,7 +3,7 @@ import GRPCCore
 import Synchronization
 import Tracing
 
-/// What becomes of a batch, or of a part of it. Parts come in their order.
+/// The result of a batch, or of a part of it. Parts complete in order.
 struct BatchCompletion: Sendable, Hashable {
   let batch: UInt64
   /// In the batch.
@@ -14,7 +14,7 @@ struct BatchCompletion: Sendable, Hashable {
   let result: Result<UInt64, ProgLogError>
 }
 
-/// What comes after a stream of a producer.
+/// A producer's next step after one of its streams ends.
 enum AfterStream: Sendable, Hashable {
   /// Another stream is to be begun; at once, or after a pause.
   case goOn(afterPause: Bool)
@@ -22,8 +22,8 @@ enum AfterStream: Sendable, Hashable {
   case failed
 }
 
-/// What a producer has yet to send, and the messages by which it does: what ``BatchSender`` needs to know of the log,
-/// and of topics. A value without clock and I/O.
+/// A producer's unsent batches and the messages that carry them: all that ``BatchSender`` needs to know of the log or
+/// of topics. A value without clock and I/O.
 protocol SendingQueue: Sendable {
   typealias Instant = ContinuousClock.Instant
   /// Names a batch.
@@ -34,7 +34,7 @@ protocol SendingQueue: Sendable {
   associatedtype Request: Sendable
   associatedtype Response: Sendable
 
-  /// What the producer ended with.
+  /// The error that ended the producer.
   var failure: ProgLogError? { get }
   var isClosing: Bool { get }
   /// Nothing is left, and nothing will come.

@@ -59,7 +59,7 @@ extension ProgLogClient {
       kept = lane
       return offsets
     } catch let error as ProgLogError {
-      // What was refused is not in the log, and its number is free.
+      // A refused batch is not in the log, so its sequence number is free.
       if case .server = error { kept = lane }
       throw error
     }

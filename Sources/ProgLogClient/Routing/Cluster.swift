@@ -11,7 +11,8 @@ final class Cluster: Sendable {
     var directory: ServerDirectory
     var schedule: RefreshSchedule
     var discovery: Discovery
-    /// Of the calls, by which readers are spread. Begins anywhere: the clients of many processes begin alike.
+    /// A counter of calls that spreads readers over the servers. It starts at random, or the clients of many processes
+    /// would all begin alike.
     var turn = Int.random(in: 0..<1 << 16)
     var questions = 0
   }
@@ -73,7 +74,7 @@ final class Cluster: Sendable {
     if let failure { throw failure }
   }
 
-  /// What a call waits for, in words.
+  /// A description of the server that a call is waiting for.
   private func absence(of route: Route) -> String {
     self.state.withLock { state in
       let because =

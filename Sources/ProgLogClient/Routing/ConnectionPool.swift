@@ -29,7 +29,7 @@ final class ConnectionPool: Sendable {
     var address: NodeAddress
     /// `nil`: the address's host.
     var serverName: String?
-    /// Of streams that read partitions; 0 is that of all other calls. See ``PartitionStreams``.
+    /// The connection group, for streams that read partitions; all other calls use 0. See ``PartitionStreams``.
     var group = 0
   }
 

@@ -11,7 +11,7 @@ struct Discovery: Sendable {
   private let limit: Duration?
   private let timeout: Duration
   private let attemptTimeout: Duration
-  /// Of the last question; `nil` once somebody has named the servers.
+  /// The failure of the last query; `nil` once an answer has named the servers.
   private(set) var failure: Failure?
   /// How long the next question may take. It doubles after each time-out, or a server that needs more than one attempt's time
   /// would never be found.

@@ -13,7 +13,7 @@ struct RefreshSchedule: Sendable {
   private var isWanted = true
   /// Questions in a row that changed nothing.
   private var vain = 0
-  /// Of the interval: clients that began together do not go on asking together.
+  /// A random factor on the interval, so that clients that started together do not keep asking together.
   private var jitter = 1.0
 
   init(interval: Duration) {

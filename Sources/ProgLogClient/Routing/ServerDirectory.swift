@@ -1,4 +1,5 @@
-/// What is known of the cluster's servers: who they are, who leads, and who failed lately. A value without clock and I/O.
+/// The client's view of the cluster's servers: who they are, who leads, and who failed lately. A value without clock
+/// and I/O.
 struct ServerDirectory: Sendable {
   typealias Instant = ContinuousClock.Instant
 
@@ -83,7 +84,7 @@ struct ServerDirectory: Sendable {
 
   /// - Parameter isSilent: it did not refuse, but let the time go by.
   mutating func failed(_ address: NodeAddress, isSilent: Bool = false, at now: Instant) {
-    // What was on its way to a server when it failed fails with it, and counts once.
+    // All calls in flight to a server fail when it does, and count as one failure.
     if let suspension = self.suspensions[address], now < suspension.until { return }
     let failures = (self.suspensions[address]?.failures ?? 0) + 1
     let time = Self.firstSuspension * (1 << min(failures - 1, Self.maximumDoublings))

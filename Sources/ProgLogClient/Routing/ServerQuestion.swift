@@ -17,7 +17,8 @@ struct ServerQuestion: Sendable {
     case timeToAskTheNext
   }
 
-  /// What a healthy server takes at most, and little enough that a dead one among the first costs nothing that is noticed.
+  /// The delay before the next server is asked: enough for a healthy server to answer, and so short that a dead one
+  /// among the first goes unnoticed.
   static let stagger = Duration.milliseconds(250)
 
   let pool: ConnectionPool

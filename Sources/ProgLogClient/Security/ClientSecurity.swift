@@ -86,10 +86,10 @@ struct ServerTransport {
   let tls: ServerTLS?
 }
 
-/// What explains why a server and a client do not come to terms by TLS.
+/// The TLS settings that help to explain a failed handshake between a client and a server.
 struct ServerTLS: Sendable {
   let verification: ServerVerification
-  /// What the client shows of itself.
+  /// The identity that the client presents.
   let identity: TLSMaterial.Identity?
 }
 

@@ -4,13 +4,13 @@ import GRPCNIOTransportHTTP2Posix
 import Glibc
 import X509
 
-/// What stands in the files of TLS, or was given in their place, as far as connections have it.
+/// The certificates and key that connections use, read from the TLS files or given directly.
 struct TLSMaterial: Sendable, Equatable {
   /// `nil`: the system's.
   let authorities: [Certificate]?
   let identity: Identity?
 
-  /// What the client shows of itself.
+  /// The certificate chain that the client presents, and its private key.
   struct Identity: Sendable, Equatable {
     /// The leaf first.
     let chain: [Certificate]

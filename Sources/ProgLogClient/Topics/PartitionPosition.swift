@@ -21,7 +21,7 @@ struct PartitionPosition: Sendable, Hashable {
     self.left = limit ?? .max
   }
 
-  /// What to ask for.
+  /// The request that reads on from this position.
   ///
   /// - Parameter maximumBytes: of one message.
   func request(maximumBytes: Int) -> Log_V2_ConsumeRequest {

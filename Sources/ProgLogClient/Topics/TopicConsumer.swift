@@ -166,7 +166,7 @@ extension ProgLogClient {
 private struct TopicReader: Sendable {
   private enum Event: Sendable {
     case partitionEnded
-    /// What the cluster says now; `nil`: nobody answered.
+    /// The topic's layout as the cluster reports it now; `nil`: nobody answered.
     case topic(TopicLayout?)
   }
 

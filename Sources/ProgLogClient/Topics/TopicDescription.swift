@@ -2,13 +2,14 @@ import ProgLogAPI
 
 /// A topic, as a server of the cluster describes it.
 public struct TopicDescription: Sendable, Hashable {
-  /// What a partition has.
+  /// The offsets and sizes of a partition.
   public struct Partition: Sendable, Hashable {
     /// The offsets that can be read, from the oldest record up to, but not including, the next one to be written.
     public let offsets: Range<UInt64>
     /// The size of all records that were ever written to it, as they are stored. 0 for the topic `log`.
     public let appendedBytes: UInt64
-    /// What its records take on the disk of the server that answered. `nil`: not asked for, or the server does not say.
+    /// The disk space that its records take on the server that answered. `nil`: not asked for, or the server does not
+    /// say.
     public let keptBytes: UInt64?
 
     /// Creates a partition from its parts.
@@ -19,7 +20,7 @@ public struct TopicDescription: Sendable, Hashable {
     }
   }
 
-  /// What clients of all protocols have written and read through one server, since that server started.
+  /// The records and bytes that clients of all protocols have written and read through one server since it started.
   ///
   /// Only the leader takes writes, and any server serves reads, so the cluster's figures are the sums over all servers.
   /// A compressed batch counts with its compressed size.
@@ -48,20 +49,20 @@ public struct TopicDescription: Sendable, Hashable {
   public let id: String
   /// In order: the first one is partition 0.
   public let partitions: [Partition]
-  /// What it keeps.
+  /// The limits on the records that it keeps.
   public let retention: TopicRetention
   /// Which records it may lose.
   public let cleanup: TopicCleanup
   /// Who looks after it, in words of its own: a program that would undo what others change. `nil`: nobody in particular.
   public let owner: String?
-  /// Of the server that answered. `nil`: not asked for, or the server does not say.
+  /// The topic's traffic on the server that answered. `nil`: not asked for, or the server does not say.
   public let traffic: Traffic?
   /// Kafka's settings that ``retention`` and ``cleanup`` cannot express, as they were written. `nil`: the server does not say.
   package var config: [String: String]?
   /// The mirror that alone may write to it.
   package var mirror: String?
 
-  /// What all its partitions take on one server's disk. `nil`: not asked for, or the server does not say.
+  /// The disk space that all its partitions take on one server. `nil`: not asked for, or the server does not say.
   public var keptBytes: UInt64? {
     let known = self.partitions.compactMap(\.keptBytes)
     return known.count == self.partitions.count ? known.reduce(0, &+) : nil

@@ -2,8 +2,8 @@ import DequeModule
 import GRPCCore
 import ProgLogAPI
 
-/// What a producer of topics has yet to send: a queue for each partition, whose batches share a stream. A value without
-/// clock and I/O.
+/// The records that a producer of topics has yet to send: a queue for each partition, whose batches share a stream. A
+/// value without clock and I/O.
 ///
 /// The partitions are independent of each other: each has its own numbering, and a refusal concerns only its own batch.
 /// When the numbering of one of them is lost the producer ends, as one for the log does.
@@ -270,7 +270,7 @@ extension BatchCompletion {
   }
 }
 
-/// What one request appends to a partition.
+/// A request that appends records to one partition.
 struct TopicAppending: Sendable {
   var request = Log_V2_ProduceRequest()
 

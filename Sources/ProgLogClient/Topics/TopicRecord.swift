@@ -22,7 +22,8 @@ public struct TopicRecord: Sendable, Hashable {
     }
   }
 
-  /// What the record is about. Records with the same key go to the same partition, unless you choose the partition.
+  /// The key, which identifies the record's subject. Records with the same key go to the same partition, unless you
+  /// choose the partition.
   public var key: [UInt8]?
   /// `nil` in a record that says that its key was deleted.
   public var value: [UInt8]?
@@ -59,7 +60,7 @@ public struct ConsumedRecord: Sendable, Hashable {
   public let partition: Int
   /// The position in the partition.
   public let offset: UInt64
-  /// What was produced. Its timestamp is never `nil`.
+  /// The record that was produced. Its timestamp is never `nil`.
   public let record: TopicRecord
 
   /// The record's key.
