@@ -126,7 +126,7 @@ enum FailureCode: Int32, CaseIterable {
     case .unreachable, .unavailable, .deadlineExceeded: self = .unreachable
     case .outOfRange: self = .outOfRange
     case .outcomeUnknown: self = .outcomeUnknown
-    // Of several partitions: which one it is stands in the message.
+    // The error takes this form when there are several partitions; the message names the one concerned.
     case .server(let error) where error.code == "OUT_OF_RANGE": self = .outOfRange
     case .producerFailed(let failure): self = failure.recordsInDoubt > 0 ? .outcomeUnknown : .other
     case .invalidAddress, .invalidTLS, .notLeader, .closed, .server, .protocolViolation, nil: self = .other

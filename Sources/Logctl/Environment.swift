@@ -4,7 +4,7 @@ import Glibc
 struct Environment {
   let value: (String) -> String?
 
-  /// Of this process; an empty one counts as none.
+  /// The environment of this process. An empty variable counts as unset.
   static var process: Environment {
     Environment { name in
       guard let value = getenv(name).map({ String(cString: $0) }), !value.isEmpty else { return nil }

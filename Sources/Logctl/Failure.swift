@@ -11,7 +11,7 @@ enum Failure {
     } catch is OutputClosed {
       // Whoever read the output has enough: `logctl consume | head`.
     } catch let code as ExitCode {
-      // What is to be said has been.
+      // Any message has been printed already.
       throw code
     } catch {
       Console.complain(self.text(error))
@@ -19,7 +19,7 @@ enum Failure {
     }
   }
 
-  /// What the client library calls its settings, and what they are called here.
+  /// The client library's names for its settings, each with logctl's name.
   private static let options = [
     ("ClientSecurity.tls", "--tls-ca-file, --tls-cert-file and --tls-key-file"),
     ("TLSFiles.authorities", "--tls-ca-file"), ("TLSFiles.certificate", "--tls-cert-file"),

@@ -58,7 +58,7 @@ struct OffsetsCommand: AsyncParsableCommand {
     let latest: UInt64
     /// At the time that was asked for.
     let offset: UInt64?
-    /// Of a topic.
+    /// The partition, if the offsets are those of a topic.
     var partition: Int?
   }
 

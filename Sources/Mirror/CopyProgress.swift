@@ -2,7 +2,7 @@ import CommitLog
 import KafkaClient
 import Synchronization
 
-/// What the tasks of one copier share: the bytes that it has written, the partitions that it cannot copy, and its rate.
+/// The state that one copier's tasks share: the bytes written, the partitions that it cannot copy, and its rate.
 final class CopyProgress: Sendable {
   private struct State {
     var bytes = 0

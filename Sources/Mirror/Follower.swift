@@ -17,7 +17,7 @@ struct Follower: Sendable {
 
   /// `completeAt` is written once this share of the tombstones' lifetime has passed, which spares an idle log.
   private static let completeAtShare = 8
-  /// What a partition takes in a request beside its batches.
+  /// The bytes that a partition takes in a request besides its batches.
   private static let partBytes = 96
 
   let name: KafkaPartition

@@ -27,7 +27,7 @@ package struct GroupSync: Sendable {
 
   /// Those with an offset in a mirrored topic or with a problem, by name.
   package private(set) var groups: [Group] = []
-  /// What brings the offsets here up to date.
+  /// The changes that bring the target's offsets up to date.
   private(set) var changes: [MirroredOffset] = []
   /// Why the share groups that have members keep the topics from moving.
   private(set) var shareGroupProblems: [String] = []
@@ -86,7 +86,7 @@ package struct GroupSync: Sendable {
 }
 
 extension MirrorLink {
-  /// What an offset takes in an entry or a request, without its texts.
+  /// The bytes that an offset takes in an entry or a request, without its strings.
   private static let offsetBytes = 64
 
   /// The selected groups of the source, and their offsets there.

@@ -9,7 +9,7 @@ struct Layout: Equatable, Sendable {
     var sourceTopic: [UInt8]
   }
 
-  /// What all fetches of a copier ask for together, which bounds its memory.
+  /// The total size that all fetches of a copier ask for, which bounds its memory.
   private static let allFetchBytes = 12 << 20
   /// A server takes messages of 4 MiB.
   private static let fetchBytes = (64 << 10)...(3 << 20)

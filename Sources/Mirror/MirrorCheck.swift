@@ -2,16 +2,17 @@ import CommitLog
 import KafkaClient
 import KafkaProtocol
 
-/// What a mirror would copy, and what would not fit. Making it changes nothing on either side.
+/// A report on the data that a mirror would copy, and on any that would not fit. Making it changes nothing on either
+/// side.
 package struct MirrorCheck: Sendable {
   package struct Topic: Sendable {
     package var name: String
     package var partitions: Int
     /// On one broker's disk; nil: the source does not tell.
     package var bytes: Int64?
-    /// What keeps it from being copied.
+    /// The problems that keep it from being copied.
     package var problems: [String] = []
-    /// What somebody should know.
+    /// Remarks that the user should read.
     package var notes: [String] = []
   }
 
@@ -24,7 +25,7 @@ package struct MirrorCheck: Sendable {
   package var readBytes = 0
   /// The number of partitions that were not read to their end.
   package var unreadPartitions = 0
-  /// Of the topics that have a copy here already, by the share of their offsets.
+  /// The bytes that the target has already, estimated from the share of each partition's offsets that is copied.
   var copiedBytes: Int64 = 0
 
   package var partitions: Int { topics.reduce(0) { $0 + $1.partitions } }

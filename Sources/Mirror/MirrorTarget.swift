@@ -27,7 +27,7 @@ package struct MirrorError: Error, CustomStringConvertible {
 }
 
 extension Error {
-  /// Of the source or of the target.
+  /// Whether the error, from the source or the target, is transient.
   var mayPass: Bool {
     (self as? MirrorError)?.isTransient ?? (self as? KafkaClientError)?.isTransient
       ?? (self as? MirrorRefusal == .outdated)

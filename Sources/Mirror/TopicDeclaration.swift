@@ -43,7 +43,7 @@ package struct TopicDeclaration: Hashable, Sendable {
 }
 
 extension TopicID {
-  /// Of Kafka's 16 bytes.
+  /// Creates an ID from Kafka's 16 bytes.
   init(bytes: [UInt8]) {
     func number(_ half: ArraySlice<UInt8>) -> UInt64 { half.reduce(0) { $0 << 8 | UInt64($1) } }
     self.init(high: number(bytes.prefix(8)), low: number(bytes.suffix(8)))

@@ -51,7 +51,7 @@ struct BackupListCommand: AsyncParsableCommand {
     let cluster: String
     let from: String
     let to: String
-    /// Of all periods of the cluster.
+    /// The total size of all periods of the cluster.
     let storedBytes: UInt64
 
     private enum CodingKeys: String, CodingKey {

@@ -1,7 +1,7 @@
-/// What a load came to.
+/// The measurements of one benchmark run.
 struct BenchResult: Equatable {
   var records = 0
-  /// Of values.
+  /// The total size of the records' values.
   var bytes = 0
   var elapsed = Duration.zero
   /// From sending a record to its acknowledgement; `nil` for consumers.
@@ -77,7 +77,7 @@ struct BenchResult: Equatable {
 /// How often something took how long, in a bounded space: buckets of a sixteenth of their length, so that a percentile is off
 /// by 6 % at most.
 struct LatencyHistogram: Equatable {
-  /// Of each power of two.
+  /// The number of bits that divide each power of two into steps.
   private static let stepBits = 4
   private static let steps = 1 << stepBits
   /// More than that many microseconds, 12 days, count as that.

@@ -75,7 +75,7 @@ struct CertificateView {
 }
 
 extension CertificateSummary {
-  /// What was made, in a line.
+  /// A one-line description of the certificate that was created.
   var line: String {
     let end = "until \(DateText.text(notAfter))"
     guard !isAuthority else { return "the authority \(subject), \(end)" }

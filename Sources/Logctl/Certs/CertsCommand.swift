@@ -42,7 +42,7 @@ struct AuthorityOptions: ParsableArguments {
   var directory: AuthorityDirectory { AuthorityDirectory(dir) }
 }
 
-/// What of a lifetime is an option.
+/// The `--lifetime` option for a certificate.
 struct LifetimeOption: ParsableArguments {
   @Option(
     help: ArgumentHelp("How long it is valid, in days, hours, minutes or seconds, such as 90d.", valueName: "time"),
@@ -55,7 +55,7 @@ func withCertificateErrors(_ body: () async throws -> Void) async throws {
   do { try await body() } catch is OutputClosed {
     // Whoever read the output has enough.
   } catch let code as ExitCode {
-    // What is to be said has been.
+    // Any message has been printed already.
     throw code
   } catch {
     // All of them say what is wrong, where, and what to do.

@@ -4,7 +4,7 @@ import ProgLogAPI
 import ProgLogClient
 import Synchronization
 
-/// What `logctl cluster` changes: each function returns a sentence that says what is so then.
+/// The changes that `logctl cluster` makes. Each function returns a sentence that describes the resulting state.
 struct ClusterChange: Sendable {
   /// Between two looks at whether a learner has caught up: rarely enough to cost nothing.
   private static let promotionInterval = Duration.seconds(1)
@@ -23,7 +23,7 @@ struct ClusterChange: Sendable {
 
   /// A node that is asked to be added.
   struct Newcomer: Equatable {
-    /// What it is meant to be called; `nil`: whatever it is.
+    /// The name that it is expected to have; `nil`: any name.
     var name: String?
     var address: NodeAddress
 
@@ -119,7 +119,7 @@ struct ClusterChange: Sendable {
   }
 }
 
-/// What logctl refuses by itself.
+/// A refusal by logctl itself, not by a server.
 struct ClusterRefusal: Error, Equatable, CustomStringConvertible {
   let description: String
 }
@@ -159,7 +159,7 @@ struct WaitOptions: ParsableArguments {
   }
 }
 
-/// What a command waits for, on one line of a terminal; elsewhere a line for each thing that is waited for.
+/// Shows a command's waits: on a single line in a terminal, elsewhere on a line for each wait.
 final class WaitProgress: Sendable {
   private struct State {
     var isShown = false

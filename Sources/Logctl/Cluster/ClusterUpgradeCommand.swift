@@ -43,7 +43,7 @@ struct ClusterUpgradeCommand: AsyncParsableCommand {
   }
 }
 
-/// What there is to say before a cluster's version is raised.
+/// The information to show before a cluster's version is raised.
 struct ClusterUpgrade {
   let versions: ClusterVersions
 
@@ -51,7 +51,7 @@ struct ClusterUpgrade {
     self.versions = versions
   }
 
-  /// What each member supports.
+  /// A table of the version that each member supports.
   var table: String {
     TextTable.text(
       [["NAME", "RELEASE", "SUPPORTS", "ADDRESS"]]

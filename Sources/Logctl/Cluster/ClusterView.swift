@@ -24,7 +24,7 @@ struct ClusterView {
   /// Who leads, as far as anybody knows.
   let leader: String?
   let term: UInt64
-  /// What the cluster can do; 1 for one that has only the log.
+  /// The cluster version; 1 for a cluster that has only the log.
   let version: UInt32
   /// The members in the order of their names, then other nodes that answered.
   let rows: [Row]

@@ -1,6 +1,6 @@
 import ProgLogClient
 
-/// What is wrong with one member.
+/// The problems of one member.
 struct MemberProblems {
   /// Entries that a member may lack without it being worth a word: as many as a learner may and be made a voter.
   private static let maximumLag: UInt64 = 1024

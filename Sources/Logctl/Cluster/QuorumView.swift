@@ -41,7 +41,7 @@ struct QuorumView {
   private static func verb(_ count: Int, _ one: String, _ many: String) -> String { count == 1 ? one : many }
 }
 
-/// What came of asking one address for its view of the cluster.
+/// The result of asking one address for its view of the cluster.
 struct NodeAnswer: Sendable {
   let address: NodeAddress
   /// Or why there is none.

@@ -2,7 +2,7 @@ import Basics
 import Certificates
 import Yams
 
-/// What is wrong with the configuration file, with its place, and what to do.
+/// An error in the configuration file, with its location and remedy.
 struct ContextError: Error, Equatable, CustomStringConvertible {
   let description: String
 }
@@ -67,7 +67,7 @@ struct ContextFile: Equatable {
     do {
       root = try Yams.compose(yaml: text)
     } catch {
-      // What looks like a blank and is none is the likeliest cause that nobody sees.
+      // A character that only looks like a space is the likeliest invisible cause.
       if let character = MisleadingCharacter(in: text) {
         throw ContextError(description: "\(path):\(character.line): there is \(character): type the spaces again")
       }
@@ -159,7 +159,7 @@ struct ContextFile: Equatable {
     return scalar.string.isEmpty || node.tag == Tag(.null)
   }
 
-  /// What YAML's parser says, in one line.
+  /// The YAML parser's error, in one line.
   private static func error(_ error: any Error, _ path: String) -> ContextError {
     switch error {
     case YamlError.scanner(_, let problem, let mark, _), YamlError.parser(_, let problem, let mark, _),
@@ -198,7 +198,7 @@ struct ContextFile: Equatable {
     var expected = try ContextFile(path: self.path, text: contents.text)
     expected.currentName = name
     contents.text = Self.replacingCurrent(in: contents.text, by: name)
-    // What does not read back is not written: a file may be written otherwise than this knows.
+    // Write the edit only if it reads back as expected: the file may use syntax that this code does not handle.
     guard (try? ContextFile(path: self.path, text: contents.text)) == expected else {
       throw ContextError(
         description: "cannot edit \(self.path): set '\(Self.currentKey): \(name)' by hand, properly quoted")

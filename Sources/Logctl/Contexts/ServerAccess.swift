@@ -11,8 +11,8 @@ struct ServerAccess: Equatable {
   var seeds: [NodeAddress]
   var security: ClientSecurity
 
-  /// What was said last counts most: options, then a context that was named by one, then the environment, then the current
-  /// context, then the default. TLS is the context's with the options in place of its fields.
+  /// Resolves the settings in order of precedence: options, a context named by an option, the environment, the current
+  /// context, the default. The TLS settings are the context's, with options overriding single fields.
   ///
   /// - Parameter published: what a ProgLog in Kubernetes tells, if one was named; it counts as a context that was named by an option.
   /// - Throws: ``ProgLogError/invalidAddress(_:reason:)`` or ``ContextError``.
@@ -50,7 +50,7 @@ struct ServerAccess: Equatable {
   }
 }
 
-/// What is said of TLS, in a file or on a command line.
+/// The TLS settings from a file or a command line.
 struct TLSFields: Equatable {
   var ca: PEMPlace?
   var cert: PEMPlace?

@@ -19,7 +19,7 @@ struct ImportRun {
   private let producer: ResumableProducer
   private let total: UInt64
   private let progress = ProduceProgress(isShown: Console.isTerminal(STDERR_FILENO))
-  /// Of values in a batch: a quarter of what servers take unless told otherwise; less when one takes less.
+  /// The size limit for a batch's values: a quarter of the servers' default limit, or less if a server accepts less.
   private var batchBytes = 256 << 10
   /// Records that are in the log.
   private var appended: UInt64 = 0
@@ -89,7 +89,7 @@ struct ImportRun {
   }
 }
 
-/// What there is to import.
+/// A summary of the records to import.
 struct ImportSummary {
   private(set) var records: UInt64 = 0
   private(set) var bytes = 0

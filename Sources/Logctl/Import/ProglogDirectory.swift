@@ -7,7 +7,7 @@ import ProgLogClient
 /// with Raft's entries, committed or not. Both have store files by the offset of their first record, and index files, which are not
 /// needed to read them and are wrong after a crash.
 struct ProglogDirectory {
-  /// What a store file has that is no record: the end of one that was being written when its server was stopped, or damage.
+  /// The trailing bytes of a store file that are not a record: a write cut short when the server stopped, or damage.
   struct Remainder: Equatable, CustomStringConvertible {
     let path: String
     let position: Int
@@ -81,7 +81,7 @@ struct StoreDecoder {
 
   /// In the file: where the record begins that has not come whole yet, or what is none.
   private(set) var position = 0
-  /// What follows cannot be read.
+  /// Whether the rest of the file is unreadable.
   private(set) var isBroken = false
   private var partial: [UInt8] = []
   /// Offsets ascend. Zeros, as a file system leaves them behind a crash, would else be empty records.

@@ -34,7 +34,7 @@ struct KubernetesOptions: ParsableArguments {
       && !ClusterConfiguration.isInCluster(context: self.kubeContext, environment: ProcessInfo.processInfo.environment)
   }
 
-  /// What the ProgLog tells of its servers; `nil`: none was asked for.
+  /// The connection settings that the ProgLog publishes for its servers; `nil`: no ProgLog was named.
   ///
   /// - Throws: ``ContextError``.
   func context() async throws(ContextError) -> ContextFile.Context? {
@@ -45,7 +45,7 @@ struct KubernetesOptions: ParsableArguments {
     }
   }
 
-  /// What the operator has still to do for the ProgLog, a sentence each.
+  /// The steps that the operator has yet to take for the ProgLog, a sentence each.
   ///
   /// - Throws: ``ContextError``.
   @Sendable func readPlan() async throws -> [String] {
@@ -118,7 +118,7 @@ extension LogReference: ExpressibleByArgument {
   }
 }
 
-/// What the client of Kubernetes warns of, as this command says things.
+/// Prints the Kubernetes client's warnings in this command's style.
 private struct Warnings: LogHandler {
   var metadata: Logger.Metadata = [:]
   var logLevel = Logger.Level.warning

@@ -1,6 +1,6 @@
 import KubernetesClient
 
-/// What a ProgLog in Kubernetes tells of its servers, for one of its users.
+/// The connection settings that a ProgLog in Kubernetes publishes for one of its users.
 struct PublishedLog {
   let log: KubernetesObject
 

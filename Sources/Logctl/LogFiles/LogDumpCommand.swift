@@ -60,7 +60,7 @@ struct LogDumpCommand: ParsableCommand {
           return left > 0
         }
       } catch let error as LogError {
-        // What came before the damage is worth seeing.
+        // The output from before the damage is still useful.
         try output.flush()
         throw error
       }

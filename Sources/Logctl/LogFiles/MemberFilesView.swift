@@ -3,7 +3,7 @@ import CommitLog
 import ProgLogAPI
 import ProgLogClient
 
-/// What one member has on its disk, as it is printed.
+/// The files on one member's disk, as they are printed.
 struct MemberFilesView: Encodable {
   struct Disk: Encodable {
     let segments: UInt64

@@ -6,7 +6,7 @@ import MirrorMessages
 import ProgLogAPI
 import ProgLogClient
 
-/// What all commands of a mirror take.
+/// The arguments that all mirror commands take.
 struct MirrorArguments: ParsableArguments {
   @Argument(help: ArgumentHelp("The mirror: any name for the topics that move together.", valueName: "name"))
   var name: String

@@ -1,7 +1,7 @@
 import Archive
 import CommitLog
 
-/// What an archive can restore, read with the caller's own credentials for S3.
+/// The periods that an archive can restore, read with the caller's own credentials for S3.
 struct BackupsSource: Sendable {
   struct Listing: Encodable, Sendable {
     struct Period: Encodable, Sendable {
@@ -9,7 +9,7 @@ struct BackupsSource: Sendable {
       /// RFC 3339.
       let from: String
       let to: String
-      /// Of all periods of that cluster.
+      /// The total size of all periods of that cluster.
       let storedBytes: UInt64
     }
 

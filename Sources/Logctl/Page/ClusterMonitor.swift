@@ -4,7 +4,7 @@ import ProgLogClient
 /// The cluster as the caller may see it.
 actor ClusterMonitor {
   struct State: Encodable, Sendable {
-    /// Of the log, as the caller named it.
+    /// The log's name, as the caller gave it.
     var name: String
     var allowsChanges: Bool
     var cluster: JSONCluster?
@@ -12,12 +12,13 @@ actor ClusterMonitor {
     var servers: [JSONServer]?
     /// Why `cluster` is missing, if that is by the access rules.
     var denial: String?
-    /// Of the leader.
+    /// The leader's settings, or another node's if no leader answered.
     var settings: [String: String] = [:]
     /// The newest moment that the archive can restore, in seconds since 1970.
     var restorableUntil: Int64?
     var archiveProblem: String?
-    /// Of merged files in object storage, of those that are borrowed, and of all on the node's disk.
+    /// The sizes of the merged files in object storage, of those that are borrowed, and of all files on the node's
+    /// disk.
     var remoteBytes: UInt64?
     var borrowedBytes: UInt64?
     var localBytes: UInt64?

@@ -22,7 +22,7 @@ struct ConsoleCommand: AsyncParsableCommand {
 
   /// For an answer about the cluster: a page that waits longer shows what was.
   private static let statusTimeout = Duration.seconds(3)
-  /// What a server may send of a stream that a search has had enough of.
+  /// The flow-control window, which limits the bytes that a server sends on a stream that a search no longer needs.
   private static let windowBytes = 1 << 20
 
   @Argument(help: ArgumentHelp("The view to open, such as groups/billing. Default: the topics.", valueName: "view"))

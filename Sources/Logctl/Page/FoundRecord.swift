@@ -55,7 +55,7 @@ struct FoundRecord: Encodable, Sendable {
     let value: Bytes?
   }
 
-  /// Of a key or a value: more than a row of the widest screen shows.
+  /// The size limit for the preview of a key or a value: more than a row of the widest screen shows.
   static let previewBytes = 512
 
   let partition: UInt32

@@ -2,7 +2,7 @@ import FoundationEssentials
 import HTTPTypes
 import ProgLogClient
 
-/// What the page may do with `--allow-changes`. The servers decide whether the caller may.
+/// The changes that the page may make with `--allow-changes`. The servers decide whether the caller may.
 struct PageChanges: Sendable {
   struct NewRecord: Decodable, Sendable {
     struct Header: Decodable, Sendable {
@@ -33,7 +33,7 @@ struct PageChanges: Sendable {
     let retentionBytes: String?
   }
 
-  /// What a preview has shown.
+  /// A reset of a group's offsets, as a preview has shown it.
   struct Reset: Decodable, Sendable {
     struct Move: Decodable, Sendable {
       let partition: Int
@@ -48,7 +48,7 @@ struct PageChanges: Sendable {
   }
 
   struct Done: Encodable, Sendable {
-    /// What the caller may not expect.
+    /// Consequences that the caller may not expect.
     var warnings: [String] = []
   }
 

@@ -10,7 +10,7 @@ struct PartitionSearch: Sendable {
   /// By how much a window grows or shrinks.
   private static let windowFactor: UInt64 = 8
 
-  /// What is left to search.
+  /// The offsets that are left to search.
   private(set) var span: RecordSearch.Span
   /// In the order of the search.
   private(set) var found: [FoundRecord] = []

@@ -44,7 +44,7 @@ struct RecordSearch: Sendable {
     @Sendable (_ topic: String, _ partition: UInt32, _ offsets: Range<UInt64>) async throws -> Log_V2_ConsumeResponse
 
   static let maximumRecords = 200
-  /// What a server puts into one answer at most.
+  /// The maximum size that a server puts into one response.
   static let fetchBytes: UInt32 = 1 << 20
   /// Partitions that are read at a time, each with one fetch in memory.
   static let width = 8

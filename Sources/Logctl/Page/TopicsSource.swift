@@ -16,7 +16,7 @@ struct TopicsSource: Sendable {
     /// `nil`: the topic `log` has no such count.
     let writtenBytes: UInt64?
     let cleanup: String
-    /// Of these settings, `nil` is the default.
+    /// In the following settings, `nil` means the default.
     let retentionMilliseconds: Int64?
     let retentionBytes: UInt64?
     let minimumLagMilliseconds: Int64?
@@ -36,7 +36,7 @@ struct TopicsSource: Sendable {
       let keptBytes: UInt64?
     }
 
-    /// What a server has sent to consumers since it started.
+    /// The records and bytes that a server has sent to consumers since it started.
     struct Sent: Encodable, Sendable {
       let records: UInt64
       let bytes: UInt64
@@ -54,11 +54,11 @@ struct TopicsSource: Sendable {
     let time: Int64?
   }
 
-  /// Of one partition.
+  /// The offsets of one partition.
   struct Offsets: Encodable, Sendable {
     let earliest: UInt64
     let latest: UInt64
-    /// Of the first record that was appended at the time or later.
+    /// The offset of the first record that was appended at the requested time or later.
     var atTime: UInt64?
   }
 

@@ -120,7 +120,7 @@ struct AppendCommand: AsyncParsableCommand {
   private struct Written: Encodable {
     let topic: String
     let partition: Int
-    /// Of the first record.
+    /// The offset of the first record.
     let offset: UInt64
     let end: UInt64
   }

@@ -23,7 +23,7 @@ struct JSONSplitter {
   private let limit: Int
   private var transcoder = TextTranscoder()
   private var state = State.betweenRecords
-  /// Of the character that is being read; the column is 0 before the first one of a line.
+  /// The position of the character that is being read; the column is 0 before the first one of a line.
   private var place = TextPlace(line: 1, column: 0)
   private var followsCarriageReturn = false
   /// The first bytes of a character outside strings that has several.
@@ -148,7 +148,7 @@ struct JSONSplitter {
     case "\"": self.state = .string
     case _ where self.previous == "{": throw self.error(.unexpected(scalar))
     case "[": self.depth += 1
-    // Of numbers, and of true, false and null.
+    // The characters of numbers, and of true, false and null.
     case "0"..."9", "-", "+", ".", "E", "a", "e", "f", "l", "n", "r", "s", "t", "u": break
     default: throw self.error(.unexpected(scalar))
     }

@@ -191,7 +191,7 @@ private struct UnknownKeys: CodingKey {
 }
 
 extension DecodingError {
-  /// What is wrong, in words.
+  /// A readable description of the error.
   fileprivate var reason: String {
     func path(_ context: Context) -> String {
       context.codingPath.map { $0.intValue.map { "[\($0)]" } ?? $0.stringValue }.joined(separator: ".")

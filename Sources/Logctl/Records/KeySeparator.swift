@@ -1,6 +1,6 @@
 import ArgumentParser
 
-/// What stands between the key and the value in a line.
+/// The separator between the key and the value in a line.
 struct KeySeparator: Equatable, Sendable {
   /// A line that cannot be split.
   struct Missing: Error, CustomStringConvertible {

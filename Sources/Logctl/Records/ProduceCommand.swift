@@ -125,8 +125,8 @@ struct ProduceCommand: AsyncParsableCommand {
         + "'\(first)', use --topic \(first)")
   }
 
-  /// Of acknowledgements that wait to be printed: they are small, and so a reader of the output that is slow makes the input
-  /// wait.
+  /// The buffer size for acknowledgements that wait to be printed. They are small, and the limit lets a slow reader of
+  /// the output hold back the input.
   private static let unprintedBytes = 1 << 20
 
   private var producerConfiguration: ProducerConfiguration {

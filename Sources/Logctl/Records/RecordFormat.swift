@@ -69,7 +69,7 @@ struct RecordPrinter: Sendable {
         for record in batch { try output.write(bytes(record)) }
       }
     } catch let error as ProgLogError {
-      // What came before the failure is worth having.
+      // The records from before the failure are still useful.
       try output.flush()
       throw error
     }

@@ -16,7 +16,7 @@ struct TopicOptions: ParsableArguments {
 
 /// How records of a topic are printed.
 struct TopicPrintOptions: ParsableArguments {
-  /// What can stand in front of a value.
+  /// A column that can be printed in front of a value.
   enum Column: Equatable {
     case partition
     case offset
@@ -74,7 +74,7 @@ struct TopicPrintOptions: ParsableArguments {
   }
 }
 
-/// What is produced to a topic.
+/// The options for producing to a topic.
 struct TopicProduceOptions: ParsableArguments {
   enum Input: String, CaseIterable, ExpressibleByArgument {
     case text

@@ -244,7 +244,7 @@ struct GroupView: Encodable, Sendable {
     (self.name, self.state) = (group.name, group.state)
     self.members = group.members.map { Member(id: $0.id, client: $0.client, host: $0.host) }
     self.partitions = group.offsets.map { place in
-      // What retention has removed cannot be read any more.
+      // Records that retention has removed cannot be read any more.
       let next = min(max(place.offset, place.startOffset), place.endOffset)
       return Partition(
         topic: place.topic, partition: Int(place.partition), offset: place.offset, latest: place.endOffset,

@@ -1,6 +1,6 @@
 import ProgLogClient
 
-/// What new settings would do to a topic's records. A value.
+/// The effect that new settings would have on a topic's records. A value.
 struct SettingsChange {
   private let topic: TopicDescription
   private let retention: TopicRetention

@@ -195,7 +195,7 @@ struct TopicsDeleteCommand: AsyncParsableCommand {
     try Console.say("topic \(self.name) is purged")
   }
 
-  /// What would be lost.
+  /// A description of the data that deleting the topic would lose.
   static func loss(of topic: TopicDescription) -> String {
     "topic \(topic.name) with \(topic.partitionText) and "
       + (topic.recordCount == 1 ? "1 record" : "\(topic.recordCount) records")
@@ -207,7 +207,7 @@ extension TopicDescription {
     self.partitions.count == 1 ? "1 partition" : "\(self.partitions.count) partitions"
   }
 
-  /// What is so after a change.
+  /// A sentence that describes the topic after a change.
   var sentence: String { "topic \(self.name) has \(self.partitionText)" }
 }
 
