@@ -1,4 +1,4 @@
-/// What was measured, as a table of Markdown: `make bench` prints what docs/benchmarks.md shows.
+/// The measurements as a Markdown table, which `make bench` prints.
 struct ResultTable {
   private static let header = ["Benchmark", "Ours", "Peer", "Ratio", "Target", "Met"]
 

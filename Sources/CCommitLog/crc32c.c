@@ -16,7 +16,7 @@ static uint32_t table[8][256];
 
 // The instruction takes three cycles, and one can start in each: long inputs are summed in three lanes of this many bytes.
 #define LANE_BYTES 512
-// What each byte of a state becomes after a lane of zeros. The sum is linear, so that is all it takes to join lanes.
+// The value of each byte of a state after a lane of zeros. The sum is linear, so that is all it takes to join lanes.
 static uint32_t after_lane[4][256];
 
 // Runs before main, so that no call has to ask whether the table is there.

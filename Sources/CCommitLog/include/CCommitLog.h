@@ -1,4 +1,4 @@
-// What the commit log needs from C: CRC32C with the processor's instruction, and calls that Glibc's Swift overlay lacks.
+// The commit log's C functions: CRC32C with the processor's instruction, and calls that Glibc's Swift overlay lacks.
 #ifndef CCOMMITLOG_H
 #define CCOMMITLOG_H
 

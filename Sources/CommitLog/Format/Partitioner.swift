@@ -1,13 +1,13 @@
 package import NIOCore
 
-/// Which partition records with a key go to. It is what Kafka's clients do, so that all programs send a key to the same partition.
+/// Chooses the partition for a key as Kafka's Java client does, so that all programs send a key to the same partition.
 package enum Partitioner {
   /// - Returns: an index in the topic, from 0 up to but not including `count`.
   package static func index(of key: ByteBuffer, among count: Int) -> Int {
     Int(murmur2(key.readableBytesView) & 0x7FFF_FFFF) % count
   }
 
-  /// MurmurHash2 (Appleby) of 32 bits with the seed that Kafka's clients use.
+  /// MurmurHash2 (Appleby) of 32 bits with the seed that Kafka's Java client uses.
   static func murmur2(_ bytes: ByteBufferView) -> UInt32 {
     let multiplier: UInt32 = 0x5BD1_E995
     return bytes.withUnsafeBytes { bytes in

@@ -67,7 +67,7 @@ struct ProduceCommand: AsyncParsableCommand {
     help: ArgumentHelp(
       "The largest record to read. Servers have their own limit, and refuse larger records.",
       valueName: "bytes"))
-  var maxRecordBytes = 64 << 20  // What servers can be set to take.
+  var maxRecordBytes = 64 << 20  // The highest limit that servers can have.
 
   @Option(
     help: ArgumentHelp("Maximum size of the values in a batch; 1 sends each record separately.", valueName: "bytes"))

@@ -94,7 +94,7 @@ extension SettingKey {
     case .preallocationBytes:
       Setting(.size(1...(4 << 30) - 1), \.preallocationBytes, "Disk blocks are reserved in steps of this size.")
     case .maximumRecordBytes:
-      Setting(.size(1...(64 << 20)), \.maximumRecordBytes, "The largest value a record may have.")
+      Setting(.size(1...(64 << 20)), \.maximumRecordBytes, "The largest record: key, value and headers, uncompressed.")
     case .maximumBatchBytes:
       Setting(
         .size(1...(64 << 20)), \.maximumBatchBytes, "The largest batch a producer may send, compressed or not.")
@@ -106,10 +106,11 @@ extension SettingKey {
     case .retentionBytes:
       Setting(
         .size(0...(1 << 50)), \.retentionBytes,
-        "The oldest segments are deleted while the log is larger than this; 0 keeps everything.")
+        "The size that topics without retention of their own share, except compacted ones; 0 keeps everything.")
     case .retentionAge:
       Setting(
-        .duration, \.retentionAge, "Segments whose newest record is older than this are deleted; 0s keeps everything.")
+        .duration, \.retentionAge,
+        "How long topics without an age of their own keep records, except compacted ones; 0s keeps everything.")
     case .retentionInterval:
       Setting(.duration, \.retentionInterval, "How often to check for expired segments.")
     case .shutdownTimeout:
@@ -160,7 +161,7 @@ extension SettingKey {
     case .kafkaUsersFile:
       Setting(.path, \.kafka.usersFile, "Who may log in by SASL: YAML with \"users\", NAME: PASSWORD.")
     case .limitsFile:
-      Setting(.path, \.limitsFile, "Limits on rates, partitions and bytes, by user and topic; see docs/topics.md.")
+      Setting(.path, \.limitsFile, "Limits on rates, partitions and bytes, by user and topic; see docs/quotas.md.")
     case .mergeRate:
       Setting(
         .size((64 << 10)...(1 << 40)), \.files.rate, default: "128MiB, or four times what producers write",

@@ -1,4 +1,4 @@
-/// Which partition records with a key go to. It is what Kafka's clients do, so that all programs send a key to the same
+/// Chooses the partition for a key as Kafka's Java client does, so that all programs send a key to the same
 /// partition.
 enum Partitioner {
   /// - Returns: a partition, from 0 up to but not including `count`.
@@ -6,7 +6,7 @@ enum Partitioner {
     Int(self.murmur2(key) & 0x7FFF_FFFF) % count
   }
 
-  /// MurmurHash2 (Appleby) of 32 bits with the seed that Kafka's clients use.
+  /// MurmurHash2 (Appleby) of 32 bits with the seed that Kafka's Java client uses.
   static func murmur2(_ bytes: [UInt8]) -> UInt32 {
     let multiplier: UInt32 = 0x5BD1_E995
     return bytes.withUnsafeBytes { bytes in

@@ -8,7 +8,7 @@
 /// try await producer.close()
 /// ```
 ///
-/// Records with the same key go to the same partition, which is the one that Kafka's clients choose; those without a
+/// Records with the same key go to the same partition, which is the one that Kafka's Java client chooses; those without a
 /// key go to one partition per batch, in turns. The order of records is kept within each partition. One producer can
 /// write to any number of topics.
 ///

@@ -1,6 +1,6 @@
 package import NIOCore
 
-/// Equal values have equal bytes: every list is sorted by its keys. docs/topics.md has the layout.
+/// Equal values have equal bytes: every list is sorted by its keys. docs/formats.md has the layout.
 extension TransactionTable {
   /// The sessions; a partition, a horizon and a count for each partition; a producer, a count and a range for each abort.
   static let maximumEncodedBytes =

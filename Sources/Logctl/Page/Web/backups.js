@@ -1,4 +1,4 @@
-// What the archive can restore.
+// The page of the periods that the archive can restore.
 
 import { shown, watch } from "./api.js";
 import { badge, empty, h, notice, section, stats } from "./dom.js";

@@ -29,7 +29,7 @@ export const rates = (name) => samples(name).map(({ time }, index, counts) => ({
 
 export const rate = (name) => (samples(name).length ? rateAt(samples(name), samples(name).length - 1) : null);
 
-// What was deleted is forgotten.
+// The history of anything deleted is dropped.
 setInterval(() => {
   for (const [name, kept] of all) if (kept.at(-1).time < Date.now() - longest) all.delete(name);
 }, longest);

@@ -19,7 +19,7 @@ export function table(name, columns, keyOf) {
   const parameter = `sort-${name.toLowerCase()}`;
 
   function heading(column, direction) {
-    // Of numbers, the largest are wanted first.
+    // Numbers are sorted with the largest first.
     const isDescendingNext = direction ? direction > 0 : column.isNumber;
     const sort = () => {
       amendAddress({ [parameter]: `${isDescendingNext ? "-" : ""}${slug(column)}` });
