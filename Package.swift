@@ -38,7 +38,7 @@ let programTargets: [Target] = programs.map {
     swiftSettings: swiftSettings)
 }
 
-/// What debug builds can plant in the Raft core and the server, for the tests to find; see PlantedBug.swift.
+/// Lets debug builds plant bugs in the Raft core and the server, for the tests to find; see PlantedBug.swift.
 let plantedBugs: [SwiftSetting] = [.define("PLANTED_BUGS", .when(configuration: .debug))]
 
 /// Generated code follows its generator's taste, not ours.
@@ -80,7 +80,7 @@ let serverTargets: [Target.Dependency] = [
   "HTTPAPI", "BearerTokens", "Logd",
 ]
 
-/// What the harnesses of each folder of Fuzzing/ decode with.
+/// The modules that the harnesses of each folder of Fuzzing/ decode with.
 let fuzzers: [(folder: String, dependencies: [Target.Dependency])] = [
   ("CommitLog", ["CommitLog", "Compression", "RecordCompression", nioCore]),
   ("Archive", ["Archive", "CommitLog", nioCore]),
@@ -188,7 +188,7 @@ let libraries: [Library] = [
   Library("vapor/jwt-kit", "5.7.1", product: "JWTKit"),
 ]
 
-/// What those depend on. Listed only to be pinned.
+/// Transitive dependencies. Listed only to be pinned.
 let indirectLibraries: [Library] = [
   Library("apple/swift-algorithms", "1.2.1", product: "Algorithms"),
   Library("apple/swift-async-algorithms", "1.1.4", product: "AsyncAlgorithms"),
@@ -253,7 +253,7 @@ let allTargets: [Target] =
     .target(
       name: "Certificates", dependencies: ["Basics", nioCore, nioSSL, nioTLS, crypto, x509, asn1],
       swiftSettings: swiftSettings),
-    // What several targets need and no library has: files, addresses, random numbers.
+    // Utilities that several targets need and no library has: files, addresses, random numbers.
     .target(name: "Basics", dependencies: [nioCore], swiftSettings: swiftSettings),
     .target(name: "Authorization", dependencies: ["Basics"], swiftSettings: swiftSettings),
     .target(name: "Telemetry", dependencies: ["Basics", logging, metrics, tracing], swiftSettings: swiftSettings),
@@ -279,7 +279,7 @@ let allTargets: [Target] =
         "Authorization", "Basics", jwtKit, crypto, nioCore, logging, metrics,
       ],
       swiftSettings: swiftSettings),
-    // What a replica offers to the layers above it, and needs of its machine.
+    // A replica's interfaces to the layers above it and to its machine.
     .target(
       name: "ReplicaInterface", dependencies: ["CommitLog", "ConfigFiles", "Raft", "Telemetry", nioCore],
       swiftSettings: swiftSettings),
@@ -297,7 +297,7 @@ let allTargets: [Target] =
         "Authorization", "Basics", "CRE2", "Certificates", "CommitLog", "ConfigFiles", "KafkaProtocol", "Raft",
         "ReplicaInterface", "Telemetry", nioCore, logging, metrics, tracing, yams,
       ], swiftSettings: swiftSettings),
-    // What the ports of a node share: TLS, and frames behind a length.
+    // Code shared by a node's ports: TLS, and frames behind a length.
     .target(
       name: "Transport", dependencies: ["Basics", "Certificates", nioCore, nioTLS, logging, metrics],
       swiftSettings: swiftSettings),
@@ -376,7 +376,7 @@ let allTargets: [Target] =
       ], swiftSettings: swiftSettings),
     .target(name: "CEmptyICUData"),
     .target(name: "CBuildCommit"),
-    // What `make bench` runs; here and not in a package of its own, to see what is `package`.
+    // The program that `make bench` runs; not in a package of its own, so that it can use `package` declarations.
     .executableTarget(
       name: "Benchmarks",
       dependencies: [
@@ -406,7 +406,7 @@ let allTargets: [Target] =
       name: "Simulate",
       dependencies: ["NodeSimulation", "Simulation", "CommitLog", "Raft", "Gossip", "TestSupport", argumentParser],
       swiftSettings: swiftSettings + plantedBugs),
-    // What tests share: processes, directories, seeds.
+    // Shared test helpers: processes, directories, seeds.
     .target(name: "TestSupport", path: "Tests/TestSupport", swiftSettings: swiftSettings),
     .testTarget(
       name: "RaftTests", dependencies: ["Basics", "Raft", "CommitLog", "TestSupport", nioCore], exclude: ["Golden"],

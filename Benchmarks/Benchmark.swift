@@ -1,7 +1,7 @@
 /// One thing that is measured. To add one, conform a type to this in a file of its own and list it in
 /// `Benchmarks.all`.
 protocol Benchmark: Sendable {
-  /// What `Benchmarks NAME` chooses it by.
+  /// The name that selects it in `Benchmarks NAME`.
   static var name: String { get }
 
   init()
@@ -20,7 +20,7 @@ struct BenchmarkEnvironment {
 
 /// A line of the table.
 struct Measurement {
-  /// What was reached, against what was to be.
+  /// The target that a result is compared with.
   enum Goal {
     case ratioAtLeast(Double)
     case ratioAtMost(Double)
@@ -44,7 +44,7 @@ struct Measurement {
     self.goal = goal
   }
 
-  /// Of values taken in turns, one pair a round.
+  /// Creates a measurement from values taken in turns, one pair a round.
   init(_ name: String, ours: [Double], peer: String, values: [Double], unit: String, goal: Goal) {
     self.init(name, ours: median(ours), unit: unit, goal: goal)
     self.peer = (peer, median(values))

@@ -47,7 +47,7 @@ enum Benchmarks {
       print(try await TestSupport.run("/usr/bin/env", [peer, "--version"]).output.prefix { $0 != "\n" })
     }
     var table = ResultTable()
-    // What was measured before something failed is worth having, too.
+    // Print the results so far even if a benchmark fails.
     defer {
       print("\n\(table.lines.joined(separator: "\n"))\n")
       if !table.isMet { print("Not every target was met.") }

@@ -20,7 +20,7 @@ struct GRPCGo {
   struct Target {
     /// As Benchmarks/Go names it.
     var kind: String
-    /// Of all nodes; the calls go to the one that leads.
+    /// The addresses of all nodes; the calls go to the one that leads.
     var addresses: [String]
     /// Whose processor time and writes are counted.
     var processes: [Int32] = []
@@ -77,7 +77,7 @@ struct GRPCGo {
     return count
   }
 
-  /// What it prints, without the last end of line. What it has to tell besides goes to the terminal.
+  /// Returns the program's output without the final newline. Its diagnostics go to the terminal.
   private func output(
     _ arguments: [String], within limit: Duration = .seconds(120), environment: [String: String] = [:]
   ) async throws -> String {

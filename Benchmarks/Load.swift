@@ -1,12 +1,12 @@
-/// What each target is to be loaded with, in each round.
+/// The load on each target in each round.
 struct Load {
   var callers = 1
   var recordBytes = 128
-  /// Of a message in a stream.
+  /// The number of records per streamed message.
   var recordsPerMessage = 1
-  /// What a caller that streams may send without an answer.
+  /// The number of records that a streaming caller may send without an answer.
   var recordsInFlight = 1024
-  /// Of a turn; with `records`, the longest.
+  /// The duration of a turn; with `records`, its maximum.
   var seconds = 1.0
   /// A turn ends after so many instead.
   var records: Int?
@@ -22,7 +22,7 @@ struct Load {
     ]
   }
 
-  /// What the program may take: twice as long as it should, and ten seconds in a turn for elections and a busy disk.
+  /// Returns the program's timeout: twice the expected time, plus ten seconds per turn for elections and a busy disk.
   func limit(targets: Int) -> Duration {
     .seconds(60 + Double((warmUpRounds + rounds) * targets) * (seconds * 2 + 10))
   }

@@ -1,7 +1,7 @@
 import Foundation
 import TestSupport
 
-/// What a node holds in memory: idle, with 10,000 idle connections, and once they have gone. A second time must take no
+/// Measures a node's memory: idle, with 10,000 idle connections, and once they have gone. A second time must take no
 /// more than the first.
 struct MemoryBenchmark: Benchmark {
   static let name = "memory"

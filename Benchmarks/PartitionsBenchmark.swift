@@ -2,7 +2,8 @@ import CommitLog
 import Foundation
 import TestSupport
 
-/// What 10,000 partitions cost a node that is started with them, each with a few records, beside the same records in one partition.
+/// Measures the cost of 10,000 partitions to a node that is started with them, each with a few records, beside the same
+/// records in one partition.
 struct PartitionsBenchmark: Benchmark {
   static let name = "partitions"
   private static let partitions = 10_000

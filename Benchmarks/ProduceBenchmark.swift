@@ -39,7 +39,7 @@ struct ProduceBenchmark: Benchmark {
     return measurements
   }
 
-  /// What the disk gives, into blocks that were written before and into blocks that were only reserved.
+  /// Measures the disk's sync rate, into blocks that were written before and into blocks that were only reserved.
   private func syncRates(_ directory: String) throws -> Measurement {
     let count = 300
     /// About what one sync of `logd` carries under 64 callers.
@@ -62,7 +62,7 @@ struct ProduceBenchmark: Benchmark {
   }
 }
 
-/// What a server says of itself.
+/// The counters that a server reports.
 private struct ServerCounts {
   var calls: Double
   var syncs: Double

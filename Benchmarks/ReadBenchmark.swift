@@ -8,7 +8,7 @@ struct ReadBenchmark: Benchmark {
   static let name = "read"
   private static let bytes = 1 << 30
   private static let recordsPerBatch = 100
-  /// What a consumer that is behind asks for.
+  /// The read size of a lagging consumer.
   private static let readBytes = 1 << 20
   private static let rounds = 5
 

@@ -3,13 +3,13 @@ import CommitLog
 import Glibc
 import NIOCore
 
-/// What a small record costs on its way to the disk: processor time of the whole process, the kernel's part too, and
+/// Measures the cost of writing a small record to disk: processor time of the whole process, the kernel's part too, and
 /// allocations. Batches are built record by record, stamped, appended and synced in groups, as the storage thread does.
 struct RecordBenchmark: Benchmark {
   static let name = "records"
   private static let recordBytes = 128
   private static let recordsPerBatch = 100
-  /// What queues while a sync runs under load.
+  /// The number of batches that queue while a sync runs under load.
   private static let batchesPerFlush = 64
   private static let flushes = 200
   private static let rounds = 5

@@ -1,7 +1,8 @@
 import Foundation
 import TestSupport
 
-/// What certificates and rules cost: a server that has them beside one in plaintext, under the same load.
+/// Measures the cost of certificates and access rules: a server that has them beside one in plaintext, under the same
+/// load.
 struct SecureBenchmark: Benchmark {
   static let name = "secure"
   private static let target = 0.7

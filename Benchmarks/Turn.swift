@@ -1,11 +1,11 @@
-/// What one target did in one round, and what its processes took for it.
+/// One target's results in one round, and the resources its processes used.
 struct Turn {
   /// Records, calls or messages that were answered.
   var records: Double
   var seconds: Double
-  /// Of all of the target's processes, in user and kernel mode.
+  /// The CPU time of all of the target's processes, in user and kernel mode.
   var processorSeconds: Double
-  /// Of all of the target's processes, in whole pages.
+  /// The bytes written by all of the target's processes, in whole pages.
   var writtenBytes: Double
 
   var rate: Double { records / seconds }

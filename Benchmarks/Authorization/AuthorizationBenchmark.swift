@@ -1,7 +1,7 @@
 import Authorization
 import FoundationEssentials
 
-/// What it costs to ask the policy: with 300 lines, by each kind of matcher, and through the holder that can be
+/// Measures the cost of a policy check: with 300 lines, by each kind of matcher, and through the holder that can be
 /// reloaded.
 struct AuthorizationBenchmark: Benchmark {
   static let name = "acl"

@@ -38,7 +38,7 @@ struct CheckLoad: Sendable {
     policy: (0..<lines).map { "p, client-\($0 / 3).example.com, topics/\($0 % 3)/**/or?ers, consume\n" }.joined(),
     requests: requests { ("client-\($0).example.com", "topics/2/eu/west/orders") })
 
-  /// What no index is for: each line has to be looked at.
+  /// A load that no index helps with: each line has to be looked at.
   static let scan = CheckLoad(
     name: "by globMatch alone", model: model(matcher: "globMatch(r.sub, p.sub) && r.act == p.act"),
     policy: (0..<lines).map { "p, client-\($0).*, *, consume\n" }.joined(),
@@ -68,7 +68,7 @@ struct CheckLoad: Sendable {
   }
 }
 
-/// What a check costs.
+/// The cost of one check.
 struct CheckTimes {
   let nanoseconds: Double
   let allocations: Double

@@ -1,7 +1,7 @@
 import TestSupport
 
-/// What a replicated record allocates, on the leader and on a follower. They are counted in the servers' processes, in
-/// a run of its own: counting takes time.
+/// Measures the allocations per replicated record, on the leader and on a follower. They are counted in the servers'
+/// processes, in a run of its own: counting takes time.
 ///
 /// A message and its batch take some allocations, and each of the frames of 16 KiB in which HTTP/2 brings it. What a record costs
 /// beside them is told by batches of as many bytes with more records in them.

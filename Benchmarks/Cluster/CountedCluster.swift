@@ -2,7 +2,7 @@ import TestSupport
 
 /// A cluster of logd whose allocations are counted, on the leader and on one follower.
 struct CountedCluster {
-  /// Of one record.
+  /// The counts per record.
   struct Counts {
     var leader: Double
     var follower: Double

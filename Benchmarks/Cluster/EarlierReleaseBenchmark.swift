@@ -1,7 +1,8 @@
 import Foundation
 import TestSupport
 
-/// What topic `log` costs in a cluster that can have topics and merged files, beside each release that `make test-upgrade` has built.
+/// Measures the cost of topic `log` in a cluster that can have topics and merged files, beside each release that `make
+/// test-upgrade` has built.
 struct EarlierReleaseBenchmark: Benchmark {
   static let name = "earlier"
   private static let releases = ".build/releases"

@@ -1,7 +1,8 @@
 import Foundation
 import TestSupport
 
-/// What `--io-threads` takes off the leader's main event loop. With enough cores, that loop's time for a record bounds the cluster's rate.
+/// Measures how much work `--io-threads` takes off the leader's main event loop. With enough cores, that loop's time
+/// for a record bounds the cluster's rate.
 struct IOThreadsBenchmark: Benchmark {
   static let name = "io-threads"
   private static let rounds = 5

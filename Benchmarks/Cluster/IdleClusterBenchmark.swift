@@ -5,7 +5,7 @@ struct IdleClusterBenchmark: Benchmark {
   static let name = "idle-cluster"
   /// Long enough for several exchanges of state, which gossip has every 30 seconds.
   private static let window = Duration.seconds(90)
-  /// Of one core, for each node.
+  /// The CPU target per node, in percent of one core.
   private static let processorTarget = 1.0
   /// A second, for each node: a probe and its answer, and five rounds of news to two others; with room.
   private static let packetTarget = 15.0

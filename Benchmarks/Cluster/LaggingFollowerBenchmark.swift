@@ -1,10 +1,10 @@
-/// What a leader holds in memory while a follower is down for a million records, and how long the follower then takes
-/// to have them. The peer is JetStream; etcd would take minutes for so many records.
+/// Measures a leader's memory while a follower is down for a million records, and how long the follower then takes to
+/// have them. The peer is JetStream; etcd would take minutes for so many records.
 struct LaggingFollowerBenchmark: Benchmark {
   static let name = "replicated-lag"
   private static let recordsOfHalf = 500_000
-  /// What the second half may add to the leader's memory. A leader that kept what the follower lacks would add 64 MB of
-  /// values alone; what is left is the allocator's.
+  /// The most that the second half may add to the leader's memory. A leader that kept what the follower lacks would add
+  /// 64 MB of values alone; what is left is the allocator's.
   private static let target = 16.0
 
   func run(_ environment: BenchmarkEnvironment) async throws -> [Measurement] {

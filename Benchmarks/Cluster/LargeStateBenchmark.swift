@@ -7,9 +7,9 @@ struct LargeStateBenchmark: Benchmark {
   private static let producerPairs = 1_300_000
 
   private struct Figures {
-    /// Of one record at a time, in milliseconds.
+    /// The latency of one record at a time, in milliseconds.
     var p99, slowest: Double
-    /// Of the leader, in MiB.
+    /// The leader's memory, in MiB.
     var memory: Double
     /// Until a follower that was killed answers again, in milliseconds.
     var restart: Double

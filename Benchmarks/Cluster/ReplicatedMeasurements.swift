@@ -1,5 +1,5 @@
 extension Measurement {
-  /// What a record costs the servers, all three together.
+  /// Returns the CPU time per record of all three servers together.
   static func processorTime(_ ours: [Turn], peer: String, _ turns: [Turn]) -> Measurement {
     Measurement(
       "  the servers' processor time", ours: ours.processorMicroseconds, peer: peer,

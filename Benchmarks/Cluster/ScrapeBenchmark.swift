@@ -1,7 +1,7 @@
 import TestSupport
 
 /// A scrape of the leader of three nodes, with 1,000 topics of 10 partitions and 1,000 groups that each lag in two of the topics.
-/// What producers notice of it shows that the main event loop does not do the work.
+/// Its effect on producers shows that the main event loop does not do the work.
 struct ScrapeBenchmark: Benchmark {
   static let name = "scrape"
   /// In milliseconds.

@@ -1,5 +1,5 @@
-/// What a replica writes to its disk for each byte of 1 KiB records, in whole pages as the kernel counts them: a page
-/// that is synced half full, and written again when it is full, counts twice.
+/// Measures the bytes that a replica writes to its disk for each byte of 1 KiB records, in whole pages as the kernel
+/// counts them: a page that is synced half full, and written again when it is full, counts twice.
 struct WrittenBytesBenchmark: Benchmark {
   static let name = "replicated-bytes"
   private static let recordBytes = 1024

@@ -26,7 +26,7 @@ extension FuzzTarget {
       }
       try require(file.contexts.allSatisfy { !$0.addrs.isEmpty }, "a context has no address")
       guard let name = file.contexts.first?.name else { return true }
-      // What is written in its place chooses that context and nothing else, or is not taken.
+      // The rewritten file selects that context and changes nothing else, or is rejected.
       let changed = try? ContextFile(path: "f", text: ContextFile.replacingCurrent(in: text, by: name))
       if let changed, changed.currentName == name {
         try require(changed.contexts == file.contexts, "to choose \(name) changed the contexts")

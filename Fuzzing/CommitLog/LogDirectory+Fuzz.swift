@@ -35,7 +35,7 @@ struct Image {
       image.files.append((name, bytes))
     }
     for number in image.files.indices { image.restamp(number) }
-    // What a crash leaves: a batch that was written, and perhaps never synced.
+    // Simulate a crash: a batch that was written, and perhaps never synced.
     guard let last = image.files.lastIndex(where: { $0.name.hasSuffix(Store.suffix) }) else { return image }
     image.files[last].bytes += Array(buffer: Samples.batch(["not marked"], after: log.acceptedEnd).buffer)
     image.values.append("not marked")

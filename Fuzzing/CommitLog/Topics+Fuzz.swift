@@ -60,7 +60,7 @@ extension FuzzTarget {
       return true
     })
 
-  /// What a checkpoint has of topics and their producers.
+  /// Fuzzes a checkpoint's state of topics and their producers.
   static let topicState = FuzzTarget(
     "topic-state", maximumBytes: 1024,
     seeds: {

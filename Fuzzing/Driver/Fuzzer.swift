@@ -5,7 +5,7 @@ import Synchronization
 /// C's `argv`.
 package typealias Arguments = UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>
 
-/// What is around libFuzzer's main function:
+/// A wrapper around libFuzzer's main function:
 ///
 ///     PROGRAM --list                     the names of its targets
 ///     PROGRAM --seeds TARGET FOLDER      writes the target's seeds, and its dictionary as FOLDER.dict

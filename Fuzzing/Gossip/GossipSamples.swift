@@ -1,6 +1,6 @@
 import Gossip
 
-/// What seeds are made of.
+/// Sample values for building seeds.
 enum GossipSamples {
   static let member = MemberName("n1")
   static let address = GossipAddress(bytes: [127, 0, 0, 1], port: 7946)

@@ -46,7 +46,7 @@ extension FuzzTarget {
     run: { input in
       do {
         let state = try SerfCodec.decodeState(input)
-        // Of one moment there may be more events than one group takes, from several groups.
+        // Several groups together may have more events with the same time than one group can hold.
         guard state.events.values.allSatisfy({ $0.count <= WireLimits.eventsOfOneTime }) else { return true }
         try require(
           try SerfCodec.decodeState(SerfCodec.encode(state)) == state, "\(state) does not come back as it was")
@@ -75,7 +75,7 @@ extension FuzzTarget {
       }
     })
 
-  /// What a query about keyrings asks, or what is answered: the first byte says which, and the name of the query.
+  /// Fuzzes keyring queries and responses: the first byte says which, and the name of the query.
   static let keyringQuery = FuzzTarget(
     "keyring-query", maximumBytes: 1024,
     seeds: {

@@ -46,7 +46,7 @@ extension FuzzTarget {
         outcome.failed = true
       }
     }
-    // What is left over after a failure depends on what came in with it.
+    // The bytes left after a failure depend on how the input was split.
     outcome.hasPartial = !outcome.failed && splitter.hasPartialLine
     return outcome
   }
@@ -62,7 +62,7 @@ extension FuzzTarget {
       return true
     })
 
-  /// What a watch sends, and what an API server answers where it fails.
+  /// Fuzzes watch events and the API server's error responses.
   static let watchEvent = FuzzTarget(
     "watch-event", maximumBytes: 512, seeds: { documents }, dictionary: words,
     run: { input in

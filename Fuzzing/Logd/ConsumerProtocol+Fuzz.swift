@@ -4,7 +4,7 @@ import NIOCore
 @testable import Broker
 
 extension FuzzTarget {
-  /// What another member of a group wrote, read as a subscription and as an assignment.
+  /// Fuzzes bytes from another group member, read as a subscription and as an assignment.
   static let consumerProtocol = FuzzTarget(
     "consumer-protocol", maximumBytes: 256,
     seeds: {

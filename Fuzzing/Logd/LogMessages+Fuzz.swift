@@ -92,7 +92,7 @@ extension FuzzTarget {
       }
     })
 
-  /// What we write, the generated code reads.
+  /// Checks that the generated code can decode our responses.
   static let logResponses = FuzzTarget(
     "log-responses", maximumBytes: 300,
     seeds: {

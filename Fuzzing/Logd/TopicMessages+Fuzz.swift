@@ -119,7 +119,7 @@ extension FuzzTarget {
       return request != nil
     })
 
-  /// What we write, the generated code reads, and it has the length that was announced.
+  /// Checks that the generated code can decode our responses, and that they have the announced length.
   static let topicResponses = FuzzTarget(
     "topic-responses", maximumBytes: 600,
     seeds: { [[], [UInt8](repeating: 1, count: 60), [UInt8](repeating: 255, count: 600), Array(0...255)] },
@@ -175,7 +175,7 @@ extension FuzzTarget {
     return options
   }
 
-  /// What Proto/log/v2/log.proto asks of a request beyond its encoding.
+  /// Returns whether a request meets the rules of Proto/log/v2/log.proto beyond its encoding.
   private static func isValid(_ request: Log_V2_ProduceRequest) -> Bool {
     let producer = request.producer
     let isProducerValid =

@@ -66,7 +66,7 @@ final class FuzzedConnection {
     }
   }
 
-  /// What the server sent is whole frames of HTTP/2.
+  /// Checks that the server sent only whole HTTP/2 frames.
   private func checkFrames() throws {
     var rest = received[...]
     while !rest.isEmpty {

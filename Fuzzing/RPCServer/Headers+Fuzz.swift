@@ -134,7 +134,7 @@ extension FuzzTarget {
     }
   }
 
-  /// What a rejected request is told must be sendable, whatever the request said.
+  /// Checks that the response to a rejected request is sendable, whatever the request said.
   private static func checkAnswer(_ rejection: RequestHead.Rejection) throws {
     guard case .status(let status) = rejection else { return }
     for (name, value, _) in ResponseHeaders.trailersOnly(status, metadata: nil) {

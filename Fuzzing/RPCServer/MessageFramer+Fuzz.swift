@@ -52,7 +52,7 @@ extension FuzzTarget {
     for message in outcome.messages {
       try require(message.payload.readableBytes <= limit, "a message is over the limit")
     }
-    // What is left over after a failure depends on what came in with it.
+    // The bytes left after a failure depend on how the input was split.
     if outcome.failure != nil { outcome.hasPartial = false }
     return outcome
   }

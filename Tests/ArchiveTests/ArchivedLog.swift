@@ -77,7 +77,7 @@ final class ArchivedLog {
     return made
   }
 
-  /// What a leader does in each interval.
+  /// Uploads to the archive as a leader does in each interval.
   func upload() async throws {
     let archiver = try await archiver()
     try await archiver.uploadBase(CommittedState(log.derivedState, end: log.flushedEnd), now: now)

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Archive
 
-/// What the log has dropped leaves the archive, which keeps seven days.
+/// Tests that data dropped from the log expires from the archive, which keeps seven days.
 @Suite struct ExpiryTests {
   private static let hour = Duration.seconds(3600)
 

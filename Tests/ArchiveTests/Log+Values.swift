@@ -2,7 +2,7 @@ import CommitLog
 import NIOCore
 
 extension Log {
-  /// Of the topic `log`, from offset 0.
+  /// Returns the values of the topic `log`, from offset 0.
   func values() throws -> [String] {
     var values: [String] = []
     while values.count < flushedEnd.nextOffset.rawValue {
@@ -13,7 +13,7 @@ extension Log {
     return values
   }
 
-  /// Of a topic's first partition, from offset 0.
+  /// Returns the values of a topic's first partition, from offset 0.
   func values(of topic: String) throws -> [String] {
     guard let partition = derivedState.topics.number(of: 0, in: topic) else { return [] }
     var values: [String] = []

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Archive
 
-/// What the store sends, and what it makes of answers that moto never gives.
+/// Tests the store's requests, and its handling of responses that moto never gives.
 @Suite(.timeLimit(.minutes(5))) struct S3AnswerTests {
   private typealias Reply = StandIn.Reply
 

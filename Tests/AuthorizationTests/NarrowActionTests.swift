@@ -11,7 +11,7 @@ import Testing
       policy: lines.map { "p, ann, \($0)\n" }.joined())
   }
 
-  /// What ann may do with the name `a`.
+  /// Returns the operations that ann may perform on the name `a`.
   private func uses(_ policy: AccessPolicy) -> String {
     let uses: [(String, Action, ObjectKind)] = [
       ("read", .consume, .topic), ("write", .produce, .topic), ("join", .consume, .group),

@@ -8,7 +8,7 @@ import Testing
 @Suite struct HandshakeTests {
   struct Case: CustomTestStringConvertible, Sendable {
     let testDescription: String
-    /// What the server wants of a client, and the client of the server.
+    /// The identity that the server requires of a client, and the client of the server.
     var wanted = TLSContexts.Caller.client
     var wantedOfServer = CertificateProfile.server
     var client = CertificateProfile.client

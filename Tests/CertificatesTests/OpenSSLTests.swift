@@ -4,7 +4,7 @@ import Testing
 
 @testable import Certificates
 
-/// What OpenSSL thinks of our certificates and of our servers.
+/// Tests our certificates and servers against OpenSSL.
 @Suite(.enabled(if: OpenSSL.isAvailable, "\(OpenSSL.requirement)")) struct OpenSSLTests {
   @Test("OpenSSL believes every profile, strictly", arguments: CertificateProfile.allCases)
   func verify(profile: CertificateProfile) async throws {
@@ -96,7 +96,7 @@ import Testing
   struct Client: CustomTestStringConvertible, Sendable {
     let testDescription: String
     let options: [String]
-    /// What s_client prints, and what the server says when it refuses.
+    /// The expected output of s_client, and the server's message when it refuses.
     let prints: [String]
     var refusal: String?
     var caller = TLSContexts.Caller.client

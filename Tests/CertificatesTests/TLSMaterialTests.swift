@@ -9,7 +9,7 @@ import X509
   enum Fault: String, CaseIterable, Sendable {
     case none, otherKey, noKey, certificateForKey, emptyTrust, leafAsTrust, foreignTrust, expired, early, client
 
-    /// What the error says.
+    /// The expected error message.
     var message: String {
       switch self {
       case .none: ""

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// What a crash or a full disk does to records: nothing to those that were acknowledged.
+/// Tests that acknowledged records survive a crash or a full disk.
 @Suite struct CrashTests {
   /// `make crash ROUNDS=200` runs more.
   private static let rounds = ProcessInfo.processInfo.environment["PROGLOG_CRASH_ROUNDS"].flatMap(Int.init) ?? 3

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// What somebody reads whose `logd` does not start: one line, with what was wrong, where, and what to do.
+/// Tests the message printed when `logd` does not start: one line, with what was wrong, where, and what to do.
 @Suite struct FailedStartTests {
   private let directory: TemporaryDirectory
 

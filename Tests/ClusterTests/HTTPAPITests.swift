@@ -134,7 +134,7 @@ import Testing
     #expect(
       try await curl(node, "GET", #"{"offset":0}"#)
         == Answer(status: 200, body: #"{"record":{"offset":0,"value":"AA"}}"#))
-    // What is no text is told apart, and nothing behind it is out of reach.
+    // A value that is not text is marked as such, and later records stay readable.
     let body = #"{"records":[{"value_base64":"//4="},{"value":"é"}]}"#
     #expect(try await curl(node, "POST", body).status == 200)
     let records = #"{"offset":1,"value_base64":"//4="},{"offset":2,"value":"é"}"#

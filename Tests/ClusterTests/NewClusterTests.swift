@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// What a cluster can do in its first minutes: its version, and topics that are used before they are created.
+/// Tests a cluster in its first minutes: its version, and topics that are used before they are created.
 @Suite struct NewClusterTests {
   private func logctl(
     _ command: String, at node: LogdProcess

@@ -56,7 +56,7 @@ import Testing
     #expect(!node.child.errors.contains("\"level\":\"debug\""))
   }
 
-  /// What the operator gives a pod, in a cluster without IPv4.
+  /// Uses the settings that the operator gives a pod in a cluster without IPv4.
   @Test("a node whose gossip is told at an IPv6 address is reached there, by probes too", .enabled(if: hasIPv6Loopback))
   func reachedOverIPv6() async throws {
     let directory = try TemporaryDirectory()

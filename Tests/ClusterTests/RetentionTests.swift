@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// What a node deletes, and what is found by time in what is left.
+/// Tests which records a node deletes, and lookup by time in the rest.
 @Suite struct RetentionTests {
   private struct Offsets: Decodable, Equatable {
     var offset: Int

@@ -52,7 +52,7 @@ import Testing
     }
   }
 
-  /// What `--check-config` says, by the names of settings.
+  /// Parses the output of `--check-config`, keyed by setting name.
   private static func report(_ output: String) -> [String: (value: String, origin: String)] {
     var settings: [String: (value: String, origin: String)] = [:]
     for line in output.split(separator: "\n") where !line.hasPrefix("#") {

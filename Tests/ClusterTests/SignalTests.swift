@@ -7,7 +7,7 @@ import Testing
   func simultaneous() async throws {
     let directory = try TemporaryDirectory()
     let node = try await LogdProcess(dataDirectory: directory.file("data"))
-    // Of two kinds, for the system merges two of one.
+    // Send different signals, because the kernel coalesces identical ones.
     node.child.send(SIGTERM)
     node.child.send(SIGINT)
     #expect(try await node.child.ended() == 0, "\(node.child.errors)")

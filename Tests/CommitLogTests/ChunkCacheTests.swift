@@ -8,7 +8,7 @@ import Testing
   private static let file = MergedFile(point: LogIndex(1), number: 0, retentionClass: .cluster, bytes: 1, checksum: 0)
   private static let start = NIODeadline.uptimeNanoseconds(0)
 
-  /// Of 16 chunks and 4 requests.
+  /// Returns a cache limited to 16 chunks and 4 requests.
   private func makeCache() -> ChunkCache {
     var limits = ChunkCache.Limits()
     (limits.capacityBytes, limits.chunkBytes, limits.width) = (16 * 64, 64, 4)

@@ -4,7 +4,8 @@ import Testing
 
 @Suite("The mark of the log's end")
 struct EndMarkTests {
-  /// What a killed process leaves of four entries, after the last three were cut from the store but for `extra` bytes.
+  /// Returns the files that a killed process leaves of four entries, after the last three were cut from the store but
+  /// for `extra` bytes.
   private func shortened(by extra: Int = 0) throws -> TemporaryDirectory {
     let directory = try TemporaryDirectory()
     let log = try Log(directory: directory.path, configuration: medium)

@@ -2,7 +2,7 @@ import NIOCore
 
 /// Record batches that another implementation made: kafka-python 3.0.13, by its `DefaultRecordBatchBuilder`.
 enum KafkaBatches {
-  /// Of the first record in each, in milliseconds.
+  /// The timestamp of each batch's first record, in milliseconds.
   static let time: Int64 = 1_700_000_000_000
 
   static let values = """

@@ -3,7 +3,7 @@ import Testing
 
 @testable import CommitLog
 
-/// What a leader with larger segments has committed.
+/// Tests batches committed by a leader with larger segments.
 @Suite("Batches that are larger than a store")
 struct LargeBatchTests {
   private static let large = String(repeating: "x", count: 5000)

@@ -2,7 +2,7 @@ import Testing
 
 @testable import CommitLog
 
-/// What a leader says of a producer's batch, by what came before.
+/// Tests a leader's verdict on a producer's batch, given the earlier ones.
 @Suite("Verdicts on producers' batches")
 struct ProducerVerdictTests {
   /// Epoch 3 of producer 7: two records at offset 10, then five at offset 20.

@@ -5,7 +5,7 @@ import Testing
 
 @Suite("A log that is replaced by one that starts elsewhere")
 struct ResetTests {
-  /// What another log of the same cluster begins with after 20 batches.
+  /// The starting state of another log of the same cluster after 20 batches.
   private struct Elsewhere {
     let start: LogEnd
     var state = DerivedState()

@@ -52,7 +52,7 @@ enum Files {
     try DiskFile(path, .created).write([ByteBuffer(bytes: bytes)], at: 0)
   }
 
-  /// What a crash leaves: the files as they are now, without the log being closed.
+  /// Simulates a crash by copying the files as they are now, without the log being closed.
   static func copy(_ directory: String) throws -> TemporaryDirectory {
     let copy = try TemporaryDirectory()
     for name in try list(directory) where name != DirectoryLock.name {

@@ -121,7 +121,7 @@ final class TieredLog {
     }
   }
 
-  /// What the values of all records begin with.
+  /// Returns the number at the start of each record's value.
   func offsets(in number: UInt32) throws -> [UInt64] {
     let row = try #require(log.derivedState.topics.partition(PartitionNumber(number)))
     var (next, found) = (row.startOffset, [UInt64]())

@@ -75,7 +75,7 @@ struct TimeLookupTests {
     try append(times, to: log)
     let now = Timestamp(microseconds: 61 * Self.second)
     for second in 1...60 where !(20..<30 ~= second) {
-      // What came between 19 and 30 is found with the first that has a time again: nothing is missed.
+      // Records between 19 and 30 are found with the first that has a time again: nothing is missed.
       let expected = second == 30 ? 19 : second - 1
       #expect(
         try log.offset(at: Timestamp(microseconds: Int64(second) * Self.second), now: now) == Offset(UInt64(expected)),

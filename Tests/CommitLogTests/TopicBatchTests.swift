@@ -21,7 +21,8 @@ extension TopicBatch {
     self = builder.finish()
   }
 
-  /// What is left of a batch that has all its parts, after one of them was replaced and the checksum made right again.
+  /// Returns the bytes of a batch that has all its parts, after one of them was replaced and the checksum made right
+  /// again.
   fileprivate static func forged(
     _ records: [TopicRecord] = [TopicRecord("key", "value")], _ edit: (inout ByteBuffer) -> Void
   ) -> ByteBuffer {
@@ -401,7 +402,7 @@ struct TopicBatchTests {
       TopicRecord.Header(
         name: String(repeating: "ß", count: Int.random(in: 0...40, using: &random)), value: randomBytes(&random))
     }
-    // Of any magnitude, before and after 1970.
+    // Timestamps of any magnitude, before and after 1970.
     let time = Int64.random(in: .min ... .max, using: &random) >> Int64.random(in: 11...63, using: &random)
     return TopicRecord(
       key: randomBytes(&random), value: randomBytes(&random), headers: headers, timestamp: Timestamp(milliseconds: time)

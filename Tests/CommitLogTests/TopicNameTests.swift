@@ -3,7 +3,7 @@ import Testing
 @testable import CommitLog
 
 extension TopicName: ExpressibleByStringLiteral {
-  /// Of a name that there can be.
+  /// Creates a topic name from a literal, which must be valid.
   package init(stringLiteral text: String) {
     do { try self.init(text) } catch { preconditionFailure("\(error)") }
   }

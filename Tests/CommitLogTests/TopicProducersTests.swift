@@ -4,7 +4,7 @@ import Testing
 
 @testable import CommitLog
 
-/// What a leader says of a producer's batch by what it sent to that partition before, and what is remembered.
+/// Tests a leader's verdict on a producer's batch, given its earlier batches to that partition, and the state kept.
 @Suite("Producers of topics")
 struct TopicProducersTests {
   private static let partition = PartitionNumber(1)

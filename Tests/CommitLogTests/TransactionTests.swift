@@ -58,7 +58,8 @@ import Testing
       append(RecordBatch(topics: [(partition, builder.finish().transactional)], baseOffsets: [next]))
     }
 
-    /// What a consumer of committed records sees, reading one batch at a time. Each batch has one offset.
+    /// Returns the values that a consumer of committed records sees, reading one batch at a time. Each batch has one
+    /// offset.
     func read(_ partition: PartitionNumber) throws -> [String] {
       let (all, end) = (
         batches[partition] ?? [], state.transactions.stableEnd(of: try #require(state.topics.partition(partition)))

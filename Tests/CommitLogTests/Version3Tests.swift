@@ -249,7 +249,7 @@ import Testing
     }
     for _ in 0..<4 { try append(to: log, bytes: 1000) }
     #expect(try start() == nil)
-    // Of unequal sizes, so that no estimate finds the start: 20 of 170 bytes need one of the large ones.
+    // The sizes differ, so that no estimate finds the start: 20 of 170 bytes need one of the large ones.
     for _ in 0..<20 { try append(to: log, bytes: 100) }
     #expect(try start() == Offset(3))
   }

@@ -2,7 +2,7 @@
 
 /// Processes that run for one Lease, on a clock that only the test moves: what they do comes out as lines to read.
 struct ElectionWorld {
-  /// What happens to one request.
+  /// The simulated outcome of one request.
   struct Fate {
     /// On the way to the server, and back.
     var there = Duration.zero
@@ -92,7 +92,7 @@ struct ElectionWorld {
 
   mutating func cutOff(_ name: String, _ isCutOff: Bool = true) { candidates[name]?.isCutOff = isCutOff }
 
-  /// What a person does with kubectl.
+  /// Edits the Lease as a user would with kubectl.
   mutating func edit(_ change: (inout JSONValue) -> Void) {
     guard let lease else { return }
     var content = lease.object.content

@@ -21,7 +21,7 @@ func status(_ code: Int, _ reason: String = "", retryAfter: Duration? = nil) -> 
   APIStatus(code: code, reason: reason, message: "", retryAfter: retryAfter)
 }
 
-/// What a fake server answers.
+/// A fake server's request handler.
 struct Answers {
   let answer: @Sendable (FakeAPIServer.Request) -> FakeAPIServer.Reply
   init(_ answer: @escaping @Sendable (FakeAPIServer.Request) -> FakeAPIServer.Reply) { self.answer = answer }

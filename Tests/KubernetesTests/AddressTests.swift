@@ -40,7 +40,7 @@ struct AddressTests {
   /// Waits until the server at an address tells clients to find it at another.
   private func isTold(_ address: String, by server: String, _ log: ProgLogResource) async throws {
     let files = try await log.credentials.flags()
-    // What a pod mounts follows within about a minute.
+    // A pod's mounted files are updated within about a minute.
     try await Cluster.eventually("\(server) tells of \(address)", within: .seconds(180)) { () -> Void? in
       let result = try await run(Products.path("logctl"), ["servers", "--addr", server] + files)
       return result.output.contains(address) ? () : nil

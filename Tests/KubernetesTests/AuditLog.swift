@@ -1,7 +1,7 @@
 import Foundation
 import TestSupport
 
-/// What the operator asked of the API server, by the API server's own word.
+/// The operator's requests, as recorded by the API server.
 struct AuditLog {
   /// One request that was answered.
   struct Request: Decodable {
@@ -94,7 +94,7 @@ struct AuditLog {
     }
   }
 
-  /// What was asked since `mark`, each request once. By the system's tools, for the log of a thousand resources is large.
+  /// Reads the requests since `mark`, each once. Uses system tools, because the log of a thousand resources is large.
   init(since mark: Mark) async throws {
     let result = try await run(
       "/bin/sh",

@@ -34,8 +34,8 @@ extension Cluster {
     }
   }
 
-  /// What the process that holds the Lease under this identity has logged. nil if another test has killed or replaced it, which
-  /// takes its log away.
+  /// Returns the log of the process that holds the Lease under this identity, or nil if another test has killed or
+  /// replaced it, which takes its log away.
   static func log(ofLeader holder: String) async throws -> String? {
     guard let pod = holder.split(separator: "_").first else { return nil }
     let lines = try await tryKubectl(["logs", String(pod), "-n", operatorNamespace]).output

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// What the operator does when there is nothing to do, and when others meddle.
+/// Tests the operator when there is nothing to do, and when others meddle.
 @Suite(.serialized, .enabled(if: Cluster.isAvailable, "\(Cluster.reason)"))
 struct ConvergedTests {
   /// Informers relist, Leases are renewed and servers are asked in this time; none of it may become a write.

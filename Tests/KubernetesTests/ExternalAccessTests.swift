@@ -121,7 +121,7 @@ struct ExternalAccessTests {
     try await log.hasCondition("Ready", reason: "Serving")
   }
 
-  /// What the chart's values `rbac.ingresses` and `rbac.tlsRoutes` grant, for one namespace.
+  /// Grants the permissions of the chart's values `rbac.ingresses` and `rbac.tlsRoutes` in one namespace.
   private static func allowRoutes(in namespace: String) async throws {
     let role = """
       apiVersion: rbac.authorization.k8s.io/v1

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// What a person reads: kubectl's columns and explanations, and the refusals of wrong input.
+/// Tests user-facing output: kubectl's columns and explanations, and the refusals of wrong input.
 @Suite(.serialized, .enabled(if: Cluster.isAvailable, "needs the cluster that `make test` starts"))
 struct InterfaceTests {
   struct WrongSpec: Sendable, CustomTestStringConvertible {
@@ -11,7 +11,8 @@ struct InterfaceTests {
     var testDescription: String { spec }
   }
 
-  /// What the schema alone refuses, in every version of Kubernetes. How the place in a list is written differs by version.
+  /// Specs that the schema alone rejects, in every version of Kubernetes. The notation of list indices differs by
+  /// version.
   static let wrongSpecs = [
     WrongSpec(spec: #"{"replicas": 4}"#, says: ["spec.replicas", "3", "5"]),
     WrongSpec(spec: #"{"replicas": 11}"#, says: ["spec.replicas"]),
@@ -38,7 +39,7 @@ struct InterfaceTests {
     WrongSpec(spec: #"{"terminationGracePeriodSeconds": 1}"#, says: ["spec.terminationGracePeriodSeconds"]),
   ]
 
-  /// What is wrong only in company.
+  /// Specs whose fields are invalid only in combination.
   static let wrongCombinations = [
     WrongSpec(spec: #"{"tls": {"mode": "Disabled"}, "users": [{"name": "a"}]}"#, says: ["users", "Disabled"]),
     WrongSpec(

@@ -106,7 +106,7 @@ struct JavaPods {
     try await Cluster.kubectl("create", "-n", namespace, "-f", "-", input: String(decoding: json, as: UTF8.self))
   }
 
-  /// What a pod has printed, once it has succeeded.
+  /// Returns a pod's output once it has succeeded.
   func output(of name: String, in namespace: String) async throws -> String {
     let phase = try? await Cluster.eventually("Pod \(name) has ended") { () -> String? in
       let phase = try await Cluster.kubectl("get", "pod", name, "-n", namespace, "-o", "jsonpath={.status.phase}")

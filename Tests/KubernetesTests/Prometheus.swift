@@ -8,7 +8,7 @@ struct Prometheus {
   private static let tool = "/usr/bin/promtool"
   static let isInstalled = FileManager.default.fileExists(atPath: program)
 
-  /// What is scraped under one job, as a PodMonitor would have it.
+  /// The targets scraped under one job, as a PodMonitor would have it.
   struct Job {
     var name: String
     var namespace: String
@@ -68,7 +68,7 @@ struct Prometheus {
     url = "http://127.0.0.1:\(port)"
   }
 
-  /// What a query gives now, a line each; empty: nothing.
+  /// Returns a query's current results, one per line; empty if there are none.
   func query(_ expression: String) async throws -> String {
     let result = try await run(Self.tool, ["query", "instant", url, expression])
     guard result.status == 0 else { throw NeverHappened(description: "\(expression): \(result.errors)") }

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// What grants give to a team, and what ends with a user.
+/// Tests the permissions that grants give a team, and those that end with a user.
 @Suite(.serialized, .enabled(if: Cluster.isAvailable, "\(Cluster.reason)"))
 struct RightsTests {
   private func applyUser(

@@ -1,6 +1,6 @@
 import TestSupport
 
-/// What a server shows to whoever connects to it.
+/// The certificate that a server presents to clients.
 struct ServerCertificate: Hashable {
   var serial: String
   /// Subject alternative names, as OpenSSL writes them: `IP Address:10.0.0.1`, `DNS:log`.

@@ -152,7 +152,7 @@ struct TransitionTests {
     try await Cluster.eventually("the same claims are left") { try await claims() == before ? () : nil }
   }
 
-  /// What clients and pods do not notice.
+  /// Makes changes that clients and pods do not notice.
   private func surroundings(_ load: inout LoadedLog) async throws {
     let log = load.log
     let second = try UserCredentials(namespace: log.namespace, secret: "\(log.name)-user-second")

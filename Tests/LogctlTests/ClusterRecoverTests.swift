@@ -3,7 +3,7 @@ import Testing
 
 @testable import Logctl
 
-/// What an administrator is told when one node goes on alone.
+/// Tests the messages to an administrator when one node goes on alone.
 @Suite struct ClusterRecoverTests {
   private func report(start: UInt64 = 0, end: UInt64) -> NodeReport {
     var report = NodeReport(identity: NodeIdentity(name: "log-2", incarnation: "1"), address: "log-2:8400")

@@ -4,7 +4,7 @@ import Testing
 @testable import Logctl
 
 @Suite struct HelpTests {
-  /// Of a terminal, and of help that is written to a file.
+  /// The width of a terminal, and of help that is written to a file.
   private static let columns = 80
 
   private func commands(below command: any ParsableCommand.Type) -> [any ParsableCommand.Type] {

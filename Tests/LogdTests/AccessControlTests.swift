@@ -19,7 +19,8 @@ struct AccessControlTests {
     func deserialize<Bytes: GRPCContiguousBytes>(_ bytes: Bytes) throws -> [UInt8] { [] }
   }
 
-  /// Of calls by somebody who has a certificate, where there are no rules; nil: the method answered.
+  /// Returns the error codes of calls by somebody who has a certificate, where there are no rules; nil: the method
+  /// answered.
   private func codes(of calls: [MethodDescriptor], on methods: [String]) async throws -> [RPCError.Code?] {
     let access = AccessControl(policy: nil, subject: .commonName, logger: .silent)
     let identity = try #require(Identity(subject: Subject("alice"), profile: .client))

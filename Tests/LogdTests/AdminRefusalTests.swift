@@ -10,7 +10,7 @@ import Testing
 @testable import Raft
 @testable import ReplicaInterface
 
-/// What an administrator is told when something is not done.
+/// Tests the messages to an administrator whose request is refused.
 @Suite struct AdminRefusalTests {
   private static let a = Peer(id: NodeID("a"), incarnation: LogIncarnation(high: 1, low: 2))
   private static let b = Peer(id: NodeID("b"), incarnation: LogIncarnation(high: 3, low: 4))

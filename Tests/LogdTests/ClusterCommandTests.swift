@@ -8,7 +8,7 @@ import Testing
 @testable import Logd
 @testable import Raft
 
-/// What `logctl cluster` does, against real admin services.
+/// Tests `logctl cluster` against real admin services.
 @Suite("logctl cluster", .timeLimit(.minutes(5))) struct ClusterCommandTests {
   /// For calls and for their connections, which have 5 seconds by default: too little on a busy machine.
   private static let patience = Duration.seconds(120)

@@ -9,7 +9,8 @@ import Testing
 @testable import Logd
 @testable import ReplicaInterface
 
-/// What a consumer is answered, out of batches at 10…12, 13…14 (compressed) and 15…17, of records with 10 bytes each.
+/// Tests responses to a consumer, built from batches at 10…12, 13…14 (compressed) and 15…17, of records with 10 bytes
+/// each.
 @Suite struct ConsumeBufferTests {
   static let batches: [RecordBatch] = {
     var end = (index: UInt64(5), offset: UInt64(10))

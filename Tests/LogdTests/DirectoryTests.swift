@@ -4,7 +4,7 @@ import Testing
 @testable import Logd
 @testable import Raft
 
-/// What a data directory says before and after its log is open.
+/// Tests the state that a data directory reports before and after its log is open.
 @Suite("Data directories")
 struct DirectoryTests {
   @Test(
@@ -16,7 +16,7 @@ struct DirectoryTests {
       (["lock", "vote", "meta.new", "00000000000000000001.store"], [], .usable),
       (["meta", "vote", "notes.txt", "raft", "log"], ["0.store"], .usable),
       (["logd.yaml", "certs"], [], .foreignFiles(["certs", "logd.yaml"])),
-      // Of nobody's log.
+      // These entries belong to no log.
       (["log", "raft"], [], .foreignFiles(["log", "raft"])),
       (["log", "raft"], ["0.store", "0.index"], .proglog),
       (["log"], ["120.index", "120.store"], .proglog),

@@ -6,7 +6,7 @@ import Testing
 @testable import Raft
 @testable import ReplicaInterface
 
-/// What a leader does about the nodes that it sees in gossip.
+/// Tests how a leader handles the nodes that it sees in gossip.
 @Suite struct DiscoveryTests {
   private static func peer(_ name: String, _ life: UInt64 = 1) -> Peer {
     Peer(id: NodeID(name), incarnation: LogIncarnation(high: 0, low: life))

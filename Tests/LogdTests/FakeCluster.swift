@@ -25,7 +25,7 @@ final class FakeCluster: Sendable {
     var lags: [String: UInt64] = [:]
     /// Members that do not answer the leader.
     var absent: Set<String> = []
-    /// What the next changes are refused with, one for each; nil lets one pass.
+    /// The refusals for the next changes, one for each; nil lets one pass.
     var refusals: [ChangeRefusal?] = []
     var changes: [MembershipChange] = []
     var nodesWithoutRoom: Set<String> = []
@@ -110,7 +110,7 @@ final class FakeNode: ClusterControl {
     set { ownAddress.withLock { $0 = newValue } }
   }
 
-  /// What its log says when it has not got what came later; nil: it has everything.
+  /// The configuration in its log if it lacks later entries; nil: it has everything.
   var remembers: Raft.Configuration? {
     get { ownConfiguration.withLock { $0 } }
     set { ownConfiguration.withLock { $0 = newValue } }

@@ -6,7 +6,7 @@ import Testing
 @testable import Raft
 @testable import ReplicaInterface
 
-/// What a leader does next for a node that asks to join.
+/// Tests a leader's next step for a node that asks to join.
 @Suite struct JoinPlanTests {
   private static func peer(_ name: String, _ life: UInt64 = 1) -> Peer {
     Peer(id: NodeID(name), incarnation: LogIncarnation(high: 0, low: life))

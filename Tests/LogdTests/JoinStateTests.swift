@@ -5,7 +5,7 @@ import Testing
 @testable import Raft
 @testable import ReplicaInterface
 
-/// What a node does to become a member.
+/// Tests the steps that a node takes to become a member.
 @Suite struct JoinStateTests {
   private let me = Peer(id: NodeID("n"), incarnation: LogIncarnation(high: 0, low: 1))
   private let leader = Peer(id: NodeID("a"), incarnation: LogIncarnation(high: 0, low: 1))
@@ -42,7 +42,7 @@ import Testing
     #expect(state.next(status(.none), elapsed: .zero) == .ask(wasMember: false))
     // Its log begins before the entry that adds it.
     #expect(state.next(status(.stranger), elapsed: .seconds(1)) == .ask(wasMember: false))
-    // What is not committed may be cut off again.
+    // An uncommitted entry may still be truncated.
     #expect(state.next(status(.learner, isCommitted: false), elapsed: .seconds(1)) == .ask(wasMember: false))
     #expect(state.next(status(.learner), elapsed: .seconds(1)) == .ask(wasMember: true))
     #expect(state.next(status(.voter), elapsed: .seconds(1)) == .rest)

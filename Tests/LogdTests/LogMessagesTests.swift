@@ -92,7 +92,7 @@ import Testing
         expected.batches.append(.init(batch.buffer.readableBytesView))
         LogMessages.writeBatch(batch, to: &encoded)
       }
-      // Of every length.
+      // Cover varints of every length.
       expected.nextOffset =
         UInt64.random(in: 0 ... .max, using: &generator) >> Int.random(in: 0...63, using: &generator)
       expected.endOffset = UInt64.random(in: 0 ... .max, using: &generator) >> Int.random(in: 0...63, using: &generator)

@@ -7,7 +7,7 @@ import Testing
 @testable import Logd
 @testable import ReplicaInterface
 
-/// What a node tells others of itself in gossip.
+/// Tests how a node advertises itself in gossip.
 @Suite struct MembershipTests {
   private static func address(_ bytes: [UInt8]) -> GossipAddress { GossipAddress(bytes: bytes, port: 0) }
   private static let loopback = address([127, 0, 0, 1])

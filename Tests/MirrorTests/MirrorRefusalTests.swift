@@ -6,7 +6,7 @@ import Testing
 
 @testable import Mirror
 
-/// What a copier says when it cannot go on, and that it leaves the copy alone.
+/// Tests the error that a copier reports when it cannot go on, and that it leaves the copy alone.
 @Suite struct MirrorRefusalTests {
   private let world = World(seed: 1)
   private let orders = KafkaPartition("orders", 0)

@@ -20,7 +20,7 @@ struct MirrorSimulation {
 
   private let world: World
   private var copiers: [[Worker]] = [[], []]
-  /// What the run has met, so that a test can tell that the source is hard enough.
+  /// The cases that the run has met, so that a test can tell that the source is hard enough.
   private(set) var seen: Set<String> = []
 
   init(seed: UInt64) { world = World(seed: seed) }

@@ -20,7 +20,7 @@ struct SourceBatch {
   var offsets: Range<Int64>
   var epoch: Int32 = 0
   var records: [Record] = []
-  /// Of a transaction.
+  /// The producer ID, if the batch is part of a transaction.
   var producer: Int64?
   var outcome = Outcome.committed
   var isMarker = false

@@ -32,7 +32,7 @@ actor World: KafkaReading, MirrorTarget {
   var rights: (acls: Set<ACL>, quotas: Rights.Quotas) = ([], [:])
   private(set) var lastReport = MirrorReport()
   private(set) var state = DerivedState()
-  /// What the entries have, by partition.
+  /// The batches in the entries, by partition.
   private(set) var stored: [PartitionNumber: [TopicBatch]] = [:]
   private var index = LogIndex(0)
   let clock = SimulatedClock()

@@ -89,7 +89,7 @@ struct InMemoryListWatch: ListWatch {
     try await cluster.list(type, namespace: nil, labelSelector: labelSelector)
   }
 
-  /// What changed between the list and now comes first, as far as it still exists.
+  /// Starts a watch that first delivers the objects changed since the list, if they still exist.
   func watch(from resourceVersion: String) async throws(KubernetesError) -> Events {
     let (stream, continuation) = AsyncStream.makeStream(of: WatchEvent.self)
     cluster.state.withLock { state in

@@ -129,7 +129,7 @@ import Testing
     }
   }
 
-  /// What a death at each request would leave behind, just before it and just after.
+  /// Returns the states that a crash at each request would leave behind, just before it and just after.
   private func moments(of cluster: InMemoryCluster) async throws -> [InMemoryCluster] {
     let seen = Mutex<(moments: [InMemoryCluster], last: String)>(([], ""))
     let look: @Sendable () -> Void = {
@@ -192,7 +192,7 @@ extension InMemoryCluster {
     }
   }
 
-  /// What is not as in another cluster, by name and path.
+  /// Returns the differences from another cluster, by name and path.
   func differences(from other: [String: JSONValue]) -> [String] {
     let mine = essence
     return Set(mine.keys).union(other.keys).filter { mine[$0] != other[$0] }.sorted().map { name in

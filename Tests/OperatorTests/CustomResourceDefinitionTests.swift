@@ -21,7 +21,8 @@ import Yams
     #expect(version["name"]?.string == ResourceType.progLog.version)
   }
 
-  /// What a schema has properties for, by their paths; whatever it passes on unchecked counts as complete.
+  /// Returns the paths of a schema's properties that the chart lacks; whatever it passes on unchecked counts as
+  /// complete.
   private static func missing(
     _ schema: JSONValue, in chart: JSONValue, _ definitions: JSONValue, at path: String = ""
   ) -> [String] {
@@ -119,7 +120,7 @@ import Yams
   static let hosts: JSONValue = ["kafka": ["external": ["bootstrapHost": "kafka", "brokerHost": "{pod}"]]]
   static let gateway = hosts.merging(["kafka": ["external": ["gateway": ["name": "edge"]]]])
 
-  /// What a field needs beside it.
+  /// The other fields that each field requires.
   static let beside: [String: JSONValue] = [
     "log.maxRecordBytes": ["log": ["maxStoreBytes": 134_217_728]],
     "tls.mode": ["tls": ["secretPrefix": "log", "adminSecret": "log-admin"]],
@@ -343,7 +344,7 @@ import Yams
     #expect(rules.count == 16)
     for rule in rules {
       #expect((rule["message"]?.string?.count ?? 0) > 10)
-      // What may follow what is the operator's to say: it can carry out more than a rule can tell.
+      // The operator decides which transitions are allowed: it can carry out more than a rule can express.
       #expect(rule["rule"]?.string?.contains("oldSelf") == false)
     }
   }
@@ -396,7 +397,7 @@ import Yams
     return [schema] + inner.flatMap(everything)
   }
 
-  /// What the API server makes of an empty object.
+  /// Returns the defaults that the API server applies to an empty object.
   private func defaults(of schema: JSONValue) -> JSONValue? {
     guard let properties = schema["properties"]?.object else { return schema["default"] }
     let members = properties.compactMapValues { property -> JSONValue? in

@@ -4,7 +4,7 @@ import Synchronization
 @testable import Operator
 
 extension InMemoryCluster {
-  /// What is missing from the cluster in a test.
+  /// The cluster features that a test can turn off.
   struct Faults {
     var hasLoadBalancers = true
     var podsBecomeReady = true

@@ -11,7 +11,7 @@ final class InMemoryCluster: KubernetesAPI {
 
   struct State {
     var objects: [Subject: KubernetesObject] = [:]
-    /// What each field manager applied last.
+    /// The content that each field manager applied last.
     var applied: [Subject: [String: JSONValue]] = [:]
     var revision: Int64 = 100
     /// Requests that would change something, but for events and leases.
@@ -20,7 +20,7 @@ final class InMemoryCluster: KubernetesAPI {
   }
 
   let state = Mutex(State())
-  /// What runs in its pods; see `InMemoryServers`.
+  /// The state of the servers in its pods; see `InMemoryServers`.
   let serverState = Mutex(InMemoryServers.State())
 
   /// With what the pods of a template are refused.

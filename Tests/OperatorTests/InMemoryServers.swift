@@ -8,7 +8,7 @@ import Synchronization
 /// The servers in the pods of an `InMemoryCluster`: each has its claim's disk, and together they are a Raft cluster as seen
 /// from its admin API. Consensus itself is not played: a change is committed at once when a quorum of the voters runs.
 final class InMemoryServers: MemberClient {
-  /// What a volume holds.
+  /// The contents of a volume.
   struct Disk: Hashable {
     var incarnation: String
     var clusterID: String?
@@ -38,23 +38,23 @@ final class InMemoryServers: MemberClient {
     var disks: [String: Disk] = [:]
     /// By the name of the log.
     var groups: [String: Group] = [:]
-    /// What every server reports as its settings.
+    /// The settings that every server reports.
     var settings = ["acl-version": "2"]
     /// The files that each pod uses. A pod without an entry is of a release that does not report them.
     var fileVersions: [String: [ReloadedFile: String]] = [:]
     /// Pods that do not answer though they run.
     var mute: Set<String> = []
-    /// What each pod has read of its certificates, and from which version of the Secret.
+    /// The certificates that each pod has read, and from which version of the Secret.
     var readings: [String: (version: String, tls: NodeTLSReport?)] = [:]
     /// Changes that were carried out.
     var changes: [String] = []
     var violations: [String] = []
-    /// Of all servers.
+    /// The version that all servers support.
     var supportedVersion: UInt32 = 1
     /// Whether the topic `log` has no records.
     var isLogEmpty = false
 
-    /// Of the log that most tests have alone.
+    /// The group of `log`, the only log in most tests.
     var group: Group? {
       get { groups["log"] }
       set { groups["log"] = newValue }
@@ -215,7 +215,7 @@ extension InMemoryServers.Group {
 }
 
 extension TopicDescription {
-  /// What is nil stays.
+  /// Returns a copy with the given values; nil keeps the current one.
   func with(
     name: String? = nil, partitions count: Int? = nil, retention: TopicRetention? = nil, cleanup: TopicCleanup? = nil,
     owner: String? = nil

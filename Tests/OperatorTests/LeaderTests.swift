@@ -132,7 +132,7 @@ struct LeaderTests {
 }
 
 extension InMemoryCluster {
-  /// What every pass over a ProgLog that has changed ends with.
+  /// Whether the status was written, which ends every pass over a changed ProgLog.
   fileprivate var hasWrittenStatus: Bool { writes.contains("apply status of ProgLog log") }
 }
 

@@ -5,7 +5,7 @@ import Testing
 
 extension ObjectBuilderTests {
   @Suite struct ArchiveEndpoint {
-    /// Of the server, and of the container that restores.
+    /// Returns the endpoints of the server and of the restore container.
     private func endpoints(env: [JSONValue]) -> [[String]] {
       let builder = ObjectBuilderTests.builder({ spec in
         spec.archive = .init(bucket: .init(url: "s3://b", endpoint: "https://new"))

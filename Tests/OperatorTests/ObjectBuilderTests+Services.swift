@@ -80,7 +80,7 @@ extension ObjectBuilderTests {
         ports == ["rpc 8400/TCP", "gossip-tcp 8401/TCP", "gossip-udp 8401/UDP", "http 8080/TCP", "kafka 9092/TCP"])
     }
 
-    /// What each Service says of a port, by the Service's name; empty: nothing.
+    /// Returns a port's application protocol, by Service name; empty if it has none.
     private func applications(
       _ port: String, _ mode: ProgLogSpec.TLS.Mode, access: ProgLogSpec.AccessType
     ) -> [String: String] {

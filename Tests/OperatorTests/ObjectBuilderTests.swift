@@ -3,7 +3,7 @@ import Testing
 
 @testable import Operator
 
-/// What all objects have in common. Each object has a suite of its own, in a file of its own.
+/// Tests the properties that all objects have in common. Each object has a suite of its own, in a file of its own.
 @Suite struct ObjectBuilderTests {
   static let identity = Identity(
     KubernetesObject(["metadata": ["name": "log", "namespace": "default", "uid": "u"]]))

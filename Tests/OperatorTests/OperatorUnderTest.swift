@@ -57,7 +57,7 @@ struct OperatorUnderTest {
     }
   }
 
-  /// What there is to see now, with caches that show all of it.
+  /// The current assessment, with up-to-date caches.
   var assessment: Assessment {
     get async throws {
       let resource = try #require(cluster[.progLog, "log"])
@@ -87,7 +87,7 @@ struct OperatorUnderTest {
       for resource in cluster.all(.progLog) { try await reconcile(resource.name) }
       cluster.runControllers(faults)
       quiet = before == (cluster.revision, servers.changes.count) ? quiet + 1 : 0
-      // What happens among the servers shows one turn later.
+      // Changes among the servers show one turn later.
       if quiet == 3 { return true }
     }
     return false

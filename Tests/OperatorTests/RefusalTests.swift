@@ -4,7 +4,7 @@ import Testing
 
 @testable import Operator
 
-/// What Kubernetes refuses for good is told, and holds up nothing else.
+/// Tests that a permanent rejection by Kubernetes is reported and blocks nothing else.
 @Suite struct RefusalTests {
   let cluster = InMemoryCluster()
 

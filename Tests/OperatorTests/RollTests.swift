@@ -31,7 +31,7 @@ import Testing
     cluster.runControllers()
   }
 
-  /// What is written to pods, and what is asked of servers, in order.
+  /// Returns the writes to pods and the requests to servers, in order.
   private func story() async throws -> [String] {
     cluster.forgetWrites()
     var told: [String] = []
@@ -198,7 +198,7 @@ import Testing
     #expect(restarts.filter(\.value.isExecutable).map(\.key) == (isServerReady ? ["log-2"] : []))
   }
 
-  /// What there is to see now, but for what the leader, log-0, says of the members.
+  /// Returns the current observation, with `change` applied to the members that the leader, log-0, reports.
   private func observation(_ change: (inout ClusterMember) -> Void) async throws -> Observation {
     var observation = try await subject.assessment.observation
     var leader = try #require(observation.answers["log-0"]?.report)

@@ -151,7 +151,7 @@ import Testing
     for _ in 0..<5 { try await pass(subject, fault) }
     #expect(others.map { image(.statefulSet, $0) } == ["logd:1", "logd:1"], "another process knows no better")
 
-    // What does not concern the pods is done with the template that they have, and so is scaling.
+    // Changes that do not affect the pods keep their current template, and so does scaling.
     cluster.apply(spec: ["replicas": 3, "storage": ["retention": ["whenDeleted": "Delete"]]], name: others[0])
     cluster.apply(spec: ["logLevel": "debug"], name: others[1])
     for _ in 0..<5 { try await pass(subject, fault) }

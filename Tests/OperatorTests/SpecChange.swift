@@ -88,7 +88,7 @@ struct SpecChange: Sendable, CustomTestStringConvertible {
   ]
 
   private static let security = [
-    // What the servers run with follows only once they are stopped: that is the builder's own `tlsMode`.
+    // The servers' mode changes only once they are stopped: that is the builder's own `tlsMode`.
     SpecChange("tls.mode", restarts: false) { $0.tls.mode = .disabled },
     SpecChange("tls.leafLifetime", restarts: false) { $0.tls.leafLifetime = 3600 },
     SpecChange("tls.trustGracePeriod", restarts: false) { $0.tls.trustGracePeriod = 1 },

@@ -3,7 +3,7 @@ import Testing
 
 @testable import Operator
 
-/// What a person, `kubectl get` and `kubectl wait` learn of a log.
+/// Tests a log's status as seen by a user, `kubectl get` and `kubectl wait`.
 @Suite struct StatusTests {
   let cluster = InMemoryCluster()
   let subject: OperatorUnderTest

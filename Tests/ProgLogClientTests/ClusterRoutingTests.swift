@@ -33,7 +33,7 @@ struct ClusterRoutingTests {
     #expect(log.calls("Produce") == 1 && log.calls("ProduceStream") == 1)
   }
 
-  /// What happens to the leader, node 0, in the middle of the records. Node 1 leads then.
+  /// The fault that hits the leader, node 0, in the middle of the records. Node 1 leads then.
   enum Loss: CaseIterable, CustomTestStringConvertible {
     case deposed
     case stopped

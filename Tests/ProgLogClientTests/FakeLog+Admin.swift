@@ -4,7 +4,7 @@ import RPCServer
 @testable import ProgLogClient
 
 extension FakeLog {
-  /// What there is to ask and to tell before a cluster's version is raised.
+  /// Returns the admin methods that are needed before a cluster's version is raised.
   func adminMethods(of node: Int) -> [RPCMethod] {
     let admin = "/proglog.admin.v1.Admin/"
     return [

@@ -23,7 +23,7 @@ final class FakeLog: Sendable {
     var holdsAnswers = false
     /// ConsumeStream calls that ended because the client went away.
     var cancelled = 0
-    /// What a call fails with, by method, one for each call; `nil` lets it pass.
+    /// The errors that calls fail with, by method, one for each call; `nil` lets it pass.
     var failures: [String: [RPCStatus?]] = [:]
     /// ConsumeStream and ProduceStream fail after so many records, once.
     var breaksAfter: Int?
@@ -35,7 +35,7 @@ final class FakeLog: Sendable {
     var batches = 0
     /// Whether it answers as proglog's own server, which knows one record a message.
     var knowsOnlyRecords = false
-    /// Of the nodes, in their order; they are `node-0` and so on.
+    /// The addresses of the nodes, in their order; they are `node-0` and so on.
     var addresses: [String] = []
     /// The node that leads.
     var leader: Int? = 0
@@ -53,14 +53,14 @@ final class FakeLog: Sendable {
     var maximumBatchRecords = Int.max
     /// So many times records are appended and the answer is UNAVAILABLE.
     var lostAnswers = 0
-    /// What producers have sent, as servers remember it.
+    /// The producers' state, as servers remember it.
     var producers: [UInt64: FakeProducer] = [:]
     /// Batches that came again under the same number.
     var duplicates = 0
     /// Whether its release has topics.
     var hasTopics = true
     var topics: [String: FakeTopic] = [:]
-    /// What each node supports; 0 is a release that says nothing. Others support version 2.
+    /// The version that each node supports; 0 is a release that says nothing. Others support version 2.
     var supportedVersions: [Int: UInt32] = [:]
     var clusterVersion: UInt32 = 1
     /// By method and node, as `Produce@0`.
@@ -68,7 +68,7 @@ final class FakeLog: Sendable {
 
     var range: Range<UInt64> { self.start..<(self.start + UInt64(self.values.count)) }
 
-    /// What a node can read.
+    /// Returns the offsets that a node can read.
     func range(of node: Int) -> Range<UInt64> {
       self.range.clamped(to: 0..<self.behind[node, default: .max])
     }

@@ -5,7 +5,7 @@ import Testing
 @testable import ProgLogClient
 
 @Suite struct GroupMembershipTests {
-  /// What happens to a member, or what it has to answer. It has partition 0 of one topic.
+  /// An input to a member, or its expected response. The member has partition 0 of one topic.
   enum Event: Sendable {
     /// The clock is set to so many seconds after the start.
     case at(Double)

@@ -25,7 +25,7 @@ struct ProducerQueueTests {
     return queue
   }
 
-  /// What is sent now: epoch, sequence and values of each batch.
+  /// Returns the batches sent now: epoch, sequence and values of each.
   private func sent(_ queue: inout ProducerQueue, at now: ContinuousClock.Instant? = nil) -> [String] {
     var sent: [String] = []
     while case .send(let batch, let identity) = queue.next(at: now ?? self.now) {
@@ -182,7 +182,7 @@ struct ProducerQueueTests {
   func fatal(kind: CallFailure.Kind, reason: LogReason?, what: String) {
     var queue = self.queue(records: 4)
     _ = self.sent(&queue)
-    // What became of these is not known.
+    // The outcome of these batches is unknown.
     _ = queue.streamEnded(self.failure(.away, doubt: true))
     for number in 4..<7 { _ = queue.add([UInt8(number)], at: self.now) }
     _ = queue.next(at: self.now)

@@ -121,7 +121,7 @@ struct ServerDirectoryTests {
     directory.learn(told("b* c"))
     directory.learn(told("a b* c"))
     #expect(!directory.isSuspended(try address("a"), at: self.now))
-    // What is no address is nobody.
+    // A server with an invalid address is ignored.
     directory.learn([ClusterServer(id: "x", address: "nowhere", isLeader: true)])
     #expect(directory.servers.map(\.host) == ["a", "b", "c"])
   }
@@ -191,7 +191,7 @@ struct ScheduleTests {
     #expect(
       attempts.pause(after: self.failure(.silent), canGoOn: false, at: self.now + .milliseconds(9_700), random: 0)
         == nil)
-    // What may take longer is given longer.
+    // A call that may take longer gets a longer timeout.
     #expect(attempts.timeLeft(at: self.now) == .seconds(6))
     #expect(attempts.pause(after: self.failure(.final), canGoOn: true, at: self.now) == nil)
   }

@@ -30,7 +30,7 @@ struct TopicQueueTests {
     }
   }
 
-  /// What is sent now: topic, partition, epoch, sequence and values of each batch.
+  /// Returns the batches sent now: topic, partition, epoch, sequence and values of each.
   private func sent(_ queue: inout TopicQueue) -> [String] {
     var sent: [String] = []
     while case .send(let sending, _) = queue.nextToSend(at: self.now) {

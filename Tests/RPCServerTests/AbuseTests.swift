@@ -11,7 +11,7 @@ import Testing
 struct AbuseTests {
   /// More than a client can send before it is cut off: what the budget lets through, and two sockets' buffers.
   private static let maximumBytesSent = 16 << 20
-  /// What this process, with all tests that run at the same time, may grow by; the bombs would be gigabytes.
+  /// The limit on this process's memory growth, including concurrent tests; the bombs would be gigabytes.
   private static let maximumGrowth = 512 << 20
 
   struct Attack: Sendable, CustomTestStringConvertible {
@@ -104,7 +104,7 @@ struct AbuseTests {
       #expect(try await calls > 0)
       #expect(sent < Self.maximumBytesSent)
       #expect(try Self.residentBytes() - residentBefore < Self.maximumGrowth)
-      // What the attacker began is bounded too, by the budget or by the streams that may be open.
+      // The number of calls that the attacker began is bounded too, by the budget or by the streams that may be open.
       let started = observer.counts.finished.count { $0.hasPrefix("/test.Echo/Hang") }
       #expect(started <= AbuseBudget.Limits().capacity / 20 + 1000)
       #expect(try await victim.call("/test.Echo/Unary", HTTP2Client.message([1])).status == "0")

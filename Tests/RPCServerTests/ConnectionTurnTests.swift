@@ -5,7 +5,7 @@ import Testing
 
 @testable import RPCServer
 
-/// What a connection does for all of its calls together, in memory: the whole pipeline without a socket.
+/// Tests the work that a connection does for all of its calls together, in memory: the whole pipeline without a socket.
 @Suite("The calls of one turn")
 struct ConnectionTurnTests {
   private static let calls = 41

@@ -49,7 +49,7 @@ final class EmbeddedConnection {
     eventLoop.run()
   }
 
-  /// What was flushed to the socket since the last look.
+  /// Returns the buffers flushed to the socket since the last call.
   func writes() throws -> [ByteBuffer] {
     var writes: [ByteBuffer] = []
     while let data = try channel.readOutbound(as: IOData.self) {
@@ -58,7 +58,7 @@ final class EmbeddedConnection {
     return writes
   }
 
-  /// Of the trailers in them, in order.
+  /// Returns the statuses of the trailers in `writes`, in order.
   func statuses(_ writes: [ByteBuffer]) throws -> [String] {
     let received = Received()
     for bytes in writes { received.append(bytes) }

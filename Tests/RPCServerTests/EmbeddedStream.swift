@@ -10,7 +10,7 @@ import Tracing
 
 /// A connection's handler with one stream, on an embedded event loop and without HTTP/2's handler below.
 final class EmbeddedStream {
-  /// What the handler of the call was told.
+  /// Records the events that the call's handler receives.
   final class Heard: Sendable {
     private let words = Mutex<[String]>([])
     var value: [String] { words.withLock { $0 } }

@@ -123,7 +123,7 @@ struct HTTP2TestStream: Sendable {
   }
 }
 
-/// What a stream was answered.
+/// Collects the response on a stream.
 final class ResponseCollector: Sendable {
   struct Response {
     var blocks: [HPACKHeaders] = []

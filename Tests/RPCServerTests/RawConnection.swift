@@ -10,7 +10,7 @@ struct RawConnection: Sendable {
   let channel: any Channel
   let received: Received
 
-  /// What a client begins with: the magic (RFC 9113, 3.4), empty SETTINGS, and an acknowledgement of the server's.
+  /// The client's first bytes: the magic (RFC 9113, 3.4), empty SETTINGS, and an acknowledgement of the server's.
   static let preface: ByteBuffer = {
     var preface = ByteBuffer(string: "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n")
     preface.writeFrame(.settings)

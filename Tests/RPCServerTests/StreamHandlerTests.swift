@@ -28,7 +28,7 @@ struct StreamHandlerTests {
     var steps: [Step]
     /// Frames sent: "HTTP-STATUS[/GRPC-STATUS]" for the first block, "data LENGTH", "trailers GRPC-STATUS", "reset CODE".
     var sent: [String]
-    /// What the handler heard, in order.
+    /// The events that the handler received, in order.
     var heard: [String]
 
     init(_ name: String, path: String = "/t/Record", _ steps: [Step], sent: [String], heard: [String] = []) {

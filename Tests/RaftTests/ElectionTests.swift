@@ -25,7 +25,7 @@ struct ElectionTests {
         "b: →c pre-vote? term 2 last 1@1",
         "b: →a pre-vote granted term 2",
         "b: preCandidate term 1 leader -",
-        // Of two that try at once, with the same log, the first by name goes on.
+        // When two nodes with the same log try at once, the first by name goes on.
         "a: →b pre-vote denied term 1",
         "a: save term 2 vote a write 1",
         "a: candidate term 2 leader -",

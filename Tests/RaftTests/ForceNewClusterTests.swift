@@ -3,7 +3,7 @@ import Testing
 
 @testable import Raft
 
-/// What is left of a cluster goes on as another one.
+/// Tests that the survivors of a cluster continue as a new one.
 @Suite("Raft: a new cluster by force")
 struct ForceNewClusterTests {
   private func force(_ name: String, _ cluster: inout TestCluster) {

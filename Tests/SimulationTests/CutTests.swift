@@ -123,7 +123,7 @@ struct CutTests {
         let reopened = try self.log(on: seed % 3 == 1 ? crashed : crashed.afterCrash(seed: seed &+ 100))
         let found = reopened.flushedEnd.nextIndex
         if disk.isStopped {
-          // What was not synced may be gone, whether the cut is done or not.
+          // Unsynced entries may be gone, whether or not the truncation completed.
           #expect(found == index || found >= LogIndex(15), "step \(step) seed \(seed)")
           #expect(found <= end.nextIndex)
         } else {
@@ -142,7 +142,7 @@ struct CutTests {
       disk.plan(.noSpace, atStep: disk.step + step)
       let error = #expect(throws: LogError.self, "step \(step)") { try log.truncate(from: LogIndex(2)) }
       if case .syncFailed = error {
-        // Of the note: the kernel found out when it wrote the page. That says nothing good of the others.
+        // The note's sync failed when the kernel wrote the page, so the other pages cannot be trusted either.
         #expect(log.hasFailed)
         continue
       }

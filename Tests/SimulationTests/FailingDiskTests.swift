@@ -4,7 +4,7 @@ import Simulation
 import Synchronization
 import Testing
 
-/// What a log does on a disk that fails or is full, one case at a time.
+/// Tests a log on a disk that fails or is full, one case at a time.
 @Suite("A log on a failing disk")
 struct FailingDiskTests {
   private static let configuration = Log.Configuration(

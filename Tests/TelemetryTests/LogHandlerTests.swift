@@ -5,7 +5,7 @@ import Testing
 
 @testable import Telemetry
 
-/// What a handler wrote.
+/// Collects the lines that a handler wrote.
 private final class Lines: Sendable {
   private let lines = Mutex<[String]>([])
 

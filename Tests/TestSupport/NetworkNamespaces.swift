@@ -20,7 +20,7 @@ package final class NetworkNamespaces: Sendable {
   private static let made = Atomic<Int>(0)
 
   package let count: Int
-  /// Of the namespaces' names; it has the id of this process, so that leftovers are known.
+  /// The prefix of the namespaces' names; it includes the process ID, so that leftovers can be identified.
   private let prefix: String
 
   /// Makes `count` hosts, at most 200, for as long as `body` runs. What a former run left behind is removed first.

@@ -1,4 +1,4 @@
-/// What a test was waiting for or relied on did not come.
+/// An error thrown when an event that a test waited for or relied on did not happen.
 package struct NeverHappened: Error, CustomStringConvertible {
   package let description: String
 

@@ -82,7 +82,7 @@ struct NaiveEvaluator {
     return text.starts(with: pattern[..<star])
   }
 
-  /// Of stars, question marks and other characters, which is what the words have.
+  /// Matches a pattern of stars, question marks and literals; the words contain nothing else.
   private func glob(_ text: ArraySlice<UInt8>, _ pattern: ArraySlice<UInt8>) -> Bool {
     guard let first = pattern.first else { return text.isEmpty }
     let slash = UInt8(ascii: "/")

@@ -5,7 +5,7 @@ import Testing
 
 @Suite("Authorization: random models and policies", .timeLimit(.minutes(5)))
 struct PropertyTests {
-  /// Of the world's words, and some that stand nowhere in it.
+  /// The world's words, and some that do not occur in it.
   private static let values = RandomWorld.words + ["elsewhere", ""]
 
   @Test("every decision, and its line, is that of an evaluator without index", arguments: 1...4)

@@ -89,7 +89,7 @@ struct RandomWorld {
 
   // MARK: Matchers
 
-  /// Of the kind that people write, which an index is for: alternatives of tests that all have to hold.
+  /// Returns a realistic matcher, the kind that an index is for: alternatives of tests that all have to hold.
   private static func likely(fields: [String], _ hasRoles: Bool, _ random: inout SeededGenerator) -> Matcher {
     let alternatives = (0..<Int.random(in: 1...2, using: &random)).map { _ in
       Matcher.all(

@@ -6,7 +6,7 @@ import X509
 
 /// Certificates for tests, all made at one time.
 enum Fixture {
-  /// Of the certificates of a test that asks nobody else what time it is.
+  /// The current time for certificates in tests that consult no other clock.
   static let now = Date(timeIntervalSince1970: 1_800_000_000)
   static let day: TimeInterval = 24 * 60 * 60
 
@@ -14,7 +14,7 @@ enum Fixture {
     try CertificateAuthority(creating: name, now: now)
   }
 
-  /// What a profile needs, for a process on this machine.
+  /// Returns a certificate request for a profile, for a process on this machine.
   static func request(
     _ profile: CertificateProfile, _ name: String? = nil, lifetime: Duration = Lifetime.leaf
   ) throws -> CertificateRequest {
@@ -24,7 +24,7 @@ enum Fixture {
       lifetime: lifetime)
   }
 
-  /// What one end of TLS needs, without files.
+  /// Returns the TLS material for one endpoint, without files.
   static func material(
     _ profile: CertificateProfile, _ name: String? = nil, from authority: CertificateAuthority,
     trusting authorities: [CertificateAuthority]? = nil, issuedAt: Date = now, now: Date = now

@@ -1,6 +1,6 @@
 import Synchronization
 
-/// What happened, from any thread.
+/// Records events from any thread.
 final class Recorder<Element: Sendable>: Sendable {
   private let elements = Mutex<[Element]>([])
 

@@ -7,14 +7,15 @@ import TestSupport
 final class ClientLoad: Sendable {
   private struct State {
     var isStopping = false
-    /// What was acknowledged, by offset.
+    /// The acknowledged values, by offset.
     var acknowledged: [UInt64: String] = [:]
     /// Every offset that was acknowledged twice, and what else must not be.
     var violations: [String] = []
   }
 
   private static let last = "the last one"
-  /// Of one producer: enough for several batches on their way, and few enough for a debug build.
+  /// The limit on outstanding records per producer: enough for several batches in flight, and few enough for a debug
+  /// build.
   private static let outstanding = 40
 
   private let client: ProgLogClient

@@ -10,7 +10,7 @@ extension ReplicationTests {
   @Suite struct GroupConsumerTests {
     private struct Stop: Error {}
 
-    /// What members have processed, and which partitions they have.
+    /// Tracks the values that members have processed, and which partitions they have.
     private final class Progress: Sendable {
       let values = Mutex<[String]>([])
       let members = Mutex<[GroupConsumer]>([])

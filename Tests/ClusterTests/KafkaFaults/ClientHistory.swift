@@ -1,4 +1,4 @@
-/// What the Kafka clients of one process have written and read, from the lines of their journal.
+/// The records that the Kafka clients of one process have written and read, from the lines of their journal.
 ///
 /// A line is `TIME CLIENT EVENT PARTITION VALUE`, or `TIME CLIENT EVENT TEXT` for `failed` and `retried`. Times are milliseconds since 1970. A
 /// record's value is the time at which it was made, so it identifies the record and tells whether it is newer than a fault.

@@ -3,7 +3,7 @@ import TestSupport
 
 /// Faults, one after the other, on one cluster with Kafka's clients at work. Times are milliseconds since 1970, as in the clients' journals.
 final class KafkaFaultRun {
-  /// What a client's wait is counted from.
+  /// The event that a client's wait is counted from.
   private enum Start: String, CaseIterable {
     case newLeader = "a new leader"
     case fault = "a fault without a new leader"

@@ -13,7 +13,7 @@ extension ReplicationTests.KafkaTests {
       ?? (rounds == nil ? 1 : UInt64.random(in: 0...UInt64(UInt32.max)))
     /// A new folder that keeps the journals and the logs of nodes and clients.
     private static let logs = environment["PROGLOG_KAFKA_LOGS"]
-    /// What every change is tested with.
+    /// The faults that every change is tested with.
     private static let few: [KafkaFault] = [.leaderKilled, .leaderCutOff, .followerUnheard, .leaderPaused, .leaderSlow]
 
     @Test func `Nothing is lost or doubled, and clients resume within 5 seconds of a new leader`() async throws {

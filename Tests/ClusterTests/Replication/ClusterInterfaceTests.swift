@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 
 extension ReplicationTests {
-  /// What a cluster tells its clients and its operators.
+  /// Tests the information that a cluster gives its clients and its operators.
   @Suite struct ClusterInterfaceTests {
     @Test("each node names all members and the leader, sends producers there, and tells its state in metrics")
     func interfaces() async throws {

@@ -67,7 +67,7 @@ struct ClusterLoad {
   /// For how long nothing was acknowledged after a moment; nothing when it was too short to be told of. Call it when
   /// acknowledgements go on.
   func silence(after moment: UInt64) -> Duration {
-    // What was on its way at that moment is still acknowledged.
+    // Requests in flight at that moment are still acknowledged.
     let latest = moment + 100_000_000
     let gap = lines(Gap.self).filter { $0.to > moment && $0.from < latest }.max { $0.to < $1.to }
     return .nanoseconds(Int64((gap?.to ?? moment) - moment))

@@ -16,7 +16,7 @@ final class ClusterNode: Sendable {
     var term: Int
   }
 
-  /// What a life has left.
+  /// The state left by a run of the node.
   private struct Life {
     var child: ChildProcess?
     /// The ends of the logs of the lives before.
@@ -57,7 +57,7 @@ final class ClusterNode: Sendable {
 
   private static let addresses = Atomic<Int>(0)
 
-  /// Of 127.64.0.0/10; the id of this process is in it, for other tests run at the same time.
+  /// Returns an address in 127.64.0.0/10. It includes the process ID, because other tests run at the same time.
   private static func loopbackAddress() -> String {
     let number = addresses.add(1, ordering: .relaxed).newValue
     let process = Int(getpid())
@@ -127,7 +127,7 @@ final class ClusterNode: Sendable {
 
   // MARK: What it says
 
-  /// Of this life.
+  /// The log output of the current run.
   var log: String { child?.errors ?? "" }
 
   var lastLogLine: String { child?.lastError ?? "" }
@@ -138,7 +138,7 @@ final class ClusterNode: Sendable {
     return "--- \(name) (\(isRunning ? "running" : "ended"))\n\((former + log).suffix(Self.keptLogBytes))"
   }
 
-  /// What it says it is; of a node that was stopped or cut off, others may know better.
+  /// The role that the node last reported; it may be stale if the node was stopped or cut off.
   var role: Role? {
     lastLine("the node's role changed").flatMap { line in
       line["role"].flatMap { role in line["term"].flatMap(Int.init).map { Role(name: role, term: $0) } }

@@ -51,7 +51,7 @@ final class FaultRun {
     print(line + "\(totals.records) records acknowledged, on all replicas")
   }
 
-  /// What consumers have seen all the time is what is there in the end.
+  /// Checks that the records consumers saw during the run match the final log.
   func end() async throws {
     tail.send(SIGTERM)
     guard try await tail.ended() == 0 else {

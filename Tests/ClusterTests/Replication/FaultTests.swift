@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 extension ReplicationTests {
-  /// What happens to nodes: three of them, under load.
+  /// Tests faults in a cluster of three nodes under load.
   @Suite(.enabled(if: GoProgram.isBuildable, "\(GoProgram.requirement)"))
   struct FaultTests {
     private enum Kind: String, CaseIterable {
@@ -36,7 +36,7 @@ extension ReplicationTests {
     ]
     /// Holds what a cluster takes in all rounds.
     private static let diskBytes = 256 << 20
-    /// Of a full disk, in bytes.
+    /// The disk space left on a full disk, in bytes.
     private static let roomLeft = 128 << 10
 
     @Test("whatever happens to a node, nothing acknowledged is lost or doubled", .timeLimit(.minutes(180)))

@@ -74,7 +74,7 @@ extension ReplicationTests {
         let follower = cluster.others(than: leader)[0]
         follower.send(SIGSTOP)
         try await clients.makeCalls(Self.callsOfPhase)
-        // What waits in its sockets is read by clients as soon as from the leader.
+        // On resuming, it is as likely to read queued client requests first as the leader's messages.
         follower.send(SIGCONT)
         try await clients.makeCalls(Self.callsOfPhase)
         try await clients.stop()

@@ -118,7 +118,7 @@ final class LogdCluster: Sendable {
     }
   }
 
-  /// What all nodes have logged.
+  /// The log output of all nodes.
   var story: String { nodes.map(\.story).joined(separator: "\n") }
 
   /// A graceful stop of all, for what a crash would not show.

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 extension ReplicationTests {
-  /// What happens between nodes: three of them, each in a network namespace, and their clients in a fourth.
+  /// Tests network faults between three nodes, each in a network namespace, and their clients in a fourth.
   @Suite(
     .enabled(if: GoProgram.isBuildable, "\(GoProgram.requirement)"),
     .enabled(if: NetworkNamespaces.isAvailable, "\(NetworkNamespaces.requirement)"))

@@ -20,7 +20,7 @@ extension ReplicationTests {
 
         let lost = cluster.others(than: last)
         let old = try await clusterID(of: last, cluster)
-        // What the others acknowledged has come here before they are gone.
+        // The acknowledged records must reach this node before the others crash.
         try await eventually("\(last.name) has all records") {
           try await cluster.status(of: last).endOffset == 50 ? () : nil
         }

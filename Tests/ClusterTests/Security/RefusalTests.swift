@@ -21,7 +21,7 @@ struct RefusalTests {
         arguments: try await security.arguments(of: "node-1", host: "127.0.0.1"))
     }
 
-    /// What came of a POST, and the status.
+    /// Sends a POST and returns curl's exit status and output.
     func post(_ tls: TLSPaths?, scheme: String = "https") async throws -> (status: Int32, text: String) {
       let result = try await run(
         "/usr/bin/curl",

@@ -102,7 +102,7 @@ struct SecureClusterTests {
       #expect(last.serverAuthorities != first.serverAuthorities)
       #expect(last.peerAuthorities == last.serverAuthorities)
 
-      // What the old authority signed is worth nothing now, and new connections between nodes come about.
+      // Certificates from the old authority are now invalid, and new connections between nodes succeed.
       let restarted = try await cluster.leader()
       #expect(try await restarted.stop() == 0)
       try await restarted.start([])
@@ -112,8 +112,8 @@ struct SecureClusterTests {
     }
   }
 
-  /// What a node says of its certificates to an administrator who has them in memory, and knows the node by another name than
-  /// its address.
+  /// Returns a node's certificate report, as given to an administrator who has certificates in memory, and knows the
+  /// node by another name than its address.
   private func tlsReport(of node: ClusterNode, to admin: TLSPaths) async throws -> NodeTLSReport {
     let contents = TLSContents(
       authorities: try text(admin.authorities), certificate: try text(admin.certificate),

@@ -64,7 +64,7 @@ final class TestAuthority: Sendable {
   }
 }
 
-/// What makes a cluster secure: certificates for all its nodes, rules as proglog has them, and a key for gossip.
+/// A cluster's security setup: certificates for all its nodes, rules as proglog has them, and a key for gossip.
 final class ClusterSecurity: Sendable {
   let authority: TestAuthority
   private let files: TemporaryDirectory

@@ -140,7 +140,7 @@ struct LifeguardTests {
     let number = member.awaitPing(to: "d")
     member.clearTranscript()
     member.sleep(.seconds(40))
-    // What was said meanwhile is still in the socket.
+    // Messages sent meanwhile are still in the socket.
     member.step(.timer)
     member.hear(.ack(Ack(number: number)))
     member.hear(.alive(.of("b", 2)))

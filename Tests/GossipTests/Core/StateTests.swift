@@ -7,7 +7,7 @@ struct StateTests {
   struct Rule: Sendable, CustomTestStringConvertible {
     var known: MemberSummary.State
     var said: MemberSummary.State
-    /// What is said has the known incarnation, 5, and so much.
+    /// The amount added to the known incarnation, 5, to get the message's.
     var newer: Int
     var result: MemberSummary.State
     var incarnation: UInt32
@@ -132,7 +132,7 @@ struct StateTests {
 
   // MARK: Addresses
 
-  /// What an agent of Serf that listens on 0.0.0.0 says of itself, and takes for another address than the short form.
+  /// The address that a Serf agent listening on 0.0.0.0 advertises, and treats as different from the short form.
   private static let long = GossipAddress(
     bytes: [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 10, 0, 0, UInt8(ascii: "c")], port: 7946)
 

@@ -113,7 +113,7 @@ extension MemberName: ExpressibleByStringLiteral {
 }
 
 extension GossipAddress {
-  /// Of a member of one letter, at its own port.
+  /// Creates the address of a member with a one-letter name, at its own port.
   init(_ name: String) {
     self.init(bytes: [10, 0, 0, name.utf8.first ?? 0], port: 7946)
   }

@@ -8,7 +8,7 @@ import Testing
 
 @testable import Gossip
 
-/// What strangers send, and what must not come of it.
+/// Tests that traffic from unknown senders does no harm.
 @Suite(.timeLimit(.minutes(5))) struct RefusalTests {
   private let key = GossipKey.random()
 

@@ -56,7 +56,7 @@ final class TestNode: Sendable {
     }
   }
 
-  /// What it was told of a member, in order.
+  /// Returns the events received about a member, in order.
   func events(of name: String) -> [MemberEvent.Kind] {
     events.events.withLock { $0.filter { $0.member.name.text == name }.map(\.kind) }
   }

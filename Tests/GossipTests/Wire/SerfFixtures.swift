@@ -1,5 +1,5 @@
-/// What an agent of Serf 0.9.4 sent on loopback: node `golden` at 127.0.0.1:17901, with the tags role, id and rpc_addr,
-/// joining a `fake` node at 127.0.0.1:17900.
+/// Messages that an agent of Serf 0.9.4 sent on loopback: node `golden` at 127.0.0.1:17901, with the tags role, id and
+/// rpc_addr, joining a `fake` node at 127.0.0.1:17900.
 enum SerfFixtures {
   /// A checksum around a compound: both nodes alive, and the intent to join.
   static let gossip = bytes(

@@ -5,7 +5,7 @@ import TestSupport
 
 /// A Kubernetes without nodes, started by `make scale`: objects, and the controllers that make pods of them, which stay pending.
 struct ScaleControlPlane {
-  /// Of the operator's own service account, with the rights that the chart gives it.
+  /// The kubeconfig of the operator's own service account, with the rights that the chart gives it.
   let operatorKubeconfig: String
   /// As a cluster's administrator.
   let client: RESTClient

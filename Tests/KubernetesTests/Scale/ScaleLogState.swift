@@ -1,6 +1,6 @@
 import KubernetesClient
 
-/// What a ProgLog says of itself, as far as it tells whether there is anything left to do for it.
+/// The fields of a ProgLog that show whether there is anything left to do for it.
 struct ScaleLogState {
   var generation: String
   var observedGeneration: String
@@ -32,7 +32,7 @@ struct ScaleLogState {
     + #"{range .status.conditions[*]}{.type}={.status}/{.reason} {end}{"\t"}"#
     + #"{range .status.plan[*]}{.step}={.reason};{end}{"\n"}{end}"#
 
-  /// Of every log in the cluster.
+  /// Returns the state of every log in the cluster.
   static func all() async throws -> [ObjectKey: ScaleLogState] {
     let text = try await Cluster.kubectl("get", "proglogs", "-A", "-o", template)
     return text.split(separator: "\n").reduce(into: [:]) { states, line in

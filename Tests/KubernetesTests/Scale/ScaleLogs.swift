@@ -49,7 +49,7 @@ struct ScaleLogs {
     }
   }
 
-  /// Of five: one and three servers that are hibernated, one server twice, three servers.
+  /// Returns one of five specs: one and three servers that are hibernated, one server twice, three servers.
   private static func spec(_ number: Int) -> JSONValue {
     let kind = number % 5
     return [
@@ -81,7 +81,7 @@ struct ScaleLogs {
     }
   }
 
-  /// What the Services of clients have been told, by log.
+  /// Returns the round annotation of each client Service, by log.
   func rounds() async throws -> [ObjectKey: Int] {
     let text = try await Cluster.kubectl(
       "get", "services", "-A", "-l", "app.kubernetes.io/component=client", "-o",

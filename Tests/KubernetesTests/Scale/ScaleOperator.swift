@@ -6,7 +6,7 @@ final class ScaleOperator: Sendable {
   private let process: ChildProcess
   private let opsAddress: String
 
-  /// Of `make scale`: a release build. Left out, the one beside the tests.
+  /// The operator binary: a release build under `make scale`, by default the one beside the tests.
   private static var program: String {
     ProcessInfo.processInfo.environment["PROGLOG_OPERATOR"] ?? Products.path("proglog-operator")
   }
@@ -73,7 +73,6 @@ final class ScaleOperator: Sendable {
     return try await process.ended()
   }
 
-  /// What it has logged that contains `text`.
   func logLines(containing text: String) -> [Substring] {
     process.errors.split(separator: "\n").filter { $0.contains(text) }
   }
@@ -82,7 +81,7 @@ final class ScaleOperator: Sendable {
 
   private var lastLines: String { process.errors.split(separator: "\n").suffix(20).joined(separator: "\n") }
 
-  /// What it costs, by the kernel's word.
+  /// The operator's resource usage, as reported by the kernel.
   struct Cost: CustomStringConvertible {
     /// In bytes: now, and at most so far.
     var memory: Int

@@ -18,7 +18,7 @@ import Testing
     private var story: [String] = []
     private var stores: [Int] = []
 
-    /// What happened since the last look.
+    /// Returns the events since the last call.
     mutating func news() -> [String] {
       defer { story = [] }
       return story

@@ -14,7 +14,7 @@ struct ClientPaceTests {
       ([.sending(request: 1, bytes: 0), .sending(request: 1, bytes: enough)], [false, false]),
       ([.taking(write: 1, bytesLeft: 90_000), .taking(write: 1, bytesLeft: 89_000)], [false, true]),
       ([.taking(write: 1, bytesLeft: 90_000), .taking(write: 1, bytesLeft: 90_000 - enough)], [false, false]),
-      // Of another request, or after the server had its turn.
+      // The second sample is from another request, or after the server had its turn.
       ([.sending(request: 1, bytes: 5), .sending(request: 2, bytes: 5)], [false, false]),
       ([.taking(write: 1, bytesLeft: 5), .taking(write: 2, bytesLeft: 5)], [false, false]),
       ([.sending(request: 1, bytes: 5), .taking(write: 1, bytesLeft: 5)], [false, false]),

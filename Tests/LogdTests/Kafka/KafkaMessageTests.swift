@@ -60,7 +60,7 @@ import Testing
       var (reader, read) = (FieldReader(answer, version: version, isFlexible: isFlexible), Request.Response())
       try reader.code(&read)
       #expect(try bytes(read) == answer && reader.bytes.readableBytes == 0, "\(Request.self) \(version), response")
-      // What is cut off is refused, wherever.
+      // A request truncated at any length is rejected.
       for length in 0..<written.readableBytes {
         let piece = written.getSlice(at: 0, length: length) ?? ByteBuffer()
         #expect(throws: MalformedFields.self) { try Request(decoding: piece, version: version) }

@@ -10,7 +10,7 @@ import Testing
     TopicProducer(id: id, epoch: epoch, sequence: sequence)
   }
 
-  /// What becomes of these batches after one with the highest sequence was refused.
+  /// Returns the error codes for these batches after one with the highest sequence was refused.
   private func answers(
     after code: KafkaErrorCode, _ producers: [TopicProducer], partition: Int32 = 0
   ) -> [KafkaErrorCode] {

@@ -103,7 +103,7 @@ import Testing
   // MARK: Shares
 
   @Test func `Each caller gets four fifths of what the others leave, and each port keeps a reserve`() {
-    // Of 200 places, 25 are for waiting connections and 10 for each of the four other ports.
+    // The table has 200 slots: 25 for waiting connections and 10 for each of the four other ports.
     var table = ConnectionTable(capacity: 200)
     let first = fill(&table, .kafka, for: Self.user("a"))
     #expect(first.count == 108)

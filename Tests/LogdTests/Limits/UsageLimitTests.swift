@@ -146,7 +146,7 @@ struct UsageLimitTests {
     #expect(refusal(.alter(id: id, partitions: 6, settings: nil))?.contains("would have 6") == true)
     #expect(refusal(.alter(id: id, partitions: nil, settings: TopicSettings()))?.contains("--retention-bytes") == true)
     #expect(refusal(.delete(id: id)) == nil)
-    // What is too much already may become less, step by step.
+    // Usage that is already over the limit may be reduced step by step.
     table.apply(.alter(id: id, partitions: 9, settings: TopicSettings(retentionBytes: 3 << 30)))
     #expect(refusal(.alter(id: id, partitions: nil, settings: TopicSettings(retentionBytes: 2 << 30))) == nil)
     #expect(refusal(.alter(id: id, partitions: nil, settings: TopicSettings(retentionBytes: 4 << 30))) != nil)

@@ -6,7 +6,7 @@ import Testing
 
 @Suite("Peers: the first byte of a connection")
 struct FirstByteHandlerTests {
-  /// What a handler behind it sees.
+  /// Records the events that reach the next handler.
   private final class Recorder: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     var seen: [String] = []

@@ -9,7 +9,7 @@ import Testing
 struct HandshakeTests {
   struct Case: Sendable, CustomTestStringConvertible {
     var name: String
-    /// Of the one who is asked, who is b.
+    /// The cluster of b, the node that receives the hello.
     var cluster: String?
     var courting: String?
     var hello: Hello

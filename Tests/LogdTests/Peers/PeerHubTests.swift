@@ -37,7 +37,7 @@ struct PeerHubTests {
       try await b.setMembers([a.member, b.member])
       for (sender, receiver) in [(a, b), (b, a)] {
         try await sender.reach(receiver)
-        // What is on its way yet is behind these.
+        // Earlier messages may still be in flight on the same lanes.
         receiver.inbox.clear()
         try await sender.send(PeerSamples.messages, to: receiver.peer)
         for lane in PeerLane.allCases {
@@ -80,7 +80,7 @@ struct PeerHubTests {
       }.get()
       #expect(lostInTheSameTurn == [])
       try await eventually("a hears of the loss") { a.inbox.lost == [b.peer] ? true : nil }
-      // Of one who is no member, and no peer, nobody wants to hear.
+      // No loss is reported for a node that is neither a member nor a peer.
       try await a.send([PeerSamples.append([10])], to: PeerSamples.peer("x"))
       try await a.send([PeerSamples.append([10])], to: b.peer)
       #expect(a.inbox.lost == [b.peer])

@@ -84,7 +84,7 @@ struct StuckPeerTests {
       let message = PeerSamples.append([300_000])
       for _ in 0..<100 { try await a.send([message], to: deaf.peer) }
       try await eventually("a has dialed again") { deaf.heard.dataConnections.count >= 2 ? true : nil }
-      // What was dropped, what broke, and the way that is open again.
+      // The reports cover the dropped messages, the broken connection and the reconnection.
       try await eventually("a hears of all that") { a.inbox.lost.count >= 2 ? true : nil }
     }
   }

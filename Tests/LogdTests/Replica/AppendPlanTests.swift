@@ -69,7 +69,7 @@ import Testing
     var testDescription: String
     var counts: [PartitionNumber: Int]
     var expected: [PartitionNumber: UInt64]
-    /// Of both partitions afterwards; nil: it is refused.
+    /// The end offsets of both partitions afterwards; nil if the append is refused.
     var ends: [UInt64]?
   }
 

@@ -83,7 +83,7 @@ import Testing
     ]
   }
 
-  /// Of a leader with the topic `orders`.
+  /// Returns the context of a leader with the topic `orders`.
   private func context() throws -> Command.Context {
     var state = DerivedState()
     let entries = [

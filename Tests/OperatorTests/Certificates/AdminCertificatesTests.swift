@@ -6,7 +6,7 @@ import X509
 
 @testable import Operator
 
-/// What the operator itself shows to servers.
+/// Tests the certificates that the operator itself presents to servers.
 @Suite struct AdminCertificatesTests {
   private func settled() throws -> CertificateLab {
     var lab = CertificateLab()

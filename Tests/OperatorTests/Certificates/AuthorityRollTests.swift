@@ -166,7 +166,7 @@ import X509
       for pod in Array(lab.pods.keys) where !lab.ordinals.contains(Names.ordinal(pod, of: "log") ?? -1) {
         lab.pods[pod] = nil
       }
-      // What users promise: a Secret is read within the time of grace.
+      // Users promise to read a Secret within the grace period.
       for user in ["alice", "bob"] {
         let version = lab.secrets["log-user-\(user)"]?.resourceVersion ?? ""
         if written[user]?.version != version { written[user] = (version, lab.time) }

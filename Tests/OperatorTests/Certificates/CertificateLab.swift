@@ -16,15 +16,15 @@ struct CertificateLab {
   var mode = ProgLogSpec.TLS.Mode.managed
   var ordinals = 0..<3
   var addresses: [String: ClientAddress] = [:]
-  /// Of the ProgLog.
+  /// The ProgLog's annotations.
   var annotations: [String: JSONValue] = [:]
   var time = start
   var secrets: [String: KubernetesObject] = [:]
-  /// What each running pod has read last.
+  /// The certificates that each running pod has read last.
   var pods: [String: Reading] = [:]
   /// Pods that run and do not answer.
   var silent: Set<String> = []
-  /// What each user has read last.
+  /// The certificates that each user has read last.
   var users: [String: Reading] = [:]
   let admin = AdminCertificates()
   private(set) var writes: [String] = []
@@ -128,7 +128,7 @@ struct CertificateLab {
   mutating func readUser(_ user: String) { users[user] = Reading(user: secrets["log-user-\(user)"]) ?? users[user] }
 }
 
-/// What somebody goes by: read from a Secret as a whole, and kept until the next time.
+/// The certificates that a pod or user relies on: read from a Secret as a whole, and kept until the next time.
 struct Reading {
   var trusted: [Certificate]
   /// Shown to other nodes; a user's.

@@ -9,7 +9,7 @@ import Yams
 
 @testable import Operator
 
-/// What ProgLogUsers may do under a log's grants, and for how long.
+/// Tests the permissions of ProgLogUsers under a log's grants, and how long they last.
 @Suite struct RightsTests {
   private let cluster = InMemoryCluster()
   private let subject: OperatorUnderTest

@@ -5,7 +5,7 @@ import Testing
 
 @testable import Operator
 
-/// What becomes of topic `shop.orders`, and what people are told, when its resource or its log changes.
+/// Tests the lifecycle of topic `shop.orders`, and the reports to users, when its resource or its log changes.
 @Suite struct TopicLifeTests {
   let cluster = InMemoryCluster()
   let subject: OperatorUnderTest

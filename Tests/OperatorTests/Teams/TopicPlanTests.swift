@@ -4,7 +4,7 @@ import Testing
 
 @testable import Operator
 
-/// What is done for the topics of log `team/log`, which grants `shop.` to namespace `shop`.
+/// Tests the plan for the topics of log `team/log`, which grants `shop.` to namespace `shop`.
 @Suite struct TopicPlanTests {
   private static let log = KubernetesObject(["metadata": ["name": "log", "namespace": "team", "uid": "u"]])
   private static let grants = [ProgLogSpec.Grant(namespace: "shop", prefix: "shop.")]

@@ -175,13 +175,13 @@ extension TraceWorld {
     for uid in disks.keys { disks[uid]?.members = members }
   }
 
-  /// What a plan should have brought about and has not; what only a person can decide is none of it.
+  /// Returns the work that a plan has left undone, excluding decisions that only a person can make.
   func unfinished(_ left: [Step]) -> [String] {
     let refused = left.filter(\.isRefused)
     if isBeyondHelp { return [] }
     let unjustified = refused.filter { !isJustified($0) }
     guard unjustified.isEmpty else { return ["refused for no reason: \(unjustified)"] }
-    // What is held back beside a refusal waits for the same person.
+    // Steps held back alongside a refusal wait for the same person.
     guard left.isEmpty || !refused.isEmpty && !left.contains(where: \.isExecutable) else {
       return ["never done: \(left)"]
     }

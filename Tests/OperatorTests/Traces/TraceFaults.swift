@@ -3,7 +3,7 @@ import ProgLogClient
 
 @testable import Operator
 
-/// What goes wrong in one trace, and how often: some kinds only, so that one does not hide what another would show.
+/// The faults in one trace, and their rate: some kinds only, so that one does not mask another.
 struct TraceFaults {
   enum Kind: CaseIterable {
     case replicas, image, hibernation, growth, retention, storageClass, pause, foreignEdit
@@ -12,9 +12,9 @@ struct TraceFaults {
   }
 
   var kinds: Set<Kind>
-  /// Of a second in which something of these kinds happens.
+  /// The chance per second that one of these faults occurs.
   var percent: Int
-  /// What caches may lag behind, in seconds.
+  /// The maximum cache lag, in seconds.
   var staleness: Int64
 
   init(_ world: inout TraceWorld) {

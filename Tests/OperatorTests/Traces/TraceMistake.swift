@@ -26,9 +26,9 @@ enum TraceMistake: String, CaseIterable, Sendable {
   case ignoresDeletedClaims
   /// Whether a new pod would be taken is found out when the old one is gone.
   case triesNoPod
-  /// What an apply leaves of somebody else's in a map of ours stays.
+  /// Foreign keys that an apply leaves in one of our maps are never removed.
   case leavesForeignKeys
-  /// What waits for an election is taken for stuck.
+  /// A server that waits for an election is treated as stuck.
   case restartsDuringElection
   /// Whom a ProgLog names as the installation that serves it is no matter.
   case servesWhatIsAnothers

@@ -5,7 +5,7 @@ import ProgLogClient
 
 /// The topics' part of a pass, as `Reconciler.serveTopics` makes it.
 extension TraceOperator {
-  /// What a pass found for teams.
+  /// The result of a pass for teams.
   enum TeamsState: Equatable {
     /// The log has no leader, or is paused.
     case unknown

@@ -17,7 +17,7 @@ struct TraceOperator {
   private let refusals = Refusals()
   /// Which moment each cache shows, and what version of its objects.
   private var shown: [ResourceType: (moment: Int64, version: Int64)] = [:]
-  /// What the last pass left to do.
+  /// The steps that the last pass left to do.
   var left: [Step] = []
   private(set) var teams = TeamsState.unknown
   let pendingDeletions = PendingDeletions()
@@ -100,7 +100,7 @@ struct TraceOperator {
     return true
   }
 
-  /// What it was told.
+  /// The result of a request, as reported to the operator.
   private enum Outcome { case done, failed, refusedForGood }
 
   /// The ProgLog, marked as ours; nil when another installation serves it. As `Reconciler` does it.
@@ -185,7 +185,7 @@ struct TraceOperator {
     for pod in observation.pods where !pod.isBeingDeleted && pod.status["phase"]?.string == "Running" {
       observation.answers[pod.name] = world.answer(of: pod)
     }
-    // What is not in the cache is asked for before it is made.
+    // An object missing from the cache is fetched before it is created.
     if observation.statefulSet == nil { observation[.statefulSet, TraceWorld.name] = world.statefulSet }
     return observation
   }
@@ -197,7 +197,7 @@ struct TraceOperator {
     let isDoubtful = steps.contains(where: \.needsConfirmation)
     let ordinal = planner.podToTry(steps, situation)
     guard isDoubtful || ordinal != nil else { return (steps, situation) }
-    // What `Reconciler` asks anew before it stops a server.
+    // `Reconciler` fetches these again before it stops a server.
     for (name, claim) in world.objects[.persistentVolumeClaim] ?? [:] where isDoubtful {
       observation[.persistentVolumeClaim, name] = claim
     }
@@ -239,7 +239,7 @@ extension Step {
   }
 }
 
-/// What the API server held at each of the last moments.
+/// The API server's objects at each of the last moments.
 struct TraceHistory {
   struct Moment {
     var objects: TraceWorld.Objects

@@ -13,12 +13,12 @@ struct TraceRequest {
   var isLate = false
 }
 
-/// What the API server or a server made of a request.
+/// The response of the API server or a server to a request.
 enum TraceAnswer {
   case stored(KubernetesObject, ResourceType)
   case deleted(ResourceType, ObjectKey, uid: String)
   case done
-  /// What was asked for does not fit what is there now.
+  /// The request conflicts with the current state.
   case refused
   /// The same will never be taken, and is answered with 500.
   case refusedForGood
@@ -74,7 +74,7 @@ extension TraceWorld {
     (raft.members + raft.committed).contains { $0.identity.name == name }
   }
 
-  /// Of the pods that a StatefulSet makes.
+  /// Returns the image of the pods that a StatefulSet makes.
   static func image(of statefulSet: KubernetesObject) -> String? {
     statefulSet.spec[path: "template", "spec", "containers"]?.array?.first?["image"]?.string
   }

@@ -26,7 +26,7 @@ struct TraceTeams {
   static let grant: JSONValue = ["namespace": "shop", "prefix": "shop."]
   static let names = ["shop.a", "shop.b", "shop.c"]
   static let mirrored = "shop.c"
-  /// Of a team that may have a grant, of one that never has, and of the log's own namespace.
+  /// Resource keys of a team that may have a grant, of one that never has, and of the log's own namespace.
   static let keys = [("shop", "a"), ("shop", "b"), ("shop", "c"), ("other", "a"), ("default", "b")].map {
     ObjectKey(namespace: $0, name: $1)
   }
@@ -38,9 +38,9 @@ struct TraceTeams {
   var deleted: [Deleted] = []
   /// The ProgLogMirror, whose source has the topic `mirrored`.
   var mirror: KubernetesObject?
-  /// What the archive has of earlier moments.
+  /// The earlier states in the archive.
   var backups: [[String: Topic]] = []
-  /// Of the cluster that the last restore began.
+  /// The ID of the cluster that the last restore began.
   var restoredClusterID: String?
   /// The IDs of topics that a resource which names this very log has asked to have deleted with it.
   var claimed: Set<String> = []
@@ -227,7 +227,7 @@ extension TraceWorld {
     return announced.map { $0 <= time } == true ? nil : "the status did not announce it for now"
   }
 
-  /// What should have come about for teams once the operator has nothing more to do.
+  /// Returns the work still undone for teams once the operator has nothing more to do.
   /// - Parameter users: those that it lets in.
   func unfinishedForTeams(users: Set<ObjectKey>) -> [String] {
     var problems: [String] = []

@@ -96,7 +96,7 @@ extension TraceWorld {
     report(pod, isUp: isUp, isReady: isUp && serves && !process.failsProbe)
   }
 
-  /// What its kubelet says of a pod that runs.
+  /// Updates a running pod's status as its kubelet would.
   private mutating func report(_ pod: KubernetesObject, isUp: Bool, isReady: Bool) {
     guard pod.status["phase"]?.string == "Running" else { return }
     let state: JSONValue = isUp ? ["running": [:]] : ["waiting": ["reason": "CrashLoopBackOff"]]
@@ -113,7 +113,7 @@ extension TraceWorld {
 }
 
 extension KubernetesObject {
-  /// Of a claim: it has no volume.
+  /// Whether this claim has no volume.
   var isPending: Bool { status["phase"]?.string == "Pending" }
 }
 

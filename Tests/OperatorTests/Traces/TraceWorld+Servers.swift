@@ -29,7 +29,7 @@ extension TraceWorld {
     }
     self.raft = raft
     guard raft.leader == nil, chance(60) else { return }
-    // What the next leader does not have of a change is as if it had never been.
+    // A change that the next leader does not have is reverted.
     if let holder = raft.soleHolder, !isLive(holder) { raft.revert() }
     let able = raft.voters.filter { isLive($0.identity) }
     guard able.count >= raft.quorum else { return }
@@ -50,7 +50,7 @@ extension TraceWorld {
     tell("\(next.identity.name) leads in term \(raft.term) from entry \(most)")
   }
 
-  /// Of the volumes that there are, whoever runs on them.
+  /// The incarnations of the existing volumes, whoever runs on them.
   var lives: Set<String> {
     Set((objects[.persistentVolumeClaim] ?? [:]).values.compactMap { disks[$0.uid]?.incarnation })
   }

@@ -9,20 +9,20 @@ import TestSupport
 struct TraceWorld {
   typealias Objects = [ResourceType: [String: KubernetesObject]]
 
-  /// What runs in a pod.
+  /// The process in a pod.
   struct Process {
     /// Nil: its image cannot be had, or no node takes it.
     var startsAt: Int64?
-    /// Of the container; later than now after a crash.
+    /// The time from which the container is up; in the future after a crash.
     var isUpFrom: Int64 = 0
     var failsProbe = false
-    /// Of a pod that is being deleted.
+    /// The time at which the process exits, if its pod is being deleted.
     var endsAt: Int64?
     /// Whoever leads finds out about an end a moment later.
     var seenUpAt: Int64 = -10
   }
 
-  /// What a volume holds.
+  /// The contents of a volume.
   struct Disk {
     var incarnation: String
     var clusterID: String?

@@ -6,7 +6,7 @@ import Testing
 
 @testable import Operator
 
-/// What a release made: the objects of one ProgLog, as `kubectl get -o json` showed them on a real cluster.
+/// The objects that a release created for one ProgLog, as `kubectl get -o json` showed them on a real cluster.
 struct ReleasedLog: Sendable, CustomTestStringConvertible {
   var release: String
   /// The file's name in `Golden/RELEASE`, without its extension.

@@ -83,7 +83,7 @@ import Testing
     #expect(Self.settings(of: cluster).isSubset(of: settings))
   }
 
-  /// Of all that is to stay: everything but pods.
+  /// Returns the UIDs of the objects that must survive: all but pods and events.
   private static func uids(of cluster: InMemoryCluster) -> [String: String] {
     let objects = cluster.state.withLock { $0.objects }
     return objects.reduce(into: [:]) { uids, object in

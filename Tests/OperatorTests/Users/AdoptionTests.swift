@@ -38,7 +38,7 @@ import Testing
     }
   }
 
-  /// What clients and records depend on.
+  /// Returns the state that clients and records depend on.
   private func kept(_ lab: UserLab) -> [JSONValue] {
     lab.cluster.all(.secret).map { secret in
       var data = secret.content["data"] ?? [:]

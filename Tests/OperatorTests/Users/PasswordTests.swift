@@ -8,7 +8,7 @@ import Testing
   private static let both: JSONValue = ["kafka": ["usersSecret": "people", "userPasswords": true]]
   private static let password: JSONValue = ["authentication": "Password"]
 
-  /// What the first server finds in the file that it is told to read.
+  /// Returns the logins that the first server finds in the file that it is told to read.
   private func logins(_ lab: UserLab) throws -> [String: String] {
     let pod = try #require(lab.cluster[.pod, "log-0"])
     let variables = pod.spec["containers"]?.array?.first?["env"]?.array ?? []

@@ -2,7 +2,7 @@ import CommitLog
 
 @testable import Raft
 
-/// What must hold in all of a cluster, seen from outside, at every action of every node.
+/// Checks cluster-wide invariants from outside, at every action of every node.
 struct SafetyChecks {
   private(set) var violations: [String] = []
   private var leaders: [Term: Peer] = [:]

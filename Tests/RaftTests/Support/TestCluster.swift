@@ -46,7 +46,7 @@ struct TestCluster {
   var network: [Packet] = []
   /// Packets between these are lost.
   var isCut: (Packet) -> Bool = { _ in false }
-  /// What happened: `a: action`, one a line.
+  /// The actions so far: `a: action`, one a line.
   private(set) var transcript: [String] = []
   private(set) var checks = SafetyChecks()
   /// All that arrived.
@@ -77,7 +77,7 @@ struct TestCluster {
     self.settings = settings
   }
 
-  /// What was seen that must not be.
+  /// The safety violations seen so far.
   var violations: [String] { checks.violations }
 
   subscript(name: String) -> RaftCore {
@@ -94,7 +94,7 @@ struct TestCluster {
     nodes[name] = Node(core: core, disk: disk, accepted: disk)
   }
 
-  /// What was not on the disk is lost, and the node begins anew.
+  /// Restarts a node, which loses any state not on disk.
   mutating func restart(_ name: String) {
     guard let node = nodes[name] else { return }
     start(name, disk: node.disk, life: node.core.peer.incarnation.high)
@@ -128,7 +128,7 @@ struct TestCluster {
     if isProbed, !node.isDiskFull, !node.isFullOfRecords { step(name, .roomReturned) }
   }
 
-  /// What a node asked its log for is read.
+  /// Completes a node's pending log reads.
   mutating func finishFetches(of name: String) {
     while let fetch = nodes[name]?.fetches.first, let disk = nodes[name]?.disk {
       nodes[name]?.fetches.removeFirst()
@@ -191,14 +191,14 @@ struct TestCluster {
     step(packet.receiver.id.name, .received(packet.message, from: packet.sender))
   }
 
-  /// What is under way and fits is so no more.
+  /// Removes and returns the in-flight packets that match.
   @discardableResult
   mutating func intercept(where fits: (Packet) -> Bool = { _ in true }) -> [Packet] {
     defer { network.removeAll(where: fits) }
     return network.filter(fits)
   }
 
-  /// What these and the others say to each other is lost.
+  /// Drops all messages between these nodes and the others.
   mutating func isolate(_ names: String...) {
     isCut = { names.contains($0.sender.id.name) != names.contains($0.receiver.id.name) }
   }
@@ -286,7 +286,7 @@ struct TestCluster {
 
   mutating func clearTranscript() { transcript = [] }
 
-  /// What happens in `body`.
+  /// Returns the actions that occur in `body`.
   mutating func transcript(of body: (inout TestCluster) -> Void) -> [String] {
     let before = transcript.count
     body(&self)
@@ -311,12 +311,12 @@ struct TestCluster {
     if let start = nodes[name]?.disk.start { step(name, .startMoved(start)) }
   }
 
-  /// What a node's disk has of records.
+  /// Returns the record values on a node's disk.
   func values(of name: String) -> [String] { nodes[name]?.disk.values ?? [] }
 }
 
 extension Settings {
-  /// What follows from messages follows at once, and nothing waits for time to pass.
+  /// Settings under which messages take effect at once, and nothing waits for time to pass.
   static var withoutDelay: Settings {
     var settings = Settings()
     settings.commitNoticeDelay = .zero

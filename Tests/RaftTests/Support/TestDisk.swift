@@ -8,9 +8,9 @@ struct TestDisk {
   var start = LogEnd(nextIndex: LogIndex(1), nextOffset: Offset(0), lastTerm: Term(0))
   var batches: [RecordBatch] = []
   var hardState = HardState()
-  /// Of before `start`.
+  /// The configuration from before `start`.
   var startConfiguration: ConfigurationHistory.Entry?
-  /// What the note of the log's end says after a loss.
+  /// The entry that the log's end mark names after a loss.
   var lastFlushed: EntryID?
   var isTailUnverified = false
 

@@ -16,7 +16,7 @@ import Tracing
 
 @Suite("Sending spans")
 struct SpanExportTests {
-  /// What came to a collector: where, its headers, and how many bytes.
+  /// A request that a collector received: its path, headers and body.
   private typealias Received = (path: String, headers: [String: String], body: [UInt8])
 
   private func settings(_ environment: [String: String], file: String? = nil) throws -> TraceSettings {

@@ -94,7 +94,7 @@ struct PeerNode: Sendable {
   }
 }
 
-/// What a node hears.
+/// Records the messages and events that a node receives.
 final class PeerInbox: PeerEvents, Sendable {
   private struct State {
     var messages: [(message: Message, sender: Peer)] = []
