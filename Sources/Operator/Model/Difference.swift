@@ -92,10 +92,13 @@ private struct Comparison {
   ) -> String? {
     let keys = isExact ? Set(desired.keys).union(observed.keys) : Set(desired.keys)
     for key in keys.sorted() {
+      let (member, other) = (desired[key], observed[key])
+      // Nearly all fields are equal, and need neither a path nor the rules for what the server stores.
+      if member == other { continue }
       let path = path.isEmpty ? key : "\(path).\(key)"
-      guard let member = desired[key] else { return path }
-      if isStoredOtherwise(member, observed[key], at: key) { continue }
-      if let found = inside(key).first(member, observed[key], at: path) { return found }
+      guard let member else { return path }
+      if isStoredOtherwise(member, other, at: key) { continue }
+      if let found = inside(key).first(member, other, at: path) { return found }
     }
     return nil
   }

@@ -7,9 +7,13 @@ struct ClusterState: Sendable, Hashable {
   static let caughtUpLag: UInt64 = 1024
 
   /// The servers' reports, by pod. Servers that did not answer are left out.
-  var reports: [String: NodeReport] = [:]
+  private(set) var reports: [String: NodeReport] = [:]
   /// Pods that were asked and said nothing, and why.
-  var silent: [String: String] = [:]
+  private(set) var silent: [String: String] = [:]
+  /// The pod that says that it leads. If two do, it is the one with the later term: the other has not heard yet.
+  let leaderPod: String?
+  /// The members as the leader knows them; without a leader, as the server with the latest change does.
+  let members: [ClusterMember]
 
   init(_ answers: [String: MemberAnswer]) {
     for (pod, answer) in answers {
@@ -18,23 +22,17 @@ struct ClusterState: Sendable, Hashable {
       case .silent(let why): silent[pod] = why
       }
     }
+    let leading = reports.filter { $0.value.state == .leader }.max { ($0.value.term, $0.key) < ($1.value.term, $1.key) }
+    let reference =
+      leading?.value ?? reports.values.max { ($0.configurationIndex, $0.term) < ($1.configurationIndex, $1.term) }
+    leaderPod = leading?.key
+    members = reference?.members ?? []
   }
 
   /// The clusters that servers say they are in; more than one is for a person to look at.
   var clusterIDs: Set<String> { Set(reports.values.compactMap(\.clusterID)) }
 
-  /// The pod that leads, by what it says itself. Of two that say so the one of the later term: the other has not heard yet.
-  var leaderPod: String? {
-    reports.filter { $0.value.state == .leader }.max { ($0.value.term, $0.key) < ($1.value.term, $1.key) }?.key
-  }
-
   var leader: NodeReport? { leaderPod.flatMap { reports[$0] } }
-
-  /// The members, by the leader; without one by whoever knows of the latest change.
-  var members: [ClusterMember] {
-    let reference = leader ?? reports.values.max { ($0.configurationIndex, $0.term) < ($1.configurationIndex, $1.term) }
-    return reference?.members ?? []
-  }
 
   var voters: [ClusterMember] { members.filter { $0.role == .voter } }
   var quorum: Int { voters.count / 2 + 1 }
