@@ -73,7 +73,34 @@ spec:
                   description: The most bytes to copy in a second, as a number or a size such as 20MB. Absent means no limit.
                   x-kubernetes-int-or-string: true
                   pattern: '^[0-9]{1,16}(\.[0-9]{1,3})? ?([kKMGTP]i?)?B?$'
-                acls: {description: Whether the source's ACLs are copied too., type: boolean, default: false}
+                acls: {description: Whether the source's ACLs and quotas are copied too., type: boolean, default: false}
+                renames:
+                  description: Topics that get another name, from the source's name to the new one. They are copied whatever topics says.
+                  type: object
+                  maxProperties: 256
+                  additionalProperties: {type: string, minLength: 1, maxLength: 249, pattern: '^[A-Za-z0-9._-]+$'}
+                suspend: {description: Whether the copier is stopped. It goes on where it was., type: boolean, default: false}
+                podAnnotations:
+                  description: Annotations of the copier's pod.
+                  type: object
+                  maxProperties: 64
+                  additionalProperties: {type: string, maxLength: 8192}
+                podLabels:
+                  description: Labels of the copier's pod.
+                  type: object
+                  maxProperties: 64
+                  additionalProperties: {type: string, maxLength: 63}
+                nodeSelector:
+                  description: Labels that the copier's node must have. Absent means those that the log asks for.
+                  type: object
+                  maxProperties: 64
+                  additionalProperties: {type: string, maxLength: 63}
+                tolerations:
+                  description: Taints that the copier's pod tolerates, as in a pod's spec. Absent means those of the log.
+                  type: array
+                  maxItems: 64
+                  x-kubernetes-list-type: atomic
+                  items: {type: object, x-kubernetes-preserve-unknown-fields: true}
                 resources:
                   description: Of the copier's container. Absent means requests of 100m and 192Mi.
                   type: object

@@ -1258,10 +1258,11 @@ spec:
                       pattern: '^[1-9][0-9]{0,4}[mhd]$'
                     localBytes:
                       description: >-
-                        Beyond this, the oldest records leave the volumes, and the bucket has their only copy. About half of storage.size, and at least
-                        four times log.maxStoreBytes. Absent means that all records stay.
-                      type: integer
-                      format: int64
+                        Beyond this size, such as 20Gi, the oldest records leave the volumes, and the bucket has their only copy. About half of
+                        storage.size, and at least four times log.maxStoreBytes. Absent means that all records stay.
+                      x-kubernetes-int-or-string: true
+                      maxLength: 24
+                      pattern: '^[0-9]{1,16}(\.[0-9]{1,3})? ?([kKMGTP]i?)?B?$'
                       minimum: 8388608
                       maximum: 1125899906842624
                 restore:
@@ -1622,7 +1623,7 @@ spec:
                           type: integer
                           format: int64
                         service:
-                          description: The endpoint and the region, which `spec.archive` must keep.
+                          description: The endpoint and the region at which the leader has used the archive. `spec.archive` must keep them while they work.
                           type: string
                         problem:
                           description: Why the leader cannot read some of the records.

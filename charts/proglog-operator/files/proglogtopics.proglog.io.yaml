@@ -124,7 +124,7 @@ spec:
                   description: >-
                     Kafka's settings of a topic, such as retention.ms. Sizes may be quantities, such as 1Gi. Settings that the servers do not apply
                     are listed in status.configWithoutEffect. An unknown name, a wrong value, or one that contradicts another field makes the spec
-                    invalid. The times of compaction stay as they are when they are removed from here.
+                    invalid. Only the retention is reset when it is removed from here; Ready names other settings that the topic still has.
                   type: object
                   nullable: true
                   maxProperties: 64

@@ -182,6 +182,39 @@ spec:
                           description: One action.
                           type: string
                           enum: [produce, consume, admin, monitor]
+                deny:
+                  description: What it may not do, whatever a rule permits. A denial also covers groups and transactional IDs with these names.
+                  type: array
+                  maxItems: 16
+                  x-kubernetes-list-type: atomic
+                  items:
+                    description: One denial.
+                    type: object
+                    required: [topics]
+                    properties:
+                      topics:
+                        description: Names of topics, or a prefix followed by *.
+                        type: array
+                        minItems: 1
+                        maxItems: 64
+                        x-kubernetes-list-type: set
+                        items:
+                          description: One name or prefix.
+                          type: string
+                          minLength: 1
+                          maxLength: 250
+                          pattern: '^[A-Za-z0-9._-]*[*]?$'
+                      actions:
+                        description: The actions that are denied.
+                        type: array
+                        minItems: 1
+                        maxItems: 4
+                        x-kubernetes-list-type: set
+                        default: [produce, consume, admin]
+                        items:
+                          description: One action.
+                          type: string
+                          enum: [produce, consume, admin, monitor]
             status:
               description: What was found. Written by the operator.
               type: object
