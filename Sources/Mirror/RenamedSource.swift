@@ -94,15 +94,19 @@ package final class RenamedSource: KafkaReading {
     return try await source.sizes(of: partitions.map(names.toThere)).mapKeys(names.toHere)
   }
 
-  /// An ACL that names a topic literally follows it.
+  /// An ACL that names a topic literally follows it. One whose prefix the topic leaves is repeated for the new name.
   package func acls() async throws -> [KafkaACL] {
-    let names = names
-    return try await source.acls().map { acl in
-      var acl = acl
-      if acl.resourceType == ACL.ResourceType.topic.rawValue, acl.patternType == ACL.PatternType.literal.rawValue {
-        acl.name = names.here[acl.name] ?? acl.name
+    let renames = names.here
+    return try await source.acls().flatMap { acl -> [KafkaACL] in
+      func literal(_ name: String) -> KafkaACL {
+        var copy = acl
+        copy.name = name
+        copy.patternType = ACL.PatternType.literal.rawValue
+        return copy
       }
-      return acl
+      guard acl.resourceType == ACL.ResourceType.topic.rawValue else { return [acl] }
+      if acl.patternType == ACL.PatternType.literal.rawValue { return [literal(renames[acl.name] ?? acl.name)] }
+      return [acl] + renames.filter { $0.hasPrefix(acl.name) && !$1.hasPrefix(acl.name) }.values.map(literal)
     }
   }
 

@@ -63,10 +63,9 @@ package struct Rights: Sendable {
   /// - Parameters:
   ///   - before: the source's rights when they were last copied.
   ///   - promoted: topics whose ACLs are no longer followed, because the source may close them to its clients.
-  ///   - needed: topics whose ACLs are followed even if they also cover a promoted topic.
-  func changes(since before: Rights, promoted: [String] = [], unlessAbout needed: [String] = []) -> Changes {
+  func changes(since before: Rights, promoted: [String] = []) -> Changes {
     func followed(_ acls: Set<ACL>, first: ACL.Permission) -> [ACL] {
-      let acls = acls.filter { !$0.isAbout(anyOf: promoted) || $0.isAbout(anyOf: needed) }.sorted()
+      let acls = acls.filter { !$0.isAbout(anyOf: promoted) }.sorted()
       return acls.filter { $0.permission == first } + acls.filter { $0.permission != first }
     }
     var changes = Changes(
@@ -76,6 +75,14 @@ package struct Rights: Sendable {
       changes.quotas.updateValue(quotas[quota], forKey: quota)
     }
     return changes
+  }
+
+  /// The ACLs that a copier adds when it starts.
+  ///
+  /// After a promotion, one that is missing here may have been revoked here. So only those of the remaining topics are added.
+  func firstChanges(closed: [String], promoted: [String]) -> Changes {
+    let wanted = promoted.isEmpty ? acls : acls.filter { $0.isAbout(anyOf: closed) }
+    return Rights(acls: wanted).changes(since: Rights(), promoted: promoted)
   }
 
   /// How the rights here differ from these, which are the source's, as far as clients of the topics are concerned.

@@ -26,13 +26,18 @@ actor RightsSync {
     var (lines, problems) = ([String](), [String]())
     for part in ["ACLs", "quotas"] {
       do {
-        let topics = try await link.target.view(withOffsets: false).topics
-        // A copier that is restarted must not bring back what was revoked here since the promotion.
-        guard topics.isEmpty || topics.contains(where: { !$0.isPromoted }) else {
+        let view = try await link.target.view(withOffsets: false)
+        let closed = view.topics.filter { !$0.isPromoted }.map(\.name)
+        let promoted = view.topics.filter(\.isPromoted).map(\.name) + link.progress.deletedTopics(seeing: view)
+        guard promoted.isEmpty || !closed.isEmpty else {
           tell(["ACLs and quotas are not copied, because all topics are promoted"])
+          // If another topic arrives, the source's changes until then are not made up for.
+          copied = (nil, nil)
           break
         }
-        lines += try await part == "ACLs" ? syncACLs(topics) : syncQuotas()
+        lines +=
+          try await part == "ACLs"
+          ? syncACLs(closed: closed, promoted: promoted) : syncQuotas(hasPromoted: !promoted.isEmpty)
       } catch {
         try Task.checkCancellation()
         problems.append("the \(part) are not copied: \(error)")
@@ -42,16 +47,14 @@ actor RightsSync {
     return lines
   }
 
-  private func syncACLs(_ topics: [MirrorView.Topic]) async throws -> [String] {
-    let promoted = topics.filter(\.isPromoted).map(\.name)
+  private func syncACLs(closed: [String], promoted: [String]) async throws -> [String] {
     let source = Rights(source: try await link.source.acls(), [])
     tell(source.omitted)
     guard let before = copied.acls else {
-      let closed = topics.filter { !$0.isPromoted }.map(\.name)
-      let changes = source.changes(since: Rights(), promoted: promoted, unlessAbout: closed)
+      let changes = source.firstChanges(closed: closed, promoted: promoted)
       try await link.target.change(changes)
       let differences = source.differences(from: Rights(acls: try await link.target.acls() ?? []), for: closed)
-      tell(differences.map { "\($0): if the source has revoked it, remove it with 'logctl acl remove'" })
+      tell(differences.map { "\($0): unless that is intended, use 'logctl acl add' or 'logctl acl remove'" })
       copied.acls = source.acls
       return ["copied \(changes.added.count) ACL\(changes.added.count == 1 ? "" : "s")"]
     }
@@ -61,10 +64,11 @@ actor RightsSync {
     return changes.added.map { "added the ACL '\($0)'" } + changes.removed.map { "removed the ACL '\($0)'" }
   }
 
-  private func syncQuotas() async throws -> [String] {
+  private func syncQuotas(hasPromoted: Bool) async throws -> [String] {
     let source = Rights(source: [], try await link.source.quotas())
     tell(source.omitted)
-    let changes = source.changes(since: Rights(quotas: copied.quotas ?? [:]))
+    // After a promotion, a quota that differs may have been changed here.
+    let changes = source.changes(since: Rights(quotas: copied.quotas ?? (hasPromoted ? source.quotas : [:])))
     if !changes.isEmpty { try await link.target.change(changes) }
     copied.quotas = source.quotas
     return changes.isEmpty ? [] : ["copied \(changes.quotas.count) quota\(changes.quotas.count == 1 ? "" : "s")"]
@@ -96,8 +100,8 @@ extension MirrorLink {
       let differences = source.differences(from: here, for: topics)
       guard differences.isEmpty else {
         return .unproved(
-          "\(differences.abridged): 'logctl mirror run --acls' adds what is missing, and 'logctl acl remove' removes the rest; \(remedy)"
-        )
+          "\(differences.abridged): 'logctl mirror run --acls' adds what is missing until a topic is promoted, and "
+            + "'logctl acl add' and 'logctl acl remove' change single ACLs; \(remedy)")
       }
       return .proved("the ACLs of these topics and their users, and the quotas, are those of the source")
     } catch  where !error.mayPass && !Task.isCancelled {

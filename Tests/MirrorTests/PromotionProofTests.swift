@@ -144,6 +144,33 @@ import Testing
     #expect(await world.rights.acls == [])
   }
 
+  @Test func `A new topic at the source brings back no right that was revoked here`() async throws {
+    _ = try await promote()
+    await add("orders-eu", id: 2)
+    try await copy(world.link())
+    let own = ACL(.allow, principal: "User:bob", .read, on: .topic, "orders-eu")
+    await world.perform {
+      $0.sourceACLs = [
+        own, ACL(.allow, principal: "User:bob", .read, on: .topic, "ord", .prefixed),
+        ACL(.allow, principal: "User:bob", .read, on: .group, "*"),
+      ]
+      $0.sourceQuotas = [KafkaQuota(entity: [("user", "bob")], key: "producer_byte_rate", value: 1000)]
+    }
+    #expect(try await RightsSync(world.link(copiesACLs: true)).sync() == ["copied 1 ACL"])
+    #expect(await world.rights.acls == [own])
+    #expect(try await promote(world.link(copiesACLs: true)).contains("is only at the source"))
+  }
+
+  @Test(arguments: [("sales", true), ("orders-old", false)])
+  func `A renamed topic keeps the denial of its prefix`(name: String, needsOwnACL: Bool) async throws {
+    let denial = ACL(.deny, principal: "User:fay", .read, on: .topic, "ord", .prefixed)
+    await world.perform { $0.sourceACLs = [denial] }
+    let source = RenamedSource(world, renames: ["orders": name], copied: [])
+    _ = try await source.cluster()
+    let own = needsOwnACL ? [ACL(.deny, principal: "User:fay", .read, on: .topic, name)] : []
+    #expect(try await source.acls().compactMap { ACL($0) } == [denial] + own)
+  }
+
   @Test func `An ACL that was revoked while no copier ran stops it`() async throws {
     await world.perform { $0.rights.acls = [Self.read] }
     #expect(try await promote(world.link(copiesACLs: true)).hasPrefix("the ACL '\(Self.read)' is only here"))

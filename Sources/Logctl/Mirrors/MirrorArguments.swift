@@ -38,7 +38,7 @@ struct MirrorArguments: ParsableArguments {
 
   @Option(
     help: ArgumentHelp(
-      "Copy the source's topic OLD under the name NEW, which --topics then goes by. May be repeated.",
+      "Copy the source's topic OLD under the name NEW, whatever --topics says. May be repeated.",
       valueName: "old=new"))
   var rename: [String] = []
 
