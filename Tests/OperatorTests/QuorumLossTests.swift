@@ -63,6 +63,16 @@ import Testing
     #expect(recovery == nil && because.contains(isFollowing ? "log-0 follows log-1" : "Pod log-2 is ready"))
   }
 
+  @Test("no token while a server follows a leader whose pod the cache still shows as down")
+  func leaderNotAsked() async throws {
+    var observation = try await observation()
+    var survivor = try #require(observation.answers["log-0"]?.report)
+    survivor.leaderName = "log-1"
+    observation.answers = ["log-0": .report(survivor)]
+    let (recovery, steps) = status(observation)
+    #expect(recovery == nil && !steps.contains { $0.reason == .quorumLost })
+  }
+
   enum Others: CaseIterable {
     case notMade, ending, starting, lostNode, stuck, endedLongAgo, onNewVolumes, oneOfThem
   }

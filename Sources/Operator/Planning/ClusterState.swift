@@ -63,6 +63,10 @@ struct ClusterState: Sendable, Hashable {
     reports.filter { $0.value.leaderName == leader && $0.key != leader }.keys.min()
   }
 
+  /// Whether a server follows a leader that has not reported. That includes one that was not asked, because a lagging cache shows its
+  /// pod as down.
+  var followsUnseenLeader: Bool { reports.values.contains { $0.leaderName.map { reports[$0] == nil } ?? false } }
+
   /// Whether a quorum of the voters that are left without some is caught up.
   func keepsQuorum(without names: Set<String>, of count: Int? = nil) -> Bool {
     let left = voters.filter { !names.contains($0.identity.name) && isCaughtUp($0) }.count

@@ -16,7 +16,7 @@ struct QuorumLoss: Sendable, Hashable {
   init?(_ situation: Situation) {
     let cluster = situation.cluster
     let speaking = cluster.votersThatSpeak
-    guard cluster.leader == nil, !speaking.isEmpty, situation.signOfLeader == nil,
+    guard cluster.leader == nil, !speaking.isEmpty, !cluster.followsUnseenLeader, situation.signOfLeader == nil,
       speaking.count + situation.returningVoters.count < cluster.quorum, let clusterID = cluster.clusterIDs.first,
       cluster.clusterIDs.count == 1,
       let survivor = speaking.compactMap({ cluster.reports[$0.identity.name] })
