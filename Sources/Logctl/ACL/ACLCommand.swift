@@ -7,8 +7,8 @@ struct ACLCommand: ParsableCommand {
     commandName: "acl",
     abstract: "Checks a model and a policy, and explains what they allow.",
     discussion: """
-      This command reads the files that the server gets with --acl-model-file and --acl-policy-file. It contacts no \
-      server.
+      'check' reads the files that the server gets with --acl-model-file and --acl-policy-file, and contacts no \
+      server. 'list', 'add' and 'remove' manage the ACLs in a cluster's log.
 
       Example:
         logctl acl check root '*' produce --model model.conf --policy policy.csv
