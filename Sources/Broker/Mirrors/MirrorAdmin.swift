@@ -15,6 +15,8 @@ package final class MirrorAdmin: Sendable {
   }
 
   private static let maximumProblemBytes = 1024
+  /// The number of known mirrors at which one without a topic can no longer report. Nothing in the log bounds those.
+  private static let maximumMirrors = 32
 
   private let catalog: Catalog
   private let groups: Groups
@@ -54,17 +56,15 @@ package final class MirrorAdmin: Sendable {
     }
   }
 
-  /// Returns the standing of each mirror that has a topic. The result is empty unless this node leads.
+  /// Returns the standing of each mirror that has a topic or a recent report. The result is empty unless this node leads.
   package func standings() -> [String: Standing] {
     var standings: [String: Standing] = [:]
     if log.termAsLeader != nil, let mirrors = log.mirrors, let topics = log.topics {
+      standings = (known.value ?? [:]).filter { $1.report != nil && !isStale($1) }
       let unknown = Standing(time: log.environment.time)
-      for (id, topic) in mirrors.topics where topics.topic(id) != nil {
-        let standing = known.value?[topic.source.mirror] ?? unknown
-        // A mirror whose topics are all promoted needs no copier, so its silence is no news.
-        if !topic.isPromoted || standing.report != nil && !isStale(standing) {
-          standings[topic.source.mirror] = standing
-        }
+      // A mirror whose topics are all promoted needs no copier, so its silence is not reported.
+      for (id, topic) in mirrors.topics where !topic.isPromoted && topics.topic(id) != nil {
+        standings[topic.source.mirror] = known.value?[topic.source.mirror] ?? unknown
       }
     }
     known.value = standings
@@ -80,8 +80,11 @@ package final class MirrorAdmin: Sendable {
   {
     confirm(for: caller) { [self] refusal in
       if let refusal { return completion(.failure(refusal)) }
-      // Only of mirrors that exist, so that the reports are bounded.
-      if log.mirrors?.topics.values.contains(where: { $0.source.mirror == mirror }) == true {
+      // If all topics of a mirror are refused, only its report can say why.
+      if log.mirrors?.topics.values.contains(where: { $0.source.mirror == mirror }) == true
+        || MirrorSource.problem(ofName: mirror) == nil
+          && standings().count(where: { $0.key != mirror }) < Self.maximumMirrors
+      {
         var report = report
         report.problem = report.problem.map {
           String(decoding: $0.utf8.prefix(Self.maximumProblemBytes), as: UTF8.self)

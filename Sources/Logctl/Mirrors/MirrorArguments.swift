@@ -87,7 +87,7 @@ struct MirrorArguments: ParsableArguments {
     try await self.withTarget { target, servers in
       let answer = try await target.describe()
       let (known, renames) = (try MirrorView(answer).topics, try self.renames())
-      guard self.topics != nil || !renames.isEmpty || !known.isEmpty else { throw self.unknownMirror }
+      guard self.topics != nil || !renames.isEmpty || !known.isEmpty else { throw self.lackOfTopics(answer) }
       let settings = try self.settings(remembering: (known.first { !$0.isPromoted } ?? known.first)?.source.address)
       if !settings.ignoredKeys.isEmpty, tellsIgnoredKeys {
         Console.complain("these properties have no effect here: \(settings.ignoredKeys.joined(separator: ", "))")
@@ -106,8 +106,11 @@ struct MirrorArguments: ParsableArguments {
     }
   }
 
-  var unknownMirror: MirrorError {
-    MirrorError("there is no mirror \(self.name) here: begin one with 'logctl mirror run', --from and --topics")
+  func lackOfTopics(_ answer: Proglog_Admin_V1_DescribeMirrorResponse) -> MirrorError {
+    MirrorError(
+      answer.report.problem.isEmpty
+        ? "there is no mirror \(self.name) here: begin one with 'logctl mirror run', --from and --topics"
+        : "mirror \(self.name) has no selected topic here, and its copier says: \(answer.report.problem)")
   }
 
   private func options(address: String, _ known: [MirrorView.Topic], _ scope: MirrorScope?) -> MirrorOptions {

@@ -69,7 +69,7 @@ struct MirrorStatusCommand: AsyncParsableCommand {
   /// Shows what this cluster knows by itself.
   private func show(_ answer: Proglog_Admin_V1_DescribeMirrorResponse, problems: [String]) throws {
     let topics = (self.mirror.topics ?? .all).select(try MirrorView(answer).topics, by: \.name)
-    guard !topics.isEmpty else { throw problems.first.map { MirrorError($0) } ?? self.mirror.unknownMirror }
+    guard !topics.isEmpty else { throw problems.first.map { MirrorError($0) } ?? self.mirror.lackOfTopics(answer) }
     var problems = problems
     if topics.contains(where: { !$0.isPromoted }) {
       problems += Self.silence(answer) ?? Self.problems(ofCopier: answer)

@@ -65,6 +65,22 @@ extension ReplicationTests {
       }
     }
 
+    @Test func `A mirror whose only topic is refused says why`() async throws {
+      let directory = try TemporaryDirectory()
+      let source = try await LogdProcess(dataDirectory: directory.file("old"), arguments: Self.anyKafkaPort)
+      let node = try await LogdProcess(dataDirectory: directory.file("new"), arguments: Self.anyKafkaPort)
+      for address in [source.rpcAddress, node.rpcAddress] { try await logctl("topics create taken", at: address) }
+      let old = try kafkaAddress(in: source.child.errors)
+      let words = "mirror run old --from \(old) --topics taken --addr \(node.rpcAddress) --timeout 60"
+      let copier = try ChildProcess(Products.path("logctl"), words.split(separator: " ").map(String.init))
+      try await eventually("the leader has the cause", every: .milliseconds(300)) {
+        await refusal(of: "mirror status old", at: node.rpcAddress).contains("is not of this mirror") ? () : nil
+      }
+      copier.send(SIGTERM)
+      #expect(try await copier.ended() == 0)
+      #expect(try await [source.stop(), node.stop()] == [0, 0])
+    }
+
     @Test func `One topic comes back from a backup, beside the one that is there now`() async throws {
       let (s3, directory) = (try await S3Server(isFaulty: false), try TemporaryDirectory())
       let arguments = Self.anyKafkaPort + ["--archive-url", "s3://backups/logs", "--archive-interval", "1h"]
