@@ -61,6 +61,7 @@ import Testing
     let (recovery, steps) = status(observation)
     let because = try #require(steps.first { $0.reason == .memberSilent }?.because)
     #expect(recovery == nil && because.contains(isFollowing ? "log-0 follows log-1" : "Pod log-2 is ready"))
+    #expect(try subject.reconciler.planner.situation(observation).leaderAbsence.hasPrefix("may be serving"))
   }
 
   @Test("no token while a server follows a leader whose pod the cache still shows as down")

@@ -54,6 +54,7 @@ extension TopicSpec {
     typealias Name = TopicConfig.Name
     var found = (topic.config ?? [:]).filter { name, value in
       Self.version3Settings.contains(name) && config[name] == nil && value != TopicConfig.fixedValues[name]
+        && Int64(value) != .max
     }
     let cleanup = topic.cleanup
     if cleanup.policy != .delete {

@@ -7,7 +7,7 @@ struct MirrorObservation: Sendable {
   var clientSecret: KubernetesObject?
   var deployment: KubernetesObject?
   var pods: [KubernetesObject] = []
-  var answer = Answer.silent("the log has no leader")
+  var answer = Answer.silent("no leader of the log answers")
 
   /// The description of the mirror from the log's leader, or the reason why there is none.
   enum Answer: Sendable, Hashable {

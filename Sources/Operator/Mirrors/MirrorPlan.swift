@@ -44,7 +44,7 @@ struct MirrorPlan {
         .clusterVersionTooLow, "the log has cluster version \(version), and mirrors need \(clusterVersion)")
     }
     if log.cluster.leader == nil, seen.deployment == nil {
-      throw MirrorHealth(.logUnavailable, "the log has no leader")
+      throw MirrorHealth(.logUnavailable, "the log \(log.leaderAbsence)")
     }
     if let name = spec.secret, !SecretContents(seen.sourceSecret).has(CopierObjects.propertiesKey) {
       throw MirrorHealth(.secretMissing, "create Secret \(name) with the key \(CopierObjects.propertiesKey)")

@@ -17,6 +17,11 @@ extension Situation {
       ?? observation.time
   }
 
+  /// The reason why no leader answers, as a predicate of the log.
+  var leaderAbsence: String {
+    signOfLeader == nil ? "has no leader" : "may be serving, but does not answer the operator"
+  }
+
   /// The ProgLog's status remembers the time for its users, so that an election does not write each of theirs.
   func describeTeams(in status: inout JSONValue) {
     let since = builder.inputs.teams.accepted.isEmpty ? nil : leaderlessSince
@@ -49,7 +54,7 @@ extension Situation {
     {
       return Condition("Ready", previous["status"] == "True", reason, previous["message"]?.string ?? "")
     }
-    let problem = spec.isHibernated ? "is hibernated" : since == nil ? "has no running server" : "has no leader"
+    let problem = spec.isHibernated ? "is hibernated" : since == nil ? "has no running server" : leaderAbsence
     return Condition(
       "Ready", false, TeamRefusal.Reason.logNotReady.rawValue,
       "ProgLog \(observation.resource.key) \(problem): see its status")

@@ -38,7 +38,7 @@ extension Reconciler {
     }
   }
 
-  private func mirrors(of log: ObjectKey) -> [KubernetesObject] {
+  func mirrors(of log: ObjectKey) -> [KubernetesObject] {
     observer.view.children(.progLogMirror, of: log).filter { !$0.isBeingDeleted }
   }
 

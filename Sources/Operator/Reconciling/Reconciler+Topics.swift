@@ -43,7 +43,7 @@ extension Reconciler {
     var input = TopicPlan.Input(
       log: log, grants: situation.spec.grants, resources: observation.ofTeams(.progLogTopic), topics: topics,
       deleted: deleted,
-      seenDeleted: pendingDeletions[seenDeleted: log], mirrors: observation.all(.progLogMirror),
+      seenDeleted: pendingDeletions[seenDeleted: log], mirrors: mirrors(of: log.key),
       pending: pendingDeletions[log], time: time)
     let plan: TopicPlan
     do throws(KubernetesError) { plan = try await confirmedPlan(&input) } catch {
@@ -74,6 +74,9 @@ extension Reconciler {
     }
     if !failures.isEmpty { return Self.foreignObjectInterval }
     if !plan.changes.isEmpty { return Self.nextStepInterval }
+    if input.resources.contains(where: { TopicPlan.mayPrecedeMirror($0, at: time) }) {
+      return .seconds(TopicPlan.mirrorWait)
+    }
     return plan.nextDeletion(after: time).map { .seconds($0) }
   }
 
@@ -169,7 +172,7 @@ extension Reconciler {
     guard let pod = situation.cluster.leaderPod, let report = situation.cluster.leader,
       let clusterID = report.clusterID
     else {
-      return unknown("the log has no leader at the moment: see its status")
+      return unknown("the log \(situation.leaderAbsence) at the moment: see its status")
     }
     guard report.clusterVersion > 1 else {
       let due = VersionRise(situation).map { rise in ", which it gets at \(OperatorClock { rise.due }.text())" } ?? ""

@@ -200,7 +200,7 @@ struct TopicPlan {
     }
     if let mirror = topic.mirror {
       let next = spec.adopts ? "it is adopted once" : "set spec.adopt to true to manage it once"
-      throw TeamRefusal(.awaitingMirror, "mirror \(mirror) is copying topic '\(spec.topic)': \(next) it is promoted")
+      throw TeamRefusal(.awaitingMirror, "topic '\(spec.topic)' belongs to mirror \(mirror): \(next) it is promoted")
     }
     try checkOwner(of: topic, for: spec, owner, present: present)
     let marked = topic.owner.flatMap(TopicOwner.init)
@@ -264,6 +264,21 @@ struct TopicPlan {
         "ProgLogMirror \(mirror.name) selects topic '\(name)': it is created once that mirror is Ready and has not found it at its source"
       )
     }
+    if mayPrecedeMirror(resource, at: input.time) {
+      throw TeamRefusal(
+        .awaitingMirror, "topic '\(name)' is created in a few seconds, unless a ProgLogMirror selects it by then")
+    }
+  }
+
+  /// The time in seconds that kubectl may take between two resources of one file.
+  static let mirrorWait: Int64 = 5
+
+  /// Whether a resource expects an existing topic, and is so new that the mirror which brings it may still be being applied.
+  static func mayPrecedeMirror(_ resource: KubernetesObject, at time: Int64) -> Bool {
+    guard resource.spec["adopt"] == true, let created = resource.creationTime.flatMap(OperatorClock.seconds(of:))
+    else { return false }
+    // The API server's clock may be ahead.
+    return abs(time - created) < mirrorWait
   }
 
   /// As many bytes as the servers keep.

@@ -54,6 +54,17 @@ import Testing
 
   private let mine = "ProgLogTopic shop/orders, whenDeleted: Retain"
 
+  @Test("a topic that is to be adopted waits for a mirror that follows it in the same file")
+  func beforeItsMirror() throws {
+    let resources = [resource("team/copy", ["adopt": true]), resource("team/own")]
+    let applied = try #require(resources[0].creationTime.flatMap(OperatorClock.seconds(of:)))
+    #expect(
+      transcript(plan(resources, time: applied + 1)) == [
+        "team/copy: AwaitingMirror", "team/own: create topic 'own' with 1 partition",
+      ])
+    #expect(plan(resources, time: applied + TopicPlan.mirrorWait).changes.count == 2)
+  }
+
   @Test("a topic that is not there is created, with the name of its resource where no other is given")
   func creation() throws {
     let plan = plan([
