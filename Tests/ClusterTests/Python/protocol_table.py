@@ -1,5 +1,5 @@
 """Runs one table of operations and failures through gRPC's log.v1, log.v2 and admin services, HTTP and Kafka's protocol, and compares the
-answers with those that were recorded in Golden/protocols.txt. Golden/protocols-changes.txt has the rows that have changed on purpose.
+answers with those that were recorded in Golden/protocols.txt. The other Golden/protocols-*.txt have the rows that have changed on purpose.
 
 usage: protocol_table.py LOGD LOGCTL [--print]
 Prints the rows that differ, and fails if there are any. With --print, it prints the table instead.
@@ -44,7 +44,7 @@ def rows(name):
 
 
 def differences(found):
-    recorded, changes = rows("protocols.txt"), rows("protocols-changes.txt")
+    recorded, changes = rows("protocols.txt"), rows("protocols-changes.txt") | rows("protocols-config.txt")
     for name, answer in changes.items():
         if recorded.get(name) in (None, answer):
             yield f"{name}\n  is listed as a change, but is none"
