@@ -16,6 +16,8 @@ package struct MirrorLink: Sendable {
   /// The selected topics, by name. One that was promoted and then deleted is not copied again.
   func pairs(in cluster: KafkaClusterView, _ view: MirrorView) throws -> [TopicPair] {
     let deleted = progress.deletedTopics(seeing: view)
-    return try TopicPair.all(in: cluster, view, options).filter { !deleted.contains($0.name) }
+    return try TopicPair.all(in: cluster, view, options).filter {
+      options.copiesDeletedTopics || !deleted.contains($0.name)
+    }
   }
 }

@@ -12,6 +12,8 @@ package struct MirrorOptions: Sendable {
   package var copiesACLs = false
   /// Whether a promotion compares them.
   package var provesRights = true
+  /// Whether a topic that was promoted and then deleted is copied again.
+  package var copiesDeletedTopics = false
   /// nil: as fast as both clusters allow.
   package var bytesPerSecond: Int?
   /// For the ages of tombstones.

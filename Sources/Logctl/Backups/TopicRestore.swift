@@ -67,6 +67,8 @@ struct TopicRestore {
           + "other records with --skip-missing")
     }
     var options = MirrorOptions(name: Self.mirror, address: self.backup.archive.url, topics: .names([self.newName]))
+    options.provesRights = false
+    options.copiesDeletedTopics = true
     options.note = { Console.complain($0) }
     let source = StoredTopic(found, in: log, as: self.newName, clusterID: "backup of \(time)") { chunks in
       try await restore.remoteFiles.load(chunks, into: log.merged)

@@ -96,6 +96,10 @@ extension ReplicationTests {
       try await logctl("\(restore) --as shop.old", at: node.rpcAddress, environment: s3.environment)
       let after = try await logctl("consume --topic shop.old --partition 0 --format json", at: node.rpcAddress)
       #expect(!before.isEmpty && after == before.replacing("shop.orders", with: "shop.old"))
+
+      try await logctl("topics delete shop.old --yes", at: node.rpcAddress)
+      try await logctl("\(restore) --as shop.old", at: node.rpcAddress, environment: s3.environment)
+      #expect(try await logctl("consume --topic shop.old --partition 0 --format json", at: node.rpcAddress) == after)
     }
 
     @Test func `A cluster of version 2 says what a mirror needs`() async throws {
