@@ -72,7 +72,9 @@ extension Cluster {
       let address = try await address(ofOperator: try await leadingPod())
       let metrics = try await run("/usr/bin/env", ["curl", "-sS", "--max-time", "5", "http://\(address):8081/metrics"])
       let total = metrics.output.split(separator: "\n")
-        .filter { $0.hasPrefix("controller_runtime_reconcile_total") && $0.contains("success") }
+        .filter { $0.hasPrefix("controller_runtime_reconcile_total") }
+        // A pass over a running log ends by scheduling the next one.
+        .filter { $0.contains("success") || $0.contains("requeue_after") }
         .compactMap { Double($0.split(separator: " ").last ?? "") }
         .reduce(0, +)
       return total >= Double(count) ? () : nil
