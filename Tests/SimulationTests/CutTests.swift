@@ -161,7 +161,9 @@ struct CutTests {
     let log = try log(on: disk, batches: 5, bytes: 100)
     let end = log.acceptedEnd
     let events = Mutex<[String]>([])
-    let writer = LogWriter(log: log) { event in
+    // A writer's own thread would write a sync mark while it is idle, and that write could meet the planned fault.
+    let writer = LogWriter(log: log, maximumQueuedBytes: LogWriter.defaultMaximumQueuedBytes) {
+    } onEvent: { event in
       switch event {
       case .refused(let end, .noSpace): events.withLock { $0.append("refused, ends before \(end.nextIndex)") }
       default: events.withLock { $0.append("\(event)") }

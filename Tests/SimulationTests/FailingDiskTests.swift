@@ -102,7 +102,10 @@ struct FailingDiskTests {
       let all = log.acceptedEnd.nextOffset
       let last = batch("behind the removal", after: log.acceptedEnd)
       let events = Mutex<[LogWriterEvent]>([])
-      let writer = LogWriter(log: log) { event in events.withLock { $0.append(event) } }
+      // Without a thread, no sync mark of an idle writer meets the planned fault.
+      let writer = LogWriter(
+        log: log, maximumQueuedBytes: LogWriter.defaultMaximumQueuedBytes, onWork: {},
+        onEvent: { event in events.withLock { $0.append(event) } })
       disk.plan(.inputOutputError, atStep: disk.step + step)
       try writer.submitRemoval(before: all, committed: last.index)
       try? writer.submit([last])
