@@ -299,6 +299,12 @@ import Testing
     cluster.serverState.withLock { $0.group?.leader = nil }
     subject.sync()
     try await subject.reconcile()
+    #expect(cluster[.progLog, "log"]?.status["recovery"] == nil, "the silent pods are still ready")
+    for pod in ["log-1", "log-2"] {
+      cluster.edit(.pod, pod) { $0["status"]?["conditions"] = [["type": "Ready", "status": "False"]] }
+    }
+    subject.sync()
+    try await subject.reconcile()
     let recovery = try #require(cluster[.progLog, "log"]?.status["recovery"])
     #expect(recovery["survivor"] == "log-0")
     #expect(recovery["lostAfter"]?.integer != nil)
