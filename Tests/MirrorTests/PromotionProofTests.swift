@@ -206,7 +206,9 @@ import Testing
     ]
     let found = check.problems(withFreeBytes: .max) + check.groupNotes
     #expect(found.count == expected.count && zip(found, expected).allSatisfy { $0.hasPrefix($1) }, "\(found)")
-    #expect(check.unreadPartitions == 0)
+    // The scan of `wide` ends at the batch that would stall its copy.
+    #expect(check.unreadPartitions == 1)
+    #expect(try await world.link(topics: .pattern("orders|packed")).check(readBytes: .max).unreadPartitions == 0)
   }
 
   @Test func `A batch that is cut by the start keeps LogAppendTime`() throws {

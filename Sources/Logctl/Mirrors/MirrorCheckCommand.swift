@@ -72,7 +72,7 @@ struct MirrorCheckCommand: AsyncParsableCommand {
       check.unreadPartitions == 0
         ? "all records were read: \(size(check.readBytes))"
         : "\(size(check.readBytes)) of records were read, and not all of \(check.unreadPartitions.counting("partition")): the rest "
-          + "may have some that are too large, which --read all finds")
+          + "may have some that are too large. --read all reads on, up to the first batch that cannot be copied")
     lines.append("Kafka hides the topics and groups that the user may not describe: see that these numbers are yours")
     lines += check.topics.flatMap { topic in topic.notes.map { "note: \(topic.name): \($0)" } }
     lines += check.groupNotes.map { "note: \($0)" }

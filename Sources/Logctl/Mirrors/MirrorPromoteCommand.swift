@@ -44,7 +44,8 @@ struct MirrorPromoteCommand: AsyncParsableCommand {
 
   func run() async throws {
     guard !self.force else { return try await self.mirror.withTarget { target, _ in try await self.force(target) } }
-    try await self.mirror.withLink(adjust: { $0.provesRights = !self.skipRights }) { link, target, _ in
+    let adjust: @Sendable (inout MirrorOptions) -> Void = { $0.provesRights = !self.skipRights }
+    try await self.mirror.withLink(adjust: adjust) { link, target, _ in
       _ = try self.selected(in: try await target.view(withOffsets: false))
       let (count, groups) = try await Copier(link).promote(
         quiet: .seconds(self.quietPeriod), timeout: .seconds(self.wait), show: { $0.forEach(Console.complain) })
