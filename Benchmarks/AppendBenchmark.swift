@@ -1,4 +1,5 @@
 import CommitLog
+import LogFormat
 import NIOCore
 
 /// Durable appends of 64 KiB: the log's against a bare loop of pwritev and fdatasync into a preallocated file, which

@@ -1,6 +1,8 @@
 import CommitLog
 import Glibc
+import LogFormat
 import NIOCore
+import ReplicatedState
 
 /// Reading one partition among many from the disk, before and after merging, beside a log that has no other. Batches have 1 KiB.
 struct ColdReadBenchmark: Benchmark {

@@ -1,5 +1,7 @@
 import CommitLog
+import LogFormat
 import NIOCore
+import ReplicatedState
 import TestSupport
 
 /// A node whose log has 50 TB in object storage: made-up files of 1 GiB with a run for each of 1,000 partitions. Their indexes take

@@ -1,5 +1,6 @@
 import CommitLog
 import Foundation
+import LogFormat
 import TestSupport
 
 /// Measures the cost of 10,000 partitions to a node that is started with them, each with a few records, beside the same

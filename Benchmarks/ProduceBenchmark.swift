@@ -1,5 +1,6 @@
-import CommitLog
+import LogFormat
 import NIOCore
+import ReplicatedState
 import TestSupport
 
 /// Durable appends over gRPC, each record in a call of its own and on the disk before it is answered. The peer is etcd,

@@ -1,5 +1,6 @@
 import CommitLog
 import Glibc
+import LogFormat
 import NIOCore
 
 /// Reading a log from end to end out of the page cache, every batch checked, against a bare loop of pread over the same

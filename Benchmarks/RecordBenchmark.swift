@@ -1,6 +1,7 @@
 import CAllocationCounter
 import CommitLog
 import Glibc
+import LogFormat
 import NIOCore
 
 /// Measures the cost of writing a small record to disk: processor time of the whole process, the kernel's part too, and

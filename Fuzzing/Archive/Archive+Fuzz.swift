@@ -1,8 +1,10 @@
-import CommitLog
 import FuzzSupport
+import LogFormat
 import NIOCore
+import ReplicatedState
 
 @testable import Archive
+@testable import S3
 
 let archiveTargets: [FuzzTarget] = [.archiveListing, .archiveBase, .s3XML]
 

@@ -1,7 +1,7 @@
 import FuzzSupport
 import NIOCore
 
-@testable import CommitLog
+@testable import LogFormat
 
 extension FuzzTarget {
   /// A byte that says where copying begins, and a batch of another cluster. Its checksum is made right.

@@ -2,6 +2,8 @@ import FuzzSupport
 import NIOCore
 
 @testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
 
 /// The files of a log, and edits of them.
 struct Image {

@@ -2,6 +2,8 @@ import FuzzSupport
 import NIOCore
 
 @testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
 
 extension FuzzTarget {
   /// A merge as an entry has it, the manifest of a checkpoint, a row of a merged file, or a batch with holes; the first byte says which.

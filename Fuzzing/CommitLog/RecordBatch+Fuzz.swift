@@ -2,6 +2,7 @@ import FuzzSupport
 import NIOCore
 
 @testable import CommitLog
+@testable import LogFormat
 
 extension FuzzTarget {
   /// Batches from the network or a store. The first byte says what is put right before: 1 the checksums, 2 the length too.

@@ -1,6 +1,7 @@
 import NIOCore
 
 @testable import CommitLog
+@testable import LogFormat
 
 /// Makes checksums right again after a mutation, so that what lies behind them is reached as well.
 enum Restamp {

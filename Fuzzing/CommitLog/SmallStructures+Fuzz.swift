@@ -2,6 +2,8 @@ import FuzzSupport
 import NIOCore
 
 @testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
 
 // The structures of fixed size. The first byte of an input says whether the checksum is put right before.
 extension FuzzTarget {

@@ -3,6 +3,7 @@ import Glibc
 import NIOCore
 
 @testable import CommitLog
+@testable import LogFormat
 
 extension FuzzTarget {
   /// A walk through a store file of arbitrary bytes. The first byte: 1 checksums are put right before, 2 the window is small.

@@ -3,7 +3,8 @@ import FuzzSupport
 import NIOCore
 import RecordCompression
 
-@testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
 
 extension FuzzTarget {
   /// A record batch as Kafka's clients send it. Length and checksum are made right, so that what lies behind them is reached.

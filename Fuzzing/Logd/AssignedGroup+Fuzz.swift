@@ -1,9 +1,11 @@
-import CommitLog
 import FuzzSupport
 import KafkaProtocol
+import LogFormat
 import NIOCore
+import ReplicatedState
 
 @testable import Broker
+@testable import GroupProtocols
 
 extension FuzzTarget {
   /// A stored group of the consumer protocol: its header, a member and a target, each behind a byte with its length.

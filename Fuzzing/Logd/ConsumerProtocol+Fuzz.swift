@@ -2,6 +2,7 @@ import FuzzSupport
 import NIOCore
 
 @testable import Broker
+@testable import GroupProtocols
 
 extension FuzzTarget {
   /// Fuzzes bytes from another group member, read as a subscription and as an assignment.

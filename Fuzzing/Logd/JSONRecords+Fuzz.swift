@@ -1,8 +1,9 @@
 import Broker
-import CommitLog
 import Foundation
 import FuzzSupport
+import LogFormat
 import NIOCore
+import ReplicatedState
 
 @testable import HTTPAPI
 

@@ -1,6 +1,6 @@
-import CommitLog
 import FoundationEssentials
 import FuzzSupport
+import LogFormat
 import NIOCore
 import ProgLogAPI
 import SwiftProtobuf

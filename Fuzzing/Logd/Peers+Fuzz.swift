@@ -1,6 +1,7 @@
-import CommitLog
 import FuzzSupport
+import LogFormat
 import NIOCore
+import ReplicatedState
 
 @testable import Logd
 @testable import Peers

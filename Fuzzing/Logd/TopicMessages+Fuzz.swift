@@ -1,13 +1,15 @@
-import CommitLog
 import FoundationEssentials
 import FuzzSupport
+import LogFormat
 import NIOCore
 import ProgLogAPI
+import ReplicatedState
 import SwiftProtobuf
 import Telemetry
 
 @testable import Broker
 @testable import GRPCServices
+@testable import GroupProtocols
 @testable import Logd
 
 // Our own coding of log.v2 beside the generated one. Where both read a message, they must read the same. They may disagree on odd encodings,

@@ -1,4 +1,6 @@
-package import CommitLog
+package import LogFormat
+import PlantedFaults
+import ReplicatedState
 
 /// Holds one history of a cluster: `ID` the first, `ID.2` the next, and so on.
 ///

@@ -1,4 +1,5 @@
-import CommitLog
+import LogFormat
+import ReplicatedState
 
 /// Which objects can be deleted, and which are worth joining.
 extension ArchiveIndex {

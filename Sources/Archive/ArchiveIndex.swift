@@ -1,4 +1,5 @@
-package import CommitLog
+package import LogFormat
+import ReplicatedState
 
 /// The contents of one archive folder, as derived from the names of its objects. A value without I/O.
 ///

@@ -1,5 +1,6 @@
-import CommitLog
+import LogFormat
 import NIOCore
+import ReplicatedState
 
 /// The frame of pieces and bases. It repeats the object's key, so that a position never rests on a name alone.
 enum ArchiveObject {

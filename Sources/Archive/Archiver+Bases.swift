@@ -1,6 +1,9 @@
 package import CommitLog
+package import LogFormat
 import NIOCore
 import NIOPosix
+import PlantedFaults
+import ReplicatedState
 import Synchronization
 
 /// Uploading bases and their merged files.

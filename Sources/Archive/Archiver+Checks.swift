@@ -1,6 +1,7 @@
-package import CommitLog
+package import LogFormat
 import NIOCore
 import NIOPosix
+import ReplicatedState
 import Synchronization
 
 /// Noticing objects that are lost or damaged. They leave the index, and the usual uploads then fill what is missing.

@@ -1,4 +1,6 @@
-package import CommitLog
+import CommitLog
+package import LogFormat
+import ReplicatedState
 import Synchronization
 
 /// Deleting what has expired, and joining small pieces.

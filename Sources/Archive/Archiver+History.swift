@@ -1,5 +1,6 @@
-import CommitLog
+import LogFormat
 import NIOPosix
+import PlantedFaults
 import Synchronization
 
 /// Proving that a folder has this log's history. No object is written to or deleted from a folder without that proof.

@@ -1,6 +1,9 @@
 package import CommitLog
+import LogFormat
 import NIOCore
 import NIOPosix
+import PlantedFaults
+package import ReplicatedState
 import Synchronization
 
 /// Making the archive's `files/` the home of files that are to leave the disks.

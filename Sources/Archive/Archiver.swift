@@ -1,6 +1,8 @@
 package import CommitLog
+package import LogFormat
 import NIOCore
 package import NIOPosix
+import ReplicatedState
 import Synchronization
 
 /// Copies a log into its cluster's archive, continuing what earlier leaders have left there if that is this log's history.

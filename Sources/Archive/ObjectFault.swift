@@ -1,5 +1,5 @@
-package import CommitLog
 import NIOCore
+package import ReplicatedState
 
 /// The store works, but one object is missing, damaged or refused. Asking again does not help.
 package struct ObjectFault: Error, Equatable, CustomStringConvertible {

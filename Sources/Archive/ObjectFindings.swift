@@ -1,5 +1,6 @@
-package import CommitLog
+import LogFormat
 package import NIOCore
+package import ReplicatedState
 
 /// The stored files whose objects a member has found faulty. It keeps them on its disk until they are repaired, and the leader asks
 /// for them.

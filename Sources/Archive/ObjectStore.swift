@@ -1,7 +1,8 @@
-package import CommitLog
 import FoundationEssentials
+import LogFormat
 package import NIOCore
 import NIOPosix
+import ReplicatedState
 
 /// The object storage operations that an archive needs. An object appears whole or not at all; a listing may be late; a
 /// call that fails may have had its effect all the same.

@@ -1,4 +1,4 @@
-import CommitLog
+import LogFormat
 
 /// Turns the pieces of a backup into the entries of one history, up to a time. A value without I/O.
 struct PieceChain {

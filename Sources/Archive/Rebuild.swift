@@ -1,5 +1,7 @@
 package import CommitLog
+import LogFormat
 package import NIOPosix
+package import ReplicatedState
 
 /// Makes a merged file again from an archive's entries, by repeating the merge that made it.
 ///

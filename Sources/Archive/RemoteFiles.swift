@@ -1,5 +1,7 @@
 package import CommitLog
+import LogFormat
 package import NIOCore
+package import ReplicatedState
 
 /// The objects of stored files, in whichever folder the manifest says.
 ///

@@ -1,6 +1,8 @@
 package import CommitLog
+import LogFormat
 import NIOCore
 import NIOPosix
+import ReplicatedState
 
 /// The merged files of a restore that are in object storage: indexing, verifying, and doing without those that are lost.
 extension Restore {

@@ -1,6 +1,8 @@
 package import CommitLog
+package import LogFormat
 import NIOCore
 import Raft
+package import ReplicatedState
 
 /// Makes a log what a backup says. It blocks on the disk.
 ///

@@ -1,4 +1,6 @@
 import CommitLog
+import LogFormat
+import ReplicatedState
 
 /// The indexes of stored files in a folder's `runs/`, by their names. A value without I/O.
 ///

@@ -1,4 +1,4 @@
-import CommitLog
+import LogFormat
 
 /// The names under which entries are uploaded, and in what order. A value without I/O.
 ///

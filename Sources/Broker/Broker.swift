@@ -1,3 +1,4 @@
+package import GroupProtocols
 package import Logging
 package import ReplicaInterface
 

@@ -1,8 +1,9 @@
 import Broker
-import CommitLog
 import Hummingbird
+import LogFormat
 import NIOCore
 import ReplicaInterface
+import ReplicatedState
 import ServiceLifecycle
 import Transport
 

@@ -1,6 +1,6 @@
 import Broker
-import CommitLog
 import FoundationEssentials
+import LogFormat
 
 /// The named parameters of a `GET /`, from a JSON object or from the query.
 struct ConsumeFields {

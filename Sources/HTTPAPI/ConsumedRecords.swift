@@ -1,5 +1,5 @@
 import Broker
-import CommitLog
+import LogFormat
 import ReplicaInterface
 
 /// The records that one request of the HTTP API reads.

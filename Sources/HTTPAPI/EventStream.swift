@@ -1,9 +1,10 @@
 import Broker
-import CommitLog
 import HTTPTypes
 import Hummingbird
+import LogFormat
 import NIOCore
 import ReplicaInterface
+import ReplicatedState
 import ServiceLifecycle
 
 /// One answer of server-sent events. It asks for more records only when the connection has taken the last ones, and encodes them

@@ -6,8 +6,10 @@ import Compression
 import FoundationEssentials
 import HTTPTypes
 package import Hummingbird
+import LogFormat
 import NIOCore
 package import ReplicaInterface
+import ReplicatedState
 import Transport
 
 /// How the HTTP API takes bodies and answers, whatever it is asked for.

@@ -1,6 +1,7 @@
 import Broker
-import CommitLog
+import LogFormat
 import NIOCore
+import ReplicatedState
 
 /// The bodies of `POST /append`. Records are those of ``JSONRecords``.
 enum JSONAppend {

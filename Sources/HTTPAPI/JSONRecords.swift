@@ -1,5 +1,5 @@
-import CommitLog
 import FoundationEssentials
+import LogFormat
 import NIOCore
 
 /// Records whose values are JSON as it was written, and whose keys and headers are text. Other bytes go under a name that ends in `_text`

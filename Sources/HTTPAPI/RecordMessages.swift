@@ -1,6 +1,6 @@
 import Broker
-import CommitLog
 import FoundationEssentials
+import LogFormat
 import NIOCore
 
 /// The bodies of the HTTP API, with errors that tell a caller what was wrong with theirs.

@@ -1,6 +1,6 @@
 import Broker
-import CommitLog
 import HTTPTypes
+import LogFormat
 import ReplicaInterface
 
 /// Why a request is not served, in the terms of HTTP.

@@ -1,5 +1,5 @@
-import CommitLog
 import HTTPTypes
+import LogFormat
 import NIOCore
 
 /// Writes the events of a stream (HTML, §9.2), and keeps the position that their IDs tell. A value.

@@ -1,4 +1,5 @@
-import CommitLog
+import LogFormat
+import ReplicatedState
 
 /// Where a stream of events continues in each of its partitions. Its text is an event's ID: `5f3a9c01/0:12,1:7`.
 ///

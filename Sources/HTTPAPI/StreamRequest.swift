@@ -1,7 +1,8 @@
 import Broker
-import CommitLog
 import HTTPTypes
+import LogFormat
 import ReplicaInterface
+import ReplicatedState
 
 /// The parameters of a request for an event stream, and how they apply to a topic. It is a value.
 struct StreamRequest: Equatable, Sendable {

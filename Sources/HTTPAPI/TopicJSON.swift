@@ -1,5 +1,5 @@
-import CommitLog
 import FoundationEssentials
+import LogFormat
 import NIOCore
 
 /// The bodies of the HTTP API for topics. Bytes are written as ``HTTPValues`` says, and what is no text always as base64.

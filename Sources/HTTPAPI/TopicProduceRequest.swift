@@ -1,4 +1,4 @@
-import CommitLog
+import LogFormat
 
 /// The decoded body of a `POST` to a topic, in either of its forms.
 struct TopicProduceRequest: Equatable {

@@ -1,8 +1,9 @@
 import Authorization
 import Broker
-import CommitLog
+import LogFormat
 import NIOCore
 import ReplicaInterface
+import ReplicatedState
 import Transport
 
 /// Reads several partitions of a topic for one stream, in turn, and only when it is asked. It holds one read at most, however many

@@ -1,10 +1,11 @@
 import Authorization
 package import Broker
-import CommitLog
 import HTTPTypes
 package import Hummingbird
+import LogFormat
 import NIOCore
 import ReplicaInterface
+import ReplicatedState
 import Telemetry
 import Tracing
 import Transport

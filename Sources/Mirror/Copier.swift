@@ -1,5 +1,6 @@
-package import CommitLog
 import KafkaClient
+import LogFormat
+package import ReplicatedState
 
 /// Copies until it is cancelled. It keeps nothing of its own, so it may be stopped at any time, and two may run at once.
 package struct Copier: Sendable {

@@ -1,5 +1,6 @@
-import CommitLog
 import KafkaClient
+import LogFormat
+import ReplicatedState
 import Synchronization
 
 /// The state that one copier's tasks share: the bytes written, the partitions that it cannot copy, and its rate.

@@ -1,6 +1,8 @@
-import CommitLog
 import KafkaClient
+import LogFormat
 import NIOCore
+import PlantedFaults
+import ReplicatedState
 
 /// Turns the batches of one fetch into batches that cover every offset once.
 ///

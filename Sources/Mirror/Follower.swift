@@ -1,6 +1,8 @@
-import CommitLog
 import KafkaClient
+import LogFormat
 import NIOCore
+import PlantedFaults
+import ReplicatedState
 
 /// Decides what to write to one partition after a fetch from the source. A value without I/O.
 ///

@@ -1,5 +1,6 @@
-import CommitLog
 import KafkaClient
+import LogFormat
+import ReplicatedState
 
 /// The offsets of the source's groups in the mirrored topics, beside those here. A value without I/O.
 package struct GroupSync: Sendable {

@@ -1,6 +1,8 @@
 import CommitLog
 import KafkaClient
 import KafkaProtocol
+import LogFormat
+import ReplicatedState
 
 /// Copies the partitions that one broker of the source leads.
 struct Lane: Sendable {

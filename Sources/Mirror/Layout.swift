@@ -1,5 +1,6 @@
-import CommitLog
 import KafkaClient
+import LogFormat
+import ReplicatedState
 
 /// Which partitions are copied from which broker. A value without I/O.
 struct Layout: Equatable, Sendable {

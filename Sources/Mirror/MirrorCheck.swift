@@ -1,6 +1,7 @@
-import CommitLog
 import KafkaClient
 import KafkaProtocol
+import LogFormat
+import ReplicatedState
 
 /// A report on the data that a mirror would copy, and on any that would not fit. Making it changes nothing on either
 /// side.

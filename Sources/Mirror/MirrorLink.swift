@@ -1,5 +1,6 @@
-import CommitLog
 package import KafkaClient
+import LogFormat
+import ReplicatedState
 
 /// The two clusters of a mirror, and what is copied between them.
 package struct MirrorLink: Sendable {

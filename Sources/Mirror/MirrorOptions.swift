@@ -1,4 +1,4 @@
-package import CommitLog
+package import LogFormat
 
 package struct MirrorOptions: Sendable {
   package var name: String

@@ -1,5 +1,6 @@
-package import CommitLog
 package import KafkaClient
+package import LogFormat
+package import ReplicatedState
 
 /// How far each partition of a mirror is, by what both clusters say.
 package struct MirrorStatus: Sendable {

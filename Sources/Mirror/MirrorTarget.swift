@@ -1,5 +1,6 @@
-package import CommitLog
 import KafkaClient
+import LogFormat
+import ReplicatedState
 
 /// The cluster that one mirror copies to. A call throws a ``MirrorRefusal`` or a ``MirrorError``.
 package protocol MirrorTarget: Sendable {

@@ -1,5 +1,6 @@
-import CommitLog
 import KafkaClient
+import LogFormat
+import ReplicatedState
 
 /// Decides when topics may be opened: when nothing is left at the source, and nothing has arrived there for a while. A value.
 struct Promotion {

@@ -1,7 +1,8 @@
-import CommitLog
 import KafkaClient
 import KafkaProtocol
+import LogFormat
 import NIOCore
+import ReplicatedState
 
 /// Looks for the source's records that this cluster would not take. A value without I/O.
 struct RecordScan {

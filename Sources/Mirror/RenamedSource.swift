@@ -1,5 +1,6 @@
-package import CommitLog
 package import KafkaClient
+import LogFormat
+package import ReplicatedState
 import Synchronization
 
 /// A source whose topics appear under the names that they have here.

@@ -1,5 +1,6 @@
-package import CommitLog
 package import KafkaClient
+import LogFormat
+package import ReplicatedState
 
 /// The ACLs and quotas of one cluster. A value without I/O.
 package struct Rights: Sendable {

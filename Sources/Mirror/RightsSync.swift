@@ -1,5 +1,6 @@
-import CommitLog
 import KafkaClient
+import LogFormat
+import ReplicatedState
 
 /// Copies the source's ACLs and quotas, and follows their changes until the topics are promoted.
 actor RightsSync {

@@ -1,7 +1,9 @@
 package import CommitLog
 package import KafkaClient
 import KafkaProtocol
+import LogFormat
 import NIOCore
+package import ReplicatedState
 
 /// One topic of a log on this disk, as the source of a mirror. That is how a topic comes back from a backup. It blocks on the disk.
 package struct StoredTopic: KafkaReading {

@@ -1,6 +1,7 @@
-package import CommitLog
 import KafkaClient
 import KafkaProtocol
+import LogFormat
+package import ReplicatedState
 
 /// A topic of the source, as it is to be here.
 package struct TopicDeclaration: Hashable, Sendable {

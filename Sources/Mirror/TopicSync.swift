@@ -1,5 +1,6 @@
-import CommitLog
 import KafkaClient
+import LogFormat
+import ReplicatedState
 
 /// Keeps the topics here like those of the source: their existence, partitions and settings.
 actor TopicSync {

@@ -1,7 +1,8 @@
-package import CommitLog
 import FoundationEssentials
+import LogFormat
 import NIOCore
 package import ProgLogAPI
+package import ReplicatedState
 import SwiftProtobuf
 
 // Each value of a mirror to its message and back, for the server and for the copier.

@@ -1,5 +1,6 @@
-package import CommitLog
+import LogFormat
 package import ProgLogAPI
+import ReplicatedState
 import SwiftProtobuf
 
 extension MirrorView {

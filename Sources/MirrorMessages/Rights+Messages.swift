@@ -1,5 +1,6 @@
-package import CommitLog
+import LogFormat
 package import ProgLogAPI
+package import ReplicatedState
 import SwiftProtobuf
 
 // ACLs and quotas as messages, for the server and for the copier. The messages' enums and the table's both have Kafka's numbers.

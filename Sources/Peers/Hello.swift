@@ -1,7 +1,9 @@
 import CommitLog
+import LogFormat
 import NIOCore
 import Raft
 import ReplicaInterface
+import ReplicatedState
 
 /// The first message from the dialing node.
 struct Hello: Hashable, Sendable {

@@ -1,7 +1,8 @@
 import Certificates
-import CommitLog
+import LogFormat
 import NIOCore
 import Raft
+import ReplicatedState
 import Transport
 
 /// Whom a connection asks and tells. Called on the event loop.

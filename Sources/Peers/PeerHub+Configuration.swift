@@ -1,6 +1,6 @@
-import CommitLog
 package import NIOCore
 import Raft
+import ReplicatedState
 
 extension PeerHub {
   /// Times and bounds of the connections between nodes.

@@ -1,4 +1,4 @@
-package import CommitLog
+package import LogFormat
 
 /// Where the records of a write went: consecutive offsets.
 package struct AppendResult: Hashable, Sendable {

@@ -1,4 +1,4 @@
-package import CommitLog
+package import LogFormat
 
 package struct ArchiveStatus: Hashable, Sendable {
   /// The newest moment that can be restored.

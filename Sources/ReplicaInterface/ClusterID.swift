@@ -1,5 +1,6 @@
 import CommitLog
 import ConfigFiles
+import LogFormat
 
 /// Names a cluster for as long as it lives.
 package enum ClusterID {

@@ -1,4 +1,5 @@
-package import CommitLog
+package import LogFormat
+package import ReplicatedState
 
 /// How a leader carries out a command. Pure, so that a new replicated table needs a case here and no change to the replica.
 extension Command {

@@ -1,4 +1,6 @@
-import CommitLog
+import LogFormat
+import PlantedFaults
+import ReplicatedState
 
 extension Command {
   /// Ends are compared with all that was proposed. So of two appends that expect one offset, the second is refused even while the

@@ -1,4 +1,5 @@
-package import CommitLog
+import LogFormat
+import ReplicatedState
 
 /// A change of the replicated state other than records.
 package enum Command: Sendable {

@@ -1,4 +1,5 @@
-package import CommitLog
+package import LogFormat
+package import ReplicatedState
 
 /// Records, and the offsets of a group, that are written only if partitions end where the writer expects.
 package struct ConditionalWrite: Sendable {

@@ -1,4 +1,5 @@
 package import CommitLog
+import LogFormat
 
 /// The disk usage of a node's files.
 package struct DiskSurvey: Sendable {

@@ -1,4 +1,4 @@
-package import CommitLog
+package import LogFormat
 package import Raft
 
 /// An administrator's order to go on alone, when most voters of a cluster are lost for good: after etcd's --force-new-cluster.

@@ -1,4 +1,4 @@
-package import CommitLog
+package import LogFormat
 package import NIOCore
 
 /// How well a node is in touch with its leader. Cheap enough to ask for with every request.

@@ -1,4 +1,5 @@
-package import CommitLog
+import CommitLog
+import LogFormat
 package import NIOCore
 
 /// This node's files, as it serves them to members and administrators: the other end of ``MemberFiles``.

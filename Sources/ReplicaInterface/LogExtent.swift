@@ -1,4 +1,4 @@
-package import CommitLog
+package import LogFormat
 
 /// The offsets that can be read: `start` is the first, `end` the next to be written.
 package struct LogExtent: Sendable, Equatable {

@@ -1,5 +1,7 @@
-package import CommitLog
+import CommitLog
+import LogFormat
 package import NIOCore
+package import ReplicatedState
 
 /// The clocks, random numbers and threads of a node. A simulation replaces them all, so that it runs the code that ships and
 /// replays a seed exactly.

@@ -1,4 +1,5 @@
-package import CommitLog
+import CommitLog
+import ReplicatedState
 
 /// Why a record was not appended. Unless a case says otherwise, nothing of it is in the log, nor will be.
 package enum ProduceError: Error, Sendable {

@@ -1,4 +1,4 @@
-package import CommitLog
+package import LogFormat
 package import NIOCore
 
 /// A batch from a producer that was found to be as it must be; not stamped yet. It is stored byte for byte but for the stamp.

@@ -1,5 +1,7 @@
-package import CommitLog
+import CommitLog
+import LogFormat
 package import NIOCore
+import ReplicatedState
 package import Telemetry
 
 /// The broker's interface to a replica. Topic `log` is the partition `PartitionNumber.log`; only its appends differ.

@@ -1,4 +1,5 @@
-package import CommitLog
+import CommitLog
+import LogFormat
 
 /// The administrative interface for holds and for erasing on request. Call everything on the environment's event loop.
 package protocol RetentionControl: Sendable {

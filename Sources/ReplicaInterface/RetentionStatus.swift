@@ -1,4 +1,5 @@
 package import CommitLog
+package import LogFormat
 package import Raft
 
 /// A node's view of holds and erasure, on its event loop.

@@ -1,4 +1,4 @@
-package import CommitLog
+package import LogFormat
 import NIOCore
 
 /// A batch as it is stored.

@@ -1,4 +1,4 @@
-package import CommitLog
+package import LogFormat
 import NIOCore
 
 /// Records for one partition.

@@ -1,4 +1,5 @@
-import CommitLog
+import LogFormat
+import ReplicatedState
 
 /// A user or a set of topics: the subject of a limit, and the name of a team.
 package enum UsageScope: Sendable, Hashable, CustomStringConvertible {

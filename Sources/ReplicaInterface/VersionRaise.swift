@@ -1,4 +1,4 @@
-package import CommitLog
+package import LogFormat
 package import Raft
 
 /// Whether a cluster may begin a version. There is no way back, and a member that cannot do it would be of no use from then on.

@@ -1,4 +1,5 @@
 package import CommitLog
+package import LogFormat
 package import NIOCore
 package import NIOPosix
 import ReplicaInterface

@@ -1,6 +1,7 @@
 import Testing
 
 @testable import Archive
+@testable import S3
 
 /// Where requests would go. These are values: nothing here reads a file or opens a connection.
 @Suite struct AWSSettingsTests {

@@ -4,6 +4,8 @@ import Testing
 
 @testable import Archive
 @testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
 
 /// A leader that merges each sealed segment, stores its files and evicts them.
 extension ArchivedLog {

@@ -1,5 +1,7 @@
 import CommitLog
+import LogFormat
 import NIOCore
+import ReplicatedState
 import Synchronization
 import TestSupport
 

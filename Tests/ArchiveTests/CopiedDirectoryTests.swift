@@ -3,6 +3,7 @@ import Testing
 
 @testable import Archive
 @testable import CommitLog
+@testable import LogFormat
 
 /// A copy of a data directory runs beside its original, with the same archive. With tiering, each soon removes the entries by which
 /// their histories could be compared.

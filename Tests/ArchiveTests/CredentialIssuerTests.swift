@@ -1,11 +1,13 @@
-import CommitLog
 import Foundation
+import LogFormat
 import NIOCore
+import ReplicatedState
 import Synchronization
 import TestSupport
 import Testing
 
 @testable import Archive
+@testable import S3
 
 /// Temporary credentials, from stand-ins on loopback that the variables name.
 @Suite(.timeLimit(.minutes(5))) struct CredentialIssuerTests {

@@ -1,7 +1,9 @@
 import Archive
 import CommitLog
 import Foundation
+import LogFormat
 import NIOCore
+import ReplicatedState
 import TestSupport
 import Testing
 

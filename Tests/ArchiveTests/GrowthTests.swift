@@ -1,5 +1,6 @@
-import CommitLog
 import Foundation
+import LogFormat
+import ReplicatedState
 import Synchronization
 import TestSupport
 import Testing

@@ -1,5 +1,7 @@
 import CommitLog
+import LogFormat
 import NIOCore
+import ReplicatedState
 
 extension Log {
   /// Returns the values of the topic `log`, from offset 0.

@@ -4,6 +4,8 @@ import Testing
 
 @testable import Archive
 @testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
 
 /// The object of a stored file is the only copy of its records.
 @Suite struct LostObjectTests {

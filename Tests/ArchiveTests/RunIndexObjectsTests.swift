@@ -5,6 +5,8 @@ import Testing
 
 @testable import Archive
 @testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
 
 @Suite struct RunIndexObjectsTests {
   private static let folder = ArchiveFolder(name: "c")

@@ -3,6 +3,7 @@ import TestSupport
 import Testing
 
 @testable import Archive
+@testable import S3
 
 /// Tests the store's requests, and its handling of responses that moto never gives.
 @Suite(.timeLimit(.minutes(5))) struct S3AnswerTests {

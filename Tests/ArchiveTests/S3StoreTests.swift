@@ -4,6 +4,7 @@ import TestSupport
 import Testing
 
 @testable import Archive
+@testable import S3
 
 @Suite struct S3StoreTests {
   private func withStore(_ variables: [String: String], _ body: (S3Store) async throws -> Void) async throws {

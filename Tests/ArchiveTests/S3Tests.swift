@@ -1,10 +1,11 @@
-import CommitLog
 import Foundation
+import LogFormat
 import NIOCore
 import TestSupport
 import Testing
 
 @testable import Archive
+@testable import S3
 
 @Suite struct S3Tests {
   @Test func `The example of Amazon's documentation gets its signature`() {

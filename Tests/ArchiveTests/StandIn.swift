@@ -1,10 +1,11 @@
-import CommitLog
+import LogFormat
 import NIOCore
 import NIOHTTP1
 import NIOPosix
 import Synchronization
 
 @testable import Archive
+@testable import S3
 
 /// An HTTP server on loopback that answers as a test says, for as long as this object lives.
 final class StandIn: Sendable {

@@ -2,6 +2,8 @@ import NIOCore
 import Testing
 
 @testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
 
 @Suite struct BatchLocationsTests {
   private let orders = PartitionNumber(3)

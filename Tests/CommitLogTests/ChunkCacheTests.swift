@@ -3,6 +3,8 @@ import TestSupport
 import Testing
 
 @testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
 
 @Suite struct ChunkCacheTests {
   private static let file = MergedFile(point: LogIndex(1), number: 0, retentionClass: .cluster, bytes: 1, checksum: 0)

@@ -3,6 +3,8 @@ import TestSupport
 import Testing
 
 @testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
 
 /// A topic that is switched to compaction when it has many segments already.
 @Suite struct CompactionBacklogTests {

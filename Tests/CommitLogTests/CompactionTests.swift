@@ -3,6 +3,9 @@ import TestSupport
 import Testing
 
 @testable import CommitLog
+@testable import LogFormat
+@testable import PlantedFaults
+@testable import ReplicatedState
 
 @Suite struct CompactionTests {
   private static let time = Timestamp(milliseconds: 1_000_000)

@@ -2,6 +2,8 @@ import NIOCore
 import Testing
 
 @testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
 
 /// Batches of another cluster in a real log: reads, merges and retention.
 @Suite struct CopiedBatchTests {

@@ -2,6 +2,7 @@ import NIOCore
 import Synchronization
 
 @testable import CommitLog
+@testable import LogFormat
 
 /// The real disk, which counts the bytes that are read from it.
 final class CountingFileSystem: FileSystem {

@@ -3,6 +3,8 @@ import TestSupport
 import Testing
 
 @testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
 
 @Suite("A cut from the back that was interrupted")
 struct CutIntentTests {

@@ -1,6 +1,7 @@
 import Testing
 
 @testable import CommitLog
+@testable import LogFormat
 
 @Suite struct DiskSpaceTests {
   private func space(free: UInt64, of total: UInt64) -> DiskSpace {

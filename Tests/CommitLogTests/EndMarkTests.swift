@@ -1,6 +1,7 @@
 import Testing
 
 @testable import CommitLog
+@testable import LogFormat
 
 @Suite("The mark of the log's end")
 struct EndMarkTests {

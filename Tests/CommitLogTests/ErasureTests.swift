@@ -1,6 +1,8 @@
 import Testing
 
 @testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
 
 /// When sweeps begin and end, with a deadline of eight days.
 @Suite struct ErasureTests {

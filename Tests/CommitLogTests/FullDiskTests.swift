@@ -3,6 +3,8 @@ import NIOCore
 import Testing
 
 @testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
 
 /// A file system of a given size, unmounted with the value.
 private final class SmallFileSystem: Sendable {

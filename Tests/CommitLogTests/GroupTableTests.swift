@@ -1,7 +1,8 @@
 import NIOCore
 import Testing
 
-@testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
 
 @Suite struct GroupTableTests {
   private let time = Timestamp(microseconds: 7)

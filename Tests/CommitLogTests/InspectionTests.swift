@@ -3,6 +3,8 @@ import NIOCore
 import Testing
 
 @testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
 
 @Suite("Verify and repair")
 struct InspectionTests {

@@ -2,6 +2,8 @@ import Foundation
 import Testing
 
 @testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
 
 /// Tests batches committed by a leader with larger segments.
 @Suite("Batches that are larger than a store")

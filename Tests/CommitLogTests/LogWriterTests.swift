@@ -3,6 +3,8 @@ import Synchronization
 import Testing
 
 @testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
 
 @Suite("Log writer")
 struct LogWriterTests {

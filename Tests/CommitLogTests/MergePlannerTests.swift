@@ -1,6 +1,8 @@
 import Testing
 
 @testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
 
 /// Five segments of ten entries, one a day, the last being written. In each, every topic got ten records.
 @Suite struct MergePlannerTests {

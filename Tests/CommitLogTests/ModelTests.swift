@@ -3,6 +3,8 @@ import TestSupport
 import Testing
 
 @testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
 
 /// Random operations on a log and on an array that it must agree with.
 @Suite("Log against a model")

@@ -1,7 +1,7 @@
 import NIOCore
 import Testing
 
-@testable import CommitLog
+@testable import LogFormat
 
 @Suite("Partitions of keys")
 struct PartitionerTests {

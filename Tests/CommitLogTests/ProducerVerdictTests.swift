@@ -1,6 +1,7 @@
 import Testing
 
-@testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
 
 /// Tests a leader's verdict on a producer's batch, given the earlier ones.
 @Suite("Verdicts on producers' batches")

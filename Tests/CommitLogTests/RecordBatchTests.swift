@@ -3,7 +3,8 @@ import Compression
 import NIOCore
 import Testing
 
-@testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
 
 @Suite("Record batch")
 struct RecordBatchTests {

@@ -3,6 +3,8 @@ import TestSupport
 import Testing
 
 @testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
 
 @Suite("Recovery")
 struct RecoveryTests {

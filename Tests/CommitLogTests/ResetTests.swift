@@ -2,6 +2,8 @@ import NIOCore
 import Testing
 
 @testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
 
 @Suite("A log that is replaced by one that starts elsewhere")
 struct ResetTests {

@@ -1,6 +1,7 @@
 import Testing
 
 @testable import CommitLog
+@testable import LogFormat
 
 @Suite struct RetentionNoteTests {
   private static let note = RetentionNote(

@@ -1,6 +1,7 @@
 import Testing
 
 @testable import CommitLog
+@testable import LogFormat
 
 @Suite("Retention")
 struct RetentionTests {

@@ -2,6 +2,8 @@ import NIOCore
 import Testing
 
 @testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
 
 @Suite struct SegmentRepairTests {
   /// Two replicas of the same entries, with other borders between their segments and other sync marks.

@@ -4,6 +4,8 @@ import TestSupport
 import Testing
 
 @testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
 
 @Suite("Segments")
 struct SegmentTests {

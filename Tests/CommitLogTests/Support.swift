@@ -2,6 +2,8 @@ import Glibc
 import NIOCore
 
 @testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
 
 /// A directory that is gone with the value.
 final class TemporaryDirectory: Sendable {

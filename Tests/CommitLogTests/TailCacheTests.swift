@@ -2,6 +2,7 @@ import NIOCore
 import Testing
 
 @testable import CommitLog
+@testable import LogFormat
 
 @Suite("Tail cache")
 struct TailCacheTests {

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import CommitLog
+@testable import LogFormat
 
 @Suite("Terms of a log")
 struct TermHistoryTests {

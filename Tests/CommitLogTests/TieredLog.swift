@@ -3,6 +3,8 @@ import Synchronization
 import Testing
 
 @testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
 
 /// A real log whose leader stores and evicts every file, with the objects in a dictionary.
 final class TieredLog {

@@ -2,6 +2,8 @@ import NIOCore
 import Testing
 
 @testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
 
 /// Files that have left the disk: reads, their indexes, retention and merges.
 @Suite struct TieringTests {

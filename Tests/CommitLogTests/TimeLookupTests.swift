@@ -2,6 +2,7 @@ import TestSupport
 import Testing
 
 @testable import CommitLog
+@testable import LogFormat
 
 @Suite("Look-up by time")
 struct TimeLookupTests {

@@ -4,6 +4,8 @@ import TestSupport
 import Testing
 
 @testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
 
 /// Lookups by the records' own timestamps: what they answer, and how much they read.
 @Suite struct TimeSearchTests {

@@ -4,7 +4,8 @@ import RecordCompression
 import TestSupport
 import Testing
 
-@testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
 
 extension TopicRecord {
   fileprivate init(_ key: String?, _ value: String?, _ headers: [Header] = [], at milliseconds: Int64 = 0) {

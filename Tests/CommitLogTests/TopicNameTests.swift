@@ -1,6 +1,6 @@
 import Testing
 
-@testable import CommitLog
+@testable import ReplicatedState
 
 extension TopicName: ExpressibleByStringLiteral {
   /// Creates a topic name from a literal, which must be valid.

@@ -2,7 +2,8 @@ import NIOCore
 import TestSupport
 import Testing
 
-@testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
 
 /// Tests a leader's verdict on a producer's batch, given its earlier batches to that partition, and the state kept.
 @Suite("Producers of topics")

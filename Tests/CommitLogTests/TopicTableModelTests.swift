@@ -2,7 +2,8 @@ import NIOCore
 import TestSupport
 import Testing
 
-@testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
 
 /// Random changes to the table of topics and to plain dictionaries that it must agree with.
 @Suite("Topics against a model")

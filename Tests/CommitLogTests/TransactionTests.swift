@@ -2,7 +2,8 @@ import NIOCore
 import TestSupport
 import Testing
 
-@testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
 
 @Suite struct TransactionTests {
   private static let (first, second) = (PartitionNumber(1), PartitionNumber(2))

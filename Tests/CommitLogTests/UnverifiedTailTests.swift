@@ -1,6 +1,8 @@
 import Testing
 
 @testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
 
 @Suite("The end of a log after a loss of power")
 struct UnverifiedTailTests {

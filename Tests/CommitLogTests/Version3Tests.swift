@@ -4,6 +4,8 @@ import TestSupport
 import Testing
 
 @testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
 
 /// The frame of cluster version 3, on a real log with the topic `orders`.
 @Suite struct Version3Tests {

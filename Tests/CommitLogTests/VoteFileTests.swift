@@ -2,6 +2,7 @@ import NIOCore
 import Testing
 
 @testable import CommitLog
+@testable import LogFormat
 
 @Suite("The file of votes")
 struct VoteFileTests {

@@ -1,5 +1,6 @@
 import CommitLog
 import Foundation
+import LogFormat
 import NIOCore
 import TestSupport
 import Testing

@@ -1,6 +1,7 @@
-import CommitLog
+import LogFormat
 import ProgLogAPI
 import RPCServer
+import ReplicatedState
 import SwiftProtobuf
 import Testing
 

@@ -1,8 +1,9 @@
-import CommitLog
+import LogFormat
 import NIOCore
 import NIOPosix
 import ProgLogAPI
 import ProgLogClient
+import ReplicatedState
 import Testing
 
 @testable import Logd

@@ -1,6 +1,7 @@
-import CommitLog
+import LogFormat
 import ProgLogAPI
 import ProgLogClient
+import ReplicatedState
 import Synchronization
 import Testing
 

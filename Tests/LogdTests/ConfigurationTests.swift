@@ -1,6 +1,8 @@
 import Basics
 import CommitLog
+import LogFormat
 import Logging
+import ReplicatedState
 import Testing
 
 @testable import ConfigFiles

@@ -1,6 +1,7 @@
-import CommitLog
+import LogFormat
 import NIOCore
 import ProgLogAPI
+import ReplicatedState
 import SwiftProtobuf
 import Testing
 

@@ -1,6 +1,6 @@
-import CommitLog
 import GRPCCore
 import GRPCNIOTransportHTTP2Posix
+import LogFormat
 import Logging
 import NIOCore
 import NIOPosix

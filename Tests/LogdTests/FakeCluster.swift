@@ -1,9 +1,10 @@
-import CommitLog
+import LogFormat
 import Logging
 import NIOCore
 import NIOPosix
 import ProgLogClient
 import RPCServer
+import ReplicatedState
 import Synchronization
 
 @testable import Broker

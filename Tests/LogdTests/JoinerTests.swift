@@ -1,7 +1,8 @@
-import CommitLog
+import LogFormat
 import Logging
 import NIOCore
 import ProgLogClient
+import ReplicatedState
 import ServiceLifecycle
 import Synchronization
 import TestSupport

@@ -1,9 +1,10 @@
 import Authorization
-import CommitLog
 import KafkaProtocol
+import LogFormat
 import Logging
 import NIOCore
 import NIOPosix
+import ReplicatedState
 import Testing
 
 @testable import Broker

@@ -1,6 +1,7 @@
-import CommitLog
 import Gossip
+import LogFormat
 import Raft
+import ReplicatedState
 import Testing
 
 @testable import Broker

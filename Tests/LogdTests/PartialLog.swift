@@ -1,6 +1,8 @@
 import CommitLog
+import LogFormat
 import NIOCore
 import NIOPosix
+import ReplicatedState
 import Telemetry
 
 @testable import Broker

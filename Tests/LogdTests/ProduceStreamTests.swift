@@ -1,7 +1,7 @@
-import CommitLog
 import FoundationEssentials
 import GRPCCore
 import GRPCNIOTransportHTTP2Posix
+import LogFormat
 import Logging
 import NIOCore
 import NIOPosix

@@ -1,9 +1,9 @@
 import Authorization
 import Certificates
-import CommitLog
 import FoundationEssentials
 import GRPCCore
 import GRPCNIOTransportHTTP2Posix
+import LogFormat
 import Logging
 import NIOCore
 import ProgLogAPI

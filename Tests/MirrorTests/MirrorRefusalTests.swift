@@ -1,7 +1,8 @@
-import CommitLog
 import KafkaClient
+import LogFormat
 import NIOCore
 import ReplicaInterface
+import ReplicatedState
 import Testing
 
 @testable import Mirror

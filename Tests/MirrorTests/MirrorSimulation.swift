@@ -1,6 +1,7 @@
-import CommitLog
 import KafkaClient
+import LogFormat
 import ReplicaInterface
+import ReplicatedState
 import TestSupport
 
 @testable import Mirror

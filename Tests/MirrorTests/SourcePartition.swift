@@ -3,7 +3,8 @@ import KafkaClient
 import KafkaProtocol
 import NIOCore
 
-@testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
 
 struct Record: Hashable {
   var offset: Int64

@@ -1,8 +1,9 @@
-import CommitLog
 import KafkaClient
+import LogFormat
 import Mirror
 import NIOCore
 import ReplicaInterface
+import ReplicatedState
 import Synchronization
 import TestSupport
 

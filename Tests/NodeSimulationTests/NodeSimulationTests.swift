@@ -1,8 +1,10 @@
-import CommitLog
 import Glibc
+import LogFormat
 import NodeSimulation
+import PlantedFaults
 import Raft
-import Simulation
+import ReplicatedState
+import SimulatorCore
 import TestSupport
 import Testing
 

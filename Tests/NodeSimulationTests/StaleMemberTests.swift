@@ -1,8 +1,11 @@
 import CommitLog
+import LogFormat
 import NIOCore
+import PlantedFaults
 import ReplicaInterface
+import ReplicatedState
 import Replication
-import Simulation
+import SimulatorCore
 import Testing
 
 @testable import NodeSimulation

@@ -1,7 +1,7 @@
-import CommitLog
+import LogFormat
 import NIOCore
 import Replication
-import Simulation
+import SimulatorCore
 import Testing
 
 @testable import NodeSimulation

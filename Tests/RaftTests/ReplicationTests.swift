@@ -1,5 +1,5 @@
 import Basics
-import CommitLog
+import LogFormat
 import NIOCore
 import Testing
 

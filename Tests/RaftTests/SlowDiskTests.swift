@@ -1,4 +1,4 @@
-import CommitLog
+import LogFormat
 import Testing
 
 @testable import Raft

@@ -1,4 +1,4 @@
-import CommitLog
+import LogFormat
 import NIOCore
 import Testing
 

@@ -1,5 +1,6 @@
 import Raft
-import Simulation
+import RaftSimulator
+import SimulatorCore
 import TestSupport
 import Testing
 

@@ -1,6 +1,8 @@
 import CommitLog
+import LogFormat
 import NIOCore
-import Simulation
+import ReplicatedState
+import SimulatorCore
 import Synchronization
 import Testing
 

@@ -1,6 +1,7 @@
 import CommitLog
+import LogFormat
 import NIOCore
-import Simulation
+import SimulatorCore
 import Synchronization
 import Testing
 

@@ -1,5 +1,6 @@
-import CommitLog
-import Simulation
+import LogFormat
+import LogSimulator
+import SimulatorCore
 import TestSupport
 import Testing
 

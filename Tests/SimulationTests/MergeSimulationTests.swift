@@ -1,5 +1,6 @@
-import CommitLog
-import Simulation
+import MergeSimulator
+import PlantedFaults
+import SimulatorCore
 import TestSupport
 import Testing
 

@@ -1,8 +1,9 @@
 import CommitLog
+import LogFormat
 import NIOCore
 import Testing
 
-@testable import Simulation
+@testable import SimulatorCore
 
 /// The disk does what it says: a crash test on a disk that loses nothing would prove nothing.
 @Suite("The simulated disk")

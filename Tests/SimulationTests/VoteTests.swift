@@ -1,6 +1,7 @@
 import CommitLog
+import LogFormat
 import NIOCore
-import Simulation
+import SimulatorCore
 import Testing
 
 @Suite("Votes on a disk that stops")

@@ -1,12 +1,13 @@
 package import Authorization
 import Basics
 package import Certificates
-package import CommitLog
 package import ConfigFiles
 import CoreMetrics
 import FoundationEssentials
+import LogFormat
 package import Logging
 package import NIOCore
+package import ReplicatedState
 import Synchronization
 
 /// Who may do what, for every API of a node. Without TLS there is none: nobody shows who they are.

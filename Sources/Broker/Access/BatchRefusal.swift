@@ -1,5 +1,6 @@
-package import CommitLog
+import LogFormat
 import ReplicaInterface
+import ReplicatedState
 
 /// Why a batch of records was not appended, or not acknowledged.
 package enum BatchRefusal: Sendable {

@@ -1,6 +1,8 @@
 package import Authorization
-package import CommitLog
+import CommitLog
+package import LogFormat
 package import ReplicaInterface
+import ReplicatedState
 
 /// Why the broker did not do something. Each protocol has one exhaustive `switch` from it to its own codes.
 package enum BrokerError: Error, Sendable {

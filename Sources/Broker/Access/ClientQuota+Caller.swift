@@ -1,6 +1,6 @@
 import Authorization
-import CommitLog
 import ReplicaInterface
+import ReplicatedState
 
 extension ClientQuota {
   /// Kafka's name for a client that has not logged in.

@@ -1,4 +1,5 @@
-package import CommitLog
+import LogFormat
+import ReplicatedState
 
 /// Why the coordinator of groups and transactions did not do something.
 package enum CoordinatorError: Sendable {

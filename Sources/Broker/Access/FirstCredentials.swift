@@ -1,4 +1,4 @@
-package import CommitLog
+package import ReplicatedState
 import Synchronization
 
 /// Remembers ``AccessTable/firstCredential(_:)`` of one table. Each login needs it before any proof, and finding it visits every user.

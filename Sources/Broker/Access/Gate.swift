@@ -1,10 +1,11 @@
 package import Authorization
 package import Certificates
-package import CommitLog
 import ConfigFiles
+import LogFormat
 package import Logging
 package import NIOCore
 package import ReplicaInterface
+package import ReplicatedState
 import Synchronization
 
 extension Right.Rule {

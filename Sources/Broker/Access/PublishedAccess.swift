@@ -1,5 +1,6 @@
-import CommitLog
 import NIOCore
+import PlantedFaults
+import ReplicatedState
 import Synchronization
 
 /// The committed ``AccessTable``, for every thread. A cluster without ACLs or quotas pays no lock for them.

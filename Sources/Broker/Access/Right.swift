@@ -1,5 +1,6 @@
 package import Authorization
-package import CommitLog
+import LogFormat
+package import ReplicatedState
 
 /// Something that a caller may be allowed to do, whichever protocol it uses. docs/rights.md is generated from the rules here.
 package enum Right: CaseIterable, Sendable {

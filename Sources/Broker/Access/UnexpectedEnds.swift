@@ -1,4 +1,4 @@
-package import CommitLog
+package import LogFormat
 
 /// Why a conditional append was refused. Nothing of it is in the log.
 package struct UnexpectedEnds: Sendable, CustomStringConvertible {

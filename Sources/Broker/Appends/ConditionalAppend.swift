@@ -1,4 +1,5 @@
-package import CommitLog
+package import LogFormat
+import ReplicatedState
 
 /// A decoded request to append to partitions of any topics, and to commit a group's offsets, only if partitions end as expected.
 package struct ConditionalAppend: Equatable, Sendable {

@@ -1,7 +1,8 @@
 import Authorization
-package import CommitLog
+import LogFormat
 import NIOCore
 import ReplicaInterface
+import ReplicatedState
 
 /// Carries out a ``ConditionalAppend``: access, quotas, the rules of each topic and of the group, then one command.
 package final class ConditionalAppender: Sendable {

@@ -1,4 +1,5 @@
-package import CommitLog
+import CommitLog
+package import LogFormat
 import NIOCore
 package import ReplicaInterface
 

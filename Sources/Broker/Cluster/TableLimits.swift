@@ -1,6 +1,7 @@
-package import CommitLog
+import LogFormat
 import NIOCore
 import ReplicaInterface
+import ReplicatedState
 
 /// Shows how full the tables of producers, groups and transactions are, and changes their limits. The caller checks access first.
 package final class TableLimits: Sendable {

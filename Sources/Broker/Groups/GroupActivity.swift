@@ -1,3 +1,5 @@
+import GroupProtocols
+
 /// The metrics of a group's membership.
 package struct GroupActivity: Sendable, Equatable {
   package var members = 0

@@ -1,5 +1,6 @@
 import Authorization
-import CommitLog
+import GroupProtocols
+import LogFormat
 
 extension GroupAdmin {
   /// The partitions that each member reads, of the topics that the caller may read.

@@ -1,7 +1,9 @@
 import Authorization
-package import CommitLog
+package import GroupProtocols
 package import KafkaProtocol
+import LogFormat
 import ReplicaInterface
+package import ReplicatedState
 
 /// Lets a caller inspect and change groups without being a member.
 package struct GroupAdmin {

@@ -1,9 +1,11 @@
 import Basics
-import CommitLog
+import GroupProtocols
 import KafkaProtocol
+import LogFormat
 import Logging
 import NIOCore
 import ReplicaInterface
+import ReplicatedState
 
 /// The coordinator of all groups, on the node that leads: carries out what each ``ConsumerGroup`` says. It runs on the
 /// log's event loop.

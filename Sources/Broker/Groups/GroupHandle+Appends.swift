@@ -1,6 +1,8 @@
 import Authorization
-import CommitLog
+package import GroupProtocols
 import KafkaProtocol
+import LogFormat
+import ReplicatedState
 
 /// The offsets that an append commits together with its records.
 package struct GroupCommit: Equatable, Sendable {

@@ -1,8 +1,10 @@
 import Authorization
-import CommitLog
+package import GroupProtocols
 import KafkaProtocol
+import LogFormat
 import NIOCore
 import ReplicaInterface
+import ReplicatedState
 
 /// A consumer that wants to be in a group, and leaves Kafka's protocol to the broker.
 package struct ConsumerSubscription: Sendable {

@@ -1,6 +1,8 @@
 import Authorization
-package import CommitLog
+package import GroupProtocols
 package import KafkaProtocol
+import LogFormat
+package import ReplicatedState
 
 /// One group at its coordinator, for a caller that may use it. Use it in the turn in which ``Groups`` hands it out.
 package struct GroupHandle {

@@ -1,5 +1,6 @@
-package import CommitLog
+package import LogFormat
 package import ReplicaInterface
+import ReplicatedState
 
 /// How far groups had read at one moment, as a caller sees it. From any thread.
 package struct GroupProgress: Sendable {

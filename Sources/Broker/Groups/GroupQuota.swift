@@ -1,9 +1,11 @@
-import CommitLog
 import ConfigFiles
+import GroupProtocols
 import KafkaProtocol
+import LogFormat
 import Logging
 import NIOCore
 import ReplicaInterface
+import ReplicatedState
 
 /// Keeps a ``GroupUsage`` up to date with the log, and asks it before a group grows. It runs on the log's event loop.
 ///

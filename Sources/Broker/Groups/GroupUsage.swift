@@ -1,5 +1,6 @@
-import CommitLog
+import LogFormat
 import ReplicaInterface
+import ReplicatedState
 
 /// How many bytes the consumer groups of each team have, and whether they may have more. A value.
 ///

@@ -1,9 +1,11 @@
 import Authorization
-import CommitLog
+import GroupProtocols
 import KafkaProtocol
+import LogFormat
 import Logging
 import NIOCore
 import ReplicaInterface
+import ReplicatedState
 
 /// Consumer groups and their offsets. A group needs `consume` or `consume-group`, and an offset `consume` on its topic too.
 ///

@@ -1,6 +1,7 @@
-package import CommitLog
 package import ConfigFiles
+import LogFormat
 import ReplicaInterface
+package import ReplicatedState
 
 /// The limits of a file, and their check of changes to topics.
 package final class UsageLimiter: Sendable {

@@ -1,6 +1,7 @@
 import Basics
-import CommitLog
 package import ConfigFiles
+import LogFormat
+import ReplicatedState
 import Yams
 
 extension UsageLimits {

@@ -1,6 +1,7 @@
-package import CommitLog
+package import LogFormat
 package import NIOCore
 package import ReplicaInterface
+import ReplicatedState
 import Synchronization
 
 /// Runs the work that decompresses batches for clients. From any thread.

@@ -1,6 +1,7 @@
-package import CommitLog
+package import LogFormat
 import NIOCore
 package import ReplicaInterface
+import ReplicatedState
 
 /// Consecutive records of a batch, which may end before the batch does. A reader keeps this in place of a whole decompressed batch.
 ///

@@ -1,6 +1,7 @@
-package import CommitLog
+package import LogFormat
 import NIOCore
 import ReplicaInterface
+package import ReplicatedState
 
 /// Serves the copiers of mirrors. The caller checks access first.
 package final class MirrorAdmin: Sendable {

@@ -1,4 +1,4 @@
-import CommitLog
+import LogFormat
 
 /// Estimates when the records of one partition were appended, from where its end was at several times. A value without I/O.
 ///

@@ -1,5 +1,7 @@
 import CommitLog
+import LogFormat
 import ReplicaInterface
+import ReplicatedState
 
 /// Works out how far consumer groups are behind, from snapshots and from the few records that it asks for. A value without I/O.
 struct LagTracker {

@@ -1,6 +1,8 @@
 package import CommitLog
+import LogFormat
 import NIOCore
 import ReplicaInterface
+import ReplicatedState
 
 /// Makes reports of topics and groups. The event loop only hands out its tables; all that takes time for each partition runs here.
 package actor UsageMonitor {

@@ -1,4 +1,4 @@
-package import CommitLog
+package import ReplicatedState
 
 /// One node's report on topics and groups.
 ///

@@ -1,7 +1,9 @@
-import CommitLog
+import GroupProtocols
 import KafkaProtocol
+import LogFormat
 import NIOCore
 import ReplicaInterface
+import ReplicatedState
 
 /// The tables of one moment, for work off the event loop. Let go of it soon: while it lives, writes copy what they change.
 struct UsageSnapshot: Sendable {

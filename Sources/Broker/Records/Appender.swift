@@ -1,6 +1,7 @@
-package import CommitLog
+package import LogFormat
 import NIOCore
 import ReplicaInterface
+import ReplicatedState
 package import Telemetry
 
 /// Decoded records for a topic.

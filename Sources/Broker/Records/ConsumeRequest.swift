@@ -1,4 +1,4 @@
-package import CommitLog
+package import LogFormat
 package import NIOCore
 
 /// A consumer's request for records.

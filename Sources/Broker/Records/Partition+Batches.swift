@@ -1,7 +1,9 @@
 import Authorization
-package import CommitLog
+package import LogFormat
 import NIOCore
+import PlantedFaults
 import ReplicaInterface
+import ReplicatedState
 package import Telemetry
 
 /// A partition's rules for the batches that producers encode. It is a value, so the decoding thread can use it.

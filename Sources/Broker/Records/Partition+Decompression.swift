@@ -1,4 +1,4 @@
-import CommitLog
+import LogFormat
 package import NIOCore
 import ReplicaInterface
 package import Telemetry

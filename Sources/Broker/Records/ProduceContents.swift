@@ -1,4 +1,4 @@
-package import CommitLog
+import LogFormat
 package import NIOCore
 package import ReplicaInterface
 package import Telemetry

@@ -1,6 +1,7 @@
-import CommitLog
+import LogFormat
 package import NIOCore
 package import ReplicaInterface
+import ReplicatedState
 
 /// Counts what one consumer is given, for its limits and for the topic's traffic. From any thread.
 package struct ReadMeter: Sendable {

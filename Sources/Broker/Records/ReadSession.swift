@@ -1,5 +1,5 @@
 import Authorization
-package import CommitLog
+package import LogFormat
 package import NIOCore
 package import ReplicaInterface
 package import Telemetry

@@ -1,5 +1,6 @@
-import CommitLog
+import LogFormat
 import ReplicaInterface
+import ReplicatedState
 
 /// The rules that a topic's settings impose on records from any protocol: `max.message.bytes`, the bounds on
 /// timestamps, and `LogAppendTime`. It is a value.

@@ -1,5 +1,7 @@
 package import CommitLog
+package import LogFormat
 import ReplicaInterface
+import ReplicatedState
 
 /// Stored batches of either format, for readers that know only that of topics.
 extension StoredRecords {

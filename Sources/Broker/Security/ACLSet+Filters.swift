@@ -1,4 +1,5 @@
-import CommitLog
+import LogFormat
+import ReplicatedState
 
 extension ACLSet {
   /// Indexing all ACLs by name costs about as much as this many filters that each visit all of them.

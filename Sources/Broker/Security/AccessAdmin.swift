@@ -1,7 +1,8 @@
 import Authorization
-package import CommitLog
+import LogFormat
 import NIOCore
 import ReplicaInterface
+package import ReplicatedState
 
 /// Lists and changes the ACLs, users and quotas in the log: access, the change itself, and the administration log.
 ///

@@ -1,4 +1,5 @@
-package import CommitLog
+import LogFormat
+package import ReplicatedState
 
 extension TopicID {
   /// Topic `log` is older than IDs, and to Kafka's clients zero would mean that it has none. It is never created again, so one ID serves

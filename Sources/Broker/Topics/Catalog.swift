@@ -1,5 +1,6 @@
-package import CommitLog
+package import LogFormat
 package import ReplicaInterface
+package import ReplicatedState
 
 /// A topic as requests name it, `log` included.
 package struct CatalogTopic: Sendable {

@@ -1,4 +1,5 @@
-package import CommitLog
+package import LogFormat
+package import ReplicatedState
 
 /// The topics of one moment, for requests that take more than one turn of the event loop. From any thread.
 package struct CatalogView: Sendable {

@@ -1,6 +1,8 @@
 package import CommitLog
+package import LogFormat
 package import NIOCore
 package import ReplicaInterface
+import ReplicatedState
 
 /// One partition as a reader or writer with one isolation level sees it. Topic `log` is one like any other, and only this type
 /// and its batches know that it has another format.

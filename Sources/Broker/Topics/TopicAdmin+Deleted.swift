@@ -1,6 +1,7 @@
 import Authorization
-package import CommitLog
+import LogFormat
 import ReplicaInterface
+package import ReplicatedState
 
 /// Topics that were deleted and can still be restored.
 extension TopicAdmin {

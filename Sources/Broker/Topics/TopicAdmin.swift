@@ -1,7 +1,8 @@
 import Authorization
-package import CommitLog
+package import LogFormat
 import Logging
 package import ReplicaInterface
+package import ReplicatedState
 
 /// Creates, changes and deletes topics: access, limits, the change itself, and the administration log.
 ///

@@ -1,7 +1,8 @@
-package import CommitLog
+import LogFormat
 import Logging
 package import NIOCore
 import ReplicaInterface
+package import ReplicatedState
 
 /// Asks another node to create a topic.
 package protocol RemoteTopicCreator: Sendable {

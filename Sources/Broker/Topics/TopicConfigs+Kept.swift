@@ -1,5 +1,7 @@
-package import CommitLog
+import CommitLog
 import KafkaProtocol
+import LogFormat
+package import ReplicatedState
 
 /// From cluster version 3 on, a topic keeps its settings as they were written, so that tools find what they have set.
 extension TopicConfigs {

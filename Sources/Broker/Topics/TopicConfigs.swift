@@ -1,5 +1,7 @@
 package import CommitLog
 import KafkaProtocol
+import LogFormat
+package import ReplicatedState
 
 /// Kafka's settings of topics (`TopicConfig`), as they change a topic and as clients are told of them. A value.
 package enum TopicConfigs {

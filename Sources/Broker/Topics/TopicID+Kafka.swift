@@ -1,5 +1,6 @@
-package import CommitLog
 package import KafkaProtocol
+import LogFormat
+package import ReplicatedState
 
 extension KafkaID {
   package init(_ id: TopicID) { self.init(high: id.high, low: id.low) }

@@ -1,4 +1,5 @@
-package import CommitLog
+import LogFormat
+package import ReplicatedState
 
 /// A change of topics that an administrator asks for.
 package struct TopicOperation: Sendable {

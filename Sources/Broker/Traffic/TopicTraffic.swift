@@ -1,6 +1,7 @@
-package import CommitLog
+import LogFormat
 import NIOCore
 import ReplicaInterface
+package import ReplicatedState
 
 /// Finds the counters of a topic by the number of any of its partitions, so that no batch costs the hash of a name.
 ///

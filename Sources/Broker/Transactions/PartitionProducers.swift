@@ -1,5 +1,6 @@
 import Authorization
-package import CommitLog
+package import LogFormat
+import ReplicatedState
 
 /// The idempotent producers that partitions remember. From any thread.
 package struct PartitionProducers: Sendable {

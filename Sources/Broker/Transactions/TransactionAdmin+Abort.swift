@@ -1,5 +1,6 @@
-package import CommitLog
+package import LogFormat
 import ReplicaInterface
+import ReplicatedState
 
 extension TransactionAdmin {
   /// As in Kafka, aborting needs Alter or ClusterAction on the cluster, and no right to the topic or the ID.

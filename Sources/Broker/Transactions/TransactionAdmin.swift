@@ -1,5 +1,6 @@
-package import CommitLog
+package import LogFormat
 import ReplicaInterface
+package import ReplicatedState
 
 /// Lets a caller inspect and act on transactions.
 package struct TransactionAdmin {

@@ -1,6 +1,8 @@
 import Authorization
-package import CommitLog
+package import GroupProtocols
+package import LogFormat
 import ReplicaInterface
+package import ReplicatedState
 
 /// Transactional producers; ``TransactionPlanner`` decides. A transactional ID needs `produce` or `produce-transaction`.
 package final class Transactions: Sendable {

@@ -1,3 +1,6 @@
+package import LogFormat
+package import ReplicatedState
+
 /// Something in the files of a log that is wrong, or worth knowing.
 package struct LogFinding: Hashable, Sendable, CustomStringConvertible {
   package enum Kind: String, Sendable, CaseIterable {

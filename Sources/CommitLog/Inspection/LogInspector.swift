@@ -1,4 +1,6 @@
+package import LogFormat
 import NIOCore
+package import ReplicatedState
 
 /// Reads the files of a log as they are, and changes nothing. It takes no lock: what a running server is writing looks like an
 /// unfinished write.

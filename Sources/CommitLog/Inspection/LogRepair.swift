@@ -1,4 +1,5 @@
 import Glibc
+package import LogFormat
 import NIOCore
 
 /// Mends the files of a log that no process has open.

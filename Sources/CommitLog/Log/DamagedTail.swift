@@ -1,4 +1,6 @@
+import LogFormat
 import NIOCore
+import ReplicatedState
 
 /// Damage in the last store, found when a log is opened. The log cannot be opened with it, because its state follows from every entry
 /// there, and a node without its log cannot ask others.

@@ -1,4 +1,6 @@
+import LogFormat
 import NIOCore
+import ReplicatedState
 
 /// A file that stands while a change of several files is under way, so that an opening after a crash finishes it.
 protocol DurableNote {

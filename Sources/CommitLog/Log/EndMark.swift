@@ -1,4 +1,6 @@
+import LogFormat
 import NIOCore
+import ReplicatedState
 
 /// The file `end`: how far the log was flushed, kept outside the segments. A last segment that has lost its end looks like one
 /// whose last write was torn, and only this tells them apart.

@@ -1,3 +1,6 @@
+package import LogFormat
+import ReplicatedState
+
 extension Log {
   /// How a log is cut into files.
   package struct Configuration: Hashable, Sendable {

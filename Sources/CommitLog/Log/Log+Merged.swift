@@ -1,4 +1,7 @@
+package import LogFormat
 import NIOCore
+import PlantedFaults
+package import ReplicatedState
 
 /// Reading what is in merged files. They come before the segments, which may still have what compaction has removed.
 extension Log {

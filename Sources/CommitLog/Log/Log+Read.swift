@@ -1,3 +1,5 @@
+package import LogFormat
+
 extension Log {
   /// Flushed batches in order, the first one holding the record at `offset`: as many as fit in `maximumBytes`, but one at
   /// least. Their checksums are verified. The last offset of the log plus one is out of range.

@@ -1,3 +1,5 @@
+package import LogFormat
+import ReplicatedState
 import Synchronization
 
 /// Writing ``StateFile``s. Call these from one task, beside the writer: they block on the disk.

@@ -1,3 +1,5 @@
+package import LogFormat
+
 extension Log {
   /// The offset of the first batch in the log that was appended at `time` or later, by the clocks of the leaders. The end of
   /// the log when there is none.

@@ -1,4 +1,6 @@
+package import LogFormat
 import NIOCore
+import ReplicatedState
 
 extension Log {
   /// Finds the range that a search should read next. It reads no records, unless a ``TimeIndex`` has to be rebuilt.

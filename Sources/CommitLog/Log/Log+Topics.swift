@@ -1,4 +1,7 @@
+package import LogFormat
 import NIOCore
+import PlantedFaults
+import ReplicatedState
 
 /// Reading one partition of the many that share the log.
 extension Log {

@@ -1,4 +1,6 @@
+package import LogFormat
 package import NIOCore
+package import ReplicatedState
 import Synchronization
 
 /// An append-only log in a directory: segments of batches, one writer at a time, any number of readers.

@@ -1,4 +1,6 @@
+import LogFormat
 import NIOCore
+import ReplicatedState
 
 extension LogState {
   /// Writes all of the batches or none.

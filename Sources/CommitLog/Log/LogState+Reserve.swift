@@ -1,3 +1,5 @@
+import LogFormat
+
 /// Blocks kept for what must be written on a full disk, so that it can be led out of that.
 ///
 /// Records are refused when the disk has no more; what the log writes beside them then takes blocks from the reserve: the first

@@ -1,3 +1,6 @@
+import LogFormat
+import ReplicatedState
+
 extension LogState {
   /// The part of the log that remains after its tail is truncated.
   struct Cut {

@@ -1,3 +1,6 @@
+import LogFormat
+import ReplicatedState
+
 /// The state of a log's single writer. All of its calls do I/O; readers see none of it but what ``Log`` publishes.
 struct LogState {
   let directory: Directory

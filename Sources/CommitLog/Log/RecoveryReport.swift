@@ -1,3 +1,5 @@
+package import LogFormat
+
 /// The findings and repairs from opening a log.
 package struct RecoveryReport: Hashable, Sendable {
   package struct TornTail: Hashable, Sendable {

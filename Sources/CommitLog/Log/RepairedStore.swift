@@ -1,4 +1,6 @@
+import LogFormat
 import NIOCore
+import ReplicatedState
 
 /// The replacement of a damaged store, while it is written and installed.
 ///

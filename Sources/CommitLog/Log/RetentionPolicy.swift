@@ -1,3 +1,5 @@
+package import LogFormat
+
 /// How much of a log is kept. Whole segments go, the oldest first; the last one by age alone, for nobody else ends it when nobody
 /// writes.
 package struct RetentionPolicy: Hashable, Sendable {

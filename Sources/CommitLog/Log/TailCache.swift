@@ -1,4 +1,6 @@
+import LogFormat
 import NIOCore
+import ReplicatedState
 
 /// The newest batches of a log, encoded as they are, for those who read at its end: bounded in bytes, the oldest go first.
 struct TailCache {

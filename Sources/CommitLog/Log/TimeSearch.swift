@@ -1,3 +1,6 @@
+package import LogFormat
+import ReplicatedState
+
 /// Finds a record of one partition by the timestamp that its producer gave it. A value: the log says which range to read next, and
 /// the caller reads it.
 ///

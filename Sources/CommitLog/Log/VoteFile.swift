@@ -1,4 +1,6 @@
+import LogFormat
 import NIOCore
+import ReplicatedState
 
 /// The file `vote`: what a node must not forget besides its log. What it means is the consensus' business; here it is bytes.
 ///

@@ -1,5 +1,7 @@
 import DequeModule
+package import LogFormat
 package import NIOCore
+package import ReplicatedState
 
 /// The chunks of evicted files that are in memory, and which to load next. A value without I/O.
 ///

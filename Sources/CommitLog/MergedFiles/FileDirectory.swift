@@ -1,4 +1,6 @@
+import LogFormat
 package import NIOCore
+package import ReplicatedState
 
 /// The directory of a merged file, checked against the manifest: all that a member keeps of a file that it has evicted.
 package struct FileDirectory: Sendable {

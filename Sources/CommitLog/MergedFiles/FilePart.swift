@@ -1,4 +1,6 @@
+import LogFormat
 package import NIOCore
+import ReplicatedState
 
 /// A range of a merged file that can be verified by itself, so that an object of any size is verified in bounded memory.
 package struct FilePart: Sendable {

@@ -1,3 +1,6 @@
+import LogFormat
+import ReplicatedState
+
 /// Where one set of merged files has the records of each partition.
 final class MergedCatalog: Sendable {
   /// A row in the directory of a file.

@@ -1,3 +1,6 @@
+package import LogFormat
+import ReplicatedState
+
 extension MergedFile {
   /// Behind a file's name, this asks a member about the file's object instead of its own copy.
   package static let objectSuffix = ".object"

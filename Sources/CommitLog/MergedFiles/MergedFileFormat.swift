@@ -1,4 +1,6 @@
+import LogFormat
 import NIOCore
+import ReplicatedState
 
 /// Consecutive offsets of one partition in one file, merged or not. Compaction may have left any of them without a record.
 struct Run: Hashable, Sendable {

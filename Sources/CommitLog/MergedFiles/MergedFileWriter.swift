@@ -1,4 +1,6 @@
+import LogFormat
 import NIOCore
+import ReplicatedState
 
 extension UnfinishedFile {
   func finish(as merged: MergedFile) throws(LogError) { try finish(named: merged.name) }

@@ -1,4 +1,6 @@
+import LogFormat
 package import NIOCore
+package import ReplicatedState
 import Synchronization
 
 /// The indexes of one log. No two have the same file.

@@ -1,4 +1,7 @@
+package import LogFormat
 import NIOCore
+import PlantedFaults
+package import ReplicatedState
 import Synchronization
 
 /// Evicting stored files, and reading them from the ``ChunkCache`` afterwards. Nothing here waits for the network.

@@ -1,3 +1,6 @@
+package import LogFormat
+import ReplicatedState
+
 /// Where a partition's records are, between one member's disk and object storage.
 package struct TierOffsets: Hashable, Sendable {
   /// From here on, all records are on the disk.

@@ -1,4 +1,6 @@
+package import LogFormat
 package import NIOCore
+package import ReplicatedState
 import Synchronization
 
 /// The merged files in a log's directory: which are there and sound, and which of them readers get.

@@ -1,4 +1,6 @@
+import LogFormat
 import NIOCore
+import ReplicatedState
 
 /// The directories of some stored files in one local file, sorted by partition and offset. Only a summary stays in memory.
 ///

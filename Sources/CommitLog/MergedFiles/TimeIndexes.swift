@@ -1,4 +1,6 @@
+import LogFormat
 import NIOCore
+import ReplicatedState
 import Synchronization
 
 /// The ``TimeIndex`` files of one log, and the summaries that lookups have read from them. Any thread may use it.

@@ -1,4 +1,7 @@
+import LogFormat
 import NIOCore
+import PlantedFaults
+import ReplicatedState
 
 /// Knows which records of one partition have a successor with the same key, or were aborted.
 struct Compactor {

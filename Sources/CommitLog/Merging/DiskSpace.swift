@@ -1,3 +1,6 @@
+import LogFormat
+import ReplicatedState
+
 /// The free space of a member's disk, and what follows from it for producers and merges.
 package struct DiskSpace: Hashable, Sendable {
   package enum Pressure: Hashable, Sendable {

@@ -1,3 +1,6 @@
+package import LogFormat
+package import ReplicatedState
+
 /// A leader's sweeps, which take removed records off all disks however little space that frees. A value without I/O.
 ///
 /// The log does not say when a record was removed. So a sweep erases all that was removed before it began, and sweeps begin often

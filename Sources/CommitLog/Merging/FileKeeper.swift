@@ -1,3 +1,6 @@
+package import LogFormat
+import PlantedFaults
+package import ReplicatedState
 import Synchronization
 
 /// Makes one replica's files what the committed manifest says, in the one order that is safe: new files durable, readers switched,

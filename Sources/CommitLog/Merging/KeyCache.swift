@@ -1,3 +1,6 @@
+import LogFormat
+import ReplicatedState
+
 /// The keys that one merge has read ahead of its inputs, for the merges that follow.
 ///
 /// A merge takes a few segments, and compares them with all that comes behind. If each read that again, a backlog would take time

@@ -1,4 +1,6 @@
+package import LogFormat
 import NIOCore
+package import ReplicatedState
 
 /// Giving up merged files that a restore cannot get. No server may have the log open.
 extension Log {

@@ -1,3 +1,6 @@
+import LogFormat
+import ReplicatedState
+
 /// For stored files, a survey holds only the runs that retention reaches next. When a start has passed them, the next
 /// survey has the next.
 extension LogSurvey {

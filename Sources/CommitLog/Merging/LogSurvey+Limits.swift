@@ -1,3 +1,6 @@
+import LogFormat
+import ReplicatedState
+
 /// A survey knows only the runs of a partition, and one run may be a whole segment. Where that is large beside the partition's limit in
 /// bytes, the run is read to find a start within it.
 extension LogSurvey {

@@ -1,3 +1,6 @@
+package import LogFormat
+import ReplicatedState
+
 /// The survey's estimate of the age of the record at one offset, and of how near retention is to it.
 package struct RecordOutlook: Equatable, Sendable {
   /// The append times of the run that holds the record.

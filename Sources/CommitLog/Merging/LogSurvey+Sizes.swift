@@ -1,3 +1,6 @@
+package import LogFormat
+import ReplicatedState
+
 extension LogSurvey {
   /// The bytes that each partition has in segments and merged files. What lies wholly before a partition's start only waits to be removed,
   /// and does not count.

@@ -1,3 +1,6 @@
+package import LogFormat
+package import ReplicatedState
+
 /// A summary of each partition's data in each file of a log: the sole basis for planning retention and merges.
 package struct LogSurvey: Sendable {
   struct Segment: Sendable {

@@ -1,3 +1,7 @@
+package import LogFormat
+import PlantedFaults
+package import ReplicatedState
+
 /// Plans a leader's next proposal to reclaim disk space: new start offsets, a merge, or the end of a segment. A value
 /// without I/O.
 package struct MergePlanner {

@@ -1,4 +1,6 @@
+import LogFormat
 import NIOCore
+package import ReplicatedState
 
 /// Repeats a past merge in a scratch log, to make one of its files again. Its methods block on the disk.
 ///

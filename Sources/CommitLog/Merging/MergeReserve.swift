@@ -1,3 +1,4 @@
+import LogFormat
 import Synchronization
 
 /// Disk blocks held for a merge. Segments leave only from the front, so without them a disk that another process has filled could

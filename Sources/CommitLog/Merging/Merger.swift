@@ -1,4 +1,7 @@
+import LogFormat
 import NIOCore
+import PlantedFaults
+import ReplicatedState
 
 /// Carries out a merge. Whoever has its inputs makes the same files of them, to the byte.
 struct Merger {

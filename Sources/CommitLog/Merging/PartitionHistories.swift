@@ -1,3 +1,7 @@
+import LogFormat
+import PlantedFaults
+import ReplicatedState
+
 /// The history of each partition that has records, and of `log`, in the order of their numbers.
 ///
 /// One is made at a time: all of them together would take several times the memory of the survey.

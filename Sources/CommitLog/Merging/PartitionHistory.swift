@@ -1,3 +1,6 @@
+import LogFormat
+import ReplicatedState
+
 /// The runs that one partition still has, and what its settings make of them.
 struct PartitionHistory {
   enum Source: Hashable {

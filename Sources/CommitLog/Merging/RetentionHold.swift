@@ -1,3 +1,5 @@
+package import LogFormat
+
 /// A time in which a cluster deletes nothing on its own. One that has ended is kept, so that it replaces older copies.
 package struct RetentionHold: Hashable, Sendable {
   package enum State: String, Sendable {

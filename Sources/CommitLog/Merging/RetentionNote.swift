@@ -1,3 +1,4 @@
+package import LogFormat
 import NIOCore
 
 /// The retention state that each member keeps in a small file beside its log. Version 2 has no entry for it, and

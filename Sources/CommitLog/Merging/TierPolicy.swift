@@ -1,3 +1,5 @@
+package import ReplicatedState
+
 /// How large files are with tiering, which of them go to object storage, and which leave the disk. A value without I/O.
 package struct TierPolicy: Hashable, Sendable {
   /// With the usual segments a file has 1 GiB, a thousand busy partitions have runs of 1 MiB, and the manifest holds 64 TiB.

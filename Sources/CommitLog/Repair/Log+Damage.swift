@@ -1,3 +1,5 @@
+package import LogFormat
+package import ReplicatedState
 import Synchronization
 
 /// Finding damage in the files of an open log. Whichever read meets some notes it, so that a ``SegmentRepair`` follows.

@@ -1,3 +1,6 @@
+package import LogFormat
+package import ReplicatedState
+
 /// The data that one replica sends another to repair a segment. Each replica has its own borders between segments, so
 /// it is never a file.
 package enum LogPart: Sendable {

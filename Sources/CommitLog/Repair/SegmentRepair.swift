@@ -1,4 +1,6 @@
+package import LogFormat
 import NIOCore
+import ReplicatedState
 
 /// Writes a damaged segment again, from what this log can still read and what other members supply. The server and the simulation
 /// both go through it:

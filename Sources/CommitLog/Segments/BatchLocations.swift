@@ -1,4 +1,6 @@
+import LogFormat
 import NIOCore
+import ReplicatedState
 
 /// Where the batches of each partition are in one store: 8 bytes for each batch.
 ///

@@ -1,3 +1,4 @@
+import LogFormat
 import NIOCore
 import Synchronization
 

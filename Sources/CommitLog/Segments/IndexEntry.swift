@@ -1,3 +1,4 @@
+import LogFormat
 import NIOCore
 
 /// Where one batch of a segment is. Offset and index are relative to the segment's base; each entry has its own checksum, so

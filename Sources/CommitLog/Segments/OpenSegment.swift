@@ -1,3 +1,4 @@
+import LogFormat
 import Synchronization
 
 /// The open files of a segment.

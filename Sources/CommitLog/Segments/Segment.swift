@@ -1,3 +1,4 @@
+import LogFormat
 import Synchronization
 
 /// A stretch of the log that begins at `base`: one store and its index, open while they are used.

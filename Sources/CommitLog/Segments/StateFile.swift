@@ -1,4 +1,6 @@
+import LogFormat
 import NIOCore
+import ReplicatedState
 
 /// The state before a segment whose checkpoint lacks the large tables, in a file beside its store.
 ///

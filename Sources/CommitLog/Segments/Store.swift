@@ -1,4 +1,6 @@
+import LogFormat
 import NIOCore
+import ReplicatedState
 import Synchronization
 
 /// A file of batches, back to back after its header and checkpoint, with sync marks between some of them and zeros after

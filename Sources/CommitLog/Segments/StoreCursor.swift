@@ -1,4 +1,6 @@
+import LogFormat
 import NIOCore
+import ReplicatedState
 
 /// Walks through a store, batch by batch, reading it in windows. What it hands out shares the window's bytes.
 struct StoreCursor {

@@ -1,4 +1,6 @@
+import LogFormat
 import NIOCore
+import ReplicatedState
 
 /// The first 80 bytes of a store file: where the segment begins, what it follows, and which log it belongs to.
 struct StoreHeader: Hashable, Sendable {

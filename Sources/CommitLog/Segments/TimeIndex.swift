@@ -1,4 +1,6 @@
+import LogFormat
 import NIOCore
+import ReplicatedState
 
 /// The ``TimedRange``s of one segment or merged file, in a file beside it. `docs/formats.md` has the layout.
 ///

@@ -1,3 +1,4 @@
+package import LogFormat
 import NIOCore
 
 /// Consecutive offsets of one partition, and a bound on the timestamps that producers gave their records.

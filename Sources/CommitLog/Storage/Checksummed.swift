@@ -1,3 +1,4 @@
+import LogFormat
 import NIOCore
 
 /// The prefix that all small structures on disk share: a magic number with the version, then a CRC32C of everything

@@ -1,5 +1,7 @@
 import Glibc
+import LogFormat
 import NIOCore
+import ReplicatedState
 
 /// A directory of a log: making, naming and removing files durably.
 struct Directory: Sendable {

@@ -1,5 +1,6 @@
 import CCommitLog
 import Glibc
+import LogFormat
 package import NIOCore
 import Synchronization
 

@@ -1,4 +1,6 @@
 import Glibc
+package import LogFormat
+package import ReplicatedState
 
 /// An error from a log. Each description says what, where, and what to do where something can be done.
 package enum LogError: Error, Hashable, Sendable {

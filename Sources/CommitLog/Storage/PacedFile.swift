@@ -1,3 +1,4 @@
+import LogFormat
 import NIOCore
 
 /// Told of the bytes of each read. It may wait, and ends the reading by throwing.

@@ -1,4 +1,6 @@
+import LogFormat
 package import NIOCore
+import PlantedFaults
 
 /// A file while it is made or fetched. It gets its name once it is whole and synced; otherwise it goes with this object.
 package final class UnfinishedFile: Sendable {

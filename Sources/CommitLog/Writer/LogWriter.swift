@@ -1,4 +1,6 @@
+package import LogFormat
 package import NIOCore
+package import ReplicatedState
 import Synchronization
 
 /// The storage thread of a log: group commit without a timer. While one sync runs, batches queue; then all of them go to the

@@ -1,3 +1,6 @@
+package import LogFormat
+package import ReplicatedState
+
 /// Why a writer takes nothing.
 package enum LogWriterError: Error, Equatable, Sendable {
   /// More bytes wait than the queue may hold. Try again after the next flush.

@@ -1,9 +1,10 @@
 package import Broker
-import CommitLog
 import FoundationEssentials
+import LogFormat
 import MirrorMessages
 import ProgLogAPI
 package import RPCServer
+import ReplicatedState
 import SwiftProtobuf
 
 /// `proglog.admin.v1.Access`, served on the event loop that owns the log.

@@ -2,10 +2,12 @@ import Basics
 import Broker
 import CommitLog
 import ConfigFiles
+import LogFormat
 import ProgLogAPI
 import RPCServer
 import Raft
 import ReplicaInterface
+import ReplicatedState
 import Telemetry
 import Transport
 

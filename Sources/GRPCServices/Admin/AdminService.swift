@@ -1,11 +1,12 @@
 import Authorization
 package import Broker
-import CommitLog
+import LogFormat
 import NIOCore
 import ProgLogAPI
 package import RPCServer
 import Raft
 package import ReplicaInterface
+import ReplicatedState
 import SwiftProtobuf
 package import Transport
 

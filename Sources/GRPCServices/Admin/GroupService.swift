@@ -1,8 +1,10 @@
 package import Broker
-import CommitLog
+import GroupProtocols
+import LogFormat
 import ProgLogAPI
 package import RPCServer
 import ReplicaInterface
+import ReplicatedState
 import SwiftProtobuf
 
 /// `proglog.admin.v1.Groups`: the groups of Kafka's clients, for `logctl` and the client library. Served on the event loop that owns the log.

@@ -1,7 +1,8 @@
 package import Broker
-import CommitLog
+import LogFormat
 import ProgLogAPI
 package import RPCServer
+import ReplicatedState
 import SwiftProtobuf
 
 /// The methods for the limits of the replicated tables, served on the event loop that owns the log.

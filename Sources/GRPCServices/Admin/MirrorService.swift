@@ -1,10 +1,11 @@
 package import Broker
-package import CommitLog
 import FoundationEssentials
+import LogFormat
 import MirrorMessages
 package import NIOCore
 import ProgLogAPI
 package import RPCServer
+package import ReplicatedState
 import SwiftProtobuf
 
 /// `proglog.admin.v1.Mirrors`, served on the event loop that owns the log.

@@ -1,8 +1,9 @@
 import Broker
-import CommitLog
+import LogFormat
 import ProgLogAPI
 import RPCServer
 import ReplicaInterface
+import ReplicatedState
 import SwiftProtobuf
 
 /// The methods for topics that were deleted and can still be restored.

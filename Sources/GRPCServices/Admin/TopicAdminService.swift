@@ -1,10 +1,12 @@
 import Authorization
 package import Broker
 import CommitLog
+import LogFormat
 import NIOCore
 import ProgLogAPI
 package import RPCServer
 import ReplicaInterface
+import ReplicatedState
 import SwiftProtobuf
 
 /// `proglog.admin.v1.Topics`, served on the event loop that owns the log.

@@ -1,7 +1,8 @@
 package import Broker
-import CommitLog
+import LogFormat
 import ProgLogAPI
 package import RPCServer
+import ReplicatedState
 import SwiftProtobuf
 
 /// `proglog.admin.v1.Transactions`. Served on the event loop that owns the log.

@@ -2,10 +2,12 @@ import Authorization
 import Broker
 import CommitLog
 import FoundationEssentials
+import LogFormat
 import NIOCore
 import ProgLogAPI
 package import RPCServer
 package import ReplicaInterface
+import ReplicatedState
 import SwiftProtobuf
 
 /// `proglog.admin.v1.Files`, served on the event loop of the replica.

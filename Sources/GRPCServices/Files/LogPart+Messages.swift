@@ -1,7 +1,9 @@
 import CommitLog
 import FoundationEssentials
+import LogFormat
 import NIOCore
 import ProgLogAPI
+import ReplicatedState
 
 /// The messages of `ReadLog`.
 extension LogPart.Request {

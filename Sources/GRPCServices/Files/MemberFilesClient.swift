@@ -1,4 +1,5 @@
 package import CommitLog
+import LogFormat
 package import NIOCore
 import ProgLogAPI
 package import ProgLogClient

@@ -1,8 +1,10 @@
 import CommitLog
 import FoundationEssentials
+import LogFormat
 import NIOCore
 import ProgLogAPI
 import ReplicaInterface
+import ReplicatedState
 
 /// The answer to `GetFiles`.
 extension MemberReport {

@@ -1,4 +1,5 @@
 import CommitLog
+import LogFormat
 import ProgLogAPI
 import ReplicaInterface
 

@@ -1,11 +1,13 @@
 import Archive
 package import Broker
 import CommitLog
+import LogFormat
 import NIOCore
 import ProgLogAPI
 package import RPCServer
 import Raft
 package import ReplicaInterface
+import ReplicatedState
 import SwiftProtobuf
 
 /// The methods for holds and for erasing on request, served on the event loop of the replica.

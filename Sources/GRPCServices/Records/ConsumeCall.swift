@@ -1,8 +1,9 @@
 import Broker
-import CommitLog
+import LogFormat
 import NIOCore
 import RPCServer
 import ReplicaInterface
+import ReplicatedState
 import Telemetry
 import Tracing
 

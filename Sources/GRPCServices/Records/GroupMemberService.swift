@@ -1,7 +1,9 @@
 package import Broker
-import CommitLog
+import GroupProtocols
+import LogFormat
 import ProgLogAPI
 package import RPCServer
+import ReplicatedState
 import SwiftProtobuf
 
 /// `log.v2.Groups`: members of consumer groups. Served on the event loop that owns the log.

@@ -1,9 +1,10 @@
 import Authorization
 import Broker
-import CommitLog
+import LogFormat
 import NIOCore
 import RPCServer
 import ReplicaInterface
+import ReplicatedState
 import Telemetry
 import Tracing
 

@@ -1,11 +1,12 @@
 package import Broker
-import CommitLog
+import LogFormat
 import Logging
 import NIOCore
 package import ProgLogAPI
 package import RPCServer
 import Raft
 import ReplicaInterface
+import ReplicatedState
 import SwiftProtobuf
 package import Telemetry
 

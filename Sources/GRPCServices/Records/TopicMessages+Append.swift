@@ -1,6 +1,8 @@
 import Broker
-import CommitLog
+import GroupProtocols
+import LogFormat
 import NIOCore
+import ReplicatedState
 
 /// The request of `log.v2.Log/Append`. Its records stay slices of the message.
 extension TopicMessages {

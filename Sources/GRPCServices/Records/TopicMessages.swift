@@ -1,5 +1,5 @@
 import Broker
-import CommitLog
+import LogFormat
 import NIOCore
 import Telemetry
 

@@ -1,6 +1,6 @@
 import Authorization
 import Broker
-import CommitLog
+import LogFormat
 import NIOCore
 import RPCServer
 import Telemetry

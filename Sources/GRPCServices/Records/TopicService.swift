@@ -1,5 +1,5 @@
 package import Broker
-import CommitLog
+import LogFormat
 import NIOCore
 import ProgLogAPI
 package import RPCServer

@@ -1,7 +1,8 @@
 import Authorization
 import Broker
-import CommitLog
+import LogFormat
 import RPCServer
+import ReplicatedState
 
 extension RPCStatus {
   init(_ error: BrokerError) {

@@ -1,7 +1,9 @@
 import CommitLog
+import LogFormat
 import ProgLogAPI
 import RPCServer
 import ReplicaInterface
+import ReplicatedState
 
 /// The gRPC statuses for the log's failures.
 extension RPCStatus {

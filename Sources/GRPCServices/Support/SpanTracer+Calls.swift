@@ -1,4 +1,4 @@
-import CommitLog
+import LogFormat
 import NIOCore
 package import RPCServer
 package import Telemetry

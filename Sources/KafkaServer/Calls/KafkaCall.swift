@@ -1,7 +1,8 @@
 import Broker
-import CommitLog
 import KafkaProtocol
+import LogFormat
 import NIOCore
+import ReplicatedState
 import Telemetry
 import Tracing
 

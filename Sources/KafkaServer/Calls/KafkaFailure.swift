@@ -1,8 +1,10 @@
 import Broker
 import CommitLog
 import KafkaProtocol
+import LogFormat
 import RecordCompression
 import ReplicaInterface
+import ReplicatedState
 
 /// Why something was not done, as Kafka's clients are told: they act by the code, and show the sentence where the version has a field for it.
 struct KafkaFailure: Error, Hashable {

@@ -1,7 +1,8 @@
 import Authorization
 import Broker
-import CommitLog
 import KafkaProtocol
+import LogFormat
+import ReplicatedState
 
 extension AuthorizedOperations {
   /// As in Kafka, a caller that may not describe the cluster is told of none.

@@ -1,5 +1,5 @@
-import CommitLog
 import NIOCore
+import ReplicatedState
 
 /// Decides which missing topics to log. Kafka's clients ask for one in silence until they time out, so the log must say why; they
 /// ask many times a second, so it says so once.

@@ -1,5 +1,6 @@
-import CommitLog
 import KafkaProtocol
+import LogFormat
+import ReplicatedState
 
 /// Keeps the batches that an idempotent producer has in flight on one connection from overtaking one that it is going to send again.
 /// A value.

@@ -1,6 +1,7 @@
-import CommitLog
+import LogFormat
 import NIOCore
 import Raft
+import ReplicatedState
 
 /// The followers that take entries, but so slowly that no consumer should be sent to them. A value.
 ///

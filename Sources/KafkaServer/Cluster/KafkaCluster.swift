@@ -1,9 +1,11 @@
 package import Basics
 import Broker
-import CommitLog
 import KafkaProtocol
+import LogFormat
+import PlantedFaults
 import Raft
 import ReplicaInterface
+import ReplicatedState
 import Synchronization
 
 /// The members as Kafka's clients are told of them.

@@ -1,6 +1,6 @@
-import CommitLog
 import Crypto
 import FoundationEssentials
+import LogFormat
 import ReplicaInterface
 
 extension ClusterID {

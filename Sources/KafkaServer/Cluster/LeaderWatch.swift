@@ -1,7 +1,8 @@
 import Broker
-import CommitLog
+import LogFormat
 import NIOCore
 import ReplicaInterface
+import ReplicatedState
 
 /// Whether a node can tell Kafka's clients where the leader is.
 ///

@@ -1,5 +1,5 @@
-import CommitLog
 import KafkaProtocol
+import LogFormat
 import NIOCore
 
 /// Reads a Produce request that is too large to keep in memory, and makes a smaller one of it, so that each partition can be answered.

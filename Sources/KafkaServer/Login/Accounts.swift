@@ -1,6 +1,7 @@
 import Authorization
 import Broker
-import CommitLog
+import LogFormat
+import ReplicatedState
 
 /// Everybody who has a password: the users of the file, and those in the log. A name that both have is the file's.
 struct Accounts {

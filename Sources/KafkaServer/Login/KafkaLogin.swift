@@ -1,5 +1,4 @@
 import Authorization
-import CommitLog
 import NIOCore
 
 /// A login that has succeeded.

@@ -1,7 +1,7 @@
 import Authorization
 import Basics
-import CommitLog
 package import ConfigFiles
+import ReplicatedState
 import Yams
 
 /// The users who may log in with a password. It keeps what checks a password, not the password.

@@ -1,8 +1,9 @@
 import Authorization
 import BearerTokens
-import CommitLog
 import FoundationEssentials
+import LogFormat
 import NIOCore
+import ReplicatedState
 
 /// The server's side of one login: PLAIN (RFC 4616), SCRAM (RFC 5802) or OAUTHBEARER (RFC 7628). A value: tokens in, tokens out.
 struct SaslExchange {

@@ -1,6 +1,7 @@
-import CommitLog
 import Crypto
 import CryptoExtras
+import LogFormat
+import ReplicatedState
 
 /// The keys that a server needs for SCRAM (RFC 5802 §3).
 struct ScramKeys: Hashable, Sendable {

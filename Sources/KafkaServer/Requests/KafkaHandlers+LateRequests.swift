@@ -1,7 +1,8 @@
 import Broker
-import CommitLog
 import KafkaProtocol
+import LogFormat
 import NIOCore
+import ReplicatedState
 import Synchronization
 
 /// A client that gets no answer sends its request again on a new connection, and goes on. The first copy may still arrive: an EndTxn

@@ -1,9 +1,10 @@
 import Authorization
 import Broker
-import CommitLog
 import ConfigFiles
 import KafkaProtocol
+import LogFormat
 import ReplicaInterface
+import ReplicatedState
 
 /// A client is the user that it logged in as, or else the owner of its certificate.
 extension KafkaHandlers {

@@ -1,9 +1,11 @@
 import Broker
-import CommitLog
 import KafkaProtocol
+import LogFormat
 import NIOCore
+import PlantedFaults
 import Raft
 import ReplicaInterface
+import ReplicatedState
 
 /// The way in which a request depends on the cluster's leader.
 enum KafkaRoute: Hashable {

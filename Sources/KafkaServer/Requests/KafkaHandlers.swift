@@ -5,9 +5,11 @@ package import Broker
 package import CommitLog
 package import ConfigFiles
 import KafkaProtocol
+import LogFormat
 package import Logging
 import NIOCore
 import ReplicaInterface
+import ReplicatedState
 import Synchronization
 package import Telemetry
 import Tracing

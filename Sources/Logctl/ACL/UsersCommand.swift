@@ -1,7 +1,8 @@
 import ArgumentParser
-import CommitLog
+import LogFormat
 import ProgLogAPI
 import ProgLogClient
+import ReplicatedState
 
 /// Shows and changes the users in the log.
 struct UsersCommand: ParsableCommand {

@@ -3,6 +3,9 @@ import ArgumentParser
 import Basics
 import CommitLog
 import FoundationEssentials
+import LogFormat
+import ReplicatedState
+import S3
 import Synchronization
 
 /// Commands on an archive, without a server.

@@ -3,6 +3,8 @@ import ArgumentParser
 import Basics
 import CommitLog
 import FoundationEssentials
+import LogFormat
+import ReplicatedState
 
 /// Makes a data directory from an archive.
 struct RestoreCommand: AsyncParsableCommand {

@@ -2,8 +2,10 @@ import Archive
 import Basics
 import CommitLog
 import FoundationEssentials
+import LogFormat
 import Mirror
 import ProgLogClient
+import ReplicatedState
 import Synchronization
 
 /// Brings one topic from a backup into a running cluster, with its offsets.

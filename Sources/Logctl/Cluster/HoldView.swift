@@ -1,5 +1,6 @@
 import Archive
 import CommitLog
+import LogFormat
 import ProgLogClient
 
 /// The hold of a cluster, and what is wrong with it or with erasure.

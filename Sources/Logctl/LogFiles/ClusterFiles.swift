@@ -1,7 +1,9 @@
 import ArgumentParser
 import CommitLog
+import LogFormat
 import ProgLogAPI
 import ProgLogClient
+import ReplicatedState
 
 /// Shows what each member has on its disk.
 struct LogStatusCommand: AsyncParsableCommand {

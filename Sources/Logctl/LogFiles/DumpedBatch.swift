@@ -1,5 +1,5 @@
-import CommitLog
 import FoundationEssentials
+import LogFormat
 import NIOCore
 
 /// A batch as `logctl log dump` shows it.

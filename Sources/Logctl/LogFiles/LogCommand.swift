@@ -1,6 +1,7 @@
 import ArgumentParser
 import Basics
 import CommitLog
+import LogFormat
 
 /// Commands on the files of a log, without a server.
 struct LogCommand: ParsableCommand {

@@ -1,5 +1,6 @@
 import ArgumentParser
 import CommitLog
+import LogFormat
 
 /// Prints the batches of a log, or their records.
 struct LogDumpCommand: ParsableCommand {

@@ -1,5 +1,6 @@
 import ArgumentParser
 import CommitLog
+import LogFormat
 
 /// Mends a log that no server has open.
 struct LogRepairCommand: ParsableCommand {

@@ -2,7 +2,9 @@ import Archive
 import ArgumentParser
 import Basics
 import CommitLog
+import LogFormat
 import NIOCore
+import ReplicatedState
 
 /// Reads all of a log and says what is wrong.
 struct LogVerifyCommand: AsyncParsableCommand {

@@ -1,5 +1,6 @@
 import Archive
 import CommitLog
+import LogFormat
 import ProgLogAPI
 import ProgLogClient
 

@@ -1,10 +1,11 @@
 import ArgumentParser
-import CommitLog
 import KafkaClient
+import LogFormat
 import Mirror
 import MirrorMessages
 import ProgLogAPI
 import ProgLogClient
+import ReplicatedState
 
 /// The arguments that all mirror commands take.
 struct MirrorArguments: ParsableArguments {

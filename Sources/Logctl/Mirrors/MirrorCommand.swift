@@ -1,7 +1,8 @@
 import ArgumentParser
-import CommitLog
+import LogFormat
 import Mirror
 import ProgLogClient
+import ReplicatedState
 import Synchronization
 
 /// Moving in from Kafka.

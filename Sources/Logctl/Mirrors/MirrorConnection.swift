@@ -1,10 +1,11 @@
-import CommitLog
 import GRPCCore
 import KafkaClient
+import LogFormat
 import Mirror
 import MirrorMessages
 import ProgLogAPI
 import ProgLogClient
+import ReplicatedState
 import SwiftProtobuf
 
 /// One mirror of a cluster, over gRPC.

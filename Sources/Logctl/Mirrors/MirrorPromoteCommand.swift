@@ -1,7 +1,8 @@
 import ArgumentParser
-import CommitLog
+import LogFormat
 import Mirror
 import ProgLogAPI
+import ReplicatedState
 
 struct MirrorPromoteCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(

@@ -1,9 +1,10 @@
 import ArgumentParser
-import CommitLog
 import KafkaClient
+import LogFormat
 import Mirror
 import MirrorMessages
 import ProgLogAPI
+import ReplicatedState
 
 struct MirrorStatusCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(

@@ -1,5 +1,6 @@
 import Archive
-import CommitLog
+import LogFormat
+import S3
 
 /// The periods that an archive can restore, read with the caller's own credentials for S3.
 struct BackupsSource: Sendable {

@@ -1,7 +1,9 @@
 import CommitLog
 import FoundationEssentials
 import HTTPTypes
+import LogFormat
 import ProgLogClient
+import ReplicatedState
 
 /// Topics as the caller may see them. The page turns counts into rates.
 struct TopicsSource: Sendable {

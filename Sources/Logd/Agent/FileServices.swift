@@ -1,6 +1,7 @@
 import Archive
 import NIOPosix
 import Replication
+import S3
 import ServiceLifecycle
 
 /// Merges, repairs and scrubs until the group stops.

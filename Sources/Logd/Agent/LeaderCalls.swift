@@ -1,13 +1,14 @@
 import Broker
-import CommitLog
 import FoundationEssentials
 import GRPCServices
 import KafkaServer
+import LogFormat
 import Logging
 import NIOCore
 import ProgLogAPI
 import ProgLogClient
 import RPCServer
+import ReplicatedState
 import SwiftProtobuf
 
 private typealias ForwardedMessage = Proglog_Admin_V1_ForwardKafkaRequestRequest

@@ -2,6 +2,7 @@ import Certificates
 import CommitLog
 import Glibc
 import Gossip
+import LogFormat
 
 /// Why a node cannot start, or go on, in one line: what was wrong, where, and what to do. The parts that fail know nothing of settings,
 /// and a user of little else.

@@ -10,6 +10,7 @@ import Gossip
 import HTTPAPI
 import Hummingbird
 import KafkaServer
+import LogFormat
 import Logging
 import NIOCore
 import NIOPosix
@@ -18,6 +19,7 @@ import ProgLogClient
 import RPCServer
 import Raft
 import ReplicaInterface
+import ReplicatedState
 import Replication
 import ServiceLifecycle
 import Telemetry

@@ -3,6 +3,7 @@ import Broker
 import CommitLog
 import GRPCServices
 import KafkaServer
+import LogFormat
 import Logging
 import NIOCore
 import Peers
@@ -10,6 +11,7 @@ import ProgLogAPI
 import RPCServer
 import Raft
 import ReplicaInterface
+import ReplicatedState
 import Replication
 import ServiceLifecycle
 import Telemetry

@@ -1,5 +1,7 @@
 import CommitLog
+import LogFormat
 import Raft
+import ReplicatedState
 
 /// Determines a node's name. The data directory decides: a member is identified by name and incarnation, so under
 /// another name the node would not be a member.

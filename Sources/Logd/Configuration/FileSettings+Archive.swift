@@ -1,6 +1,7 @@
 import Archive
 import ConfigFiles
 import Replication
+import S3
 
 extension FileSettings {
   /// With the region and the endpoint that the environment names.

@@ -3,6 +3,7 @@ import Certificates
 import CommitLog
 import ConfigFiles
 import Gossip
+import LogFormat
 import Logging
 import Replication
 import Telemetry

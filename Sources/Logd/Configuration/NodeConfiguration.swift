@@ -3,6 +3,7 @@ package import Broker
 package import CommitLog
 import ConfigFiles
 package import HTTPAPI
+import LogFormat
 package import Logging
 import Raft
 import Replication

@@ -1,5 +1,7 @@
 import CommitLog
+import LogFormat
 import Raft
+import ReplicatedState
 import Replication
 
 extension SettingKey {

@@ -1,5 +1,6 @@
-import CommitLog
+import LogFormat
 import ReplicaInterface
+import ReplicatedState
 import Replication
 
 extension SharedSettings {

@@ -1,10 +1,11 @@
 import Basics
 import Broker
-import CommitLog
 import ConfigFiles
 import Gossip
+import LogFormat
 import Raft
 import ReplicaInterface
+import ReplicatedState
 
 /// The Serf tags with which a node describes itself in gossip. A Serf agent that is not one of our nodes has none of
 /// them, and is not a member of any log.

@@ -1,8 +1,9 @@
 import Broker
-import CommitLog
 import CoreMetrics
+import LogFormat
 import NIOCore
 import ReplicaInterface
+import ReplicatedState
 import ServiceLifecycle
 
 /// Shows what copiers report. Only the leader has these series.

@@ -1,6 +1,7 @@
 import Broker
-import CommitLog
+import LogFormat
 import NIOCore
+import ReplicatedState
 import Telemetry
 
 /// The series of topics and groups for one scrape, within `max-metric-series`. A value without I/O.

@@ -1,4 +1,4 @@
-import CommitLog
+import LogFormat
 
 /// The commit index (paper §5.3, §5.4): a leader advances it by counting disks, and everybody else learns it from the leader.
 extension RaftCore {

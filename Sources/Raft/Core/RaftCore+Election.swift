@@ -1,5 +1,5 @@
 import Basics
-import CommitLog
+import LogFormat
 
 /// The votes of an election, or of its trial run.
 struct Ballot: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import CommitLog
+import LogFormat
 
 /// A follower's knowledge of its leader.
 struct Following: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import CommitLog
+import LogFormat
 
 /// The invariants that must hold after every event, in production too: a node that finds itself wrong stops before
 /// others believe it.

@@ -1,4 +1,4 @@
-import CommitLog
+import LogFormat
 
 /// A disk that has lost entries after they were acknowledged: a file was shortened, or put back from a snapshot.
 ///

@@ -1,4 +1,4 @@
-import CommitLog
+import LogFormat
 
 /// One change of one member at a time (thesis §4.1).
 extension RaftCore {

@@ -1,4 +1,4 @@
-import CommitLog
+import LogFormat
 
 extension RaftCore {
   @inline(__always)

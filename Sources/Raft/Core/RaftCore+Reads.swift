@@ -1,4 +1,4 @@
-import CommitLog
+import LogFormat
 
 /// ReadIndex (thesis §6.4): a read that sees everything acknowledged before it began, without an entry of its own and without
 /// trust in clocks.

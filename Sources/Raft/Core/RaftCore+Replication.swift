@@ -1,4 +1,4 @@
-import CommitLog
+import LogFormat
 
 /// Proposals, and sending the log: pipelined, bounded in bytes, and back to where the logs agree in a few steps (paper §5.3; thesis
 /// §10.2.1).

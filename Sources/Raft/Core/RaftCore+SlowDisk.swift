@@ -1,4 +1,4 @@
-import CommitLog
+import LogFormat
 
 /// A disk that is neither up nor down. Heartbeats never wait for a disk, so no election would replace such a leader.
 extension RaftCore {

@@ -1,4 +1,4 @@
-package import CommitLog
+package import LogFormat
 
 /// A node's view of its cluster, for administrators and metrics.
 package struct Status: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import CommitLog
+import LogFormat
 
 /// Whether the log takes batches.
 enum LogSpace: Hashable, Sendable {

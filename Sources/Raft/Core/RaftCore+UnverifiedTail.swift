@@ -1,4 +1,4 @@
-import CommitLog
+import LogFormat
 
 /// Elections after a loss of power; see ``UnverifiedTail``.
 extension RaftCore {

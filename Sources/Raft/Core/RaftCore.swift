@@ -1,5 +1,5 @@
 import Basics
-package import CommitLog
+package import LogFormat
 
 /// Raft (Ongaro and Ousterhout, 2014; Ongaro's thesis, 2014) as a value: an event goes in, actions come out.
 ///

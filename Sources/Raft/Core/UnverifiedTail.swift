@@ -1,4 +1,4 @@
-import CommitLog
+import LogFormat
 
 /// The end of a log after a loss of power. A last write that the disk has damaged or dropped looks the same as one that never
 /// finished, so the node cannot tell whether it has acknowledged more than it has.

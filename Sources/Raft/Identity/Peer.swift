@@ -1,4 +1,4 @@
-package import CommitLog
+package import LogFormat
 
 /// The name of a node, unique in its cluster and the same for as long as the node is meant to be the same: `--node-name`.
 package struct NodeID: Hashable, Sendable, Comparable, CustomStringConvertible {

@@ -1,4 +1,4 @@
-package import CommitLog
+package import LogFormat
 
 /// An action that a shell carries out for a core, in order. Writes go to the disk one after the other;
 /// ``Event/written(_:)`` follows each.

@@ -1,4 +1,4 @@
-import CommitLog
+import LogFormat
 
 /// One line each, as the transcripts of tests and simulations show them.
 extension Message: CustomStringConvertible {

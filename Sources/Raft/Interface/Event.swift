@@ -1,4 +1,4 @@
-package import CommitLog
+package import LogFormat
 
 /// Names a proposal, a change or a read of the shell's, in its answer.
 package struct RequestID: Hashable, Sendable {

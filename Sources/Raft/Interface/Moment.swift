@@ -1,5 +1,5 @@
 import Basics
-package import CommitLog
+package import LogFormat
 
 /// A point on a clock that only goes forward, and only while the machine runs: nanoseconds from any beginning.
 package struct Instant: Hashable, Comparable, Sendable {

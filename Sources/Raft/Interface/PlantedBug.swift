@@ -1,5 +1,3 @@
-import CommitLog
-
 /// Bugs that other implementations had, to show that the tests and the simulation find them.
 ///
 /// Only builds with the condition PLANTED_BUGS can switch one on, by `Settings.plantedBugs`; release builds lack it.

@@ -1,4 +1,4 @@
-import CommitLog
+import LogFormat
 
 /// Compares a leader's disk with those of the other voters, by timing one entry at a time on both sides.
 ///

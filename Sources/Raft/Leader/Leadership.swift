@@ -1,5 +1,5 @@
-import CommitLog
 import DequeModule
+import LogFormat
 
 /// A change of members that waits for its entry to be committed.
 struct PendingChange: Hashable, Sendable {

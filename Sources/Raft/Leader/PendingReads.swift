@@ -1,5 +1,5 @@
-import CommitLog
 import DequeModule
+import LogFormat
 
 /// A read that waits until a quorum has confirmed that its leader still leads (thesis §6.4).
 struct PendingRead: Hashable, Sendable {

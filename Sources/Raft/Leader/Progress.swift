@@ -1,5 +1,5 @@
-import CommitLog
 import DequeModule
+import LogFormat
 
 /// A leader's view of one follower's log, and of the entries in flight to it.
 struct Progress: Sendable {

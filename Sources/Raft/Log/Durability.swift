@@ -1,5 +1,5 @@
-package import CommitLog
 import DequeModule
+package import LogFormat
 
 /// Names a write that the shell was asked for. The shell carries writes out in their order.
 package struct WriteID: Hashable, Comparable, Sendable {

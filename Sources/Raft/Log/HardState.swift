@@ -1,4 +1,4 @@
-package import CommitLog
+package import LogFormat
 package import NIOCore
 
 /// The state that a node must not forget (paper, figure 2): on disk before any answer that rests on it.

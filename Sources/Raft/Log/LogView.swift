@@ -1,5 +1,5 @@
-import CommitLog
 import DequeModule
+import LogFormat
 
 /// The core's view of its log: where it starts and ends, the terms between, and the batches that are not on disk yet.
 /// The log itself is the shell's.

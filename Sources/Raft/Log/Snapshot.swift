@@ -1,4 +1,4 @@
-package import CommitLog
+package import LogFormat
 package import NIOCore
 
 /// Where a log starts and what followed from everything before: metadata only, for the data are the batches from there on.

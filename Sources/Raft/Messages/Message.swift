@@ -1,4 +1,4 @@
-package import CommitLog
+package import LogFormat
 
 /// A message between nodes. Each is fenced by its term and may be lost, doubled, delayed or reordered.
 package enum Message: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import CommitLog
+import LogFormat
 package import NIOCore
 
 /// Messages between peers as bytes: frames, one after the other. All integers are little-endian; see docs/formats.md.

@@ -1,11 +1,13 @@
 package import Archive
 import CommitLog
 import CoreMetrics
+import LogFormat
 import Logging
 import NIOCore
 package import NIOPosix
 import Raft
 import ReplicaInterface
+import ReplicatedState
 import Synchronization
 
 /// The shell of ``Archiver`` and ``ArchiveHealth``, for as long as this node leads. It also opens the store for stored files.

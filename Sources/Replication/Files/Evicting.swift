@@ -1,7 +1,10 @@
 import Archive
 import CommitLog
 import CoreMetrics
+import LogFormat
+import PlantedFaults
 import ReplicaInterface
+import ReplicatedState
 
 /// The shell of ``TierPolicy`` on every member: removes its copies of stored files.
 ///

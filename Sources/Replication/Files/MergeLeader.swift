@@ -1,7 +1,10 @@
 package import CommitLog
+package import LogFormat
 package import NIOCore
+import PlantedFaults
 package import Raft
 package import ReplicaInterface
+package import ReplicatedState
 
 /// A leader's decision logic for merges: the members' reports and the time in, actions out. A value without I/O.
 ///

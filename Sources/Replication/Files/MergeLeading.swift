@@ -1,9 +1,11 @@
 import CommitLog
 import CoreMetrics
+import LogFormat
 import Logging
 import NIOCore
 import Raft
 import ReplicaInterface
+import ReplicatedState
 
 /// The shell of ``MergeLeader``: asks the members what they have, runs the planner, and commits what was decided.
 struct MergeLeading {

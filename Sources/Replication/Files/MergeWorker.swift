@@ -1,10 +1,12 @@
 import Archive
 import CommitLog
 import CoreMetrics
+import LogFormat
 import Logging
 import NIOCore
 import Raft
 import ReplicaInterface
+import ReplicatedState
 import Synchronization
 
 /// The shell of ``FileKeeper`` on every member: paces its merges, fetches what it lacks, and removes segments.

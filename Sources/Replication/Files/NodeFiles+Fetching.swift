@@ -1,6 +1,7 @@
-import CommitLog
+import LogFormat
 import NIOCore
 import ReplicaInterface
+import ReplicatedState
 import Synchronization
 
 /// Getting files from other members.

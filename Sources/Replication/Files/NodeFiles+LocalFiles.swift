@@ -1,8 +1,10 @@
 import Archive
 package import CommitLog
+package import LogFormat
 package import NIOCore
 import Raft
 package import ReplicaInterface
+import ReplicatedState
 import Synchronization
 
 extension NodeFiles: LocalFiles {

@@ -1,9 +1,11 @@
 import Archive
 package import CommitLog
+import LogFormat
 package import Logging
 import NIOCore
 import Raft
 package import ReplicaInterface
+import ReplicatedState
 import Synchronization
 
 /// All that a node does with files beside its event loop: merging, fetching, planning, scrubbing, repairing and sharing the hold, each in

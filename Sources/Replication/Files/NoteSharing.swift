@@ -1,6 +1,7 @@
 import Archive
 import CommitLog
 import CoreMetrics
+import LogFormat
 import Logging
 import NIOCore
 import Raft

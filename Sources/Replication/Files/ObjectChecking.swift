@@ -1,7 +1,8 @@
 import Archive
-import CommitLog
+import LogFormat
 import NIOCore
 import ReplicaInterface
+import ReplicatedState
 
 /// On every member: finds out whether known faults are over, and whether it can still read objects at all.
 struct ObjectChecking {

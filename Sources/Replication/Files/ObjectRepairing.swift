@@ -1,10 +1,12 @@
 import Archive
 import CommitLog
 import CoreMetrics
+import LogFormat
 import Logging
 import NIOCore
 import Raft
 import ReplicaInterface
+import ReplicatedState
 
 /// On a leader: uploads the stored files again whose objects are faulty, from its own disk, another member's, or the archive's
 /// entries.

@@ -1,8 +1,9 @@
 import Archive
-import CommitLog
 import CoreMetrics
+import LogFormat
 import NIOCore
 import ReplicaInterface
+import ReplicatedState
 
 /// On a leader: reads every byte in object storage, as slowly and as often as ``Scrubbing`` reads the disk. The sooner damage is
 /// found, the likelier the archive still has the entries to repair it.

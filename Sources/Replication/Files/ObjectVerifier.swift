@@ -1,7 +1,8 @@
 import Archive
-import CommitLog
 import CoreMetrics
+import LogFormat
 import ReplicaInterface
+import ReplicatedState
 
 /// Reads the objects of stored files with this member's credentials, and keeps its ``RemoteFaults`` current.
 ///

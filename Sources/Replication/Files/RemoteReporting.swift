@@ -1,8 +1,10 @@
 import Archive
 import CommitLog
 import CoreMetrics
+import LogFormat
 import Logging
 import ReplicaInterface
+import ReplicatedState
 
 /// Keeps a node's ``RemoteStatus``, its metrics and its file of findings current. It asks the store nothing, so a store that hangs
 /// does not stop it.

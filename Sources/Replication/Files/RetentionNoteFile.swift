@@ -1,4 +1,5 @@
 import CommitLog
+import LogFormat
 import Logging
 import Synchronization
 

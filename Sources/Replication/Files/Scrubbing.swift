@@ -1,8 +1,10 @@
 import CommitLog
 import CoreMetrics
+import LogFormat
 import Logging
 import NIOCore
 import ReplicaInterface
+import ReplicatedState
 
 /// Reads all segments and merged files, slowly and again and again, so that damage is repaired before a second copy has some too.
 struct Scrubbing {

@@ -1,5 +1,6 @@
 import CommitLog
 import CoreMetrics
+import LogFormat
 import Logging
 import NIOCore
 import Raft

@@ -1,7 +1,9 @@
 import Archive
 import CommitLog
+import LogFormat
 import NIOCore
 import ReplicaInterface
+import ReplicatedState
 
 /// On a leader: uploads the files that are to leave the disks, copies borrowed ones, and commits where they are.
 struct Storing {

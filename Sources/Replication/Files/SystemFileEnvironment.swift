@@ -1,8 +1,10 @@
 import Basics
 package import CommitLog
 import Glibc
+import LogFormat
 package import NIOCore
 package import NIOPosix
+import ReplicatedState
 
 /// The threads and the disk of the machine.
 package struct SystemFileEnvironment: FileEnvironment {

@@ -1,5 +1,6 @@
-import CommitLog
+import LogFormat
 import ReplicaInterface
+import ReplicatedState
 
 /// The records that the calls in one turn of the event loop append to topics. They become one log entry, however many
 /// partitions they span: with an entry for each, a thousand topics would cost a thousand times as much as one.

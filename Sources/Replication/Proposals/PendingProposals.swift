@@ -1,5 +1,5 @@
-import CommitLog
 import DequeModule
+import LogFormat
 import NIOCore
 
 /// The uncommitted proposals that this node made as a leader, in log order. Tracks which of them a commit completes,

@@ -1,9 +1,10 @@
 import Basics
-import CommitLog
 import CoreMetrics
+import LogFormat
 import Logging
 import NIOCore
 import ReplicaInterface
+import ReplicatedState
 
 /// Keeps a leader's ``ProducerShares`` in step with its log, and reports them. Confined to the replica's event loop.
 final class ProducerQuota {

@@ -1,4 +1,5 @@
 import CommitLog
+import LogFormat
 
 /// A lasting state in which a leader refuses producers.
 enum ProducerRefusal: Hashable, Sendable, CustomStringConvertible {

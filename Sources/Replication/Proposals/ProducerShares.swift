@@ -1,6 +1,7 @@
-import CommitLog
 import DequeModule
+import LogFormat
 package import ReplicaInterface
+import ReplicatedState
 
 /// Finds the team of a topic and the user that writes to it; nil if the limits name none.
 package typealias TeamLookup = (_ topic: String, _ user: String?) -> UsageScope?

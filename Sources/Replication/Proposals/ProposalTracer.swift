@@ -1,4 +1,4 @@
-import CommitLog
+import LogFormat
 import Raft
 import Telemetry
 import Tracing

@@ -1,6 +1,7 @@
 import Basics
 import CommitLog
 import DequeModule
+import LogFormat
 import Raft
 import Telemetry
 import Tracing

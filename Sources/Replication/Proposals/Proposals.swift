@@ -1,8 +1,10 @@
-import CommitLog
 import CoreMetrics
+import LogFormat
 import NIOCore
+import PlantedFaults
 import Raft
 import ReplicaInterface
+import ReplicatedState
 import Telemetry
 
 /// Writes from the moment at which they are accepted until their callers are answered: the open turn of the event loop, the entries

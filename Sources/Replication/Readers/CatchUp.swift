@@ -1,5 +1,6 @@
-import CommitLog
+import LogFormat
 import NIOCore
+import ReplicatedState
 
 /// Whether a node gets what its leader commits. How far the leader was it learns from the answers to reads; that the rest does not come
 /// shows with time.

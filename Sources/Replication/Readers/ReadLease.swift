@@ -1,5 +1,5 @@
-import CommitLog
 import NIOCore
+import ReplicatedState
 
 /// Whether this node knows enough of the log to serve a compacted topic.
 ///

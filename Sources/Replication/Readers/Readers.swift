@@ -1,9 +1,10 @@
-import CommitLog
 import DequeModule
+import LogFormat
 import Logging
 import NIOCore
 import Raft
 import ReplicaInterface
+import ReplicatedState
 
 /// Readers that wait for a record or for the leader to confirm the end of the log (ReadIndex), and whether this node receives the
 /// entries that they wait for. Confined to the replica's event loop.

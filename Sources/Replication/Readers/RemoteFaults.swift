@@ -1,5 +1,5 @@
 import Archive
-import CommitLog
+import ReplicatedState
 
 /// The faults of object storage that one node's requests have found. A value without I/O.
 ///

@@ -1,8 +1,10 @@
 import Archive
 import CommitLog
 import CoreMetrics
+import LogFormat
 import NIOCore
 import ReplicaInterface
+import ReplicatedState
 import Synchronization
 
 /// The shell of ``ChunkCache``: repeats a read once the chunks that it lacked are loaded. No thread waits for the network.

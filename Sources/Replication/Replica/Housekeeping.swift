@@ -1,9 +1,11 @@
 import CommitLog
 import CoreMetrics
+import LogFormat
 import Logging
 import NIOCore
 import Raft
 import ReplicaInterface
+import ReplicatedState
 
 /// Removes segments from the front of the log, and is the only part of a node that does. It also keeps the clock of retention and
 /// counts the segments.

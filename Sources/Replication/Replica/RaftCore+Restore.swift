@@ -1,5 +1,8 @@
 import CommitLog
+import LogFormat
+import PlantedFaults
 import Raft
+import ReplicatedState
 
 /// A log that holds what this version cannot read.
 package struct RestoreError: Error, Equatable, CustomStringConvertible {

@@ -1,4 +1,5 @@
-package import CommitLog
+import LogFormat
+package import ReplicatedState
 
 /// Tells the broker which ACLs, users and quotas are committed.
 extension Replica {

@@ -1,9 +1,11 @@
 import CommitLog
 import CoreMetrics
+import LogFormat
 import Logging
 import NIOCore
 import Raft
 import ReplicaInterface
+import ReplicatedState
 
 /// Carries out the core's actions.
 extension Replica {

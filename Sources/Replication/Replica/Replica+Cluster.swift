@@ -1,8 +1,11 @@
 import CommitLog
+import LogFormat
 import Logging
 import NIOCore
+import PlantedFaults
 package import Raft
 package import ReplicaInterface
+import ReplicatedState
 
 /// The node in its cluster.
 extension Replica: ClusterControl {

@@ -1,8 +1,11 @@
 import CommitLog
 import CoreMetrics
+import LogFormat
 import Logging
 import NIOCore
+import PlantedFaults
 package import ReplicaInterface
+import ReplicatedState
 
 /// Carries out what ``Command/plan(in:status:)`` decides.
 extension Replica {

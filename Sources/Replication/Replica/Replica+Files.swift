@@ -1,7 +1,9 @@
 import CommitLog
+import LogFormat
 import NIOCore
 import Raft
 import ReplicaInterface
+import ReplicatedState
 
 /// A replica's view of merged files and the archive, confined to its event loop.
 struct FileState {

@@ -1,8 +1,10 @@
 import CommitLog
+import LogFormat
 import Logging
 import NIOCore
 import Raft
 package import ReplicaInterface
+import ReplicatedState
 
 /// Going on alone, in three steps of which each may be the last before a crash:
 ///

@@ -1,7 +1,9 @@
 package import CommitLog
+import LogFormat
 import Logging
 package import NIOCore
 import Raft
+import ReplicatedState
 
 extension Replica {
   /// Starts the tasks that no event triggers: time-outs, reports and retention. Call on `eventLoop`, and cancel the result when the

@@ -1,8 +1,9 @@
-import CommitLog
 import CoreMetrics
+import LogFormat
 package import NIOCore
 import Raft
 package import ReplicaInterface
+import ReplicatedState
 package import Telemetry
 
 /// Accepts or refuses records of `log`, and proposes the writes of a turn.

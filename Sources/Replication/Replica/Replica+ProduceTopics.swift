@@ -1,6 +1,9 @@
 import CommitLog
 import CoreMetrics
+import LogFormat
+import PlantedFaults
 package import ReplicaInterface
+import ReplicatedState
 package import Telemetry
 
 /// Accepts or refuses records of topics.

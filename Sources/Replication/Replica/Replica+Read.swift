@@ -1,9 +1,12 @@
 package import CommitLog
 import CoreMetrics
+package import LogFormat
 import Logging
 package import NIOCore
+import PlantedFaults
 import Raft
 package import ReplicaInterface
+package import ReplicatedState
 
 /// Reading what is committed.
 extension Replica: ReplicatedLog {

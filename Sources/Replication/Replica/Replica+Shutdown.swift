@@ -1,8 +1,9 @@
-import CommitLog
+import LogFormat
 import Logging
 import NIOCore
 import Raft
 import ReplicaInterface
+import ReplicatedState
 
 /// The end of a node: hand over, take no more, make durable what was taken, close.
 extension Replica {

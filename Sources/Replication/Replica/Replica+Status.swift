@@ -1,7 +1,8 @@
-import CommitLog
+import LogFormat
 package import NIOCore
 import Raft
 package import ReplicaInterface
+import ReplicatedState
 
 extension Replica {
   package var leaderStatus: LeaderStatus {

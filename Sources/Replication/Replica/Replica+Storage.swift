@@ -1,8 +1,10 @@
 import CommitLog
 import CoreMetrics
+import LogFormat
 import Logging
 import Raft
 import ReplicaInterface
+import ReplicatedState
 
 /// Handles the storage thread's events on the event loop.
 extension Replica {

@@ -1,9 +1,11 @@
 package import CommitLog
 import DequeModule
+package import LogFormat
 package import Logging
 package import NIOCore
 package import Raft
 package import ReplicaInterface
+import ReplicatedState
 package import Telemetry
 
 /// The log of one node, as its APIs and its cluster see it: the shell around a ``RaftCore``. It admits or refuses calls; what

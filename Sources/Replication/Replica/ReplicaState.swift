@@ -1,9 +1,11 @@
 import CommitLog
 import DequeModule
+import LogFormat
 import Logging
 import NIOCore
 import Raft
 import ReplicaInterface
+import ReplicatedState
 import Telemetry
 
 /// The mutable state of a replica, confined to its event loop.

@@ -1,4 +1,5 @@
 import CommitLog
+import LogFormat
 
 /// The time by which a node judges how old records are.
 ///

@@ -1,5 +1,7 @@
 import CommitLog
 import DequeModule
+import LogFormat
+import ReplicatedState
 
 /// The state derived from the core's batches, committed or not: topics, and the producers' batches, by which a leader
 /// recognizes a retry. It also has the log's start offset, once that is committed.

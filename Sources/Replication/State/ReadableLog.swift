@@ -1,5 +1,5 @@
-import CommitLog
 import DequeModule
+import LogFormat
 
 /// Up to where the log can be read: what is committed and on this disk.
 ///

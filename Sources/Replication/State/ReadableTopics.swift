@@ -1,6 +1,7 @@
-import CommitLog
 import DequeModule
+import LogFormat
 import ReplicaInterface
+import ReplicatedState
 
 /// The topics as readers may see them: what follows from the entries that can be read, which are committed and on this disk.
 ///

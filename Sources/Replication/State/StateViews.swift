@@ -1,5 +1,8 @@
 import CommitLog
+import LogFormat
+import PlantedFaults
 import ReplicaInterface
+import ReplicatedState
 
 /// The state that follows from a replica's log, in two views. Every change of the log is reported here, once. Confined to the
 /// replica's event loop.

@@ -1,6 +1,7 @@
 import Basics
 import CommitLog
 import CoreMetrics
+import LogFormat
 import NIOCore
 import Raft
 import ReplicaInterface

@@ -1,5 +1,6 @@
-import CommitLog
 import CoreMetrics
+import LogFormat
+import ReplicatedState
 
 /// Use and limit of the tables that have ``StateLimits``. Only a leader has these series: it alone counts active producers.
 struct TableGauges {

@@ -1,6 +1,7 @@
 import Archive
 import Foundation
 import NIOCore
+import S3
 import TestSupport
 import Testing
 

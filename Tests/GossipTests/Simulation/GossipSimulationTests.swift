@@ -1,5 +1,5 @@
 import Gossip
-import Simulation
+import GossipSimulator
 import TestSupport
 import Testing
 

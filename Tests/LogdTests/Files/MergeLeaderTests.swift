@@ -3,8 +3,10 @@ import Raft
 import Testing
 
 @testable import CommitLog
+@testable import LogFormat
 @testable import Logd
 @testable import ReplicaInterface
+@testable import ReplicatedState
 @testable import Replication
 
 @Suite("The leader's decisions about merges") struct MergeLeaderTests {

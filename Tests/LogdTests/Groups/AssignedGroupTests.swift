@@ -4,7 +4,9 @@ import TestSupport
 import Testing
 
 @testable import Broker
-@testable import CommitLog
+@testable import GroupProtocols
+@testable import LogFormat
+@testable import ReplicatedState
 
 @Suite struct AssignedGroupTests {
   private typealias Request = ConsumerGroupHeartbeatRequest

@@ -1,9 +1,11 @@
-import CommitLog
 import KafkaProtocol
+import LogFormat
 import NIOCore
+import ReplicatedState
 import Testing
 
 @testable import Broker
+@testable import GroupProtocols
 @testable import Logd
 
 @Suite struct ConsumerGroupTests {

@@ -2,6 +2,7 @@ import NIOCore
 import Testing
 
 @testable import Broker
+@testable import GroupProtocols
 
 @Suite struct ConsumerProtocolTests {
   @Test func `Messages have the bytes of Kafka's version 0`() {

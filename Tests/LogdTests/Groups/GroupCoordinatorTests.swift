@@ -1,12 +1,14 @@
-import CommitLog
 import KafkaProtocol
+import LogFormat
 import Logging
 import NIOCore
+import ReplicatedState
 import Synchronization
 import TestSupport
 import Testing
 
 @testable import Broker
+@testable import GroupProtocols
 @testable import Logd
 @testable import ReplicaInterface
 @testable import Replication

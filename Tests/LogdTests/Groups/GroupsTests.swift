@@ -2,13 +2,16 @@ import Authorization
 import Certificates
 import CommitLog
 import FoundationEssentials
+import LogFormat
 import Logging
 import NIOCore
+import ReplicatedState
 import Synchronization
 import TestSupport
 import Testing
 
 @testable import Broker
+@testable import GroupProtocols
 @testable import Logd
 @testable import ReplicaInterface
 @testable import Replication

@@ -1,6 +1,7 @@
-import CommitLog
 import HTTPTypes
+import LogFormat
 import ReplicaInterface
+import ReplicatedState
 import Testing
 
 @testable import HTTPAPI

@@ -1,4 +1,5 @@
-import CommitLog
+import LogFormat
+import ReplicatedState
 import Testing
 
 @testable import KafkaServer

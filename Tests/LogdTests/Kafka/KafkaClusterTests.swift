@@ -1,6 +1,7 @@
 import Basics
-import CommitLog
 import KafkaProtocol
+import LogFormat
+import ReplicatedState
 import Testing
 
 @testable import KafkaServer

@@ -1,5 +1,5 @@
-import CommitLog
 import NIOCore
+import ReplicatedState
 import Testing
 
 @testable import KafkaServer

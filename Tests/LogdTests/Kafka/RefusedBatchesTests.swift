@@ -1,5 +1,6 @@
-import CommitLog
 import KafkaProtocol
+import LogFormat
+import ReplicatedState
 import Testing
 
 @testable import KafkaServer

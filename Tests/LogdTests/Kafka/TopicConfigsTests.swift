@@ -1,5 +1,7 @@
 import Broker
 import CommitLog
+import LogFormat
+import ReplicatedState
 import Testing
 
 @testable import KafkaServer

@@ -2,8 +2,8 @@ import Authorization
 import Foundation
 import Testing
 
-@testable import CommitLog
 @testable import KafkaServer
+@testable import ReplicatedState
 
 @Suite struct UsersInLogTests {
   private static let salt = Array("a1b2c3d4e5f6g7h8i9j0k1l2m3".utf8)

@@ -6,6 +6,8 @@ import NIOEmbedded
 import Testing
 
 @testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
 @testable import Transport
 
 @Suite struct DescriptorBudgetTests {

@@ -1,6 +1,7 @@
-import CommitLog
+import LogFormat
 import NIOCore
 import ReplicaInterface
+import ReplicatedState
 import Testing
 
 @testable import Broker

@@ -3,6 +3,8 @@ import Testing
 
 @testable import Broker
 @testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
 
 /// The group `billing` reads the topic `orders`, which has two partitions.
 @Suite struct LagTrackerTests {

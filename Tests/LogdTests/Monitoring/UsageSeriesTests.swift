@@ -1,5 +1,6 @@
-import CommitLog
+import LogFormat
 import NIOCore
+import ReplicatedState
 import Telemetry
 import TestSupport
 import Testing

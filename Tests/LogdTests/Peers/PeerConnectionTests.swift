@@ -1,6 +1,7 @@
-import CommitLog
+import LogFormat
 import NIOCore
 import NIOEmbedded
+import ReplicatedState
 import Testing
 
 @testable import Logd

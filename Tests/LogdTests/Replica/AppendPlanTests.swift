@@ -1,5 +1,6 @@
-import CommitLog
+import LogFormat
 import NIOCore
+import ReplicatedState
 import Testing
 
 @testable import Broker

@@ -1,4 +1,6 @@
 import CommitLog
+import LogFormat
+import ReplicatedState
 import Testing
 
 @testable import Logd

@@ -4,7 +4,9 @@ import Testing
 import Tracing
 
 @testable import CommitLog
+@testable import LogFormat
 @testable import Logd
+@testable import ReplicatedState
 @testable import Replication
 
 @Suite("What becomes of a followed request")

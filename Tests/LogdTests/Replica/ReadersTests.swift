@@ -1,7 +1,8 @@
-import CommitLog
+import LogFormat
 import Logging
 import NIOCore
 import NIOPosix
+import ReplicatedState
 import Testing
 
 @testable import Logd

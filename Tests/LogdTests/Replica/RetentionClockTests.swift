@@ -1,4 +1,5 @@
 import CommitLog
+import LogFormat
 import Testing
 
 @testable import Logd

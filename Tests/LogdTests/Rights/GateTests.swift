@@ -6,7 +6,8 @@ import TestSupport
 import Testing
 
 @testable import Broker
-@testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
 
 @Suite struct GateTests {
   private static let model = """

@@ -1,8 +1,9 @@
 import Authorization
 import Broker
-import CommitLog
 import Foundation
 import KafkaProtocol
+import LogFormat
+import ReplicatedState
 import Testing
 
 /// Generates the tables of docs/rights.md. With `RECORD=1` it writes them.

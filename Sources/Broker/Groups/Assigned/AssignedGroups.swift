@@ -1,9 +1,11 @@
 import Basics
-import CommitLog
+import GroupProtocols
 import KafkaProtocol
+import LogFormat
 import Logging
 import NIOCore
 import ReplicaInterface
+import ReplicatedState
 
 /// The shell of the coordinator's ``AssignedGroup``s: writes their changes to the log, and holds each answer back until the group that it
 /// comes from is committed. So a partition is given only after its release is in the log, and the next leader knows all that was answered.

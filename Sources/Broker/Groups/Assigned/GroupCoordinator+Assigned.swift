@@ -1,5 +1,6 @@
-import CommitLog
+import GroupProtocols
 import KafkaProtocol
+import LogFormat
 import NIOCore
 import ReplicaInterface
 

@@ -1,8 +1,10 @@
 import Authorization
-import CommitLog
+import GroupProtocols
 package import KafkaProtocol
+import LogFormat
 import NIOCore
 import ReplicaInterface
+import ReplicatedState
 
 extension Groups {
   /// A heartbeat of the consumer protocol. A member needs the right to the group, and must be allowed to see the topics that it names.

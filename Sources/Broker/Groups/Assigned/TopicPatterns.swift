@@ -1,7 +1,8 @@
 import CRE2
-import CommitLog
+import LogFormat
 import NIOCore
 import ReplicaInterface
+import ReplicatedState
 
 /// Finds the topics that match the patterns of subscriptions, off the event loop. Call it on the event loop.
 final class TopicPatterns {

@@ -1,6 +1,7 @@
 import Broker
-import CommitLog
 import KafkaProtocol
+import LogFormat
+import ReplicatedState
 
 extension KafkaHandlers {
   func describeACLs(_ request: DescribeACLsRequest, _ call: KafkaCall) {

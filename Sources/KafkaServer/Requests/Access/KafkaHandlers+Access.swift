@@ -1,6 +1,6 @@
 import Broker
-import CommitLog
 import KafkaProtocol
+import ReplicatedState
 
 /// Helpers shared by the requests about ACLs, users and quotas.
 extension KafkaHandlers {

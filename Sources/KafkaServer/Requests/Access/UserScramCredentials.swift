@@ -1,7 +1,8 @@
 import Broker
-import CommitLog
 import KafkaProtocol
+import LogFormat
 import NIOCore
+import ReplicatedState
 
 extension KafkaHandlers {
   func describeUsers(_ request: DescribeUserScramCredentialsRequest, _ call: KafkaCall) {

@@ -1,6 +1,7 @@
 import Broker
-import CommitLog
 import KafkaProtocol
+import LogFormat
+import ReplicatedState
 
 extension KafkaHandlers {
   /// Nothing moves. From cluster version 3 on, the number of replicas in a valid assignment becomes the topic's replication factor, which

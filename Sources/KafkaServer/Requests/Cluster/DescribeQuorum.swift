@@ -1,8 +1,9 @@
 import Broker
-import CommitLog
 import KafkaProtocol
+import LogFormat
 import Raft
 import ReplicaInterface
+import ReplicatedState
 
 extension KafkaHandlers {
   /// The Raft log stands in for Kafka's metadata log, and its indexes for offsets.

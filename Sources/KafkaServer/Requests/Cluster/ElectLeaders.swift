@@ -1,6 +1,6 @@
 import Broker
-import CommitLog
 import KafkaProtocol
+import LogFormat
 
 extension KafkaHandlers {
   /// A request for all partitions gets those that needed an election: none. From version 3 on it lists their topics, as Kafka does.

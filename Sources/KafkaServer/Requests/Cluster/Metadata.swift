@@ -1,8 +1,9 @@
 import Authorization
 import Broker
-import CommitLog
 import KafkaProtocol
+import LogFormat
 import NIOCore
+import ReplicatedState
 
 extension KafkaHandlers {
   func describeTopics(_ request: MetadataRequest, _ call: KafkaCall) {

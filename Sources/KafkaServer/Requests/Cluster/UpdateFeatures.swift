@@ -1,6 +1,7 @@
 import Broker
-import CommitLog
 import KafkaProtocol
+import LogFormat
+import ReplicatedState
 
 extension KafkaHandlers {
   /// The levels follow from the cluster's version, and this request is offered only at the version that has the highest. So it changes

@@ -1,6 +1,8 @@
 import Broker
-import CommitLog
+import GroupProtocols
 import KafkaProtocol
+import LogFormat
+import ReplicatedState
 
 extension KafkaHandlers {
   func describeGroups(_ request: DescribeGroupsRequest, _ call: KafkaCall) {

@@ -1,6 +1,6 @@
 import Broker
-import CommitLog
 import KafkaProtocol
+import LogFormat
 
 extension KafkaHandlers {
   func deleteOffsets(_ request: OffsetDeleteRequest, _ call: KafkaCall) {

@@ -1,5 +1,6 @@
-import CommitLog
 import KafkaProtocol
+import LogFormat
+import ReplicatedState
 
 extension KafkaHandlers {
   func beginLogin(_ request: SaslHandshakeRequest, _ call: KafkaCall) {

@@ -1,4 +1,4 @@
-import CommitLog
+import LogFormat
 import ReplicaInterface
 
 /// Finds where a leader epoch ends in a partition: at the first batch of a later epoch, or else at the partition's end. A value: the shell reads.

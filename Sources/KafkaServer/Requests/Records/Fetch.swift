@@ -1,9 +1,10 @@
 import Authorization
 import Broker
-import CommitLog
 import KafkaProtocol
+import LogFormat
 import NIOCore
 import ReplicaInterface
+import ReplicatedState
 
 extension KafkaHandlers {
   func fetch(_ request: FetchRequest, _ call: KafkaCall) {

@@ -1,10 +1,11 @@
 import Authorization
 import Broker
-import CommitLog
 import CoreMetrics
 import KafkaProtocol
+import LogFormat
 import NIOCore
 import ReplicaInterface
+import ReplicatedState
 
 /// Reads for one Fetch request until ``FetchPlan`` has enough.
 final class FetchCall {

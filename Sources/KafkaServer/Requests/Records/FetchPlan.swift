@@ -1,4 +1,4 @@
-import CommitLog
+import LogFormat
 
 /// Tracks the batches that a Fetch request has got from its partitions, and decides what to read next. It is a value:
 /// the shell reads and waits.

@@ -2,6 +2,7 @@ import Authorization
 import Broker
 import CommitLog
 import KafkaProtocol
+import LogFormat
 import NIOCore
 import ReplicaInterface
 

@@ -2,8 +2,10 @@ import Authorization
 import Broker
 import CommitLog
 import KafkaProtocol
+import LogFormat
 import NIOCore
 import ReplicaInterface
+import ReplicatedState
 
 extension KafkaHandlers {
   /// Where a batch is in the request, and which producer it claims to be from.

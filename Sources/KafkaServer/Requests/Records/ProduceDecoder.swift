@@ -1,8 +1,9 @@
 import Broker
-import CommitLog
 import KafkaProtocol
+import LogFormat
 import NIOCore
 import RecordCompression
+import ReplicatedState
 
 /// Decodes and checks the batches of one Produce request, and bounds how much they decompress together. A value.
 ///

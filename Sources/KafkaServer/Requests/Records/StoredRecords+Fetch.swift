@@ -1,8 +1,9 @@
 import Broker
-import CommitLog
 import KafkaProtocol
+import LogFormat
 import NIOCore
 import ReplicaInterface
+import ReplicatedState
 
 extension [StoredRecords] {
   /// As batches of format 2, or as messages of format 1.

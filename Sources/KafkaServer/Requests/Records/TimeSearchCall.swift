@@ -1,6 +1,7 @@
 import Broker
 import CommitLog
 import KafkaProtocol
+import LogFormat
 import NIOCore
 import ReplicaInterface
 

@@ -1,5 +1,6 @@
-import CommitLog
 import KafkaProtocol
+import LogFormat
+import ReplicatedState
 
 extension KafkaHandlers {
   func replaceConfigs(_ request: AlterConfigsRequest, _ call: KafkaCall) {

@@ -1,8 +1,9 @@
 import Authorization
 import Broker
-import CommitLog
 import KafkaProtocol
+import LogFormat
 import ReplicaInterface
+import ReplicatedState
 
 extension KafkaHandlers {
   func deleteRecords(_ request: DeleteRecordsRequest, _ call: KafkaCall) {

@@ -1,6 +1,7 @@
 import Broker
-import CommitLog
 import KafkaProtocol
+import LogFormat
+import ReplicatedState
 
 extension KafkaHandlers {
   func deleteTopics(_ request: DeleteTopicsRequest, _ call: KafkaCall) {

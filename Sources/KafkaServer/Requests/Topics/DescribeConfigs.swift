@@ -1,9 +1,10 @@
 import Basics
 import Broker
-import CommitLog
 import KafkaProtocol
+import LogFormat
 import Raft
 import ReplicaInterface
+import ReplicatedState
 
 extension KafkaHandlers {
   func describeConfigs(_ request: DescribeConfigsRequest, _ call: KafkaCall) {

@@ -1,6 +1,7 @@
 import Broker
-import CommitLog
 import KafkaProtocol
+import LogFormat
+import ReplicatedState
 
 extension KafkaHandlers {
   func alterConfigs(_ request: IncrementalAlterConfigsRequest, _ call: KafkaCall) {

@@ -1,6 +1,7 @@
 import Broker
-import CommitLog
 import KafkaProtocol
+import LogFormat
+import ReplicatedState
 
 /// Helpers shared by the requests that create, change and delete topics.
 extension KafkaHandlers {

@@ -1,7 +1,8 @@
 import Broker
-import CommitLog
 import KafkaProtocol
+import LogFormat
 import ReplicaInterface
+import ReplicatedState
 
 extension KafkaHandlers {
   func listTransactions(_ request: ListTransactionsRequest, _ call: KafkaCall) {

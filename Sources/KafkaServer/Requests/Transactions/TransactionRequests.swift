@@ -1,7 +1,8 @@
 import Broker
-import CommitLog
 import KafkaProtocol
+import LogFormat
 import ReplicaInterface
+import ReplicatedState
 
 // Helpers shared by the transaction requests.
 

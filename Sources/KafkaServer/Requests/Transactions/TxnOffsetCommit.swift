@@ -1,6 +1,8 @@
 import Broker
-import CommitLog
+import GroupProtocols
 import KafkaProtocol
+import LogFormat
+import ReplicatedState
 import Synchronization
 
 extension KafkaHandlers {

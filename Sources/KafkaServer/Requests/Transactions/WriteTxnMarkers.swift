@@ -1,6 +1,7 @@
 import Broker
-import CommitLog
 import KafkaProtocol
+import LogFormat
+import ReplicatedState
 
 extension KafkaHandlers {
   /// A transaction ends in all its partitions at once, so the marker for one of them aborts all of it.

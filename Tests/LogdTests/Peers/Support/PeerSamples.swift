@@ -1,5 +1,6 @@
-import CommitLog
+import LogFormat
 import NIOCore
+import ReplicatedState
 
 @testable import Logd
 @testable import Peers

@@ -1,0 +1,38 @@
+/// Kafka's assignor `range`, which its Java client, librdkafka, Sarama and kafka-go offer by default.
+///
+/// Each topic is divided among its subscribers in runs of consecutive partitions. Topics with the same subscribers and as many
+/// partitions are divided alike, so one member gets the records of a key in all of them.
+package enum RangeAssignor {
+  static let name = "range"
+
+  package struct Subscriber {
+    var id: String
+    /// The instance ID of a static member.
+    var instance: String?
+    var topics: Set<String>
+
+    /// Static members come first, by instance: a restart changes their IDs, and is not to change their partitions.
+    fileprivate var rank: (Int, String) { instance.map { (0, $0) } ?? (1, id) }
+  }
+
+  /// - Parameter partitionCount: of a topic; 0 for one that is missing.
+  /// - Returns: by the member's ID, for those that get any partition.
+  static func assign(
+    _ subscribers: [Subscriber], partitionCount: (String) -> Int
+  ) -> [String: ConsumerProtocol.Assignment] {
+    var readers: [String: [String]] = [:]
+    for subscriber in subscribers.sorted(by: { $0.rank < $1.rank }) {
+      for topic in subscriber.topics { readers[topic, default: []].append(subscriber.id) }
+    }
+    var assignments: [String: ConsumerProtocol.Assignment] = [:]
+    for (topic, members) in readers {
+      let count = partitionCount(topic)
+      let (each, extra) = count.quotientAndRemainder(dividingBy: members.count)
+      for (position, member) in members.prefix(count).enumerated() {
+        let first = position * each + min(position, extra)
+        assignments[member, default: [:]][topic] = Array(first..<first + each + (position < extra ? 1 : 0))
+      }
+    }
+    return assignments
+  }
+}

@@ -1,0 +1,64 @@
+import NIOCore
+
+/// Batches that cover offsets without a record.
+extension TopicBatch {
+  /// Takes up offsets whose records are gone, so that a reader gets to `end`. Kafka's brokers leave such batches, too.
+  package init(emptyBefore end: Offset) { self.init(covering: Offset(end.rawValue - 1)..<end) }
+
+  /// The distance from a batch's first offset to its last has 31 bits.
+  package static let maximumSpan = UInt64(Int32.max)
+
+  /// A batch without records.
+  ///
+  /// - Parameter offsets: at least one, and at most ``maximumSpan``.
+  package init(covering offsets: Range<Offset>, leaderEpoch: Int32 = -1) {
+    self.init(offsets: offsets, leaderEpoch: leaderEpoch, timestamps: (-1, -1), count: 0, records: ByteBuffer())
+  }
+
+  /// Whether some of its offsets have no record.
+  var hasHoles: Bool { span > count }
+
+  /// For a batch without records, a commit marker at its last offset; nil for any other. No producer has the marker's ID, so it
+  /// ends no transaction.
+  ///
+  /// librdkafka moves a consumer's position over a marker, but not over an empty batch. A program that reads until its position is
+  /// the end offset would wait for ever once compaction has removed a partition's last marker or tombstone.
+  package var markerForEmptyBatch: TopicBatch? {
+    guard count == 0 else { return nil }
+    let marker = TransactionMarker(producer: ProducerEpoch(id: 0, epoch: 0), commits: true)
+    var bytes = TopicBatch(marker, timestamp: Timestamp(milliseconds: 0)).buffer.slice()
+    bytes.setInteger(nextOffset.rawValue - 1, at: TopicBatchLayout.baseOffset)
+    bytes.setInteger(leaderEpoch, at: TopicBatchLayout.leaderEpoch)
+    return TopicBatch(wellFormed: bytes)
+  }
+
+  init(
+    offsets: Range<Offset>, leaderEpoch: Int32, timestamps: (first: Int64, maximum: Int64), count: UInt32,
+    records: ByteBuffer
+  ) {
+    var bytes = ByteBufferAllocator().buffer(capacity: TopicBatchLayout.payload + records.readableBytes)
+    let lastDelta = Int32(truncatingIfNeeded: offsets.upperBound.rawValue - offsets.lowerBound.rawValue - 1)
+    bytes.writeMultipleIntegers(
+      offsets.lowerBound.rawValue, Int32(0), leaderEpoch, TopicBatchLayout.format, UInt32(0), UInt16(0))
+    bytes.writeMultipleIntegers(
+      lastDelta, timestamps.first, timestamps.maximum, TopicBatchLayout.noProducer, Int16(-1),
+      TopicBatchLayout.noSequence, count)
+    bytes.writeImmutableBuffer(records)
+    Self.seal(&bytes)
+    self.init(wellFormed: bytes)
+  }
+}
+
+extension ByteBuffer {
+  /// Calls `body` for each record. ``TopicBatch/recordPayload(limit:)`` must have checked the bytes.
+  package func forEachRecord(_ body: (TopicRecordFrame, UnsafeRawBufferPointer) -> Void) {
+    withUnsafeReadableBytes { bytes in
+      var position = 0
+      while position < bytes.count {
+        let frame = TopicRecords.frame(in: bytes, at: position)
+        body(frame, bytes)
+        position = frame.end
+      }
+    }
+  }
+}

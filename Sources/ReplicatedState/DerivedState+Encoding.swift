@@ -1,0 +1,193 @@
+import LogFormat
+package import NIOCore
+import PlantedFaults
+
+/// Checkpoints. docs/formats.md has the layout.
+extension DerivedState {
+  /// 1 MiB: a configuration names some dozens of members at most.
+  package static let maximumConfigurationBytes = 1 << 20
+  /// The maximum encoded size of the state of a cluster without topics.
+  package static let maximumLogBytes =
+    2 * (8 + 4 + maximumConfigurationBytes) + 8 + 4 + 16 * TermHistory.maximumRuns + ProducerTable.maximumEncodedBytes
+  package static let maximumEncodedBytes =
+    maximumLogBytes + 4 + TopicTable.maximumEncodedBytes + TopicProducers.maximumEncodedBytes
+    + GroupTable.maximumEncodedBytes + TransactionTable.maximumEncodedBytes + Manifest.maximumEncodedBytes
+    + AccessTable.maximumEncodedBytes + MirrorTable.maximumEncodedBytes + StateLimits.encodedBytes
+    + Manifest.maximumStoredBytes + Section.allCases.count * Section.headerBytes
+
+  /// The sections that follow the topics in a checkpoint of version 3, in this order. Each has its tag and its length
+  /// before it.
+  private enum Section: UInt32, CaseIterable {
+    case limits = 1
+    case manifest = 2
+    case producers = 3
+    case groups = 4
+    case transactions = 5
+    case access = 6
+    case mirrors = 7
+    /// Left out while no file is stored.
+    case storedFiles = 8
+
+    static let headerBytes = 8
+
+    /// Whether it grows with the number of clients, and may be left to a ``StateFile``.
+    var isLarge: Bool { ![.limits, .manifest, .mirrors, .storedFiles].contains(self) }
+  }
+
+  /// About what the large tables take in a checkpoint.
+  package var largeTableBytes: Int {
+    topicProducers.estimatedBytes + groups.byteCount + transactions.byteCount + access.byteCount
+  }
+
+  /// Without the append time, which stands in the segment's header.
+  package func encoded() -> ByteBuffer { encodedWithRows().bytes }
+
+  /// The same, and where the rows of partitions begin in it; 0 when there are none. A cluster of an earlier version has the bytes that
+  /// the releases of that version wrote.
+  package func encodedWithRows(omitsLargeTables: Bool = false) -> (bytes: ByteBuffer, partitionRows: Int) {
+    var buffer = encodedLog()
+    guard clusterVersion >= .topics else { return (buffer, 0) }
+    buffer.writeInteger(clusterVersion.rawValue, endianness: .little)
+    let rows = buffer.readableBytes
+    topics.encode(into: &buffer)
+    guard clusterVersion >= .version3 else {
+      for section in Self.version2Tables { encode(section, into: &buffer) }
+      return (buffer, rows)
+    }
+    for section in Section.allCases where !(omitsLargeTables && section.isLarge) {
+      if section == .storedFiles, manifest.stored.isEmpty { continue }
+      buffer.writeMultipleIntegers(section.rawValue, UInt32(0), endianness: .little)
+      let start = buffer.writerIndex
+      encode(section, into: &buffer)
+      buffer.setInteger(UInt32(buffer.writerIndex - start), at: start - 4, endianness: .little)
+    }
+    return (buffer, rows)
+  }
+
+  /// Version 2 has these behind the topics, without tags.
+  private static let version2Tables: [Section] = [.producers, .groups, .transactions, .manifest]
+
+  private func encode(_ section: Section, into buffer: inout ByteBuffer) {
+    switch section {
+    case .limits: buffer.writeImmutableBuffer(limits.encoded())
+    case .manifest: manifest.encode(into: &buffer)
+    case .producers: topicProducers.encode(into: &buffer)
+    case .groups: groups.encode(into: &buffer)
+    case .transactions: transactions.encode(into: &buffer)
+    case .access: access.encode(into: &buffer)
+    case .mirrors: mirrors.encode(into: &buffer)
+    case .storedFiles: buffer.writeStored(manifest.stored, of: manifest.files)
+    }
+  }
+
+  private mutating func decode(_ section: Section, from buffer: inout ByteBuffer) throws(TopicFormatError) {
+    switch section {
+    case .limits:
+      limits = try StateLimits(decoding: buffer)
+      buffer.moveReaderIndex(to: buffer.writerIndex)
+    case .manifest: manifest = try Manifest(from: &buffer)
+    case .producers: topicProducers = try TopicProducers(from: &buffer, limit: limits.producerPairs)
+    case .groups: groups = try GroupTable(from: &buffer, limit: limits.groupBytes)
+    case .transactions: transactions = try TransactionTable(from: &buffer, limit: limits.transactionBytes)
+    case .access: access = try AccessTable(from: &buffer)
+    case .mirrors: mirrors = try MirrorTable(from: &buffer, of: topics)
+    case .storedFiles: manifest.stored = try buffer.readStored(of: manifest.files)
+    }
+  }
+
+  private mutating func decodeTables(from buffer: inout ByteBuffer, omitsLargeTables: Bool) throws(TopicFormatError) {
+    topics = try TopicTable(from: &buffer)
+    guard clusterVersion >= .version3 else {
+      for section in Self.version2Tables { try decode(section, from: &buffer) }
+      return
+    }
+    for section in Section.allCases where !(omitsLargeTables && section.isLarge) {
+      if section == .storedFiles, buffer.readableBytes == 0 { continue }
+      let (tag, length): (UInt32, UInt32) = (try buffer.readNumber(), try buffer.readNumber())
+      guard tag == section.rawValue else { throw .invalid("section \(tag) is unknown, or out of order") }
+      guard var bytes = buffer.readSlice(length: Int(length)) else { throw .incomplete }
+      try decode(section, from: &bytes)
+      guard bytes.readableBytes == 0 else { throw .trailingBytes(bytes.readableBytes) }
+    }
+  }
+
+  private func encodedLog() -> ByteBuffer {
+    var buffer = ByteBuffer()
+    for configuration in [configuration, previousConfiguration] {
+      buffer.writeInteger(configuration?.index.rawValue ?? 0, endianness: .little)
+      buffer.writeInteger(UInt32(configuration?.payload.readableBytes ?? 0), endianness: .little)
+      if let payload = configuration?.payload { buffer.writeImmutableBuffer(payload) }
+    }
+    buffer.writeInteger(retainedFrom.rawValue, endianness: .little)
+    buffer.writeInteger(UInt32(terms.runs.count), endianness: .little)
+    for run in terms.runs {
+      buffer.writeMultipleIntegers(run.term.rawValue, run.start.rawValue, endianness: .little)
+    }
+    producers.encode(into: &buffer)
+    return buffer
+  }
+
+  /// With the append time, for a replica whose log starts with this state.
+  package func encodedForReplica() -> ByteBuffer {
+    var buffer = ByteBuffer()
+    buffer.writeInteger(maximumAppendTime.microseconds, endianness: .little)
+    buffer.writeImmutableBuffer(encoded())
+    return buffer
+  }
+
+  /// The maximum size of the result of ``encodedForReplica()``, in bytes.
+  package static let maximumReplicaBytes = 8 + maximumEncodedBytes
+
+  /// nil when the bytes are no such state.
+  package init?(decodingForReplica source: ByteBuffer) {
+    var buffer = source
+    guard let time = buffer.readInteger(endianness: .little, as: Int64.self) else { return nil }
+    self.init(decoding: buffer, maximumAppendTime: Timestamp(microseconds: time))
+    if PlantedMergeFault.shortSnapshot.isPlanted { manifest = Manifest() }
+  }
+
+  /// nil when the bytes are no state.
+  ///
+  /// - Parameter omitsLargeTables: as they were encoded. Those tables are empty then.
+  package init?(decoding source: ByteBuffer, maximumAppendTime: Timestamp, omitsLargeTables: Bool = false) {
+    var buffer = source
+    guard let newest = Self.readConfiguration(from: &buffer), let previous = Self.readConfiguration(from: &buffer),
+      newest.map({ $0.index > previous?.index ?? LogIndex(0) }) ?? (previous == nil),
+      let (retainedFrom, count) = buffer.readMultipleIntegers(endianness: .little, as: (UInt64, UInt32).self),
+      count <= TermHistory.maximumRuns
+    else { return nil }
+    var runs: [TermHistory.Run] = []
+    for _ in 0..<count {
+      guard let (term, start) = buffer.readMultipleIntegers(endianness: .little, as: (UInt64, UInt64).self) else {
+        return nil
+      }
+      runs.append(TermHistory.Run(term: Term(term), start: LogIndex(start)))
+    }
+    guard let terms = TermHistory(runs: runs), let producers = ProducerTable(from: &buffer) else { return nil }
+    if buffer.readableBytes > 0 {
+      guard let version = buffer.readInteger(endianness: .little, as: UInt32.self),
+        version >= ClusterVersion.topics.rawValue, version <= ClusterVersion.newest.rawValue
+      else { return nil }
+      clusterVersion = ClusterVersion(rawValue: version)
+      do throws(TopicFormatError) { try decodeTables(from: &buffer, omitsLargeTables: omitsLargeTables) } catch {
+        return nil
+      }
+      guard buffer.readableBytes == 0 else { return nil }
+    }
+    self.maximumAppendTime = maximumAppendTime
+    self.retainedFrom = Offset(retainedFrom)
+    self.terms = terms
+    self.producers = producers
+    configuration = newest
+    previousConfiguration = previous
+  }
+
+  /// nil when the bytes are none; the inner nil when there is no configuration.
+  private static func readConfiguration(from buffer: inout ByteBuffer) -> Configuration?? {
+    guard let (index, length) = buffer.readMultipleIntegers(endianness: .little, as: (UInt64, UInt32).self),
+      length <= maximumConfigurationBytes, index > 0 || length == 0, let payload = buffer.readSlice(length: Int(length))
+    else { return nil }
+    guard index > 0 else { return .some(nil) }
+    return Configuration(index: LogIndex(index), payload: ByteBuffer(bytes: payload.readableBytesView))
+  }
+}

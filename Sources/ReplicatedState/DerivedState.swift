@@ -1,0 +1,165 @@
+package import LogFormat
+package import NIOCore
+
+/// The state derived from a log's batches up to some index, which is needed without reading all of them.
+///
+/// Each segment begins with this state as it was there: opening a log reads the last segment only, a log that was cut from the
+/// front still knows it, and a cut from the back goes back to it.
+package struct DerivedState: Hashable, Sendable {
+  /// A batch of kind `configuration`.
+  package struct Configuration: Hashable, Sendable {
+    package var index: LogIndex
+    package var payload: ByteBuffer
+
+    package init(index: LogIndex, payload: ByteBuffer) {
+      self.index = index
+      self.payload = payload
+    }
+  }
+
+  /// The last batch of kind `configuration`, and the one before it: an uncommitted one may be cut off again.
+  package internal(set) var configuration: Configuration?
+  package internal(set) var previousConfiguration: Configuration?
+  /// Where each term begins, of before this place too.
+  package internal(set) var terms = TermHistory()
+  /// Records before this offset are kept by nobody, as the last batch of kind `retention` says.
+  package internal(set) var retainedFrom = Offset(0)
+  package internal(set) var producers = ProducerTable()
+  package internal(set) var clusterVersion = ClusterVersion.log
+  package internal(set) var topics = TopicTable()
+  package internal(set) var topicProducers = TopicProducers()
+  package internal(set) var groups = GroupTable()
+  package internal(set) var transactions = TransactionTable()
+  package internal(set) var access = AccessTable()
+  package internal(set) var mirrors = MirrorTable()
+  package internal(set) var manifest = Manifest()
+  /// Each table has a copy of its own limit.
+  package internal(set) var limits = StateLimits.version2 {
+    didSet {
+      topicProducers.storedLimit = limits.producerPairs
+      groups.limit = limits.groupBytes
+      transactions.limit = limits.transactionBytes
+    }
+  }
+  /// The latest append time of any batch. Clocks may go back, this does not.
+  package internal(set) var maximumAppendTime = Timestamp(microseconds: .min)
+
+  package init() {}
+
+  package mutating func apply(_ batch: RecordBatch) {
+    maximumAppendTime = max(maximumAppendTime, batch.appendTime)
+    terms.append(batch.term, at: batch.index)
+    switch batch.kind {
+    case .records where batch.hasTopicLayout:
+      applyTopics(of: batch)
+      if batch.holdsChanges { for change in batch.changes { apply(change, of: batch) } }
+    case .records:
+      producers.apply(batch)
+      if clusterVersion >= .topics { manifest.logBytes &+= UInt64(batch.byteCount) }
+    case .configuration:
+      previousConfiguration = configuration
+      // A copy: a slice would keep all the bytes alive that were read with it.
+      configuration = Configuration(index: batch.index, payload: ByteBuffer(bytes: batch.payload.readableBytesView))
+    case .retention: retainedFrom = max(retainedFrom, batch.retainedFrom ?? retainedFrom)
+    case .clusterVersion: begin(batch.clusterVersion ?? clusterVersion)
+    case .mergeChange:
+      guard let change = batch.mergeChange else { break }
+      if case .stored = change, clusterVersion < .version3 { break }
+      manifest.apply(change, at: batch.index, to: &topics)
+    case .noOperation: break
+    default:
+      // A leader proposes only what the cluster's version has, and every member can read that.
+      if let change = try? StateChange(kind: batch.kind, payload: batch.payload) { apply(change, of: batch) }
+    }
+  }
+
+  private mutating func begin(_ version: ClusterVersion) {
+    if clusterVersion < .version3, version >= .version3 { limits = .standard }
+    clusterVersion = max(clusterVersion, version)
+  }
+
+  private mutating func apply(_ change: StateChange, of entry: RecordBatch) {
+    switch change {
+    case .topic(let change):
+      apply(change, at: entry.appendTime)
+      switch change {
+      // An earlier plan may remove records that must now be kept.
+      case .alter, .softDelete, .undelete: manifest.revision = entry.index
+      case .create, .delete, .moveStarts: break
+      }
+    case .groups(let changes): groups.apply(changes, at: entry.appendTime)
+    case .transaction(let change):
+      if let committed = transactions.apply(change, at: entry.appendTime) {
+        groups.apply(committed, at: entry.appendTime)
+      }
+    case .access(let changes): if clusterVersion >= .version3 { access.apply(changes) }
+    case .limits(let new): if clusterVersion >= .version3 { limits = new }
+    case .mirror(let change): if clusterVersion >= .version3 { mirrors.apply(change, at: entry.index, to: &topics) }
+    }
+  }
+
+  package mutating func apply(_ change: TopicChange, at time: Timestamp = Timestamp(microseconds: 0)) {
+    topics.apply(change, at: time)
+    if case .delete = change {
+      topicProducers.removeDeleted(from: topics)
+      groups.removeDeleted(from: topics)
+      transactions.removeDeleted(from: topics)
+      mirrors.removeDeleted(from: topics)
+    }
+    retainedFrom = max(retainedFrom, topics.logStart)
+  }
+
+  private mutating func applyTopics(of entry: RecordBatch) {
+    let isCopied = entry.attributes.isCopied
+    if isCopied { mirrors.lastCopy = entry.index }
+    for (part, row) in zip(entry.topicParts, topics.rowIndices(of: entry.partitions)) {
+      topics.append(at: row, nextOffset: part.batch.nextOffset, bytes: part.batch.byteCount)
+      if part.batch.isTransactional,
+        let committed = transactions.apply(part.batch, to: part.partition, at: entry.appendTime)
+      {
+        groups.apply(committed, at: entry.appendTime)
+      }
+      // Another cluster's producers never write here, and its history would crowd out those that do.
+      guard !isCopied, let producer = part.batch.producer else { continue }
+      topicProducers.apply(
+        producer, to: part.partition, count: part.batch.count, baseOffset: part.batch.baseOffset,
+        appendTime: entry.appendTime)
+    }
+  }
+}
+
+extension RecordBatch {
+  package static func topicChange(_ change: TopicChange, timestamp: Timestamp) -> RecordBatch {
+    RecordBatch(kind: .topicChange, payload: change.encoded(), timestamp: timestamp)
+  }
+
+  /// The change in a batch of kind `topicChange`; nil for any other, and for one that a later version wrote.
+  package var topicChange: TopicChange? {
+    guard kind == .topicChange else { return nil }
+    do throws(TopicFormatError) { return try TopicChange(decoding: payload) } catch { return nil }
+  }
+
+  package static func groupChanges(_ changes: GroupChanges, timestamp: Timestamp) -> RecordBatch {
+    RecordBatch(kind: .groupChanges, payload: changes.encoded(), timestamp: timestamp)
+  }
+
+  /// The changes in a batch of kind `groupChanges`; nil for any other, and for one that a later version wrote.
+  package var groupChanges: GroupChanges? {
+    guard kind == .groupChanges else { return nil }
+    do throws(TopicFormatError) { return try GroupChanges(decoding: payload) } catch { return nil }
+  }
+
+  /// Records before that offset are no longer kept, on any replica.
+  package static func retention(from offset: Offset, timestamp: Timestamp) -> RecordBatch {
+    var payload = ByteBuffer()
+    payload.writeInteger(offset.rawValue, endianness: .little)
+    return RecordBatch(kind: .retention, payload: payload, timestamp: timestamp)
+  }
+
+  /// The start offset in a batch of kind `retention`; nil for any other.
+  package var retainedFrom: Offset? {
+    guard kind == .retention, payload.readableBytes == 8 else { return nil }
+    var payload = payload
+    return payload.readInteger(endianness: .little, as: UInt64.self).map { Offset($0) }
+  }
+}

@@ -1,0 +1,202 @@
+package import LogFormat
+
+/// Which merged files hold the records from before the log's needed entries, and the merge that changes this next.
+///
+/// It follows from the entries alone, so it is replaced in one step, is as durable as the log, and is the same on every replica.
+package struct Manifest: Hashable, Sendable {
+  /// 25 bytes each in every checkpoint. With files of the usual size this is room for 16 TiB.
+  package static let maximumFiles = 65_536
+
+  /// In the order in which they were made.
+  package internal(set) var files: [MergedFile] = []
+  /// The files that may leave the disks, and where object storage has them. No part of ``MergedFile``, whose equality decides merges.
+  package internal(set) var stored: [MergedFile: RemoteFolder] = [:]
+  /// The point of the last merge that was finished.
+  package internal(set) var generation = LogIndex(0)
+  /// The newest merge. It stays when it is finished, for replicas that have yet to carry it out.
+  package internal(set) var point: MergePoint?
+  package var marks: [PartitionNumber: CleanMark] = [:]
+  /// The last entry that changed this or a topic's settings. A plan that did not know of it is void.
+  package internal(set) var revision = LogIndex(0)
+  /// The total size of all batches of topic `log` since the cluster has had topics.
+  package var logBytes: UInt64 = 0
+
+  package var pending: MergePoint? { point?.index == generation ? nil : point }
+  package var bytes: UInt64 { files.reduce(0) { $0 &+ $1.bytes } }
+
+  /// The files as they were at ``point``.
+  package var filesAtPoint: [MergedFile] {
+    guard let point, pending == nil else { return files }
+    return files.filter { $0.point != point.index } + point.job.files
+  }
+
+  /// A change that does not fit what is there changes nothing.
+  mutating func apply(_ change: MergeChange, at index: LogIndex, to topics: inout TopicTable) {
+    revision = index
+    switch change {
+    case .endSegment: break
+    case .begin(let job):
+      guard pending == nil, job.entries.lowerBound == topics.neededFrom, job.entries.upperBound <= index,
+        Set(job.files).intersection(files).count == job.files.count
+      else { return }
+      point = MergePoint(job, at: index, topics)
+    case .finish(let finished, let outputs):
+      guard let point = pending, point.index == finished, outputs.allSatisfy({ $0.point == finished }) else { return }
+      let inputs = Set(point.job.files)
+      guard files.count - inputs.count + outputs.count <= Self.maximumFiles else { return self.point = nil }
+      files = files.filter { !inputs.contains($0) } + outputs
+      for file in inputs where stored[file] != nil { stored[file] = nil }
+      generation = finished
+      topics.neededFrom = max(topics.neededFrom, point.job.entries.upperBound)
+    case .abandon: if pending != nil { point = nil }
+    case .mark(let new): marks = marks.merging(new) { $1 }.filter { topics.partition($0.key) != nil }
+    case .stored(let folder, let named):
+      for file in Set(named).intersection(files) { stored[file] = folder }
+    }
+  }
+}
+
+/// One cluster's folder in an archive.
+package struct RemoteFolder: Hashable, Sendable, CustomStringConvertible {
+  /// `s3://BUCKET/FOLDER`, without a slash at its end.
+  package let url: String
+  package let name: String
+
+  package init(url: String, name: String) {
+    self.url = "s3://" + url.trimmingPrefix("s3://").split(separator: "/").joined(separator: "/")
+    self.name = name
+  }
+
+  package var description: String { "\(url)/\(name)" }
+}
+
+/// Names the content of a merged file, for ever.
+package struct MergedFile: Hashable, Sendable {
+  package static let suffix = ".merged"
+
+  /// The log index of the merge that made the file.
+  package var point: LogIndex
+  /// Among the files of that merge.
+  package var number: UInt32
+  package var retentionClass: RetentionClass
+  package var bytes: UInt64
+  /// The checksum of the file's directory, which holds the checksums of all the rest.
+  package var checksum: UInt32
+
+  package init(point: LogIndex, number: UInt32, retentionClass: RetentionClass, bytes: UInt64, checksum: UInt32) {
+    self.point = point
+    self.number = number
+    self.retentionClass = retentionClass
+    self.bytes = bytes
+    self.checksum = checksum
+  }
+}
+
+extension Sequence<MergedFile> {
+  /// In the order in which merges made them.
+  package var inMergeOrder: [MergedFile] { sorted { ($0.point, $0.number) < ($1.point, $1.number) } }
+}
+
+/// Partitions whose records live about equally long share files, so that most files expire as a whole.
+package struct RetentionClass: Hashable, Sendable {
+  package let rawValue: UInt8
+
+  package static let cluster = RetentionClass(rawValue: 0)
+  package static let compacted = RetentionClass(rawValue: 1)
+  static let sized = RetentionClass(rawValue: 2)
+
+  /// Ages share a class within a factor of four.
+  static func of(_ settings: TopicSettings) -> RetentionClass {
+    if settings.needsKeys { return .compacted }
+    if settings.retentionBytes != nil { return .sized }
+    guard let age = settings.retentionMilliseconds else { return .cluster }
+    return RetentionClass(rawValue: 3 + UInt8((age.bitWidth - age.leadingZeroBitCount) / 2))
+  }
+}
+
+/// Since `time`, no record before `offset` has had an older one with its key. Tombstones count their age from then.
+package struct CleanMark: Hashable, Sendable {
+  package var offset: Offset
+  package var time: Timestamp
+
+  package init(offset: Offset, time: Timestamp) {
+    self.offset = offset
+    self.time = time
+  }
+}
+
+/// A merge that a leader asks all replicas to carry out. Neither a replica's clock nor its settings have a part in the
+/// result.
+package struct MergeJob: Hashable, Sendable {
+  package struct Compaction: Hashable, Sendable {
+    /// Records from here on are left alone and replace none. No transaction before it is open.
+    package var end: Offset
+    /// Tombstones and transaction markers before it go.
+    package var tombstoneEnd: Offset
+
+    package init(end: Offset, tombstoneEnd: Offset) {
+      self.end = end
+      self.tombstoneEnd = tombstoneEnd
+    }
+  }
+
+  /// Begins with the first entry that is needed; may be empty.
+  package var entries: Range<LogIndex>
+  /// The entries count as appended within these, whatever their leaders' clocks said.
+  package var appendTimes: ClosedRange<Timestamp>
+  package var files: [MergedFile] = []
+  package var compactions: [PartitionNumber: Compaction] = [:]
+  package var now: Timestamp
+  /// A file is ended when it has this many bytes.
+  package var fileBytes: UInt64
+  /// Compaction stops in a partition once it has seen this many keys; a later merge goes on from there.
+  package var maximumKeys: UInt32
+
+  package init(entries: Range<LogIndex>, appendTimes: ClosedRange<Timestamp>, now: Timestamp, fileBytes: UInt64, maximumKeys: UInt32) {
+    self.entries = entries
+    self.appendTimes = appendTimes
+    self.now = now
+    self.fileBytes = fileBytes
+    self.maximumKeys = maximumKeys
+  }
+
+  /// Whether it only moves records from segments into files.
+  package var onlyMovesSegments: Bool { files.isEmpty && compactions.isEmpty }
+}
+
+/// A job, and the partitions as they were at its entry.
+package struct MergePoint: Hashable, Sendable {
+  package struct Partition: Hashable, Sendable {
+    package var start: Offset
+    package var retentionClass: RetentionClass
+  }
+
+  package var index: LogIndex
+  package var job: MergeJob
+  /// All that have records, and `log`. They come from the table and not from the plan, so no plan can forget one.
+  package var partitions: [PartitionNumber: Partition]
+}
+
+extension MergePoint {
+  fileprivate init(_ job: MergeJob, at index: LogIndex, _ topics: TopicTable) {
+    self.init(index: index, job: job, partitions: [.log: Partition(start: topics.logStart, retentionClass: .cluster)])
+    for partition in topics.partitions where partition.startOffset < partition.nextOffset {
+      guard let topic = topics.topic(of: partition.number) else { continue }
+      partitions[partition.number] = Partition(start: partition.startOffset, retentionClass: .of(topic.settings))
+    }
+    self.job.compactions = job.compactions.filter { partitions[$0.key]?.retentionClass == .compacted }
+  }
+}
+
+/// A change of the manifest, as an entry of the log has it.
+package enum MergeChange: Hashable, Sendable {
+  /// Every replica begins a segment with this entry, so that what is before it can go.
+  case endSegment
+  case begin(MergeJob)
+  /// A quorum has made these files.
+  case finish(point: LogIndex, [MergedFile])
+  case abandon
+  case mark([PartitionNumber: CleanMark])
+  /// These files are in that folder, so members may evict them; nil: members keep them again. Needs cluster version 3.
+  case stored(RemoteFolder?, [MergedFile])
+}

@@ -1,0 +1,35 @@
+import LogFormat
+
+/// The user-visible name of a topic. The rules are Kafka's, so that each name can be used by each kind of client.
+package struct TopicName: Comparable, Hashable, Sendable, CustomStringConvertible {
+  package static let maximumLength = 249
+  /// The topic that every cluster has. It is never created, changed or deleted.
+  package static let log = TopicName(unchecked: "log")
+
+  package let rawValue: String
+
+  package init(_ text: String) throws(TopicNameError) {
+    guard text != "." && text != ".." else { throw .dots(text) }
+    for (index, scalar) in text.unicodeScalars.enumerated() where !Self.isAllowed(scalar) {
+      throw .character(scalar, position: index + 1, name: text)
+    }
+    guard !text.isEmpty else { throw .empty }
+    guard text.utf8.count <= Self.maximumLength else { throw .tooLong(length: text.utf8.count) }
+    rawValue = text
+  }
+
+  private init(unchecked text: String) {
+    rawValue = text
+  }
+
+  private static func isAllowed(_ scalar: Unicode.Scalar) -> Bool {
+    switch scalar {
+    case "a"..."z", "A"..."Z", "0"..."9", ".", "_", "-": true
+    default: false
+    }
+  }
+
+  package var description: String { rawValue }
+
+  package static func < (left: TopicName, right: TopicName) -> Bool { left.rawValue < right.rawValue }
+}

@@ -1,0 +1,54 @@
+package import LogFormat
+
+/// The aborted transactions of one partition, as far as they are remembered.
+package struct Aborts: Hashable, Sendable {
+  /// Aborts whose markers lie before this offset are forgotten.
+  var horizon = Offset(0)
+  /// From the first record through the marker, in order, by producer.
+  package var ranges: [Int64: [Range<Offset>]] = [:]
+
+  package init() {}
+
+  var count: Int { ranges.values.reduce(0) { $0 + $1.count } }
+
+  var forgotten: Aborts { Aborts(horizon: ranges.values.compactMap(\.last?.upperBound).max() ?? horizon) }
+
+  package func contains(_ offset: Offset, of producer: Int64) -> Bool {
+    guard let ranges = ranges[producer] else { return false }
+    let index = ranges.sortedIndex { $0.upperBound <= offset }
+    return index < ranges.count && ranges[index].contains(offset)
+  }
+}
+
+/// Finds out which of some batches were aborted. A value: where ``Aborts`` has forgotten, it asks its caller to read on until the markers.
+package struct AbortSearch: Sendable {
+  package private(set) var batches: [(batch: TopicBatch, isAborted: Bool)] = []
+  /// Indexes in `batches`, by the producer whose next marker decides.
+  private var undecided: [Int64: [Int]] = [:]
+  private var end = Offset(0)
+  private let horizon: Offset
+
+  /// - Parameter read: consecutive batches from before the partition's stable end.
+  package init(_ read: some Sequence<TopicBatch>, _ aborts: Aborts) {
+    horizon = aborts.horizon
+    for batch in read {
+      var isAborted = false
+      if batch.isTransactional, let producer = batch.producer?.id {
+        isAborted = aborts.contains(batch.baseOffset, of: producer)
+        if !isAborted, batch.baseOffset < horizon { undecided[producer, default: []].append(batches.count) }
+      }
+      batches.append((batch, isAborted))
+      pass(batch)
+    }
+  }
+
+  /// Where to read on; nil when ``batches`` is the answer.
+  package var next: Offset? { undecided.isEmpty || end >= horizon ? nil : end }
+
+  /// Takes the batch at ``next``.
+  package mutating func pass(_ batch: TopicBatch) {
+    end = batch.nextOffset
+    guard !undecided.isEmpty, let marker = batch.marker else { return }
+    for index in undecided.removeValue(forKey: marker.producer.id) ?? [] { batches[index].isAborted = !marker.commits }
+  }
+}

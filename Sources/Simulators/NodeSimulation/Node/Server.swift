@@ -1,0 +1,136 @@
+import Authorization
+import Basics
+import Broker
+import Certificates
+import CommitLog
+import KafkaServer
+import LogFormat
+import Logging
+import NIOCore
+import Raft
+import ReplicaInterface
+import Replication
+
+/// The real server in a simulated process: what `NodeService` wires, without gRPC, HTTP, gossip and TLS.
+final class Server {
+  /// When a task beside the replica is cancelled and awaited.
+  enum Stage {
+    /// First of all, as merges are.
+    case beforeHandOver
+    /// After the last client has left, as the archive is.
+    case beforeLogCloses
+  }
+
+  private static let drainTimeout = TimeAmount.milliseconds(500)
+  /// As with the default shutdown timeout.
+  private static let handoverTimeout = Duration.seconds(5)
+
+  let process: SimulatedProcess
+  let log: Log
+  let replica: Replica
+  let broker: Broker
+  let logger: Logger
+  private let connections: NIOLoopBound<KafkaConnections>
+  private let handlers: KafkaHandlers
+  private let timers: [RepeatedTask]
+  private var tasks: [(end: Stage, task: Task<Void, Never>)] = []
+  private(set) var isStopping = false
+
+  /// Call it on the process's loop.
+  init(
+    host: Int, process: SimulatedProcess, log: Log, settings: NodeSettings, peers: PeerNetwork,
+    forwarder: any KafkaForwarder, logger: Logger
+  ) throws {
+    let configuration = Replica.Configuration(
+      maximumRecordBytes: 2048, raft: settings.raft,
+      initialClusterVersion: settings.versions == .three ? .version3 : .topics)
+    let replica = try Replica.start(
+      name: NodeID(Self.name(of: host)), log: log,
+      configuration: configuration, environment: process,
+      metrics: ReplicaMetrics(), health: ClusterHealth(), logger: logger)
+    replica.begin(
+      address: Self.peerAddress(of: host), transport: peers.attach(process, as: replica.peer, at: host, events: replica)
+    )
+    // Its lines about denials are limited by the real clock, so they would differ between replays.
+    let silent = Logger(label: "access") { _ in SwiftLogNoOpLogHandler() }
+    let gate = Gate(
+      access: settings.checksAccess ? AccessControl(policy: nil, subject: .commonName, logger: silent) : nil,
+      limiter: nil, addresses: ClientAddresses(path: nil, ownHost: Self.name(of: host)),
+      environment: process, logger: logger)
+    broker = Broker(log: replica, cluster: replica, gate: gate, groupTiming: NodeSettings.groupTiming, logger: logger)
+    let addresses = KafkaAddresses()
+    addresses.listen(at: HostPort(host: Self.name(of: host), port: 9092), rack: nil)
+    addresses.update((0..<settings.nodes).map { (Self.name(of: $0), ["kafka": Self.kafkaAddress(of: $0)]) })
+    handlers = KafkaHandlers(
+      broker: broker, addresses: addresses,
+      settings: KafkaHandlers.Settings(electionTimeout: settings.raft.electionTimeout, retention: settings.retention),
+      forwarder: forwarder, tracer: nil, logger: logger)
+    connections = NIOLoopBound(KafkaConnections(handlers), eventLoop: process.loop)
+    connections.value.startChecks()
+    timers = replica.startPeriodicTasks(retention: settings.retention, every: settings.retentionInterval)
+    (self.process, self.log, self.replica, self.logger) = (process, log, replica, logger)
+  }
+
+  static func name(of host: Int) -> String { "node-\(host)" }
+
+  static func kafkaAddress(of host: Int) -> String { "\(name(of: host)):9092" }
+
+  static func peerAddress(of host: Int) -> String { "\(name(of: host)):8400" }
+
+  var status: Raft.Status { process.loop.enter { replica.nodeStatus.raft } }
+
+  /// - Returns: false when the server no longer listens.
+  func accept(_ channel: any Channel, user: String?) -> Bool {
+    let principal = principal(user)
+    return !isStopping && (try? connections.value.accept(channel) { principal }) != nil
+  }
+
+  /// The principal that TLS would find in a client's certificate.
+  ///
+  /// - Parameter user: nil: an administrator.
+  func principal(_ user: String?) -> Principal? {
+    guard broker.gate.hasAccessRules else { return nil }
+    return Identity(subject: Subject(user ?? "admin"), profile: user == nil ? .admin : .client).map {
+      Principal(identity: $0)
+    }
+  }
+
+  /// For another member. A malformed request gets no answer.
+  func serve(_ request: ForwardedRequest, completion: @escaping (ByteBuffer) -> Void) {
+    let member = Caller(identity: Identity(subject: Subject("member"), profile: .node), address: nil)
+    try? handlers.serve(request, forwardedBy: member, completion: completion)
+  }
+
+  /// Runs a task beside the replica.
+  func run(until end: Stage, _ body: @escaping @Sendable () async -> Void) { tasks.append((end, process.spawn(body))) }
+
+  /// Stops in the order of the real server. Later calls do nothing.
+  ///
+  /// - Parameter exited: runs on the loop, with the error that closing the log ended in.
+  func stop(exited: @escaping ((any Error)?) -> Void) {
+    guard !isStopping else { return }
+    isStopping = true
+    let (loop, done) = (process.loop, process.loop.makePromise(of: Void.self))
+    loop.enter {
+      done.futureResult.assumeIsolated().whenComplete { [timers] result in
+        for timer in timers { timer.cancel() }
+        loop.isClosed = true
+        if case .failure(let error) = result { exited(error) } else { exited(nil) }
+      }
+    }
+    process.spawn { [replica, connections, tasks] in
+      func end(_ stage: Stage) async {
+        for (end, task) in tasks where end == stage { task.cancel() }
+        for (end, task) in tasks where end == stage { await task.value }
+      }
+      do {
+        await end(.beforeHandOver)
+        await replica.handOver(within: Self.handoverTimeout)
+        try await loop.flatSubmit { connections.value.drain(within: Self.drainTimeout) }.get()
+        await end(.beforeLogCloses)
+        try await replica.shutDown()
+        done.succeed()
+      } catch { done.fail(error) }
+    }
+  }
+}

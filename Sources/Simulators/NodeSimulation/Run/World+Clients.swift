@@ -1,0 +1,65 @@
+import Broker
+import LogFormat
+import NIOCore
+import Raft
+import ReplicatedState
+import Replication
+import SimulatorCore
+
+extension World: ClientWorld {
+  var now: NIODeadline { scheduler.now }
+
+  var bootstrapServers: [String] { cluster.nodes.map { Server.kafkaAddress(of: $0.host) } }
+
+  var checksAccess: Bool { cluster.settings.checksAccess }
+  var isTiered: Bool { cluster.settings.localBytes > 0 }
+
+  var lastinglyFaulty: [String] { lastingFault.victims.map { Server.kafkaAddress(of: $0.host) } }
+
+  var purgesEarly: Bool { files.purgesEarly }
+
+  var clockSkew: TimeAmount { .milliseconds(2 * Int64(cluster.settings.clockErrorMilliseconds)) }
+
+  var lastArrival: NIODeadline { cluster.clients.lastArrival }
+
+  var commitIndex: LogIndex { cluster.nodes.compactMap(\.server?.status.commitIndex).max() ?? LogIndex(0) }
+
+  func progress(of address: String) -> NodeProgress? {
+    let node = node(at: address)
+    return node.server.map { server in
+      NodeProgress(life: node.lives, applied: server.process.loop.enter { server.replica.appliedIndex })
+    }
+  }
+
+  func replaceLeader() { nemesis.replaceLeader() }
+
+  func random(below bound: Int) -> Int { scheduler.dice.below(bound) }
+
+  func schedule(in delay: TimeAmount, _ action: @escaping () -> Void) { scheduler.schedule(in: delay, action) }
+
+  func connect(
+    to address: String, as user: String?, receive: @escaping (ByteBuffer) -> Void, closed: @escaping () -> Void
+  ) -> any ClientConnection {
+    cluster.clients.connect(to: node(at: address).host, as: user, receive: receive, closed: closed)
+  }
+
+  func call<Answer>(
+    _ address: String, _ request: @escaping (Broker, Caller, @escaping (Answer) -> Void) -> Void,
+    completion: @escaping (Answer?) -> Void
+  ) {
+    let node = node(at: address)
+    cluster.clients.call(node.server, at: node.host, request, completion: completion)
+  }
+
+  private func node(at address: String) -> Node {
+    let host = bootstrapServers.firstIndex(of: address)
+    if host == nil { fail("metadata names the nodes", "a client was sent to \(address)") }
+    return cluster.nodes[host ?? 0]
+  }
+
+  func note(_ text: @autoclosure () -> String) { recorder.note(text()) }
+
+  func cover(_ situation: String) { recorder.cover(situation) }
+
+  func fail(_ check: String, _ what: String) { recorder.fail(check, what) }
+}

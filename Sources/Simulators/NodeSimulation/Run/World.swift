@@ -1,0 +1,188 @@
+import LogFormat
+import NIOCore
+package import PlantedFaults
+import RaftSimulator
+import ReplicatedState
+package import SimulatorCore
+
+#if DEBUG
+#else
+#endif
+#if PLANTED_BUGS
+package import Raft
+#endif
+
+/// One run: real nodes and simulated clients under faults, all on the calling thread and all from one seed.
+///
+/// The cluster forms, faults are injected, one may last while clients have to go on, everything heals, the clients must finish within a bound, and the nodes must agree.
+package final class World {
+  /// A broken promise.
+  package struct Failure: Error, CustomStringConvertible {
+    package let seed: UInt64
+    package let check: String
+    package let what: String
+    package let time: VirtualTime
+
+    package var description: String { "seed \(seed) at \(time) s: \(check): \(what)" }
+  }
+
+  package struct Outcome: Equatable, Sendable {
+    /// A hash of the times of all events, the bytes that clients received, and the log.
+    package let fingerprint: UInt64
+    package let events: Int
+    package let time: VirtualTime
+    /// How often each situation was reached.
+    package let coverage: [String: Int]
+  }
+
+  private static let faultMilliseconds = 2000...4000
+  /// A record takes seconds to be merged, uploaded and evicted.
+  private static let tieredFaultMilliseconds = 5000...7000
+  /// From the end of the faults. Longer than the server's own timeouts for members, transactions and repairs.
+  private static let progressTimeout = TimeAmount.seconds(90)
+  /// Far more than a run needs: it ends one in which virtual time stands still.
+  private static let maximumEvents = 2_000_000
+  private static let lastingFaultPercent = 35
+  private static let pollInterval = TimeAmount.milliseconds(20)
+
+  let scheduler: Scheduler
+  let recorder: Recorder
+  let cluster: Cluster
+  let files: FilesScenario
+  private let scenarios: [any Scenario]
+  private let members: MemberAdministrator
+  let nemesis: Nemesis
+  let lastingFault: LastingFault
+  private var workload: (any ClientWorkload)?
+  /// Says what the run waits for.
+  private var unfinished: () -> String? = { "the cluster has not formed" }
+  private var isComplete = false
+
+  private init(seed: UInt64, isTiered: Bool, transcript: Transcript?, adjust: (inout NodeSettings) -> Void) {
+    scheduler = Scheduler(seed: seed)
+    recorder = Recorder(scheduler, transcript: transcript)
+    var settings = NodeSettings(&scheduler.dice, isTiered: isTiered)
+    adjust(&settings)
+    cluster = Cluster(settings, scheduler, recorder)
+    files = FilesScenario(cluster, drill: TieredDrill(seed: seed))
+    scenarios = [files]
+    members = MemberAdministrator(cluster)
+    nemesis = Nemesis(cluster, members: members, scenarios: scenarios)
+    lastingFault = LastingFault(cluster, nemesis: nemesis, members: members)
+  }
+
+  /// - Parameter isTiered: old records go to object storage, whatever the seed says.
+  package static func run(
+    seed: UInt64, isTiered: Bool = false, transcript: Transcript? = nil
+  ) throws(Failure) -> Outcome {
+    try run(World(seed: seed, isTiered: isTiered, transcript: transcript) { _ in }, seed: seed)
+  }
+
+  private static func run(_ world: World, seed: UInt64) throws(Failure) -> Outcome {
+    defer { world.takeApart() }
+    let outcome = world.run()
+    guard let found = world.recorder.violation else { return outcome }
+    throw Failure(seed: seed, check: found.check, what: found.what, time: found.time)
+  }
+
+  #if DEBUG
+  /// - Parameter producerPairs: lowers the bound of the table of producers, so that a few clients fill it.
+  package static func run(
+    seed: UInt64, isTiered: Bool = false, planting fault: PlantedNodeFault?, producerPairs: Int? = nil,
+    transcript: Transcript? = nil
+  ) throws -> Outcome {
+    try PlantedNodeFault.$planted.withValue(fault) {
+      try TopicProducers.$simulatedLimit.withValue(producerPairs) {
+        try run(seed: seed, isTiered: isTiered, transcript: transcript)
+      }
+    }
+  }
+
+  package static func run(
+    seed: UInt64, plantingInTiers fault: PlantedTierFault, transcript: Transcript? = nil
+  ) throws -> Outcome {
+    try PlantedTierFault.$planted.withValue(fault) { try run(seed: seed, isTiered: true, transcript: transcript) }
+  }
+  #endif
+
+  #if PLANTED_BUGS
+  package static func run(
+    seed: UInt64, plantingInRaft bug: PlantedBug, transcript: Transcript? = nil
+  ) throws(Failure) -> Outcome {
+    try run(World(seed: seed, isTiered: false, transcript: transcript) { $0.raft.plantedBugs = [bug] }, seed: seed)
+  }
+  #endif
+
+  private var faultMilliseconds: ClosedRange<Int> { isTiered ? Self.tieredFaultMilliseconds : Self.faultMilliseconds }
+
+  private func run() -> Outcome {
+    recorder.note("\(cluster.settings)")
+    cluster.onStart = { [scenarios] node, server in for scenario in scenarios { scenario.nodeStarted(node, server) } }
+    cluster.onExit = nemesis.restartLater
+    cluster.onUnusableVolume = members.wipe
+    for node in cluster.nodes { cluster.start(node) }
+    members.formCluster(then: beginFaults)
+    let faultsEnd = TimeAmount.milliseconds(Int64(faultMilliseconds.upperBound))
+    scheduler.schedule(in: faultsEnd + Self.progressTimeout) { [self] in
+      recorder.fail("progress after the faults", unfinished() ?? "")
+    }
+    var events = 0
+    while !isComplete, recorder.violation == nil, scheduler.runNext() {
+      events += 1
+      recorder.mix(scheduler.now.uptimeNanoseconds)
+      if events == Self.maximumEvents { recorder.fail("no livelock", "\(events) events; \(unfinished() ?? "")") }
+    }
+    return Outcome(fingerprint: recorder.fingerprint, events: events, time: recorder.time, coverage: recorder.coverage)
+  }
+
+  private func beginFaults() {
+    recorder.note("the cluster has formed")
+    let workload = KafkaWorkload(world: self)
+    self.workload = workload
+    unfinished = { workload.unfinished }
+    workload.start()
+    nemesis.start()
+    switch cluster.settings.versions {
+    case .two: recorder.cover("the cluster stays at version 2")
+    case .three: workload.version3Began()
+    case .raised: members.raiseVersion(in: scheduler.duration(milliseconds: 0...1500), then: workload.version3Began)
+    }
+    scheduler.schedule(in: scheduler.duration(milliseconds: faultMilliseconds)) { [self] in
+      nemesis.heal()
+      // A full table of producers holds clients up by design, until a transaction of another one ends.
+      guard cluster.nodes.count > 1, scheduler.chance(percent: Self.lastingFaultPercent),
+        TopicProducers.simulatedLimit == nil
+      else { return finish(workload) }
+      lastingFault.run(beside: workload) { self.finish(workload) }
+    }
+  }
+
+  private func finish(_ workload: any ClientWorkload) {
+    recorder.note("the faults are over")
+    workload.finish { [self] in
+      for scenario in scenarios { scenario.clientsFinished() }
+      scheduler.schedule(in: .zero, awaitAgreement)
+    }
+  }
+
+  private func awaitAgreement() {
+    let agreement = Agreement(cluster: cluster)
+    unfinished = { [members, scenarios] in
+      members.unfinished ?? members.unraised ?? agreement.unfinished ?? scenarios.lazy.compactMap(\.unfinished).first
+    }
+    guard unfinished() == nil else { return scheduler.schedule(in: Self.pollInterval, awaitAgreement) }
+    agreement.check()
+    for scenario in scenarios { scenario.check() }
+    isComplete = true
+  }
+
+  /// Lets every process shut down, so that its promises are completed and its memory is freed.
+  private func takeApart() {
+    scheduler.hasEnded = true
+    (cluster.onStart, cluster.onExit, cluster.onUnusableVolume) = (nil, nil, nil)
+    for node in cluster.nodes { cluster.end(node, .kill) }
+    files.takeApart()
+    while scheduler.runNext() {}
+    (workload, unfinished) = (nil, { nil })
+  }
+}

@@ -1,0 +1,163 @@
+import ArgumentParser
+import Glibc
+import LogFormat
+import NodeSimulation
+import PlantedFaults
+import Raft
+import SimulatorCore
+import TestSupport
+
+/// `simulate node`
+struct NodeCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "node",
+    abstract: "Runs the code of whole nodes with Kafka's clients, under crashes, pauses and partitions.",
+    discussion: """
+      Seeds run in worker processes, so that one that ends in a failed precondition is known too. A seed that breaks a \
+      promise ends the run with status 1, and is printed with the command that replays it with a transcript.
+      """)
+  private static let seedsPerWorker: UInt64 = 250
+  /// Some minutes in a debug build.
+  private static let workerTimeLimit = Duration.seconds(1200)
+
+  @Option(help: "Seeds to run.")
+  var seeds: UInt64 = 1000
+
+  @Option(help: "The first seed.")
+  var first: UInt64 = 0
+
+  @Option(help: "Run this seed alone, with a transcript.")
+  var seed: UInt64?
+
+  @Option(help: "Worker processes.")
+  var processes = max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN)))
+
+  @Flag(help: "Go on after a failure, and list all.")
+  var keepGoing = false
+
+  @Flag(help: "Old records go to object storage in every run, instead of in one of five.")
+  var tiered = false
+
+  @Option(help: "In a debug build, plant this fault in the nodes.")
+  var plant: PlantedNodeFault?
+
+  @Option(help: "In a debug build, plant this fault in tiering. Implies --tiered.")
+  var plantInTiers: PlantedTierFault?
+
+  @Option(help: "In a debug build, plant this bug in Raft.")
+  var plantInRaft: PlantedBug?
+
+  @Option(
+    help: "In a debug build, the pairs of producer and partition that a node remembers, so that clients fill the table."
+  )
+  var producerPairs: Int?
+
+  @Flag(help: .hidden)
+  var worker = false
+
+  func validate() throws {
+    guard processes > 0 else { throw ValidationError("--processes must be at least 1") }
+    guard producerPairs ?? 1 > 0 else { throw ValidationError("--producer-pairs must be at least 1") }
+    #if !DEBUG
+    guard debugArguments.isEmpty else {
+      throw ValidationError("--producer-pairs and the options that plant faults need a debug build: see hack/quick")
+    }
+    #endif
+  }
+
+  func run() async throws {
+    if let seed { return try replay(seed) }
+    if worker { return work() }
+    let tally = try await runWorkers()
+    print(tally.report, tally.pairs.report, separator: "\n")
+    for (seed, text) in tally.failures.sorted(by: { $0.seed < $1.seed }) {
+      print("FAILED: \(text)\nreplay with: simulate node --seed \(seed) \(runArguments.joined(separator: " "))")
+    }
+    if !tally.failures.isEmpty { throw ExitCode.failure }
+  }
+
+  private var runArguments: [String] { (tiered ? ["--tiered"] : []) + debugArguments }
+
+  private var debugArguments: [String] {
+    (plant.map { ["--plant", $0.rawValue] } ?? []) + (plantInTiers.map { ["--plant-in-tiers", $0.rawValue] } ?? [])
+      + (plantInRaft.map { ["--plant-in-raft", $0.rawValue] } ?? [])
+      + (producerPairs.map { ["--producer-pairs", "\($0)"] } ?? [])
+  }
+
+  private func run(seed: UInt64, transcript: Transcript? = nil) throws -> World.Outcome {
+    #if DEBUG
+    if let plantInRaft { return try World.run(seed: seed, plantingInRaft: plantInRaft, transcript: transcript) }
+    if let plantInTiers { return try World.run(seed: seed, plantingInTiers: plantInTiers, transcript: transcript) }
+    return try World.run(
+      seed: seed, isTiered: tiered, planting: plant, producerPairs: producerPairs, transcript: transcript)
+    #else
+    try World.run(seed: seed, isTiered: tiered, transcript: transcript)
+    #endif
+  }
+
+  private func replay(_ seed: UInt64) throws {
+    do {
+      let outcome = try run(seed: seed, transcript: Transcript(prints: true))
+      var tally = NodeTally()
+      tally.add(NodeTally.lines(for: outcome))
+      print("\nseed \(seed): fingerprint \(String(outcome.fingerprint, radix: 16))\n\(tally.report)")
+    } catch {
+      print("\nFAILED: \(error)")
+      throw ExitCode.failure
+    }
+  }
+
+  private func work() {
+    for seed in first..<first + seeds {
+      print("begin \(seed)")
+      // The parent must know the seed if this process ends in it.
+      fflush(nil)
+      do { print(NodeTally.lines(for: try run(seed: seed))) } catch {
+        print("failed \(error)")
+        if !keepGoing { return }
+      }
+    }
+  }
+
+  private func runWorkers() async throws -> NodeTally {
+    let share = min(Self.seedsPerWorker, max(1, seeds / UInt64(processes)))
+    var (tally, rest) = (NodeTally(), first..<first + seeds)
+    try await withThrowingTaskGroup(of: String.self) { workers in
+      func startWorker() {
+        guard !rest.isEmpty, keepGoing || tally.failures.isEmpty else { return }
+        let part = rest.prefix(Int(share))
+        rest = part.upperBound..<rest.upperBound
+        workers.addTask { try await output(of: part) }
+      }
+      for _ in 0..<processes { startWorker() }
+      while let output = try await workers.next() {
+        let known = tally.failures.count
+        tally.add(output)
+        let failed = tally.failures[known...].map { " (\($0.seed))" }.joined()
+        print("\(tally.passed) seeds passed, \(tally.failures.count) failed\(failed)")
+        fflush(nil)
+        startWorker()
+      }
+    }
+    return tally
+  }
+
+  /// The workers' output for these seeds, with a failure for each seed that ends its process.
+  private func output(of seeds: Range<UInt64>) async throws -> String {
+    let arguments = ["node", "--worker", "--first", "\(seeds.lowerBound)", "--seeds", "\(seeds.count)"]
+    let (status, output, errors) = try await TestSupport.run(
+      "/proc/self/exe", arguments + runArguments + (keepGoing ? ["--keep-going"] : []),
+      environment: ["SWIFT_BACKTRACE": "enable=no"], within: Self.workerTimeLimit)
+    guard status != 0 else { return output }
+    var tally = NodeTally()
+    tally.add(output)
+    let seed = tally.current ?? seeds.lowerBound
+    let reason = errors.split(separator: "\n").first.map(String.init) ?? "the process ended with status \(status)"
+    let rest = keepGoing && seed + 1 < seeds.upperBound ? try await self.output(of: seed + 1..<seeds.upperBound) : ""
+    return "\(output)\nbegin \(seed)\nfailed seed \(seed): \(reason)\n\(rest)"
+  }
+}
+
+extension PlantedNodeFault: ExpressibleByArgument {}
+extension PlantedTierFault: ExpressibleByArgument {}
+extension PlantedBug: ExpressibleByArgument {}
