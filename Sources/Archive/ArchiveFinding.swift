@@ -1,4 +1,4 @@
-import LogFormat
+package import LogFormat
 
 /// Something that the leader has found wrong with its archive. It repairs what it can, but some moments may be lost for good.
 package enum ArchiveFinding: Hashable, Sendable, CustomStringConvertible {

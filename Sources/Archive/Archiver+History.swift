@@ -1,6 +1,8 @@
+import CommitLog
 import LogFormat
 import NIOPosix
 import PlantedFaults
+import ReplicatedState
 import Synchronization
 
 /// Proving that a folder has this log's history. No object is written to or deleted from a folder without that proof.

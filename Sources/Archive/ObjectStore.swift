@@ -29,7 +29,7 @@ extension ObjectStore {
   }
 
   /// Copies through this process.
-  func relay(_ sourceKey: String, from source: any ObjectStore, to key: String, bytes: UInt64) async throws {
+  package func relay(_ sourceKey: String, from source: any ObjectStore, to key: String, bytes: UInt64) async throws {
     try await put(key, bytes: bytes) { try await source.read(sourceKey, $0, of: bytes) }
   }
 

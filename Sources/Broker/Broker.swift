@@ -1,6 +1,7 @@
 package import GroupProtocols
 package import Logging
 package import ReplicaInterface
+import ReplicatedState
 
 /// Every rule that does not depend on the protocol. A handler decodes a request, calls this, and encodes the answer.
 ///
@@ -35,7 +36,7 @@ package final class Broker: Sendable {
     transactions = Transactions(log: log, gate: gate, catalog: catalog, groups: groups)
     topicAdmin = TopicAdmin(catalog: catalog, autoCreation: autoCreation, logger: logger)
     accessAdmin = AccessAdmin(catalog: catalog, longWork: longWork)
-    log.observeAccess { gate.publish($0) }
+    log.observe(AccessTable.self) { gate.publish($0) }
     diskUsage = DiskUsage(log: log)
     appender = Appender(catalog: catalog, topicAdmin: topicAdmin)
     conditionalAppender = ConditionalAppender(catalog: catalog, topicAdmin: topicAdmin, groups: groups)

@@ -1,6 +1,6 @@
-import KafkaProtocol
+package import KafkaProtocol
 import LogFormat
-import NIOCore
+package import NIOCore
 import ReplicatedState
 
 /// Members of the classic protocol, which an application still has while it is rolled from one protocol to the other.
@@ -11,7 +11,7 @@ extension AssignedGroup {
   /// Takes over a classic group with the partitions that its members have.
   ///
   /// - Throws: the answer for the member that wants to join.
-  init(converting group: ConsumerGroup, _ topics: GroupTopics, now: NIODeadline) throws(KafkaErrorCode) {
+  package init(converting group: ConsumerGroup, _ topics: GroupTopics, now: NIODeadline) throws(KafkaErrorCode) {
     self.init()
     guard group.subscribedTopics != nil else { throw .groupNotFound }
     // Until then it is not known which member reads what.
@@ -41,10 +41,10 @@ extension AssignedGroup {
   }
 
   /// Whether the group is to return to the classic protocol, so that its members' own assignor decides again.
-  var hasOnlyClassicMembers: Bool { !members.isEmpty && members.values.allSatisfy { $0.classicProtocol != nil } }
+  package var hasOnlyClassicMembers: Bool { !members.isEmpty && members.values.allSatisfy { $0.classicProtocol != nil } }
 
   /// The group that takes over if ``hasOnlyClassicMembers``.
-  func returningToClassicProtocol(now: NIODeadline) -> ConsumerGroup {
+  package func returningToClassicProtocol(now: NIODeadline) -> ConsumerGroup {
     let members = members.sorted { $0.key < $1.key }.map { id, member in
       var classic = member.asClassicMember(id, protocolName: member.classicProtocol ?? "")
       classic.expiry = deadlines[id]?.session ?? now + member.sessionTimeout
@@ -56,7 +56,7 @@ extension AssignedGroup {
     return group
   }
 
-  mutating func join(
+  package mutating func join(
     _ request: JoinGroupRequest, version: Int16, client: String, host: String, newID: String, _ topics: GroupTopics,
     now: NIODeadline
   ) -> JoinGroupRequest.Response {
@@ -103,7 +103,7 @@ extension AssignedGroup {
     return .none
   }
 
-  mutating func sync(_ request: SyncGroupRequest, _ topics: GroupTopics, now: NIODeadline) -> SyncGroupRequest.Response
+  package mutating func sync(_ request: SyncGroupRequest, _ topics: GroupTopics, now: NIODeadline) -> SyncGroupRequest.Response
   {
     var response = SyncGroupRequest.Response()
     response.error = check(request.member, instance: request.instance, generation: request.generation, now: now)
@@ -118,7 +118,7 @@ extension AssignedGroup {
     return response
   }
 
-  mutating func heartbeat(_ request: HeartbeatRequest, _ topics: GroupTopics, now: NIODeadline) -> KafkaErrorCode {
+  package mutating func heartbeat(_ request: HeartbeatRequest, _ topics: GroupTopics, now: NIODeadline) -> KafkaErrorCode {
     let (id, error) = (
       request.member, check(request.member, instance: request.instance, generation: request.generation, now: now)
     )
@@ -133,7 +133,7 @@ extension AssignedGroup {
   }
 
   /// Administrators remove members of either protocol this way.
-  mutating func leave(_ id: String, instance: String?) -> KafkaErrorCode {
+  package mutating func leave(_ id: String, instance: String?) -> KafkaErrorCode {
     guard let found = instance == nil ? id : member(withInstance: instance), members[found] != nil else {
       return .unknownMemberID
     }
@@ -143,7 +143,7 @@ extension AssignedGroup {
   }
 
   /// For what lists groups of both kinds.
-  func asClassicGroup(_ topics: GroupTopics) -> ConsumerGroup {
+  package func asClassicGroup(_ topics: GroupTopics) -> ConsumerGroup {
     let members = members.sorted { $0.key < $1.key }.map { id, member in
       var classic = member.asClassicMember(id, protocolName: UniformAssignor.name)
       classic.assignment = ConsumerProtocol.bytes(of: topics.assignment(of: member.assigned.keys))

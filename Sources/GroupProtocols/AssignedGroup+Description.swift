@@ -1,7 +1,7 @@
-import KafkaProtocol
+package import KafkaProtocol
 
 extension AssignedGroup {
-  func description(named name: String, _ topics: GroupTopics) -> ConsumerGroupDescribeRequest.Group {
+  package func description(named name: String, _ topics: GroupTopics) -> ConsumerGroupDescribeRequest.Group {
     func describe(_ partitions: some Sequence<AssignedPartition>) -> ConsumerGroupDescribeRequest.Assignment {
       let topics = topics.named(partitions).map { id, name, indices in
         ConsumerGroupDescribeRequest.Topic.with {

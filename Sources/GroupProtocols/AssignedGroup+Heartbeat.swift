@@ -1,6 +1,6 @@
-import KafkaProtocol
+package import KafkaProtocol
 import LogFormat
-import NIOCore
+package import NIOCore
 import ReplicatedState
 
 /// Members of the consumer protocol.
@@ -8,7 +8,7 @@ extension AssignedGroup {
   /// - Parameters:
   ///   - request: has passed ``refusal(of:version:)``, and names its member.
   ///   - matches: of the pattern that the member has after this request.
-  mutating func heartbeat(
+  package mutating func heartbeat(
     _ request: Request, client: String, host: String, matches: Set<String>, _ topics: GroupTopics, now: NIODeadline
   ) -> Request.Response {
     let (id, reported) = (request.member, request.owned.map(Set<AssignedPartition>.init))
@@ -75,7 +75,7 @@ extension AssignedGroup {
   }
 
   /// Why no group would take the request; nil: it is well-formed.
-  static func refusal(of request: Request, version: Int16) -> Request.Response? {
+  package static func refusal(of request: Request, version: Int16) -> Request.Response? {
     let isJoin = request.epoch == Request.joinEpoch
     let problems: [(Bool, String)] = [
       (request.group.allSatisfy(\.isWhitespace), "the group's name is empty"),
@@ -95,7 +95,7 @@ extension AssignedGroup {
   /// Whether a client may commit offsets in these partitions. One that is no member may while there are none.
   ///
   /// A member's epoch rises without its doing, so an earlier one will do for partitions that it has had since then (KIP-1251).
-  func checkCommit(by claimed: GroupMember, in partitions: @autoclosure () -> Set<AssignedPartition>) -> KafkaErrorCode
+  package func checkCommit(by claimed: GroupMember, in partitions: @autoclosure () -> Set<AssignedPartition>) -> KafkaErrorCode
   {
     if claimed.generation < 0, members.isEmpty { return .none }
     guard let member = members[claimed.id] else { return .unknownMemberID }

@@ -1,8 +1,8 @@
-import KafkaProtocol
+package import KafkaProtocol
 import LogFormat
-import NIOCore
+package import NIOCore
 import PlantedFaults
-import ReplicatedState
+package import ReplicatedState
 
 /// The group's bytes in ``GroupTable``. The header takes the place of a classic group's generation, behind another version. Each member
 /// and each target is a record, so that a change writes only what it touches.
@@ -11,12 +11,12 @@ extension AssignedGroup {
   /// Before a member's ID in the key of a record.
   private static let (memberPrefix, targetPrefix) = ("m:", "t:")
 
-  static func isStored(in group: GroupTable.Group) -> Bool {
+  package static func isStored(in group: GroupTable.Group) -> Bool {
     group.generation.getInteger(at: group.generation.readerIndex) == version
   }
 
   /// Returns the changes since the last call, or nil if there are none.
-  mutating func takeChange() -> GroupChange? {
+  package mutating func takeChange() -> GroupChange? {
     guard header != storedHeader || !changedMembers.isEmpty || !changedTargets.isEmpty else { return nil }
     var records: [String: ByteBuffer?] = [:]
     for id in changedMembers {
@@ -33,7 +33,7 @@ extension AssignedGroup {
   }
 
   /// The group as the log has it. Its members have all of their timeouts to find this coordinator.
-  init(decoding generation: ByteBuffer, records: [String: ByteBuffer], now: NIODeadline) throws(MalformedFields) {
+  package init(decoding generation: ByteBuffer, records: [String: ByteBuffer], now: NIODeadline) throws(MalformedFields) {
     self.init()
     var bytes = generation
     guard bytes.readInteger() == Self.version else {
@@ -59,7 +59,7 @@ extension AssignedGroup {
   }
 
   /// Has the next change remove these records, which cannot be read.
-  mutating func discard(_ keys: some Sequence<String>) {
+  package mutating func discard(_ keys: some Sequence<String>) {
     changedMembers = Set(keys.map(Self.id(inKey:)))
     changedTargets = changedMembers
   }

@@ -1,6 +1,6 @@
-import KafkaProtocol
+package import KafkaProtocol
 import LogFormat
-import NIOCore
+package import NIOCore
 import PlantedFaults
 import ReplicatedState
 
@@ -12,20 +12,20 @@ import ReplicatedState
 ///
 /// No answer may be sent before ``takeChange()``, and all changes before it, are committed.
 package struct AssignedGroup {
-  typealias Request = ConsumerGroupHeartbeatRequest
+  package typealias Request = ConsumerGroupHeartbeatRequest
 
   package struct Member: Equatable {
-    var instance: String?
+    package var instance: String?
     var rack: String?
     /// The name that its client gives itself, and its address.
     var client = ""
     var host = ""
-    var subscription = Subscription()
+    package var subscription = Subscription()
     var sessionTimeout = TimeAmount.zero
     var rebalanceTimeout = TimeAmount.zero
     /// The assignor that a member of the classic protocol named first; nil for all others.
-    var classicProtocol: String?
-    var epoch = Request.joinEpoch
+    package var classicProtocol: String?
+    package var epoch = Request.joinEpoch
     /// A member whose answer was lost still has this one.
     var previousEpoch = Request.joinEpoch
     /// Each with the epoch in which the member got it.
@@ -35,9 +35,9 @@ package struct AssignedGroup {
   }
 
   /// All of a member that its target depends on.
-  struct Subscription: Equatable {
+  package struct Subscription: Equatable {
     var topics: Set<String> = []
-    var pattern: String?
+    package var pattern: String?
     /// The topics that match the pattern, and that the member may see.
     var matches: Set<String> = []
     var assignor: String?
@@ -46,30 +46,30 @@ package struct AssignedGroup {
   }
 
   /// When a member is removed. These are not stored: the next coordinator starts them again.
-  struct Deadlines {
+  package struct Deadlines {
     var session: NIODeadline
     /// For giving up partitions.
     var release: NIODeadline?
   }
 
   /// All that is stored beside members and targets.
-  struct Header: Equatable {
-    var epoch: Int32 = 0
+  package struct Header: Equatable {
+    package var epoch: Int32 = 0
     var targetEpoch: Int32 = 0
     /// A hash of the IDs and sizes that the subscribed topics had when the target was computed.
     var fingerprint: UInt64 = 0
     /// The user whose share the group counts towards.
-    var owner: String?
-    var leftTopics = LeftTopics()
+    package var owner: String?
+    package var leftTopics = LeftTopics()
   }
 
   static let assignors = [UniformAssignor.name, RangeAssignor.name]
 
-  var timing = GroupTiming()
-  var header = Header()
-  private(set) var members: [String: Member] = [:]
+  package var timing = GroupTiming()
+  package var header = Header()
+  package private(set) var members: [String: Member] = [:]
   private(set) var targets: [String: Set<AssignedPartition>] = [:]
-  var deadlines: [String: Deadlines] = [:]
+  package var deadlines: [String: Deadlines] = [:]
   /// Assigned or being revoked.
   private var owned: Set<AssignedPartition> = []
   /// The number of subscribers of each topic.
@@ -81,12 +81,14 @@ package struct AssignedGroup {
   private var nextTopicCheck = NIODeadline.distantPast
   /// The last stored header and the IDs changed since, from which ``takeChange()`` works out what to write.
   var storedHeader: Header?
-  var changedMembers: Set<String> = []
+  package var changedMembers: Set<String> = []
   var changedTargets: Set<String> = []
 
-  var subscribedTopics: Set<String> { Set(subscribers.keys) }
+  package init() {}
 
-  func member(withInstance instance: String?) -> String? { instance.flatMap { instances[$0] } }
+  package var subscribedTopics: Set<String> { Set(subscribers.keys) }
+
+  package func member(withInstance instance: String?) -> String? { instance.flatMap { instances[$0] } }
 
   /// The one that most members ask for.
   var assignor: String {
@@ -249,9 +251,9 @@ package struct AssignedGroup {
   // MARK: Time
 
   /// When something happens though nobody asks.
-  var deadline: NIODeadline? { deadlines.values.lazy.map { min($0.session, $0.release ?? $0.session) }.min() }
+  package var deadline: NIODeadline? { deadlines.values.lazy.map { min($0.session, $0.release ?? $0.session) }.min() }
 
-  mutating func tick(_ now: NIODeadline) {
+  package mutating func tick(_ now: NIODeadline) {
     for (id, deadline) in deadlines where min(deadline.session, deadline.release ?? deadline.session) <= now {
       remove(id)
     }

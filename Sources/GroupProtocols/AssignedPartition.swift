@@ -1,13 +1,13 @@
 import KafkaProtocol
 import LogFormat
-import ReplicatedState
+package import ReplicatedState
 
 /// A partition as the members of an ``AssignedGroup`` know it. A topic that is created again has another ID, and so other partitions.
-struct AssignedPartition: Hashable, Comparable {
+package struct AssignedPartition: Hashable, Comparable {
   var topic: TopicID
   var index: Int32
 
-  static func < (left: Self, right: Self) -> Bool { (left.topic, left.index) < (right.topic, right.index) }
+  package static func < (left: Self, right: Self) -> Bool { (left.topic, left.index) < (right.topic, right.index) }
 }
 
 extension Sequence<AssignedPartition> {
@@ -32,13 +32,17 @@ extension Set<AssignedPartition> {
 package struct GroupTopics {
   let table: TopicTable
 
+  package init(table: TopicTable) {
+    self.table = table
+  }
+
   /// nil: there is no such topic.
   func shape(of name: String) -> (id: TopicID, partitions: Int)? {
     table.catalogTopic(named: name).map { ($0.listedID, $0.partitions.count) }
   }
 
   /// Without topics that do not exist.
-  func partitions(in assignment: ConsumerProtocol.Assignment) -> Set<AssignedPartition> {
+  package func partitions(in assignment: ConsumerProtocol.Assignment) -> Set<AssignedPartition> {
     Set(
       assignment.flatMap { name, indices in
         shape(of: name).map { id, _ in indices.map { AssignedPartition(topic: id, index: Int32($0)) } } ?? []
@@ -50,7 +54,7 @@ package struct GroupTopics {
     partitions.byTopic.compactMap { id, indices in table.name(ofListed: id).map { (id, $0.rawValue, indices) } }
   }
 
-  func assignment(of partitions: some Sequence<AssignedPartition>) -> ConsumerProtocol.Assignment {
+  package func assignment(of partitions: some Sequence<AssignedPartition>) -> ConsumerProtocol.Assignment {
     Dictionary(uniqueKeysWithValues: named(partitions).map { ($0.name, $0.indices.map(Int.init)) })
   }
 }

@@ -1,5 +1,5 @@
-import KafkaProtocol
-import NIOCore
+package import KafkaProtocol
+package import NIOCore
 
 /// A consumer group of Kafka's classic protocol, as its coordinator sees it. A value: it takes requests and the time, and returns the
 /// answers to send.
@@ -18,17 +18,17 @@ package struct ConsumerGroup {
   }
 
   package struct Member: Equatable {
-    var id: String
-    var instance: String?
+    package var id: String
+    package var instance: String?
     /// The member's client ID and host.
     var client: String
     var host: String
     var sessionTimeout: TimeAmount
     var rebalanceTimeout: TimeAmount
-    var protocols: [GroupProtocol]
-    var assignment = ByteBuffer()
+    package var protocols: [GroupProtocol]
+    package var assignment = ByteBuffer()
     /// The size of its assignment, also of one that was too large to keep.
-    var assignmentBytes = 0
+    package var assignmentBytes = 0
     /// Without a word from it until then it is gone.
     var expiry = NIODeadline.distantFuture
     var joining: Call?
@@ -41,10 +41,10 @@ package struct ConsumerGroup {
     /// An ``AssignedGroup`` keeps only one of a member's protocols, so the others are unknown until it joins again.
     fileprivate var hasUnknownOffers: Bool { formerEpoch != nil && joining == nil }
 
-    func metadata(for name: String) -> ByteBuffer? { protocols.first { $0.name == name }?.metadata }
+    package func metadata(for name: String) -> ByteBuffer? { protocols.first { $0.name == name }?.metadata }
   }
 
-  enum Phase: Equatable {
+  package enum Phase: Equatable {
     /// Its members have their assignments, or it has none.
     case stable
     /// Until all members have joined, or the time is over. A new group waits all of that, so that its first members start together.
@@ -59,24 +59,24 @@ package struct ConsumerGroup {
   static let sessionTimeouts = 1_000...1_800_000
   static let newGroupDelay = TimeAmount.seconds(1)
 
-  private(set) var members: [Member] = []
-  private(set) var phase = Phase.stable
-  private(set) var generation: Int32 = 0
+  package private(set) var members: [Member] = []
+  package private(set) var phase = Phase.stable
+  package private(set) var generation: Int32 = 0
   private(set) var protocolType = ""
-  private(set) var protocolName = ""
-  private(set) var leader = ""
+  package private(set) var protocolName = ""
+  package private(set) var leader = ""
   /// Given to clients who have yet to join with them.
   private var promised: [String: NIODeadline] = [:]
   /// Counts the times that the group was to be stored.
-  private(set) var revision = 0
+  package private(set) var revision = 0
   /// The group is rebalancing because it was too large to store.
-  private(set) var isTooLarge = false
-  var leftTopics = LeftTopics()
+  package private(set) var isTooLarge = false
+  package var leftTopics = LeftTopics()
 
-  init() {}
+  package init() {}
 
   /// A stable group.
-  init(generation: Int32, protocolType: String, protocolName: String, leader: String, members: [Member]) {
+  package init(generation: Int32, protocolType: String, protocolName: String, leader: String, members: [Member]) {
     (self.generation, self.leader, self.members) = (generation, leader, members)
     (self.protocolType, self.protocolName) = (protocolType, protocolName)
   }
@@ -84,7 +84,7 @@ package struct ConsumerGroup {
   /// A group that returns from the consumer protocol. It has no leader yet, so all members have to join again.
   ///
   /// - Parameter members: each has its ``Member/formerEpoch``, which is at most `epoch`.
-  init(returning members: [Member], epoch: Int32, now: NIODeadline) {
+  package init(returning members: [Member], epoch: Int32, now: NIODeadline) {
     self.init(
       generation: epoch, protocolType: ConsumerProtocol.type, protocolName: members.first?.protocols.first?.name ?? "",
       leader: "", members: members)
@@ -97,17 +97,17 @@ package struct ConsumerGroup {
   }
 
   /// The member that a request comes from, or whose process it replaces.
-  func member(for request: JoinGroupRequest) -> Member? {
+  package func member(for request: JoinGroupRequest) -> Member? {
     members.first { $0.id == request.member || $0.instance != nil && $0.instance == request.instance }
   }
 
   private func index(of id: String) -> Int? { members.firstIndex { $0.id == id } }
 
   /// Nobody is in it, or about to be.
-  var isEmpty: Bool { members.isEmpty && promised.isEmpty }
+  package var isEmpty: Bool { members.isEmpty && promised.isEmpty }
 
   /// About what it holds in memory.
-  var byteCount: Int {
+  package var byteCount: Int {
     members.reduce(promised.count * Self.memberBytes) {
       $0 + Self.bytes(of: $1.protocols) + $1.assignment.readableBytes
     }
@@ -116,12 +116,12 @@ package struct ConsumerGroup {
   /// For a member's names and times, and as much for each protocol beside its metadata.
   private static let memberBytes = 512
 
-  static func bytes(of protocols: [GroupProtocol]) -> Int {
+  package static func bytes(of protocols: [GroupProtocol]) -> Int {
     protocols.reduce(memberBytes) { $0 + memberBytes + $1.name.utf8.count + $1.metadata.readableBytes }
   }
 
   /// The topics that the members subscribe to, or nil if the members are not consumers.
-  var subscribedTopics: Set<String>? {
+  package var subscribedTopics: Set<String>? {
     guard members.isEmpty || protocolType == ConsumerProtocol.type else { return nil }
     var topics: Set<String> = []
     for member in members {
@@ -148,7 +148,7 @@ package struct ConsumerGroup {
   /// - Parameters:
   ///   - newID: for a client without one.
   ///   - version: of the request: from 4 on a client is first told its ID, so that one whose answer was lost does not join twice.
-  mutating func join(
+  package mutating func join(
     _ request: JoinGroupRequest, version: Int16, client: String, host: String, newID: String, _ call: Call,
     now: NIODeadline
   ) -> [Action] {
@@ -191,7 +191,7 @@ package struct ConsumerGroup {
     }
   }
 
-  static func member(_ id: String, _ request: JoinGroupRequest, _ client: String, _ host: String) -> Member {
+  package static func member(_ id: String, _ request: JoinGroupRequest, _ client: String, _ host: String) -> Member {
     var member = Member(
       id: id, instance: request.instance, client: client, host: host, sessionTimeout: .zero, rebalanceTimeout: .zero,
       protocols: [])
@@ -359,7 +359,7 @@ package struct ConsumerGroup {
   // MARK: Members
 
   /// Whether a member may speak for its generation.
-  func check(_ id: String, instance: String?, generation: Int32) -> KafkaErrorCode {
+  package func check(_ id: String, instance: String?, generation: Int32) -> KafkaErrorCode {
     if let instance {
       guard let holder = members.first(where: { $0.instance == instance }) else { return .unknownMemberID }
       guard holder.id == id else { return .fencedInstanceID }
@@ -368,7 +368,7 @@ package struct ConsumerGroup {
     return generation == members[index].formerEpoch ?? self.generation ? .none : .illegalGeneration
   }
 
-  mutating func sync(_ request: SyncGroupRequest, _ call: Call, now: NIODeadline) -> [Action] {
+  package mutating func sync(_ request: SyncGroupRequest, _ call: Call, now: NIODeadline) -> [Action] {
     var response = SyncGroupRequest.Response()
     response.error = check(request.member, instance: request.instance, generation: request.generation)
     // An ``AssignedGroup`` tells each member its own protocol.
@@ -407,7 +407,7 @@ package struct ConsumerGroup {
   }
 
   /// The group is in the log, so that another coordinator knows it, too.
-  mutating func stored(revision: Int, now: NIODeadline) -> [Action] {
+  package mutating func stored(revision: Int, now: NIODeadline) -> [Action] {
     guard revision == self.revision, phase == .storing || phase == .stable else { return [] }
     phase = .stable
     var actions: [Action] = []
@@ -429,13 +429,13 @@ package struct ConsumerGroup {
 
   /// The group is too large for the log. All members join again, so that those that do not fit can be refused there: librdkafka shows
   /// its program the errors of JoinGroup, but none of SyncGroup.
-  mutating func refuseStore(now: NIODeadline) -> [Action] {
+  package mutating func refuseStore(now: NIODeadline) -> [Action] {
     for index in members.indices { members[index].assignment = ByteBuffer() }
     isTooLarge = true
     return beginJoining(now) + finishJoining(now)
   }
 
-  mutating func heartbeat(_ request: HeartbeatRequest, now: NIODeadline) -> KafkaErrorCode {
+  package mutating func heartbeat(_ request: HeartbeatRequest, now: NIODeadline) -> KafkaErrorCode {
     let error = check(request.member, instance: request.instance, generation: request.generation)
     guard error == .none, let index = index(of: request.member) else { return error }
     members[index].expiry = now + members[index].sessionTimeout
@@ -444,7 +444,7 @@ package struct ConsumerGroup {
   }
 
   /// Whether a client may say how far the group has read. One that is no member may while there are none.
-  func checkCommit(by member: GroupMember) -> KafkaErrorCode {
+  package func checkCommit(by member: GroupMember) -> KafkaErrorCode {
     // Whatever its ID: a consumer of the new protocol makes up its own, also if it never joins.
     if member.generation < 0, members.isEmpty { return .none }
     if member.isOutsideGroup { return .unknownMemberID }
@@ -453,7 +453,7 @@ package struct ConsumerGroup {
     return error
   }
 
-  mutating func leave(_ id: String, instance: String?, now: NIODeadline) -> (KafkaErrorCode, [Action]) {
+  package mutating func leave(_ id: String, instance: String?, now: NIODeadline) -> (KafkaErrorCode, [Action]) {
     if promised.removeValue(forKey: id) != nil { return (.none, finishJoining(now)) }
     // An administrator names the instance alone.
     let index = instance == nil ? index(of: id) : members.firstIndex { $0.instance == instance }
@@ -477,7 +477,7 @@ package struct ConsumerGroup {
   // MARK: Time
 
   /// When something happens though nobody asks.
-  var deadline: NIODeadline? {
+  package var deadline: NIODeadline? {
     var deadlines = Array(promised.values)
     deadlines += members.filter { $0.joining == nil && $0.syncing == nil }.map(\.expiry)
     switch phase {
@@ -487,7 +487,7 @@ package struct ConsumerGroup {
     return deadlines.min()
   }
 
-  mutating func tick(_ now: NIODeadline) -> [Action] {
+  package mutating func tick(_ now: NIODeadline) -> [Action] {
     promised = promised.filter { $0.value > now }
     var silent = Set(members.filter { $0.joining == nil && $0.syncing == nil && $0.expiry <= now }.map(\.id))
     switch phase {

@@ -1,20 +1,20 @@
 import KafkaProtocol
-import NIOCore
+package import NIOCore
 
 /// The messages that Kafka's consumers exchange through their coordinator: subscriptions and assignments.
 ///
 /// Later versions only add fields at the end. So version 0 is written, which every client reads.
 package enum ConsumerProtocol {
   /// The protocol type of a group of consumers.
-  static let type = "consumer"
+  package static let type = "consumer"
 
   /// Indices of partitions, by topic.
   package typealias Assignment = [String: [Int]]
 
-  static func subscription(to topics: Set<String>) -> ByteBuffer { encode(topics.sorted().map { Text($0) }) }
+  package static func subscription(to topics: Set<String>) -> ByteBuffer { encode(topics.sorted().map { Text($0) }) }
 
   /// nil: the bytes are no subscription. A member wrote them, and the coordinator does not check them.
-  static func topics(inSubscription bytes: ByteBuffer?) -> Set<String>? {
+  package static func topics(inSubscription bytes: ByteBuffer?) -> Set<String>? {
     bytes.flatMap { decode(Text.self, from: $0) }.map { Set($0.map(\.value)) }
   }
 
@@ -44,7 +44,7 @@ package enum ConsumerProtocol {
     return userData.byteCount > 0
   }
 
-  static func bytes(of assignment: Assignment) -> ByteBuffer {
+  package static func bytes(of assignment: Assignment) -> ByteBuffer {
     encode(
       assignment.sorted { $0.key < $1.key }.map { name, indices in
         TopicPartitions(name: name, partitions: indices.map { Number(Int32($0)) })
@@ -52,7 +52,7 @@ package enum ConsumerProtocol {
   }
 
   /// Each topic's partitions ascend, and none is negative. Empty if the bytes are no assignment.
-  static func assignment(in bytes: ByteBuffer) -> Assignment {
+  package static func assignment(in bytes: ByteBuffer) -> Assignment {
     assignment(of: decode(TopicPartitions<Number<Int32>>.self, from: bytes) ?? [])
   }
 

@@ -23,7 +23,7 @@ package struct GroupDescription: Sendable {
   package private(set) var protocolName: String
   package private(set) var members: [Member]
 
-  var withoutMembers: Self {
+  package var withoutMembers: Self {
     var group = self
     group.members = []
     return group
@@ -32,12 +32,12 @@ package struct GroupDescription: Sendable {
   /// Whether the coordinator assigns its partitions.
   package var isAssigned: Bool { type != "classic" }
 
-  init(_ group: AssignedGroup, name: String, _ topics: GroupTopics) {
+  package init(_ group: AssignedGroup, name: String, _ topics: GroupTopics) {
     self.init(group.asClassicGroup(topics), name: name)
     (type, state, protocolName) = ("consumer", group.state, members.isEmpty ? "" : group.assignor)
   }
 
-  init(_ group: ConsumerGroup, name: String) {
+  package init(_ group: ConsumerGroup, name: String) {
     // During a rebalance, the protocol and the assignments are those of a generation that is over.
     let isStable = group.phase == .stable && !group.members.isEmpty
     (self.name, state, protocolType) = (name, group.state, group.protocolType)

@@ -10,5 +10,5 @@ package struct GroupMember: Hashable, Sendable {
   }
 
   /// A consumer that assigns partitions itself, or one of Kafka's admin clients: their requests are the same.
-  var isOutsideGroup: Bool { generation < 0 && id.isEmpty }
+  package var isOutsideGroup: Bool { generation < 0 && id.isEmpty }
 }

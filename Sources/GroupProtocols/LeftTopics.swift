@@ -1,20 +1,20 @@
 import KafkaProtocol
-import LogFormat
+package import LogFormat
 
 /// The topics in which a group has offsets though none of its members subscribes to them, and since when. The log has no time for
 /// each offset, so the coordinator stores this with the group's members.
 package struct LeftTopics: Equatable {
-  var since: [String: Timestamp] = [:]
+  package var since: [String: Timestamp] = [:]
 
   /// - Parameter topics: those with offsets and without a subscriber now.
   /// - Returns: those that have been so for all of `retention`.
-  mutating func expire(_ topics: Set<String>, now: Timestamp, retention: Duration) -> Set<String> {
+  package mutating func expire(_ topics: Set<String>, now: Timestamp, retention: Duration) -> Set<String> {
     since = Dictionary(uniqueKeysWithValues: topics.map { [since] in ($0, since[$0] ?? now) })
     return Set(since.filter { $0.value.advanced(by: retention) <= now }.keys)
   }
 
   /// A commit starts the time again.
-  mutating func committed(to topics: some Sequence<String>) {
+  package mutating func committed(to topics: some Sequence<String>) {
     for topic in topics { since[topic] = nil }
   }
 }

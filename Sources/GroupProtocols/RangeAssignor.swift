@@ -3,13 +3,19 @@
 /// Each topic is divided among its subscribers in runs of consecutive partitions. Topics with the same subscribers and as many
 /// partitions are divided alike, so one member gets the records of a key in all of them.
 package enum RangeAssignor {
-  static let name = "range"
+  package static let name = "range"
 
   package struct Subscriber {
-    var id: String
+    package var id: String
     /// The instance ID of a static member.
-    var instance: String?
-    var topics: Set<String>
+    package var instance: String?
+    package var topics: Set<String>
+
+    package init(id: String, instance: String? = nil, topics: Set<String>) {
+      self.id = id
+      self.instance = instance
+      self.topics = topics
+    }
 
     /// Static members come first, by instance: a restart changes their IDs, and is not to change their partitions.
     fileprivate var rank: (Int, String) { instance.map { (0, $0) } ?? (1, id) }
@@ -17,7 +23,7 @@ package enum RangeAssignor {
 
   /// - Parameter partitionCount: of a topic; 0 for one that is missing.
   /// - Returns: by the member's ID, for those that get any partition.
-  static func assign(
+  package static func assign(
     _ subscribers: [Subscriber], partitionCount: (String) -> Int
   ) -> [String: ConsumerProtocol.Assignment] {
     var readers: [String: [String]] = [:]

@@ -1,6 +1,6 @@
-import KafkaProtocol
+package import KafkaProtocol
 import LogFormat
-import NIOCore
+package import NIOCore
 import ReplicatedState
 
 /// The group state that the next coordinator needs, and its encoding in ``GroupTable``: a version, a ``Generation``,
@@ -11,11 +11,16 @@ import ReplicatedState
 package struct StoredGroup {
   private static let version: Int16 = 1
 
-  var group = ConsumerGroup()
+  package var group: ConsumerGroup
   /// The user whose share the group counts towards, unless the limits cover its name.
-  var owner: String?
+  package var owner: String?
 
-  var encoded: ByteBuffer {
+  package init(group: ConsumerGroup = ConsumerGroup(), owner: String? = nil) {
+    self.group = group
+    self.owner = owner
+  }
+
+  package var encoded: ByteBuffer {
     var generation = Generation()
     (generation.number, generation.leader) = (group.generation, group.leader)
     (generation.protocolType, generation.protocolName) = (group.protocolType, group.protocolName)
@@ -43,7 +48,7 @@ package struct StoredGroup {
   }
 
   /// No less than what ``encoded`` has, without encoding the members' metadata.
-  var estimatedBytes: Int {
+  package var estimatedBytes: Int {
     let names = [owner ?? "", group.protocolType, group.protocolName, group.leader]
     return names.reduce(Self.fieldBytes) { $0 + $1.utf8.count }
       + group.members.reduce(0) { $0 + estimatedBytes(of: $1) }
@@ -51,7 +56,7 @@ package struct StoredGroup {
   }
 
   /// The same for one member. Before the group has chosen a protocol, the member's favorite stands in.
-  func estimatedBytes(of member: ConsumerGroup.Member) -> Int {
+  package func estimatedBytes(of member: ConsumerGroup.Member) -> Int {
     let metadata = member.metadata(for: group.protocolName) ?? member.protocols.first?.metadata
     let names = [member.id, member.instance ?? "", member.client, member.host, group.protocolName]
     return names.reduce(Self.fieldBytes) { $0 + $1.utf8.count } + (metadata?.readableBytes ?? 0)
@@ -66,7 +71,7 @@ package struct StoredGroup {
 
 extension StoredGroup {
   /// The group as the coordinator before left it. Its members have all of their session timeout to find this one.
-  init(decoding bytes: ByteBuffer, now: NIODeadline) throws(MalformedFields) {
+  package init(decoding bytes: ByteBuffer, now: NIODeadline) throws(MalformedFields) {
     self.init()
     var bytes = bytes
     guard let version = bytes.readInteger(as: Int16.self) else { return }

@@ -123,16 +123,24 @@ package struct HTTPAnswers: Sendable {
     case .denied, .noAccessRule: .forbidden
     case .overLimit: .tooManyRequests
     case .batch(.overTopicLimit): .contentTooLarge
-    case .invalidName, .access, .valuesOnly, .batch: .badRequest
+    case .invalidName, .valuesOnly, .batch: .badRequest
     case .topic, .unknownPartition, .outOfRange, .partitionDeleted: .notFound
-    case .unsupported, .needsVersion3: .notImplemented
+    case .unsupported, .needs: .notImplemented
     case .invalid: .badRequest
     case .coordinator(.notCoordinator(let cause)), .coordinator(.loading(let cause)),
       .coordinator(.groupDenied(let cause)):
       status(of: cause)
     case .coordinator(.offsetTooLarge): .badRequest
     case .coordinator(.overQuota): .tooManyRequests
-    case .version, .coordinator, .unexpectedEnds, .mirror, .undelete: .conflict
+    case .version, .coordinator, .unexpectedEnds, .undelete: .conflict
+    case .table(let refusal):
+      switch refusal.kind {
+      case .invalid, .invalidBatch: .badRequest
+      case .tooLarge: .contentTooLarge
+      case .full: .tooManyRequests
+      case .notFound: .notFound
+      case .outdated, .securityDisabled: .conflict
+      }
     case .unconfirmed, .memory, .unreadable(_, nil): .serviceUnavailable
     case .notWritten(let error): status(of: error)
     case .unreadable(_, let cause?), .timeNotFound(let cause):

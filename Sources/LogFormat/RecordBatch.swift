@@ -25,7 +25,7 @@ package struct RecordBatch: Sendable, Hashable {
   }
 
   /// Each entry is asked dozens of times on its way: this takes half of what `getInteger` does.
-  package func field<T: FixedWidthInteger & BitwiseCopyable>(at offset: Int, as type: T.Type = T.self) -> T {
+  func field<T: FixedWidthInteger & BitwiseCopyable>(at offset: Int, as type: T.Type = T.self) -> T {
     buffer.withUnsafeReadableBytes { bytes in
       guard offset + MemoryLayout<T>.size <= bytes.count else {
         preconditionFailure("batch of \(bytes.count) bytes has no field at \(offset)")

@@ -17,6 +17,7 @@ package struct TopicBatch: Hashable, Sendable {
   /// Length of the encoded batch in bytes.
   package var byteCount: Int { buffer.readableBytes }
 
+  @specialized(where T == Int64)
   package func field<T: FixedWidthInteger & BitwiseCopyable>(at offset: Int, as type: T.Type = T.self) -> T {
     buffer.withUnsafeReadableBytes { bytes in
       guard offset + MemoryLayout<T>.size <= bytes.count else {

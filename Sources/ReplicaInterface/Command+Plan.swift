@@ -1,7 +1,8 @@
+import CommitLog
 package import LogFormat
 package import ReplicatedState
 
-/// How a leader carries out a command. Pure, so that a new replicated table needs a case here and no change to the replica.
+/// How a leader carries out a command. It does no I/O.
 extension Command {
   /// The leader's state at the time of planning. It holds copies of tables: drop it before the next write.
   package struct Context {
@@ -57,7 +58,7 @@ extension Command {
   package var proposesOpenTurnFirst: Bool {
     switch self {
     // They depend on the records that were accepted before them: markers, for one, come behind those.
-    case .topic, .transaction, .version, .limits, .append, .access, .mirror: true
+    case .topic, .transaction, .version, .limits, .append, .table: true
     // Commits of offsets are as frequent as records.
     case .group: false
     }
@@ -74,10 +75,9 @@ extension Command {
     case .transaction(let name, let request): return try Self.plan(request, of: name, state, context)
     case .version(let raise): return try Self.plan(raise, state, context, status())
     case .append(let append): return try Self.plan(append, state, context)
-    case .access(let changes): return try Self.plan(changes, state, context)
-    case .mirror(let name, let request): return try Self.plan(request, ofMirror: name, state, context)
+    case .table(let command): return try Self.plan(command, state, context)
     case .limits(let limits):
-      guard state.clusterVersion >= .version3 else { throw .needsVersion3("changing limits") }
+      try state.require(.tableLimits)
       if let problem = limits.problem { throw .invalid(problem) }
       return Plan(entries: [.change(.limits(limits), timestamp: context.time)], answerWhen: .readable)
     }
@@ -90,22 +90,17 @@ extension Command {
       (.refused(.noSpace), .topic(.alter)),
       (.refused(.noSpace), .topic(.moveStarts)):
       true
-    // A full disk must not keep anybody's rights alive. So few changes take little of the reserve.
-    case (.refused(.noSpace), .access(let changes)):
-      changes.changes.count <= 16 && changes.changes.allSatisfy(\.isRemoval)
+    case (.refused(.noSpace), .table(let command)): command.isAllowedOnFullDisk
     default: false
     }
   }
 
   private static func plan(_ change: TopicChange, _ state: DerivedState, _ context: Context) throws(Failure) -> Plan {
     guard state.clusterVersion >= .topics else { throw .unsupported(state.clusterVersion) }
-    if case .softDelete(let id) = change, state.clusterVersion < .version3 || context.refusal != nil {
+    if case .softDelete(let id) = change, !state.clusterVersion.has(.undelete) || context.refusal != nil {
       return try plan(.delete(id: id), state, context)
     }
-    guard state.clusterVersion >= .version3 || !change.needsVersion3 else {
-      if case .undelete = change { throw .needsVersion3("undeleting topics") }
-      throw .needsVersion3("these settings of topics")
-    }
+    if let feature = change.feature { try state.require(feature) }
     if let refusal = state.mirrors.refusal(of: change, in: state.topics) { throw .notWritten(.mirrored(refusal)) }
     try checkCompaction(of: change, state, context)
     switch state.topics.verdict(on: change) {
@@ -143,23 +138,20 @@ extension Command {
     return purges
   }
 
-  private static func plan(_ changes: AccessChanges, _ state: DerivedState, _ context: Context) throws(Failure) -> Plan
-  {
-    guard state.clusterVersion >= .version3 else { throw .needsVersion3("ACLs, users and quotas in the log") }
-    for change in changes.changes { if let problem = change.problem { throw .access(.invalid(problem)) } }
-    let entry = RecordBatch.change(.access(changes), timestamp: context.time)
-    guard entry.byteCount <= context.maximumEntryBytes else {
-      throw .access(.entryTooLarge(changes: changes.changes.count, maximumBytes: context.maximumEntryBytes))
-    }
-    guard state.access.hasRoom(for: changes) else { throw .access(.full) }
-    return Plan(entries: [entry], answerWhen: .readable)
+  private static func plan(
+    _ command: some TableCommand, _ state: DerivedState, _ context: Context
+  ) throws(Failure) -> Plan {
+    guard !command.writesGroupOffsets || context.unproposedEntries.isEmpty else { throw .notWritten(.notReady) }
+    try state.require(command.feature)
+    do {
+      let entries = try command.entries(in: state, at: context.time, maximumEntryBytes: context.maximumEntryBytes)
+      return Plan(entries: entries, answerWhen: command.recordBytes == nil ? .readable : .committed)
+    } catch { throw .table(error) }
   }
 
   private static func plan(_ changes: GroupChanges, _ state: DerivedState, _ context: Context) throws(Failure) -> Plan {
     guard state.clusterVersion >= .topics else { throw .notWritten(.noTopics) }
-    for case (_, .records) in changes.changes where state.clusterVersion < .version3 {
-      throw .needsVersion3("groups of the consumer protocol")
-    }
+    for case (_, .records) in changes.changes { try state.require(.consumerProtocol) }
     // A change adds less to the groups than its entry has.
     let reserved = context.unproposedEntries.reduce(0) { $0 + ($1.kind == .groupChanges ? $1.byteCount : 0) }
     guard state.groups.hasRoom(for: changes, reserved: reserved) else { throw .notWritten(.groupsFull) }
@@ -174,12 +166,10 @@ extension Command {
     // Callers that were answered during the last proposal may have appended more already.
     guard !context.hasUnproposedRecords, context.unproposedEntries.isEmpty else { throw .notWritten(.notReady) }
     guard state.clusterVersion >= .topics else { throw .notWritten(.noTopics) }
-    if case .endAndAdvance = request, state.clusterVersion < .version3 {
-      throw .needsVersion3("transactions of version 2")
-    }
+    if case .endAndAdvance = request { try state.require(.transactionsVersion2) }
     // Its marker would take an offset that belongs to the source.
     if case .add(_, let partitions) = request,
-      let refusal = partitions.sorted().lazy.compactMap({ state.mirrors.refusal(toWrite: $0, in: state.topics) }).first
+      let refusal = partitions.sorted().lazy.compactMap({ state.refusal(toWrite: $0) }).first
     {
       throw .notWritten(.mirrored(refusal))
     }
@@ -191,24 +181,17 @@ extension Command {
   }
 
   private static func plan(
-    _ request: MirrorRequest, ofMirror name: String, _ state: DerivedState, _ context: Context
-  ) throws(Failure) -> Plan {
-    // A commit of a group that is not proposed yet must not be overwritten.
-    guard context.unproposedEntries.isEmpty else { throw .notWritten(.notReady) }
-    guard state.clusterVersion >= .version3 else { throw .needsVersion3(MirrorRequest.feature) }
-    let planner = MirrorPlanner(state, mirror: name, maximumEntryBytes: context.maximumEntryBytes)
-    let entries: [RecordBatch]
-    do { entries = try planner.entries(for: request) } catch { throw .mirror(error) }
-    if case .copy = request { return Plan(entries: entries, answerWhen: .committed) }
-    return Plan(entries: entries, answerWhen: .readable)
-  }
-
-  private static func plan(
     _ raise: VersionRaise, _ state: DerivedState, _ context: Context, _ status: NodeStatus
   ) throws(Failure) -> Plan {
     if let refusal = raise.refusal(in: state.clusterVersion, status) { throw .version(refusal) }
     // A raise that is proposed and not committed is repeated, as a change of a topic is.
     let isDone = state.clusterVersion >= raise.version && context.committedVersion >= raise.version
     return Plan(entries: isDone ? [] : [RecordBatch(clusterVersion: raise.version)], answerWhen: .readable)
+  }
+}
+
+extension DerivedState {
+  func require(_ feature: Feature) throws(Command.Failure) {
+    guard clusterVersion.has(feature) else { throw .needs(feature) }
   }
 }

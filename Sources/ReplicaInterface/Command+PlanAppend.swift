@@ -36,7 +36,7 @@ extension Command {
 
   private static func changes(of append: ConditionalWrite, _ state: DerivedState) throws(Failure) -> GroupChanges? {
     guard let (group, offsets) = append.commit else { return nil }
-    guard state.clusterVersion >= .version3 else { throw .needsVersion3(ConditionalWrite.commitFeature) }
+    try state.require(.offsetsInAppend)
     guard offsets.keys.allSatisfy(state.topics.isLive) else { throw .notWritten(.partitionDeleted) }
     let changes = GroupChanges([(group, .offsets(offsets))])
     guard state.groups.hasRoom(for: changes) else { throw .notWritten(.groupsFull) }
@@ -50,11 +50,6 @@ extension Command {
     return RecordBatch(
       topics: writes.map { ($0.partition, $0.batch) }, baseOffsets: bases, changes: changes.map { [.groups($0)] } ?? [])
   }
-}
-
-extension ConditionalWrite {
-  /// For the refusal of a cluster below version 3.
-  package static let commitFeature = "a group's offsets in an append"
 }
 
 extension TopicWrite {

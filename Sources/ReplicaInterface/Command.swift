@@ -1,5 +1,5 @@
-import LogFormat
-import ReplicatedState
+package import LogFormat
+package import ReplicatedState
 
 /// A change of the replicated state other than records.
 package enum Command: Sendable {
@@ -10,9 +10,7 @@ package enum Command: Sendable {
   case version(VersionRaise)
   case limits(StateLimits)
   case append(ConditionalWrite)
-  case access(AccessChanges)
-  /// A request from the mirror with this name.
-  case mirror(String, MirrorRequest)
+  case table(any TableCommand)
 
   package enum Answer: Hashable, Sendable {
     case done
@@ -26,12 +24,11 @@ package enum Command: Sendable {
 
   package enum Failure: Error, Sendable {
     case topic(TopicRefusal)
-    case access(AccessRefusal)
-    case mirror(MirrorRefusal)
+    case table(any TableRefusal)
     /// The cluster has this version, which has no topics.
     case unsupported(ClusterVersion)
-    /// The cluster's version is older than this feature, which is named in the plural or as a gerund.
-    case needsVersion3(String)
+    /// The cluster's version is older than this feature.
+    case needs(Feature)
     /// A value is out of range; the text says which.
     case invalid(String)
     case version(VersionRaise.Refusal)

@@ -1,5 +1,5 @@
-import CommitLog
-import LogFormat
+package import CommitLog
+package import LogFormat
 package import NIOCore
 
 /// This node's files, as it serves them to members and administrators: the other end of ``MemberFiles``.

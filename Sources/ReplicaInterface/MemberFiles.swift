@@ -1,7 +1,7 @@
 package import CommitLog
 package import LogFormat
 package import NIOCore
-import ReplicatedState
+package import ReplicatedState
 
 /// The files of other members, as a node reaches them. An address is host:port of the member's RPC port.
 package protocol MemberFiles: Sendable {

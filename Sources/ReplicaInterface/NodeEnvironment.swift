@@ -1,5 +1,5 @@
-import CommitLog
-import LogFormat
+package import CommitLog
+package import LogFormat
 package import NIOCore
 package import ReplicatedState
 

@@ -1,5 +1,5 @@
-import CommitLog
-import ReplicatedState
+package import CommitLog
+package import ReplicatedState
 
 /// Why a record was not appended. Unless a case says otherwise, nothing of it is in the log, nor will be.
 package enum ProduceError: Error, Sendable {

@@ -1,7 +1,7 @@
-import CommitLog
-import LogFormat
+package import CommitLog
+package import LogFormat
 package import NIOCore
-import ReplicatedState
+package import ReplicatedState
 package import Telemetry
 
 /// The broker's interface to a replica. Topic `log` is the partition `PartitionNumber.log`; only its appends differ.
@@ -30,7 +30,6 @@ package protocol ReplicatedLog: AnyObject, Sendable {
   var groups: GroupTable? { get }
   var transactions: TransactionTable? { get }
   var producers: TopicProducers? { get }
-  var mirrors: MirrorTable? { get }
   var clusterVersion: ClusterVersion { get }
   /// Also before this node knows what is committed, when it is that of its whole log. For what clients are told to expect.
   var lastKnownVersion: ClusterVersion { get }
@@ -42,12 +41,16 @@ package protocol ReplicatedLog: AnyObject, Sendable {
   /// With all that was proposed, committed or not; nil while that is not known.
   var proposedGroups: GroupTable? { get }
   var proposedTransactions: TransactionTable? { get }
-  var proposedAccess: AccessTable? { get }
 
-  /// Gives `observer` the committed ACLs, users and quotas now, and whenever they change, before anybody learns of the change.
-  /// It gets nil at cluster version 3 until this node has once confirmed the leader's end: rights may have been withdrawn while
-  /// it was down. There is one observer, and it must not call the log.
-  func observeAccess(_ observer: @escaping (AccessTable?) -> Void)
+  /// Returns nil until this node knows what is committed.
+  func committed<Table: ReplicatedTable>(_ table: Table.Type) -> Table?
+  /// Includes all that was proposed, committed or not; nil while that is not known.
+  func proposed<Table: ReplicatedTable>(_ table: Table.Type) -> Table?
+
+  /// Gives `observer` the committed table now, and after each of the table's own changes, before anybody learns of the change.
+  /// In a cluster that has the table, it gets nil until this node has once confirmed the leader's end: the table may have changed
+  /// while the node was down. The observer must not call the log.
+  func observe<Table: ReplicatedTable>(_ table: Table.Type, _ observer: @escaping (Table?) -> Void)
 
   // MARK: Writing
 

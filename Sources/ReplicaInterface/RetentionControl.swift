@@ -1,5 +1,5 @@
-import CommitLog
-import LogFormat
+package import CommitLog
+package import LogFormat
 
 /// The administrative interface for holds and for erasing on request. Call everything on the environment's event loop.
 package protocol RetentionControl: Sendable {

@@ -1,3 +1,4 @@
+import Archive
 import Crypto
 import FoundationEssentials
 import LogFormat

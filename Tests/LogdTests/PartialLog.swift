@@ -30,7 +30,6 @@ extension PartialLog {
   var leaderStatus: LeaderStatus { LeaderStatus(term: Term(0), knowsMembers: false) }
   var dataDirectory: String { "" }
   var topics: TopicTable? { nil }
-  var mirrors: MirrorTable? { nil }
   var groups: GroupTable? { nil }
   var transactions: TransactionTable? { nil }
   var producers: TopicProducers? { nil }
@@ -40,9 +39,10 @@ extension PartialLog {
   var proposedTransactions: TransactionTable? { nil }
   var lastKnownVersion: ClusterVersion { clusterVersion }
   var limits: StateLimits { .version2 }
-  var proposedAccess: AccessTable? { nil }
 
-  func observeAccess(_ observer: @escaping (AccessTable?) -> Void) {}
+  func committed<Table: ReplicatedTable>(_ table: Table.Type) -> Table? { nil }
+  func proposed<Table: ReplicatedTable>(_ table: Table.Type) -> Table? { nil }
+  func observe<Table: ReplicatedTable>(_ table: Table.Type, _ observer: @escaping (Table?) -> Void) {}
 
   func produce(
     _ writes: [TopicWrite], trace: TraceContext?, completion: @escaping (Result<[AppendResult], ProduceError>) -> Void

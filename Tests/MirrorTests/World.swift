@@ -147,7 +147,7 @@ actor World: KafkaReading, MirrorTarget {
       time: clock.now, maximumEntryBytes: maximumEntryBytes)
     let entries: [RecordBatch]
     do { entries = try command.plan(in: context, status: { fatalError("no command here needs it") }()).entries } catch {
-      if case .mirror(let refusal) = error { throw refusal }
+      if case .table(let refusal) = error { throw refusal }
       throw error
     }
     let isLost = fails
@@ -179,19 +179,19 @@ actor World: KafkaReading, MirrorTarget {
     let (name, id) = (try TopicName(topic.name), TopicID(high: 1, low: index.rawValue))
     _ = try state.mirrors.changes(declaring: name, topic.partitions, settings, topic.source, id, in: state.topics)
     if !validatesOnly {
-      try submit(.mirror("old", .declare(name, partitions: topic.partitions, settings, topic.source, unusedID: id)))
+      try submit(.table(MirrorTableCommand("old", .declare(name, partitions: topic.partitions, settings, topic.source, unusedID: id))))
     }
   }
 
   func copy(_ copies: [PartitionCopy]) throws {
     for copy in copies { try copy.validateRecords() }
-    try submit(.mirror("old", .copy(copies)))
+    try submit(.table(MirrorTableCommand("old", .copy(copies))))
   }
 
-  func copy(_ offsets: [MirroredOffset]) throws { try submit(.mirror("old", .offsets(offsets))) }
+  func copy(_ offsets: [MirroredOffset]) throws { try submit(.table(MirrorTableCommand("old", .offsets(offsets)))) }
 
   func promote(ends: [TopicID: [Offset]], offsets: [MirroredOffset]) throws {
-    try submit(.mirror("old", .promote(ends: ends, offsets)))
+    try submit(.table(MirrorTableCommand("old", .promote(ends: ends, offsets))))
   }
 
   func report(_ report: MirrorReport) { lastReport = report }

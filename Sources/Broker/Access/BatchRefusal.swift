@@ -1,4 +1,4 @@
-import LogFormat
+package import LogFormat
 import ReplicaInterface
 import ReplicatedState
 

@@ -2,7 +2,7 @@ package import Authorization
 import CommitLog
 package import LogFormat
 package import ReplicaInterface
-import ReplicatedState
+package import ReplicatedState
 
 /// Why the broker did not do something. Each protocol has one exhaustive `switch` from it to its own codes.
 package enum BrokerError: Error, Sendable {
@@ -12,7 +12,7 @@ package enum BrokerError: Error, Sendable {
   case noAccessRule
   case overLimit(UsageRefusal)
   case memory(MemoryShortage)
-  case access(AccessRefusal)
+  case table(any TableRefusal)
   case invalidName(TopicNameError)
   /// The topic is missing, or the topics do not allow a change.
   case topic(TopicRefusal)
@@ -20,7 +20,7 @@ package enum BrokerError: Error, Sendable {
   /// The cluster has this version, which has no topics but `log`.
   case unsupported(ClusterVersion)
   /// The cluster's version is older than this feature.
-  case needsVersion3(String)
+  case needs(Feature)
   /// A value in the request is out of range; the text says which, and what to write.
   case invalid(String)
   case version(VersionRaise.Refusal)
@@ -31,7 +31,6 @@ package enum BrokerError: Error, Sendable {
   case batch(BatchRefusal)
   case unexpectedEnds(UnexpectedEnds)
   case undelete(UndeleteRefusal)
-  case mirror(MirrorRefusal)
   case notWritten(ProduceError)
   case coordinator(CoordinatorError)
   case outOfRange(Offset, LogExtent)
@@ -40,6 +39,9 @@ package enum BrokerError: Error, Sendable {
   /// The disk failed, or a batch is damaged. The error is nil if the record was not found though the partition has its offset.
   case unreadable(Offset, (any Error)?)
   case timeNotFound(any Error)
+
+  package static func access(_ refusal: AccessRefusal) -> Self { .table(refusal) }
+  package static func mirror(_ refusal: MirrorRefusal) -> Self { .table(refusal) }
 
   /// - Parameter error: from decompressing or reading the batch that holds `offset`.
   package init(reading offset: Offset, _ error: any Error) {
@@ -50,10 +52,9 @@ package enum BrokerError: Error, Sendable {
     self =
       switch failure {
       case .topic(let refusal): .topic(refusal)
-      case .access(let refusal): .access(refusal)
-      case .mirror(let refusal): .mirror(refusal)
+      case .table(let refusal): .table(refusal)
       case .unsupported(let version): .unsupported(version)
-      case .needsVersion3(let feature): .needsVersion3(feature)
+      case .needs(let feature): .needs(feature)
       case .invalid(let problem): .invalid(problem)
       case .version(let refusal): .version(refusal)
       case .notWritten(let error): .notWritten(error)
@@ -69,7 +70,7 @@ extension BrokerError: CustomStringConvertible {
     case .noAccessRule: "this server has no access rule for this request"
     case .overLimit(let refusal): refusal.description
     case .memory(let shortage): shortage.description
-    case .access(let refusal): refusal.description
+    case .table(let refusal): refusal.description
     case .invalidName(let error): "topic: \(error)"
     case .topic(let refusal): "\(refusal)"
     case .unknownPartition(let index, let topic, let count):
@@ -78,8 +79,7 @@ extension BrokerError: CustomStringConvertible {
     case .unsupported(let version):
       "this cluster has version \(version), which has no topics but \"log\": once all its nodes run this release, raise it "
         + "with 'logctl cluster upgrade'"
-    case .needsVersion3(let feature):
-      "cluster version 3 is needed for \(feature): 'logctl cluster upgrade' raises the version"
+    case .needs(let feature): feature.refusal
     case .invalid(let problem): problem
     case .version(let refusal): refusal.description
     case .unconfirmed(let error): error.description
@@ -89,7 +89,6 @@ extension BrokerError: CustomStringConvertible {
     case .batch(let refusal): refusal.description
     case .unexpectedEnds(let refusal): refusal.description
     case .undelete(let refusal): refusal.description
-    case .mirror(let refusal): refusal.description
     case .notWritten(let error): error.description
     case .coordinator(let error): error.description
     case .outOfRange(let offset, let extent):

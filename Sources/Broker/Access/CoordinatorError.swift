@@ -1,5 +1,5 @@
 import LogFormat
-import ReplicatedState
+package import ReplicatedState
 
 /// Why the coordinator of groups and transactions did not do something.
 package enum CoordinatorError: Sendable {

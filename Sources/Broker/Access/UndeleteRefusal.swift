@@ -1,4 +1,4 @@
-import ReplicatedState
+package import ReplicatedState
 
 /// Why a deleted topic does not come back.
 package enum UndeleteRefusal: Sendable, CustomStringConvertible {

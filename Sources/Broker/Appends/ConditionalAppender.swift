@@ -1,5 +1,5 @@
 import Authorization
-import LogFormat
+package import LogFormat
 import NIOCore
 import ReplicaInterface
 import ReplicatedState
@@ -119,7 +119,7 @@ package final class ConditionalAppender: Sendable {
     groups.open(commit.group, for: caller, clientID: "") { [self, write, numbers] opened in
       do throws(BrokerError) {
         let group = try opened.get()
-        guard log.clusterVersion >= .version3 else { throw .needsVersion3(ConditionalWrite.commitFeature) }
+        guard log.clusterVersion.has(.offsetsInAppend) else { throw .needs(.offsetsInAppend) }
         var offsets: [Offset] = []
         group.commit(commit) { error in
           completion(error.map { .failure($0) } ?? .success(offsets))

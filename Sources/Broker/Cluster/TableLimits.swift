@@ -1,7 +1,7 @@
 import LogFormat
 import NIOCore
 import ReplicaInterface
-import ReplicatedState
+package import ReplicatedState
 
 /// Shows how full the tables of producers, groups and transactions are, and changes their limits. The caller checks access first.
 package final class TableLimits: Sendable {

@@ -4,7 +4,7 @@ import KafkaProtocol
 import LogFormat
 import NIOCore
 import ReplicaInterface
-import ReplicatedState
+package import ReplicatedState
 
 /// A consumer that wants to be in a group, and leaves Kafka's protocol to the broker.
 package struct ConsumerSubscription: Sendable {

@@ -1,3 +1,4 @@
+import GroupProtocols
 package import LogFormat
 import NIOCore
 import ReplicaInterface
@@ -29,6 +30,7 @@ package final class MirrorAdmin: Sendable {
   }
 
   private var log: any ReplicatedLog { catalog.log }
+  private var mirrors: MirrorTable? { log.committed(MirrorTable.self) }
 
   // MARK: Reading
 
@@ -37,7 +39,7 @@ package final class MirrorAdmin: Sendable {
     _ completion: @escaping (Result<(MirrorView, report: (MirrorReport, age: Duration)?), BrokerError>) -> Void
   ) {
     confirm(for: caller) { [self] refusal in
-      guard refusal == nil, let mirrors = log.mirrors, let topics = log.topics else {
+      guard refusal == nil, let mirrors, let topics = log.topics else {
         return completion(.failure(refusal ?? .unconfirmed(.noLeader)))
       }
       let (groups, entryBytes) = (withOffsets ? log.groups : nil, log.batchLimits.maximumBatchBytes)
@@ -60,7 +62,7 @@ package final class MirrorAdmin: Sendable {
   /// Returns the standing of each mirror that has a topic or a recent report. The result is empty unless this node leads.
   package func standings() -> [String: Standing] {
     var standings: [String: Standing] = [:]
-    if log.termAsLeader != nil, let mirrors = log.mirrors, let topics = log.topics {
+    if log.termAsLeader != nil, let mirrors, let topics = log.topics {
       standings = (known.value ?? [:]).filter { $1.report != nil && !isStale($1) }
       let unknown = Standing(time: log.environment.time)
       // A mirror whose topics are all promoted needs no copier, so its silence is not reported.
@@ -82,7 +84,7 @@ package final class MirrorAdmin: Sendable {
     confirm(for: caller) { [self] refusal in
       if let refusal { return completion(.failure(refusal)) }
       // If all topics of a mirror are refused, only its report can say why.
-      if log.mirrors?.topics.values.contains(where: { $0.source.mirror == mirror }) == true
+      if mirrors?.topics.values.contains(where: { $0.source.mirror == mirror }) == true
         || MirrorSource.problem(ofName: mirror) == nil
           && standings().count(where: { $0.key != mirror }) < Self.maximumMirrors
       {
@@ -121,7 +123,7 @@ package final class MirrorAdmin: Sendable {
         let operation = isNews ? "mirror topic \(name) with \(partitions) partitions from \(source.address)" : nil
         return submit(request, of: source.mirror, auditing: operation, for: caller, completion)
       }
-      guard let mirrors = log.mirrors, let topics = log.topics else {
+      guard let mirrors, let topics = log.topics else {
         return completion(.failure(.unconfirmed(.noLeader)))
       }
       do throws(MirrorRefusal) {
@@ -194,7 +196,7 @@ package final class MirrorAdmin: Sendable {
     _ request: MirrorRequest, of mirror: String, auditing operation: String?, for caller: Caller,
     _ completion: @escaping Completion
   ) {
-    log.submit(.mirror(mirror, request)) { [gate = catalog.gate] result in
+    log.submit(.table(MirrorTableCommand(mirror, request))) { [gate = catalog.gate] result in
       let result = result.map { _ in }.mapError { gate.tailor(BrokerError($0), to: caller) }
       if let operation {
         let refusal: String? = if case .failure(let error) = result { error.description } else { nil }
@@ -210,7 +212,7 @@ package final class MirrorAdmin: Sendable {
       return next(catalog.gate.tailor(.notWritten(refusal), to: caller))
     }
     catalog.confirmEnd { [log] unconfirmed in
-      next(unconfirmed ?? (log.clusterVersion < .version3 ? .needsVersion3(MirrorRequest.feature) : nil))
+      next(unconfirmed ?? (log.clusterVersion.has(.mirrors) ? nil : .needs(.mirrors)))
     }
   }
 }

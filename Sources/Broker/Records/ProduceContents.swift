@@ -1,4 +1,4 @@
-import LogFormat
+package import LogFormat
 package import NIOCore
 package import ReplicaInterface
 package import Telemetry

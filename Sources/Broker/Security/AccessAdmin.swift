@@ -163,7 +163,7 @@ package final class AccessAdmin: Sendable {
         waiting.value?.append(proceed)
         return
       }
-      guard let table = log.proposedAccess else { return completion(.failure(.notWritten(.notReady))) }
+      guard let table = log.proposed(AccessTable.self) else { return completion(.failure(.notWritten(.notReady))) }
       next(table)
     }
     confirm(part, part == .quotas ? .changeQuotas : .administerCluster, for: caller) { refusal in
@@ -174,7 +174,7 @@ package final class AccessAdmin: Sendable {
   private func submit(
     _ changes: [AccessChange], _ part: Part, for caller: Caller, _ completion: @escaping Completion<Void>
   ) {
-    log.submit(.access(AccessChanges(changes))) { [self] result in
+    log.submit(.table(AccessChanges(changes))) { [self] result in
       if case .failure(let failure) = result {
         return completion(.failure(refuse(BrokerError(failure), part, to: caller)))
       }
@@ -202,7 +202,7 @@ package final class AccessAdmin: Sendable {
       do throws(BrokerError) { try gate.permit(right, to: caller) } catch {
         return next(error)
       }
-      guard log.clusterVersion >= .version3 else { return next(.needsVersion3(part.rawValue)) }
+      guard log.clusterVersion.has(.accessInLog) else { return next(.needs(.accessInLog.part(part.rawValue))) }
       next(part == .acls && !gate.hasAccessRules ? .access(.securityDisabled) : nil)
     }
   }

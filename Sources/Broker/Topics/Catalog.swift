@@ -2,28 +2,13 @@ package import LogFormat
 package import ReplicaInterface
 package import ReplicatedState
 
-/// A topic as requests name it, `log` included.
-package struct CatalogTopic: Sendable {
-  package var name: TopicName
-  /// nil for `log`, which is older than IDs.
-  package var id: TopicID?
-  package var partitions: Topic.Partitions
-  package var settings: TopicSettings
-
-  package static let log = CatalogTopic(name: .log, id: nil, partitions: .log, settings: TopicSettings())
-
+extension CatalogTopic {
   /// - Parameter index: as users count: from 0 in each topic.
   package func number(at index: Int) throws(BrokerError) -> PartitionNumber {
     guard partitions.indices.contains(index) else {
       throw .unknownPartition(index, topic: name, count: partitions.count)
     }
     return partitions[index]
-  }
-}
-
-extension CatalogTopic {
-  package init(_ topic: Topic) {
-    self.init(name: topic.name, id: topic.id, partitions: topic.partitions, settings: topic.settings)
   }
 }
 
@@ -136,5 +121,5 @@ package final class Catalog: Sendable {
 
 extension Catalog {
   /// The mirror that alone may write to the topic.
-  package func mirror(of topic: CatalogTopic) -> String? { log.mirrors?.owner(of: topic.listedID) }
+  package func mirror(of topic: CatalogTopic) -> String? { log.committed(MirrorTable.self)?.owner(of: topic.listedID) }
 }

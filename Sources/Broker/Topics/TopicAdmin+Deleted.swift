@@ -65,6 +65,6 @@ extension TopicAdmin {
   private var newestDeleted: [Topic] { catalog.table?.deletedTopics.reversed() ?? [] }
 
   private var versionRefusal: BrokerError? {
-    catalog.clusterVersion >= .version3 ? nil : .needsVersion3("undeleting topics")
+    catalog.clusterVersion.has(.undelete) ? nil : .needs(.undelete)
   }
 }

@@ -50,7 +50,7 @@ extension LogState {
 
   /// Whether the next segment's checkpoint is to leave out the large tables.
   var omitsLargeTables: Bool {
-    derived.clusterVersion >= .version3 && derived.largeTableBytes > configuration.maximumInlineTableBytes
+    derived.clusterVersion.has(.checkpointSections) && derived.largeTableBytes > configuration.maximumInlineTableBytes
   }
 
   /// For a last segment that was just begun.

@@ -115,7 +115,7 @@ package struct LogSurvey: Sendable {
             isStored: committed.manifest.stored[file] != nil)
         }
     }
-    startsBySize = committed.clusterVersion >= .version3 ? findStartsBySize(in: log) : [:]
+    startsBySize = committed.clusterVersion.has(.retentionBySizeOfBatches) ? findStartsBySize(in: log) : [:]
   }
 }
 

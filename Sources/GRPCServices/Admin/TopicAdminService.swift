@@ -164,8 +164,8 @@ package struct TopicAdminService: Sendable {
   @Sendable private func configure(_ request: Proglog_Admin_V1_SetTopicConfigRequest, _ call: RPCCall) throws(RPCStatus)
   {
     let name = try permittedName(request.name, to: [.changeTopicSettings], call)
-    guard broker.catalog.clusterVersion >= .version3 else {
-      throw RPCStatus(BrokerError.needsVersion3("Kafka's settings of a topic"))
+    guard broker.catalog.clusterVersion.has(.keptSettings) else {
+      throw RPCStatus(BrokerError.needs(.keptSettings.part("Kafka's settings of a topic")))
     }
     let topic = try topic(named: name, for: call.caller)
     var settings = admin.latestSettings(of: topic)
@@ -308,7 +308,7 @@ extension Proglog_Admin_V1_Topic {
     self.init(topic.settings)
     name = topic.name.rawValue
     id = "\(topic.listedID)"
-    if catalog.clusterVersion >= .version3 {
+    if catalog.clusterVersion.has(.keptSettings) {
       config = .with { $0.values = TopicConfigs.withoutFields(of: topic.settings) }
       mirror = catalog.mirror(of: topic) ?? ""
     }

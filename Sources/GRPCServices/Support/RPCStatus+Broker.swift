@@ -19,10 +19,16 @@ extension RPCStatus {
       case .noAccessRule: RPCStatus(.permissionDenied, error.description)
       case .overLimit: status(.resourceExhausted, "LIMIT_EXCEEDED")
       case .memory: status(.unavailable, "NO_MEMORY")
-      case .access(.invalid), .access(.entryTooLarge): RPCStatus(.invalidArgument, error.description)
-      case .access(.full): status(.resourceExhausted, "LIMIT_EXCEEDED")
-      case .access(.noCredential): RPCStatus(.notFound, error.description)
-      case .access(.securityDisabled): RPCStatus(.failedPrecondition, error.description)
+      case .table(let refusal):
+        switch refusal.kind {
+        case .invalid, .tooLarge: RPCStatus(.invalidArgument, error.description)
+        case .invalidBatch(let topic, let partition):
+          status(.invalidArgument, "INVALID_BATCH", ["topic_id": "\(topic)", "partition": "\(partition)"])
+        case .full: status(.resourceExhausted, "LIMIT_EXCEEDED")
+        case .notFound: RPCStatus(.notFound, error.description)
+        case .outdated: RPCStatus(.aborted, error.description)
+        case .securityDisabled: RPCStatus(.failedPrecondition, error.description)
+        }
       case .invalidName: status(.invalidArgument, "INVALID_TOPIC")
       case .topic(.unknownName(let name, let nearest)):
         status(.notFound, "UNKNOWN_TOPIC", ["topic": "\(name)", "nearest": nearest.map { "\($0)" } ?? ""])
@@ -31,7 +37,7 @@ extension RPCStatus {
         status(
           .notFound, "UNKNOWN_PARTITION", ["topic": "\(topic)", "partition": "\(index)", "partitions": "\(count)"])
       case .unsupported: status(.failedPrecondition, "TOPICS_UNSUPPORTED")
-      case .version, .needsVersion3: RPCStatus(.failedPrecondition, error.description)
+      case .version, .needs: RPCStatus(.failedPrecondition, error.description)
       case .invalid: RPCStatus(.invalidArgument, error.description)
       case .unconfirmed(let error): RPCStatus(error)
       case .valuesOnly: status(.invalidArgument, "VALUES_ONLY")
@@ -42,11 +48,6 @@ extension RPCStatus {
         status(.aborted, "UNEXPECTED_END", ["end_offsets": refusal.ends.map { "\($0.actual)" }.joined(separator: ",")])
       case .undelete(.notDeleted): status(.notFound, "UNKNOWN_TOPIC")
       case .undelete(.nameTaken): status(.alreadyExists, "TOPIC_EXISTS")
-      case .mirror(.outdated): RPCStatus(.aborted, error.description)
-      case .mirror(.invalid(_, nil)): RPCStatus(.invalidArgument, error.description)
-      case .mirror(.invalid(_, let partition?)):
-        status(
-          .invalidArgument, "INVALID_BATCH", ["topic_id": "\(partition.topic)", "partition": "\(partition.index)"])
       case .notWritten(let error): RPCStatus(error)
       case .coordinator(let error): RPCStatus(error)
       case .outOfRange(let offset, let extent): .outOfRange(offset, extent)

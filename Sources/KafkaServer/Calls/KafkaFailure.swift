@@ -31,12 +31,15 @@ extension KafkaFailure {
       case .unauthenticated, .denied, .noAccessRule: .topicAuthorizationFailed
       case .overLimit(.rate), .memory: .requestTimedOut
       case .overLimit, .version: .policyViolation
-      case .needsVersion3: .unsupportedVersion
-      case .invalid, .unexpectedEnds, .undelete, .mirror: .invalidRequest
-      case .access(.invalid): .invalidRequest
-      case .access(.full), .access(.entryTooLarge): .policyViolation
-      case .access(.noCredential): .resourceNotFound
-      case .access(.securityDisabled): .securityDisabled
+      case .needs: .unsupportedVersion
+      case .invalid, .unexpectedEnds, .undelete: .invalidRequest
+      case .table(let refusal):
+        switch refusal.kind {
+        case .invalid, .invalidBatch, .outdated: .invalidRequest
+        case .full, .tooLarge: .policyViolation
+        case .notFound: .resourceNotFound
+        case .securityDisabled: .securityDisabled
+        }
       case .invalidName: .invalidTopic
       case .topic(.unknownName), .topic(.unknownID), .topic(.unknownPartition), .unknownPartition, .unsupported,
         .partitionDeleted:

@@ -10,14 +10,14 @@ extension AuthorizedOperations {
     guard broker.gate.allows(.seeReplicas, to: caller) else { return [] }
     var operations: [ACL.Operation] = [.describe, .describeConfigs, .idempotentWrite]
     // Before there are ACLs, users and quotas, nothing else can be done to the cluster over this protocol.
-    if broker.catalog.clusterVersion >= .version3 { operations += [.create, .alter, .alterConfigs, .clusterAction] }
+    if broker.catalog.clusterVersion.has(.accessInLog) { operations += [.create, .alter, .alterConfigs, .clusterAction] }
     return Self(broker.gate.authorized(operations, on: .cluster, ACL.clusterName, to: caller))
   }
 
   static func onGroup(_ name: String, for caller: Caller, _ broker: Broker) -> Self {
     var operations: [ACL.Operation] = [.read, .describe, .delete]
     // Groups have no settings, but ACLs can give the rights to them.
-    if broker.catalog.clusterVersion >= .version3 { operations += [.describeConfigs, .alterConfigs] }
+    if broker.catalog.clusterVersion.has(.accessInLog) { operations += [.describeConfigs, .alterConfigs] }
     return Self(broker.gate.authorized(operations, on: .group, name, to: caller))
   }
 

@@ -101,7 +101,7 @@ package final class KafkaHandlers: Sendable {
     self.logger = logger
   }
 
-  var hasVersion3: Bool { broker.catalog.lastKnownVersion >= .version3 }
+  var hasVersion3: Bool { broker.catalog.lastKnownVersion.has(.kafka4) }
 
   func handle(_ call: KafkaCall, _ body: ByteBuffer) throws(Refusal) {
     let header = call.header

@@ -274,7 +274,7 @@ package struct MergeLeader: Sendable {
 
 extension DerivedState {
   /// nil: there is no policy, or the cluster's version has no stored files.
-  fileprivate func tiering(by policy: TierPolicy?) -> TierPolicy? { clusterVersion >= .version3 ? policy : nil }
+  fileprivate func tiering(by policy: TierPolicy?) -> TierPolicy? { clusterVersion.has(.tiering) ? policy : nil }
 
   /// Otherwise whole segments leave the disk, which needs no free space.
   func needsMerges(with policy: TierPolicy?) -> Bool { !topics.isUnused || tiering(by: policy) != nil }

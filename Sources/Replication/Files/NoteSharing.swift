@@ -6,6 +6,7 @@ import Logging
 import NIOCore
 import Raft
 import ReplicaInterface
+import ReplicatedState
 
 /// Keeps the members' ``RetentionNote``s alike, ends a hold when the disks need the space, and reports holds and overdue erasure.
 struct NoteSharing {
@@ -77,7 +78,7 @@ struct NoteSharing {
     lastQuorum = files.now
     let merged = trigger.active.compactMap { answers[$0] }.reduce(into: note) { $0.merge($1.note) }
     // With tiering, uploads free the disks. Producers wait for them, and the held records stay.
-    let isTiered = files.tierPolicy != nil && status.clusterVersion >= .version3
+    let isTiered = files.tierPolicy != nil && status.clusterVersion.has(.tiering)
     let lacksSpace = !isTiered && voters.count { !$0.lacksSpace } < members.quorum
     try await files.replica.eventLoop.submit { [replica = files.replica] in
       replica.adoptQuorumNote(merged, in: term, lacksSpace: lacksSpace)

@@ -17,8 +17,8 @@ extension Replica {
         return completion(.failure(.notWritten(error)))
       }
     }
-    if case .mirror(_, .copy(let copies)) = command, refusalToProduce == nil,
-      let overload = overload(adding: copies.reduce(0) { $0 + $1.byteCount })
+    if case .table(let command) = command, let bytes = command.recordBytes, refusalToProduce == nil,
+      let overload = overload(adding: bytes)
     {
       return completion(.failure(.notWritten(overload)))
     }

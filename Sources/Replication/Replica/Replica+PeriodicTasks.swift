@@ -30,7 +30,7 @@ extension Replica {
     noteClusterBegun()
     expireTransactions()
     reviewProducerShares()
-    confirmAccess()
+    confirmTables()
     recordTables()
   }
 

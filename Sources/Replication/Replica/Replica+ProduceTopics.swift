@@ -43,7 +43,7 @@ extension Replica {
         proposed.topics.isLive(write.partition)
           || PlantedNodeFault.writesToDeletedTopics.isPlanted && topics?.isLive(write.partition) == true
       else { throw .partitionDeleted }
-      if let refusal = proposed.mirrors.refusal(toWrite: write.partition, in: proposed.topics) {
+      if let refusal = proposed.refusal(toWrite: write.partition) {
         throw .mirrored(refusal)
       }
       bytes += RecordBatch.topicOverheadBytes

@@ -22,7 +22,6 @@ extension Replica: ReplicatedLog {
   package var groups: GroupTable? { state.views.committed.groups }
   package var transactions: TransactionTable? { state.views.committed.transactions }
   package var producers: TopicProducers? { state.views.committed.producers }
-  package var mirrors: MirrorTable? { state.views.committed.mirrors }
   package var clusterVersion: ClusterVersion { state.views.committed.clusterVersion ?? .log }
 
   package var lastKnownVersion: ClusterVersion { state.views.committed.lastKnownVersion }
@@ -245,7 +244,7 @@ extension Replica {
     let (committed, flushed) = state.ask { ($0.commitIndex, $0.flushedIndex) }
     apply(state.views.advance(committed: committed, flushed: flushed))
     let news = state.views.applyReadable()
-    if state.views.committed.hasAccessNews { publishAccess() }
+    if !state.views.committed.changedTables.isEmpty { publishChangedTables() }
     if case .none = news { return }
     state.readers.topicsAdvanced(news)
     state.proposals.topicsAdvanced()

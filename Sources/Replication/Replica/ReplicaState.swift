@@ -32,7 +32,7 @@ final class ReplicaState {
   var affiliation: Affiliation
   var reports = Reports()
   var shutdown = Shutdown()
-  var access = AccessPublishing()
+  var observers = TableObservers()
 
   init(
     core: RaftCore, log: Log, environment: any NodeEnvironment, metrics: ReplicaMetrics, spanBuffer: SpanBuffer?,
@@ -128,8 +128,8 @@ extension ReplicaState {
     var tables = TableGauges()
   }
 
-  struct AccessPublishing {
-    var observer: ((AccessTable?) -> Void)?
+  struct TableObservers {
+    var all: [(entryKind: BatchKind, publish: (Replica) -> Void)] = []
     /// Whether this node has had all of the leader's entries once since it started.
     var isConfirmed = false
     var isConfirming = false

@@ -17,8 +17,9 @@ final class ReadableTopics {
   private var pending: Deque<RecordBatch> = []
   /// Behind everything that can be read.
   private var readable = LogIndex(0)
-  /// Whether ``takeAccess()`` may have another table than last time.
-  private(set) var hasAccessNews = true
+  /// The entry kinds of the tables that may have changed since ``takeChangedTables()``.
+  private(set) var changedTables = allTables
+  private static let allTables = Set(DerivedState.tables.map { $0.entryKind })
 
   /// - Parameters:
   ///   - state: of a log that ends at `end`.
@@ -34,7 +35,7 @@ final class ReadableTopics {
   var groups: GroupTable? { isKnown ? known.groups : nil }
   var transactions: TransactionTable? { isKnown ? known.transactions : nil }
   var producers: TopicProducers? { isKnown ? known.topicProducers : nil }
-  var mirrors: MirrorTable? { isKnown ? known.mirrors : nil }
+  subscript<Table: ReplicatedTable>(table: Table.Type) -> Table? { isKnown ? known[table] : nil }
   var clusterVersion: ClusterVersion? { isKnown ? known.clusterVersion : nil }
 
   /// By what was last known, which a node without a leader has, too.
@@ -52,11 +53,10 @@ final class ReadableTopics {
     return LogExtent(start: partition.startOffset, end: end)
   }
 
-  /// nil while it is not known, and the news then stays.
-  func takeAccess() -> AccessTable? {
-    guard isKnown else { return nil }
-    hasAccessNews = false
-    return known.access
+  /// While the state is unknown, the tables remain changed.
+  func takeChangedTables() -> Set<BatchKind> {
+    defer { if isKnown { changedTables = [] } }
+    return changedTables
   }
 
   func appended(_ batches: [RecordBatch]) {
@@ -75,7 +75,7 @@ final class ReadableTopics {
     guard isLost else { return }
     known = state
     isLost = false
-    hasAccessNews = true
+    changedTables = Self.allTables
     index = end.lastIndex
     pending.removeAll { $0.index <= end.lastIndex }
     settle()
@@ -84,7 +84,9 @@ final class ReadableTopics {
   /// The log is replaced by one that starts with that.
   func reset(to state: DerivedState, start: LogEnd) {
     (known, index, readable) = (state, start.lastIndex, start.lastIndex)
-    (isLost, pending, hasAccessNews) = (false, [], true)
+    isLost = false
+    pending = []
+    changedTables = Self.allTables
   }
 
   /// A change that has become visible to readers.
@@ -112,12 +114,18 @@ final class ReadableTopics {
       pending.removeFirst()
       known.apply(first)
       index = first.index
-      if first.kind == .accessChanges || first.kind == .clusterVersion { hasAccessNews = true }
+      if first.kind == .clusterVersion { changedTables = Self.allTables }
       if first.holdsTopics {
         partitions += first.partitions
-        if first.holdsChanges { isChanged = isChanged || first.changes.contains { $0.kind != .groupChanges } }
+        guard first.holdsChanges else { continue }
+        for change in first.changes {
+          if case .table = change { changedTables.insert(change.kind) }
+          if change.kind != .groupChanges { isChanged = true }
+        }
       } else if first.kind == .topicChange || first.kind == .clusterVersion {
         isChanged = true
+      } else if Self.allTables.contains(first.kind) {
+        changedTables.insert(first.kind)
       }
     }
     return isChanged ? .topics : partitions.isEmpty ? .none : .records(partitions)

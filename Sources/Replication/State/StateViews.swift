@@ -88,8 +88,6 @@ final class StateViews {
 
   func notLocated() { readable.notLocated() }
 
-  func takeAccess() -> AccessTable? { committed.takeAccess() }
-
   /// Applies the entries before ``end`` to the committed view.
   func applyReadable() -> ReadableTopics.News { committed.moved(readable: readable.end) }
 }

@@ -7,5 +7,12 @@ package struct SimulationFailure: Error, Sendable, CustomStringConvertible {
   /// The run's transcript, if it keeps one.
   package let transcript: [String]
 
+  package init(seed: UInt64, place: String, what: String, transcript: [String]) {
+    self.seed = seed
+    self.place = place
+    self.what = what
+    self.transcript = transcript
+  }
+
   package var description: String { "seed \(seed), \(place): \(what)" }
 }

@@ -7,7 +7,7 @@ package struct VirtualTime: Hashable, Comparable, Sendable, CustomStringConverti
   package static let zero = VirtualTime(nanoseconds: 0)
 
   package static func < (left: Self, right: Self) -> Bool { left.nanoseconds < right.nanoseconds }
-  static func + (time: Self, nanoseconds: UInt64) -> Self { VirtualTime(nanoseconds: time.nanoseconds + nanoseconds) }
+  package static func + (time: Self, nanoseconds: UInt64) -> Self { VirtualTime(nanoseconds: time.nanoseconds + nanoseconds) }
 
   /// Seconds and six digits: `12.345678`.
   package var description: String {
@@ -17,7 +17,7 @@ package struct VirtualTime: Hashable, Comparable, Sendable, CustomStringConverti
 }
 
 extension UInt64 {
-  static func microseconds(_ count: UInt64) -> UInt64 { count * 1000 }
-  static func milliseconds(_ count: UInt64) -> UInt64 { count * 1_000_000 }
-  static func seconds(_ count: UInt64) -> UInt64 { count * 1_000_000_000 }
+  package static func microseconds(_ count: UInt64) -> UInt64 { count * 1000 }
+  package static func milliseconds(_ count: UInt64) -> UInt64 { count * 1_000_000 }
+  package static func seconds(_ count: UInt64) -> UInt64 { count * 1_000_000_000 }
 }

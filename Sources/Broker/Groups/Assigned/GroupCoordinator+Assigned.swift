@@ -3,6 +3,7 @@ import KafkaProtocol
 import LogFormat
 import NIOCore
 import ReplicaInterface
+import ReplicatedState
 
 /// A group is a ``ConsumerGroup`` or an ``AssignedGroup``. The first member of the consumer protocol makes it the second kind, and it stays
 /// so until it has only classic members, or a classic member finds it empty.

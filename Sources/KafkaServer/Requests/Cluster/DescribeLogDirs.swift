@@ -4,6 +4,7 @@ import CommitLog
 import KafkaProtocol
 import LogFormat
 import ReplicaInterface
+import ReplicatedState
 
 extension KafkaHandlers {
   func describeLogDirs(_ request: DescribeLogDirsRequest, _ call: KafkaCall) {

@@ -1,6 +1,7 @@
 import Broker
 import KafkaProtocol
 import LogFormat
+import ReplicatedState
 
 extension KafkaHandlers {
   /// A request for all partitions gets those that needed an election: none. From version 3 on it lists their topics, as Kafka does.

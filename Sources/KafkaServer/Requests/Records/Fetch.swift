@@ -1,5 +1,6 @@
 import Authorization
 import Broker
+import GroupProtocols
 import KafkaProtocol
 import LogFormat
 import NIOCore

@@ -8,7 +8,7 @@ extension KafkaHandlers {
   typealias Outcome = Result<Void, KafkaFailure>
 
   /// Whether topics keep all of Kafka's settings and their replication factor.
-  var keepsSettings: Bool { broker.catalog.clusterVersion >= .version3 }
+  var keepsSettings: Bool { broker.catalog.clusterVersion.has(.keptSettings) }
 
   /// Whether a request that contradicts itself is refused, as in Kafka. Earlier releases guessed, and a cluster goes on doing so until its
   /// version is raised.

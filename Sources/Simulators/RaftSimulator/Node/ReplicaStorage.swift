@@ -1,6 +1,6 @@
-import LogFormat
+package import LogFormat
 package import Raft
-import ReplicatedState
+package import ReplicatedState
 
 /// The disk of a simulated node: a log and a hard state, as they are after a crash now. What is asked for and not yet on
 /// it is the node's ``DiskQueue``.

@@ -1,4 +1,4 @@
-import LogFormat
+package import LogFormat
 package import Raft
 
 /// A write that a core requests from its disk.

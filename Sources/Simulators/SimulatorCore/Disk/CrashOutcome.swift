@@ -2,7 +2,7 @@ import TestSupport
 
 /// The choice of unsynced data that survives one power loss, drawn from a seed.
 package struct CrashOutcome: Sendable {
-  enum Keeping: Sendable {
+  package enum Keeping: Sendable {
     case nothing
     case everything
     /// Each unsynced thing on its own; the newest state of each with this probability in percent, else any older one.
@@ -12,13 +12,13 @@ package struct CrashOutcome: Sendable {
   private let keeping: Keeping
   private var random: SeededGenerator
 
-  init(keeping: Keeping, seed: UInt64) {
+  package init(keeping: Keeping, seed: UInt64) {
     self.keeping = keeping
     random = SeededGenerator(seed: seed)
   }
 
   /// Extremes are as likely as mixtures: most defects need only one thing to be lost, or only one to be kept.
-  init(seed: UInt64) {
+  package init(seed: UInt64) {
     random = SeededGenerator(seed: seed)
     switch Int.random(in: 0..<6, using: &random) {
     case 0: keeping = .nothing

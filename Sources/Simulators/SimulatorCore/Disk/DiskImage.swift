@@ -7,6 +7,8 @@ package struct DiskImage: Sendable {
   /// Counts the starts of the machine.
   var bootID: UInt64 = 1
 
+  package init() {}
+
   static func split(_ path: String) -> (directory: String, name: String) {
     guard let slash = path.utf8.lastIndex(of: UInt8(ascii: "/")) else { return ("/", path) }
     let directory = path[..<slash]

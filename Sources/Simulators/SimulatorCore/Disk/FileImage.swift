@@ -20,7 +20,7 @@ import TestSupport
 ///   to show what the platter lacks, and the next sync succeeds without writing it.
 package struct FileImage: Sendable {
   static let sectorBytes = 512
-  static let blockBytes = 4096
+  package static let blockBytes = 4096
 
   /// The page cache.
   private(set) var bytes: [UInt8] = []

@@ -62,7 +62,7 @@ package final class SimulatedDisk: FileSystem {
     }
   }
 
-  func stopRecordingMoments() -> [Moment] {
+  package func stopRecordingMoments() -> [Moment] {
     state.withLock { $0.recordsMoments = false }
     return takeMoments()
   }

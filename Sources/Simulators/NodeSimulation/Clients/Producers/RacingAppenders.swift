@@ -71,7 +71,7 @@ final class RacingAppenders {
         return completion(true)
       case nil, .failure(.notWritten(.leadershipLost)): context.world.cover("an append has an unknown outcome")
       case .failure(.unexpectedEnds), .failure(.notWritten), .failure(.unconfirmed), .failure(.coordinator),
-        .failure(.needsVersion3):
+        .failure(.needs):
         whole.resolve(isCommitted: false, context.reporter, because: "it was refused")
         for batch in batches { context.records.refused(batch) }
       case .failure(let error): context.reporter.fail("only documented errors", "\(whole): \(error)")

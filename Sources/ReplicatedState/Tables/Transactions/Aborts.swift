@@ -3,11 +3,11 @@ package import LogFormat
 /// The aborted transactions of one partition, as far as they are remembered.
 package struct Aborts: Hashable, Sendable {
   /// Aborts whose markers lie before this offset are forgotten.
-  var horizon = Offset(0)
+  var horizon: Offset
   /// From the first record through the marker, in order, by producer.
   package var ranges: [Int64: [Range<Offset>]] = [:]
 
-  package init() {}
+  package init(horizon: Offset = Offset(0)) { self.horizon = horizon }
 
   var count: Int { ranges.values.reduce(0) { $0 + $1.count } }
 

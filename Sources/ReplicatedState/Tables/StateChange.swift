@@ -6,18 +6,18 @@ package enum StateChange: Hashable, Sendable {
   case topic(TopicChange)
   case groups(GroupChanges)
   case transaction(TransactionChange)
-  case access(AccessChanges)
   case limits(StateLimits)
-  case mirror(MirrorChange)
+  case table(AnyTableChange)
+
+  package init(_ change: some TableChange) { self = .table(AnyTableChange(base: change)) }
 
   package var kind: BatchKind {
     switch self {
     case .topic: .topicChange
     case .groups: .groupChanges
     case .transaction: .transactionChange
-    case .access: .accessChanges
     case .limits: .limits
-    case .mirror: .mirrorChange
+    case .table(let change): change.base.entryKind
     }
   }
 
@@ -26,9 +26,8 @@ package enum StateChange: Hashable, Sendable {
     case .topic(let change): change.encoded()
     case .groups(let changes): changes.encoded()
     case .transaction(let change): change.encoded()
-    case .access(let changes): changes.encoded()
     case .limits(let limits): limits.encoded()
-    case .mirror(let change): change.encoded()
+    case .table(let change): change.base.encoded()
     }
   }
 
@@ -37,10 +36,12 @@ package enum StateChange: Hashable, Sendable {
     case .topicChange: self = .topic(try TopicChange(decoding: payload))
     case .groupChanges: self = .groups(try GroupChanges(decoding: payload))
     case .transactionChange: self = .transaction(try TransactionChange(decoding: payload))
-    case .accessChanges: self = .access(try AccessChanges(decoding: payload))
     case .limits: self = .limits(try StateLimits(decoding: payload))
-    case .mirrorChange: self = .mirror(try MirrorChange(decoding: payload))
-    default: throw .unknownChange(kind: kind.rawValue)
+    default:
+      guard let table = DerivedState.tables.first(where: { $0.entryKind == kind }) else {
+        throw .unknownChange(kind: kind.rawValue)
+      }
+      self = .table(AnyTableChange(base: try table.decodeChange(payload)))
     }
   }
 }

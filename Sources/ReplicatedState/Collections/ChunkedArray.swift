@@ -28,7 +28,7 @@ extension ChunkedArray: Hashable where Element: Hashable {}
 
 extension RandomAccessCollection where Self.Index == Int {
   /// The first index whose element is not before what is looked for, in a collection that is sorted by that.
-  package func sortedIndex(where isBefore: (Element) -> Bool) -> Int {
+  @inlinable package func sortedIndex(where isBefore: (Element) -> Bool) -> Int {
     var low = startIndex
     var high = endIndex
     while low < high {

@@ -8,7 +8,7 @@ extension MirrorTable {
     + TopicTable.maximumPartitions
     * (TopicID.encodedBytes + MirrorSource.maximumEncodedBytes + 1 + 4 + MirroredPartition.encodedBytes)
 
-  func encode(into buffer: inout ByteBuffer) {
+  package func encode(into buffer: inout ByteBuffer) {
     buffer.writeMultipleIntegers(lastCopy.rawValue, lastPromotion.rawValue, endianness: .little)
     buffer.writeList(topics.sorted { $0.key < $1.key }) { buffer, element in
       element.key.encode(into: &buffer)
@@ -19,7 +19,7 @@ extension MirrorTable {
   }
 
   /// - Parameter table: of the same checkpoint.
-  init(from buffer: inout ByteBuffer, of table: TopicTable) throws(TopicFormatError) {
+  package init(from buffer: inout ByteBuffer, of table: TopicTable) throws(TopicFormatError) {
     (lastCopy, lastPromotion) = try (buffer.readOrdinal(), buffer.readOrdinal())
     var last: TopicID?
     for _ in try buffer.readCount() {
@@ -67,7 +67,7 @@ extension MirrorChange {
     return buffer
   }
 
-  init(decoding source: ByteBuffer) throws(TopicFormatError) {
+  package init(decoding source: ByteBuffer) throws(TopicFormatError) {
     var buffer = source
     let number: UInt8 = try buffer.readNumber()
     guard let kind = Kind(rawValue: number) else { throw .unknownChange(kind: number) }

@@ -144,17 +144,19 @@ package struct MergeJob: Hashable, Sendable {
   package var entries: Range<LogIndex>
   /// The entries count as appended within these, whatever their leaders' clocks said.
   package var appendTimes: ClosedRange<Timestamp>
-  package var files: [MergedFile] = []
-  package var compactions: [PartitionNumber: Compaction] = [:]
+  package var files: [MergedFile]
+  package var compactions: [PartitionNumber: Compaction]
   package var now: Timestamp
   /// A file is ended when it has this many bytes.
   package var fileBytes: UInt64
   /// Compaction stops in a partition once it has seen this many keys; a later merge goes on from there.
   package var maximumKeys: UInt32
 
-  package init(entries: Range<LogIndex>, appendTimes: ClosedRange<Timestamp>, now: Timestamp, fileBytes: UInt64, maximumKeys: UInt32) {
+  package init(entries: Range<LogIndex>, appendTimes: ClosedRange<Timestamp>, files: [MergedFile] = [], compactions: [PartitionNumber: Compaction] = [:], now: Timestamp, fileBytes: UInt64, maximumKeys: UInt32) {
     self.entries = entries
     self.appendTimes = appendTimes
+    self.files = files
+    self.compactions = compactions
     self.now = now
     self.fileBytes = fileBytes
     self.maximumKeys = maximumKeys

@@ -1,4 +1,4 @@
-import LogFormat
+package import LogFormat
 package import NIOCore
 import PlantedFaults
 
@@ -10,34 +10,11 @@ extension DerivedState {
   package static let maximumLogBytes =
     2 * (8 + 4 + maximumConfigurationBytes) + 8 + 4 + 16 * TermHistory.maximumRuns + ProducerTable.maximumEncodedBytes
   package static let maximumEncodedBytes =
-    maximumLogBytes + 4 + TopicTable.maximumEncodedBytes + TopicProducers.maximumEncodedBytes
-    + GroupTable.maximumEncodedBytes + TransactionTable.maximumEncodedBytes + Manifest.maximumEncodedBytes
-    + AccessTable.maximumEncodedBytes + MirrorTable.maximumEncodedBytes + StateLimits.encodedBytes
-    + Manifest.maximumStoredBytes + Section.allCases.count * Section.headerBytes
+    maximumLogBytes + 4 + TopicTable.maximumEncodedBytes
+    + CheckpointSection.all.reduce(0) { $0 + CheckpointSection.headerBytes + $1.maximumBytes }
 
-  /// The sections that follow the topics in a checkpoint of version 3, in this order. Each has its tag and its length
-  /// before it.
-  private enum Section: UInt32, CaseIterable {
-    case limits = 1
-    case manifest = 2
-    case producers = 3
-    case groups = 4
-    case transactions = 5
-    case access = 6
-    case mirrors = 7
-    /// Left out while no file is stored.
-    case storedFiles = 8
-
-    static let headerBytes = 8
-
-    /// Whether it grows with the number of clients, and may be left to a ``StateFile``.
-    var isLarge: Bool { ![.limits, .manifest, .mirrors, .storedFiles].contains(self) }
-  }
-
-  /// About what the large tables take in a checkpoint.
-  package var largeTableBytes: Int {
-    topicProducers.estimatedBytes + groups.byteCount + transactions.byteCount + access.byteCount
-  }
+  /// The approximate size of the large tables in a checkpoint.
+  package var largeTableBytes: Int { CheckpointSection.all.reduce(0) { $0 + ($1.largeBytes?(self) ?? 0) } }
 
   /// Without the append time, which stands in the segment's header.
   package func encoded() -> ByteBuffer { encodedWithRows().bytes }
@@ -50,64 +27,38 @@ extension DerivedState {
     buffer.writeInteger(clusterVersion.rawValue, endianness: .little)
     let rows = buffer.readableBytes
     topics.encode(into: &buffer)
-    guard clusterVersion >= .version3 else {
-      for section in Self.version2Tables { encode(section, into: &buffer) }
+    guard clusterVersion.has(.checkpointSections) else {
+      for section in CheckpointSection.ofVersion2 { section.encode(self, &buffer) }
       return (buffer, rows)
     }
-    for section in Section.allCases where !(omitsLargeTables && section.isLarge) {
-      if section == .storedFiles, manifest.stored.isEmpty { continue }
-      buffer.writeMultipleIntegers(section.rawValue, UInt32(0), endianness: .little)
+    for section in sections(omitsLargeTables: omitsLargeTables) where section.isOmitted?(self) != true {
+      buffer.writeMultipleIntegers(section.tag, UInt32(0), endianness: .little)
       let start = buffer.writerIndex
-      encode(section, into: &buffer)
+      section.encode(self, &buffer)
       buffer.setInteger(UInt32(buffer.writerIndex - start), at: start - 4, endianness: .little)
     }
     return (buffer, rows)
   }
 
-  /// Version 2 has these behind the topics, without tags.
-  private static let version2Tables: [Section] = [.producers, .groups, .transactions, .manifest]
-
-  private func encode(_ section: Section, into buffer: inout ByteBuffer) {
-    switch section {
-    case .limits: buffer.writeImmutableBuffer(limits.encoded())
-    case .manifest: manifest.encode(into: &buffer)
-    case .producers: topicProducers.encode(into: &buffer)
-    case .groups: groups.encode(into: &buffer)
-    case .transactions: transactions.encode(into: &buffer)
-    case .access: access.encode(into: &buffer)
-    case .mirrors: mirrors.encode(into: &buffer)
-    case .storedFiles: buffer.writeStored(manifest.stored, of: manifest.files)
-    }
+  private func sections(omitsLargeTables: Bool) -> [CheckpointSection] {
+    CheckpointSection.all.filter { clusterVersion.has($0.feature) && !(omitsLargeTables && $0.largeBytes != nil) }
   }
 
-  private mutating func decode(_ section: Section, from buffer: inout ByteBuffer) throws(TopicFormatError) {
-    switch section {
-    case .limits:
-      limits = try StateLimits(decoding: buffer)
-      buffer.moveReaderIndex(to: buffer.writerIndex)
-    case .manifest: manifest = try Manifest(from: &buffer)
-    case .producers: topicProducers = try TopicProducers(from: &buffer, limit: limits.producerPairs)
-    case .groups: groups = try GroupTable(from: &buffer, limit: limits.groupBytes)
-    case .transactions: transactions = try TransactionTable(from: &buffer, limit: limits.transactionBytes)
-    case .access: access = try AccessTable(from: &buffer)
-    case .mirrors: mirrors = try MirrorTable(from: &buffer, of: topics)
-    case .storedFiles: manifest.stored = try buffer.readStored(of: manifest.files)
-    }
-  }
-
-  private mutating func decodeTables(from buffer: inout ByteBuffer, omitsLargeTables: Bool) throws(TopicFormatError) {
+  private mutating func decodeTables(from buffer: inout ByteBuffer, omitsLargeTables: Bool) throws {
     topics = try TopicTable(from: &buffer)
-    guard clusterVersion >= .version3 else {
-      for section in Self.version2Tables { try decode(section, from: &buffer) }
+    guard clusterVersion.has(.checkpointSections) else {
+      for section in CheckpointSection.ofVersion2 { try section.decode(&self, &buffer) }
       return
     }
-    for section in Section.allCases where !(omitsLargeTables && section.isLarge) {
-      if section == .storedFiles, buffer.readableBytes == 0 { continue }
-      let (tag, length): (UInt32, UInt32) = (try buffer.readNumber(), try buffer.readNumber())
-      guard tag == section.rawValue else { throw .invalid("section \(tag) is unknown, or out of order") }
-      guard var bytes = buffer.readSlice(length: Int(length)) else { throw .incomplete }
-      try decode(section, from: &bytes)
-      guard bytes.readableBytes == 0 else { throw .trailingBytes(bytes.readableBytes) }
+    for section in sections(omitsLargeTables: omitsLargeTables) {
+      guard buffer.peekInteger(endianness: .little, as: UInt32.self) == section.tag else {
+        if section.isOmitted != nil { continue }
+        throw TopicFormatError.invalid("section \(section.tag) is missing, or out of order")
+      }
+      let (_, length): (UInt32, UInt32) = (try buffer.readNumber(), try buffer.readNumber())
+      guard var bytes = buffer.readSlice(length: Int(length)) else { throw TopicFormatError.incomplete }
+      try section.decode(&self, &bytes)
+      guard bytes.readableBytes == 0 else { throw TopicFormatError.trailingBytes(bytes.readableBytes) }
     }
   }
 
@@ -169,9 +120,7 @@ extension DerivedState {
         version >= ClusterVersion.topics.rawValue, version <= ClusterVersion.newest.rawValue
       else { return nil }
       clusterVersion = ClusterVersion(rawValue: version)
-      do throws(TopicFormatError) { try decodeTables(from: &buffer, omitsLargeTables: omitsLargeTables) } catch {
-        return nil
-      }
+      do { try decodeTables(from: &buffer, omitsLargeTables: omitsLargeTables) } catch { return nil }
       guard buffer.readableBytes == 0 else { return nil }
     }
     self.maximumAppendTime = maximumAppendTime

@@ -44,7 +44,15 @@ package struct DerivedState: Hashable, Sendable {
   /// The latest append time of any batch. Clocks may go back, this does not.
   package internal(set) var maximumAppendTime = Timestamp(microseconds: .min)
 
+  /// The tables that need no code here but this list and a property above. The others take part in every append.
+  package static let tables: [any ReplicatedTable.Type] = [AccessTable.self, MirrorTable.self]
+
   package init() {}
+
+  package subscript<Table: ReplicatedTable>(table: Table.Type) -> Table { self[keyPath: table.storage] }
+
+  /// Why producers may not write to the partition; nil if they may.
+  package func refusal(toWrite partition: PartitionNumber) -> String? { mirrors.refusal(toWrite: partition, in: topics) }
 
   package mutating func apply(_ batch: RecordBatch) {
     maximumAppendTime = max(maximumAppendTime, batch.appendTime)
@@ -64,7 +72,7 @@ package struct DerivedState: Hashable, Sendable {
     case .clusterVersion: begin(batch.clusterVersion ?? clusterVersion)
     case .mergeChange:
       guard let change = batch.mergeChange else { break }
-      if case .stored = change, clusterVersion < .version3 { break }
+      if case .stored = change, !clusterVersion.has(.tiering) { break }
       manifest.apply(change, at: batch.index, to: &topics)
     case .noOperation: break
     default:
@@ -74,7 +82,7 @@ package struct DerivedState: Hashable, Sendable {
   }
 
   private mutating func begin(_ version: ClusterVersion) {
-    if clusterVersion < .version3, version >= .version3 { limits = .standard }
+    if !clusterVersion.has(.tableLimits), version.has(.tableLimits) { limits = .standard }
     clusterVersion = max(clusterVersion, version)
   }
 
@@ -92,10 +100,26 @@ package struct DerivedState: Hashable, Sendable {
       if let committed = transactions.apply(change, at: entry.appendTime) {
         groups.apply(committed, at: entry.appendTime)
       }
-    case .access(let changes): if clusterVersion >= .version3 { access.apply(changes) }
-    case .limits(let new): if clusterVersion >= .version3 { limits = new }
-    case .mirror(let change): if clusterVersion >= .version3 { mirrors.apply(change, at: entry.index, to: &topics) }
+    case .limits(let new): if clusterVersion.has(.tableLimits) { limits = new }
+    case .table(let change): applyToTable(change.base, of: entry)
     }
+  }
+
+  private mutating func applyToTable<Change: TableChange>(_ change: Change, of entry: RecordBatch) {
+    guard clusterVersion.has(Change.Table.feature) else { return }
+    update(Change.Table.self) { $0.apply(change, of: entry, to: &$1) }
+  }
+
+  private mutating func removeDeleted(from table: (some ReplicatedTable).Type) {
+    update(table) { $0.removeDeleted(from: $1) }
+  }
+
+  /// Moves the table out and back, because a key path claims all of `self`, and a second reference would make a change copy it.
+  private mutating func update<Table: ReplicatedTable>(_: Table.Type, _ body: (inout Table, inout TopicTable) -> Void) {
+    var table = Table()
+    swap(&table, &self[keyPath: Table.storage])
+    body(&table, &topics)
+    self[keyPath: Table.storage] = table
   }
 
   package mutating func apply(_ change: TopicChange, at time: Timestamp = Timestamp(microseconds: 0)) {
@@ -104,7 +128,7 @@ package struct DerivedState: Hashable, Sendable {
       topicProducers.removeDeleted(from: topics)
       groups.removeDeleted(from: topics)
       transactions.removeDeleted(from: topics)
-      mirrors.removeDeleted(from: topics)
+      for table in Self.tables { removeDeleted(from: table) }
     }
     retainedFrom = max(retainedFrom, topics.logStart)
   }

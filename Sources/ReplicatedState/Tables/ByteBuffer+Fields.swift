@@ -3,6 +3,7 @@ package import NIOCore
 
 /// The fields that groups and transactions are encoded with.
 extension ByteBuffer {
+  @specialized(where Value == UInt32) @specialized(where Value == UInt64)
   package mutating func readNumber<Value: FixedWidthInteger>() throws(TopicFormatError) -> Value {
     guard let value = readInteger(endianness: .little, as: Value.self) else { throw .incomplete }
     return value

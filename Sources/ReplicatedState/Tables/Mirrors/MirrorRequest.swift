@@ -11,9 +11,6 @@ package enum MirrorRequest: Sendable {
   case offsets([MirroredOffset])
   /// - Parameter ends: of each partition of each topic.
   case promote(ends: [TopicID: [Offset]], [MirroredOffset])
-
-  /// For the refusal of a cluster below version 3.
-  package static let feature = "mirrors"
 }
 
 package struct MirroredPartitionID: Hashable, Sendable {

@@ -44,7 +44,7 @@ package struct MirrorTable: Hashable, Sendable {
   }
 
   /// A change that does not fit what is there changes nothing.
-  mutating func apply(_ change: MirrorChange, at index: LogIndex, to table: inout TopicTable) {
+  package mutating func apply(_ change: MirrorChange, of entry: RecordBatch, to table: inout TopicTable) {
     switch change {
     case .declare(let id, let source):
       guard let topic = table.topic(id), topics[id]?.isPromoted != true else { return }
@@ -64,11 +64,12 @@ package struct MirrorTable: Hashable, Sendable {
         mirrored.partitions[index].promotedEnd = end
       }
       mirrored.isPromoted = true
-      (topics[id], lastPromotion) = (mirrored, index)
+      topics[id] = mirrored
+      lastPromotion = entry.index
     }
   }
 
-  mutating func removeDeleted(from table: TopicTable) {
+  package mutating func removeDeleted(from table: TopicTable) {
     topics = topics.filter { table.topicIndex(of: $0.key) != nil }
   }
 }

@@ -18,13 +18,13 @@ package enum TopicChange: Hashable, Sendable {
   /// The table does not know where `log` and the entries end: who proposes this does.
   case moveStarts(log: Offset, index: LogIndex, partitions: [PartitionNumber: Offset])
 
-  /// Whether a cluster of version 2 could not read it.
-  package var needsVersion3: Bool {
+  /// The feature that a cluster needs to read the change, besides topics.
+  package var feature: Feature? {
     switch self {
-    case .create(_, _, _, let settings): settings.needsVersion3
-    case .alter(_, _, let settings): settings?.needsVersion3 ?? false
-    case .softDelete, .undelete: true
-    case .delete, .moveStarts: false
+    case .create(_, _, _, let settings): settings.feature
+    case .alter(_, _, let settings): settings?.feature
+    case .softDelete, .undelete: .undelete
+    case .delete, .moveStarts: nil
     }
   }
 

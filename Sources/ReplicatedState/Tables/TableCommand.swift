@@ -1,0 +1,44 @@
+package import LogFormat
+
+/// A request to change a ``ReplicatedTable``, which the leader turns into entries.
+package protocol TableCommand: Sendable {
+  associatedtype Table: ReplicatedTable
+  associatedtype Refusal: TableRefusal
+
+  /// - Parameter state: includes all that was proposed, committed or not.
+  /// - Returns: no entries if the command is in effect already.
+  func entries(in state: DerivedState, at time: Timestamp, maximumEntryBytes: Int) throws(Refusal) -> [RecordBatch]
+
+  /// Whether the command may use the log's reserve when the disk is full.
+  var isAllowedOnFullDisk: Bool { get }
+  /// Whether the command writes offsets of groups, and so could overwrite a commit that is not proposed yet.
+  var writesGroupOffsets: Bool { get }
+  /// The size of the records that the command appends; nil if it is no such command. As other records, they count against the
+  /// bound on uncommitted bytes, and are acknowledged when they are committed.
+  var recordBytes: Int? { get }
+}
+
+extension TableCommand {
+  package var feature: Feature { Table.feature }
+  package var isAllowedOnFullDisk: Bool { false }
+  package var writesGroupOffsets: Bool { false }
+  package var recordBytes: Int? { nil }
+}
+
+/// Why a table refused a command: a message, and a kind that each protocol maps to its own codes.
+package protocol TableRefusal: Error, CustomStringConvertible {
+  var kind: TableRefusalKind { get }
+}
+
+package enum TableRefusalKind: Hashable, Sendable {
+  case invalid
+  case invalidBatch(topic: TopicID, partition: Int)
+  /// The change does not fit into one entry.
+  case tooLarge
+  /// The table has reached its limit.
+  case full
+  case notFound
+  /// The table has changed since the caller read it.
+  case outdated
+  case securityDisabled
+}
