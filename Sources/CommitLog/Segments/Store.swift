@@ -1,3 +1,4 @@
+import Glibc
 import NIOCore
 import Synchronization
 
@@ -229,10 +230,21 @@ final class Store: Sendable {
   func endOfData(from start: FilePosition, to end: FilePosition) throws(LogError) -> FilePosition? {
     var last: FilePosition?
     try forEachWindow(from: start, to: end) { bytes, position in
-      if let index = bytes.lastIndex(where: { $0 != 0 }) { last = FilePosition(position).advanced(by: index + 1) }
+      if let index = Self.lastNonzeroIndex(in: bytes) { last = FilePosition(position).advanced(by: index + 1) }
       return true
     }
     return last
+  }
+
+  /// After a crash, megabytes of preallocated zeros follow the data. Byte by byte, they take an unoptimised build seconds.
+  private static func lastNonzeroIndex(in bytes: UnsafeRawBufferPointer) -> Int? {
+    guard let base = bytes.baseAddress else { return nil }
+    let zeroSector = [UInt8](repeating: 0, count: 512)
+    var end = bytes.count
+    while end >= zeroSector.count, memcmp(base + (end - zeroSector.count), zeroSector, zeroSector.count) == 0 {
+      end -= zeroSector.count
+    }
+    return bytes[..<end].lastIndex { $0 != 0 }
   }
 
   /// The first sync mark in a range, looked for at every byte.
