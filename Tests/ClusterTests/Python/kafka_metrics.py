@@ -15,6 +15,8 @@ from kafka_support import HOSTS, PATIENCE, eventually, logctl, new_topic, only, 
 
 SAMPLE = re.compile(r"^(proglog_(?:topic|group)_\w+|proglog_raft_is_leader)(?:\{(.*)\})? (\S+)$", re.MULTILINE)
 LABEL = re.compile(r'(\w+)="((?:[^"\\]|\\.)*)"')
+# Seconds. Scrapes without a pause would take a whole processor.
+SCRAPE_PAUSE = 0.5
 
 
 def exposition(host):
@@ -114,10 +116,10 @@ class Groups(unittest.TestCase):
             producer.produce(topic, "record", partition=number % 2)
         producer.flush(PATIENCE)
         commit(group, topic, 1, 3)
-        age = eventually("it lags", lambda: value("group_lag_seconds", group=group, topic=topic))
+        age = eventually("it lags", lambda: value("group_lag_seconds", group=group, topic=topic), every=SCRAPE_PAUSE)
         self.assertEqual(value("group_lag_records", group=group, topic=topic), 6)
         logctl("cluster", "transfer")
-        self.assertGreaterEqual(eventually("the next knows", lambda: value("group_lag_seconds", group=group, topic=topic)), age)
+        self.assertGreaterEqual(eventually("the next knows", lambda: value("group_lag_seconds", group=group, topic=topic), every=SCRAPE_PAUSE), age)
         self.assertEqual(value("group_lag_records", group=group, topic=topic), 6)
 
 
