@@ -83,19 +83,14 @@ def make_cgroup(name: str, stack: contextlib.ExitStack) -> pathlib.Path | None:
     return group
 
 
-def start_node(name: str, program: str, stack: contextlib.ExitStack, *flags: str) -> Node:
+def start_node(name: str, stack: contextlib.ExitStack, *flags: str) -> Node:
     group = make_cgroup(name, stack)
     print(f"{name}: {DESCRIPTORS} descriptors, and {MEMORY_BYTES >> 20} MiB by {'a cgroup and by ' if group else ''}sampling", flush=True)
     # The limits have to be there before logd reads them.
-    launcher = FOLDER / f"start-{name}"
     join = f"echo $$ > {shlex.quote(str(group / 'cgroup.procs'))}\n" if group else ""
     # Linux shares the processors between sessions. In this one, a node would compete with each of the greedy user's forty threads.
-    launcher.write_text(f'#!/bin/sh -e\nulimit -n {DESCRIPTORS}\n{join}exec setsid {shlex.quote(program)} "$@"\n')
-    launcher.chmod(0o700)
-    logins.LOGD = str(launcher)
-    node = Node(name, *flags)
-    stack.callback(node.process.wait)
-    stack.callback(node.process.kill)
+    node = Node(name, *flags, wrapper=["sh", "-ec", f'ulimit -n {DESCRIPTORS}\n{join}exec setsid "$@"', "sh"])
+    stack.callback(node.kill)
     if folder := os.environ.get("LOGS"):
         os.makedirs(folder, exist_ok=True)
         stack.callback(shutil.copy, node.log, folder)
@@ -120,12 +115,11 @@ def start_cluster(stack: contextlib.ExitStack) -> Node:
     clients.issue(GREEDY, POLITE)
     (FOLDER / "model").write_text(logins.MODEL)
     (FOLDER / "policy").write_text(f"p, {GREEDY}, *, produce\np, {GREEDY}, *, consume\n")
-    program = logins.LOGD
-    first = start_node("n1", program, stack, "--bootstrap")
+    first = start_node("n1", stack, "--bootstrap")
     # Nodes learn each other's Kafka addresses by gossip.
-    gossip = eventually("the first node gossips", lambda: first.serving().get("gossip"))
+    gossip = first.addresses["gossip"]
     for name in "n2", "n3":
-        start_node(name, program, stack, "--start-join-addrs", gossip)
+        start_node(name, stack, "--start-join-addrs", gossip)
     # It exits with an error while a member is still joining.
     status = logins.logctl_command("cluster", "status", "--format=json", *logins.ADMIN)
     eventually("all nodes vote", lambda: subprocess.run(status, capture_output=True).stdout.count(b'"voter"') == len(logins.NODES))

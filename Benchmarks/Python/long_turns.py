@@ -16,6 +16,7 @@ import socket
 import ssl
 import struct
 import subprocess
+import sys
 import tempfile
 import time
 import urllib.request
@@ -23,7 +24,9 @@ from collections.abc import Callable, Iterable
 
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
-from tier_rig import PROGRAMS, eventually, free_port, metric
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "Tests/ClusterTests/Python"))
+from cluster import Logd, eventually, tls_flags  # noqa: E402
+from tier_rig import PROGRAMS  # noqa: E402
 
 LOGD, LOGCTL = (os.environ.get(name.upper(), f"{PROGRAMS}/{name}") for name in ("logd", "logctl"))
 TIMEOUT_SECONDS, LIMIT_MILLISECONDS = 120, 50
@@ -85,29 +88,21 @@ def partitions(topics: list[str], fields: bytes = b"", count: int = WIDE_PARTITI
     return array(text(topic) + array(int32(index) + fields for index in range(count)) for topic in topics)
 
 
-class Node:
+class Node(Logd):
     def __init__(self, folder: pathlib.Path) -> None:
         self.folder = folder
-        self.ports = {kind: free_port() for kind in ("rpc", "http", "ops", "kafka")}
         for words in ("init", "issue --profile admin --name admin", "issue --profile node --name n1 --ip 127.0.0.1"):
             subprocess.run([LOGCTL, "certs", *words.split(), "--dir", folder], check=True, capture_output=True)
         (folder / "model").write_text(MODEL)
         (folder / "policy").write_text("")
         self.tls = ssl.create_default_context(cafile=folder / "ca.pem")
         self.tls.load_cert_chain(folder / "admin.pem", folder / "admin-key.pem")
-        files = {"cert": "n1.pem", "key": "n1-key.pem", "ca": "ca.pem"}
-        with open(folder / "log", "w") as log:
-            self.process = subprocess.Popen(
-                [LOGD, "--bootstrap", "--node-name=n1", f"--data-dir={folder}/data", "--bind-addr=127.0.0.1:0",
-                 f"--acl-model-file={folder}/model", f"--acl-policy-file={folder}/policy",
-                 *(f"--{kind}-port={port}" for kind, port in self.ports.items()),
-                 *(f"--{side}-tls-{kind}-file={folder}/{name}" for side in ("server", "peer") for kind, name in files.items())],
-                stdout=log, stderr=log)
+        super().__init__(LOGD, folder, "n1", "--bootstrap", f"--acl-model-file={folder}/model", f"--acl-policy-file={folder}/policy",
+                         *tls_flags(folder, "n1"))
+        self.start()
 
     def logctl(self, *words: str) -> bytes:
-        files = {"cert": "admin.pem", "key": "admin-key.pem", "ca": "ca.pem"}
-        result = subprocess.run([LOGCTL, *words, f"--addr=127.0.0.1:{self.ports['rpc']}",
-                                 *(f"--tls-{kind}-file={self.folder}/{name}" for kind, name in files.items())], capture_output=True)
+        result = subprocess.run([LOGCTL, *words, f"--addr=127.0.0.1:{self.ports['rpc']}", *tls_flags(self.folder, "admin", [""])], capture_output=True)
         return result.stdout or result.stderr
 
     def get(self, scheme: str, port: str, path: str) -> bytes:
@@ -287,19 +282,19 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as folder:
         node = Node(pathlib.Path(folder))
         try:
-            eventually("the node is ready", lambda: node.get("http", "ops", "/readyz") and Connection(node))
+            node.await_serving()
+            node.await_ready()
             meter = Meter(node)
             print(f"{'request':<56}{'turn, ms':>9}{'all, ms':>10}{'bytes':>12}")
             for measure in (measure_topics, measure_producers, measure_groups, measure_access):
                 measure(meter)
             meter.prober.kill()
-            print(f"the node's own longest turn of late: {metric(node.ports['ops'], 'proglog_event_loop_longest_turn_seconds') * 1000:.0f} ms")
+            print(f"the node's own longest turn of late: {node.metric('proglog_event_loop_longest_turn_seconds', default=0) * 1000:.0f} ms")
         except Exception:
-            print(f"logd's status is {node.process.poll()}, and its log ends with:\n{(node.folder / 'log').read_text()[-3000:]}")
+            print(f"logd's status is {node.process.poll()}, and its log ends with:\n{node.output()[-3000:]}")
             raise
         finally:
-            node.process.kill()
-            node.process.wait()
+            node.kill()
 
 
 if __name__ == "__main__":

@@ -93,7 +93,7 @@ def measure(start: Callable[[ProgLog], Program], backlog_bytes: int) -> list[flo
                 copied = sum(target.ends(PARTITIONS).values()) / BACKLOG.records
                 return (copied * backlog_bytes, time.monotonic(), copier.processor_seconds()) if copied >= share else None
 
-            return eventually(f"{share:.0%} are copied", sample, POLL_SECONDS)
+            return eventually(f"{share:.0%} are copied", sample, every=POLL_SECONDS)
 
         first, last = reach(WARM), reach(DONE)
         copied, seconds, processor = (late - early for early, late in zip(first, last))

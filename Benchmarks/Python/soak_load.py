@@ -21,7 +21,7 @@ from confluent_kafka import Consumer, Producer
 from confluent_kafka.admin import NewTopic
 
 from mirror_clusters import PATIENCE, ProgLog, Site, eventually, issue_certificates
-from tier_rig import ARCHIVE, Store, metric
+from tier_rig import ARCHIVE, Store
 
 TOPICS, PARTITIONS = [f"topic-{number}" for number in range(10)], 100
 RECORD_BYTES, RECORDS_A_SECOND = 1024, 2000
@@ -145,7 +145,7 @@ def run(site: Site, store: Store, duration: int) -> None:
     eventually("every group has every record", lambda: all(count.value == load.sent for count in counts))
     print(f"each group has read {load.sent} records once, in order")
     for name in COUNTERS:
-        total = sum(metric(port, name) for port in cluster.ops_ports)
+        total = sum(node.metric(name, default=0) for node in cluster.nodes.values())
         print(f"{name}: {total / 1e9:.1f} GB")
         assert total > 0
     judge(minutes)

@@ -2,45 +2,29 @@
 
 import collections
 import contextlib
+import functools
 import json
 import os
+import pathlib
 import shutil
 import socket
 import subprocess
+import sys
 import threading
 import time
 import urllib.request
-from collections.abc import Callable, Iterator
-from typing import Any, TypeVar
+from collections.abc import Iterator
+from typing import Any
 
-Value = TypeVar("Value")
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "Tests/ClusterTests/Python"))
+import cluster as launcher  # noqa: E402
+
 PROGRAMS = os.environ.get("PROGLOG_PROGRAMS", ".build/release")
 ARCHIVE = "s3://tiers/log"
 KEYS = {"AWS_ACCESS_KEY_ID": "tester", "AWS_SECRET_ACCESS_KEY": "sesame"}
 SEAWEED_PARTS = ["master", "volume", "filer", "s3"]
-
-
-def free_port() -> int:
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return int(probe.getsockname()[1])
-
-
-def eventually(what: str, attempt: Callable[[], Value | None], seconds: float = 120, every: float = 0.05) -> Value:
-    deadline, last = time.monotonic() + seconds, ""
-    while time.monotonic() < deadline:
-        try:
-            if found := attempt():
-                return found
-        except (OSError, RuntimeError) as error:
-            last = f": {error}"
-        time.sleep(every)
-    raise TimeoutError(f"never happened: {what}{last}")
-
-
-def metric(ops_port: int, name: str) -> float:
-    with urllib.request.urlopen(f"http://127.0.0.1:{ops_port}/metrics", timeout=10) as answer:
-        return sum(float(line.split()[-1]) for line in answer.read().decode().splitlines() if line.split(" ")[0] == name)
+# A port may be closed, and logctl may fail, while a node or the store starts.
+eventually = functools.partial(launcher.eventually, tolerating=(OSError, RuntimeError))
 
 
 class Exchange:
@@ -58,14 +42,15 @@ class Store:
         # The bytes of requests for merged files and of their answers, by "read" and "written".
         self.file_bytes: collections.Counter[str] = collections.Counter()
         self.lock = threading.Lock()
-        ports = {part: free_port() for part in SEAWEED_PARTS}
+        unused = launcher.free_ports(2 * len(SEAWEED_PARTS))
+        ports = {part: unused.pop() for part in SEAWEED_PARTS}
         self.port, self.filer = ports["s3"], f"http://127.0.0.1:{ports['filer']}/buckets"
         os.makedirs(folder)
         identity = {"name": "tester", "actions": ["Admin", "Read", "Write", "List"],
                     "credentials": [{"accessKey": KEYS["AWS_ACCESS_KEY_ID"], "secretKey": KEYS["AWS_SECRET_ACCESS_KEY"]}]}
         with open(f"{folder}/s3.json", "w") as file:
             json.dump({"identities": [identity]}, file)
-        flags = [flag for part, port in ports.items() for flag in (f"-{part}.port={port}", f"-{part}.port.grpc={free_port()}")]
+        flags = [flag for part, port in ports.items() for flag in (f"-{part}.port={port}", f"-{part}.port.grpc={unused.pop()}")]
         with open(f"{folder}/log", "w") as log:
             self.process = subprocess.Popen(
                 [os.environ.get("WEED", "weed"), "server", f"-dir={folder}", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-filer", "-s3",
@@ -117,31 +102,20 @@ class Store:
         source.close()
 
 
-class Node:
+class Node(launcher.Logd):
+    """`folder` is its disk. The log lies outside, so that it takes none of the disk space."""
+
     def __init__(self, name: str, folder: str, store: Store, flags: list[str]) -> None:
-        self.name, self.folder, self.store, self.flags = name, folder, store, flags
-        self.ports = {kind: free_port() for kind in ["gossip", "rpc", "http", "ops", "kafka"]}
-        self.address, self.broker = (f"127.0.0.1:{self.ports[kind]}" for kind in ["rpc", "kafka"])
-        self.process: subprocess.Popen[bytes] | None = None
+        super().__init__(f"{PROGRAMS}/logd", pathlib.Path(folder), name, *flags, ports=launcher.fixed_ports(1)[0],
+                         data=pathlib.Path(folder, "data"), log=pathlib.Path(f"{folder}.log"), environment=store.environment)
+        self.folder = folder
+        self.address = f"{self.host}:{self.ports['rpc']}"
+        self.broker = f"{self.host}:{self.ports['kafka']}"
 
-    def start(self, *flags: str) -> None:
-        ports = [f"--{kind}-port={port}" for kind, port in self.ports.items() if kind != "gossip"]
-        with open(f"{self.folder}.log", "a") as log:
-            self.process = subprocess.Popen(
-                [f"{PROGRAMS}/logd", f"--node-name={self.name}", f"--data-dir={self.folder}/data",
-                 f"--bind-addr=127.0.0.1:{self.ports['gossip']}", *ports, *self.flags, *flags],
-                stdout=log, stderr=log, env=self.store.environment)
-
-    def kill(self) -> None:
-        if self.process:
-            self.process.kill()
-            self.process.wait()
-
-    def metric(self, name: str) -> float:
-        return metric(self.ports["ops"], name)
+    def metric(self, series: str, default: float | None = 0) -> float:
+        return super().metric(series, default)
 
     def resident_bytes(self) -> int:
-        assert self.process
         with open(f"/proc/{self.process.pid}/status") as status:
             return next(int(line.split()[1]) << 10 for line in status if line.startswith("VmRSS"))
 

@@ -1,59 +1,38 @@
 """A server on ports of the system's choice, and a client of its HTTP API."""
 
 import http.client
-import json
 import os
 import pathlib
-import resource
 import subprocess
 import tempfile
-import time
+
+from cluster import SMALL_FILES, Logd, eventually  # noqa: F401
 
 PATIENCE = 60
 
 
-def eventually(what, attempt):
-    deadline = time.monotonic() + PATIENCE
-    while not (result := attempt()):
-        assert time.monotonic() < deadline, f"never happened: {what}"
-        time.sleep(0.02)  # Between two checks of the condition.
-    return result
-
-
-class Server:
+class Server(Logd):
     """`programs` are the paths of logd and logctl. `open_files` is a soft and a hard limit."""
 
     def __init__(self, programs, *flags, bootstrap=True, open_files=None):
-        self.set_limit = open_files and (lambda: resource.setrlimit(resource.RLIMIT_NOFILE, open_files))
-        self.logd, self.logctl_path = programs
-        self.flags, self.tls = ["--bootstrap"] * bootstrap + list(flags), None
+        logd, self.logctl_path = programs
+        self.tls = None
+        self.folder = tempfile.TemporaryDirectory()
+        path = pathlib.Path(self.folder.name)
+        super().__init__(logd, path, "n1", SMALL_FILES, *["--bootstrap"] * bootstrap, *flags, data=path / "data", log=path / "log",
+                         wrapper=["prlimit", "--nofile={}:{}".format(*open_files)] if open_files else [])
 
     def __enter__(self):
-        self.folder = tempfile.TemporaryDirectory()
         self.start()
         return self
 
     def __exit__(self, *_):
-        self.process.kill()
-        self.process.wait()
+        self.kill()
         self.folder.cleanup()
 
-    def start(self):
-        log = pathlib.Path(self.folder.name, "log")
-        ports = [word for port in ("rpc", "http", "ops", "kafka") for word in (f"--{port}-port", "0")]
-        with log.open("w") as output:
-            self.process = subprocess.Popen(
-                [self.logd, "--data-dir", f"{self.folder.name}/data", "--node-name", "n1", "--bind-addr", "127.0.0.1:0", *ports,
-                 "--log-format", "json", "--preallocation-bytes", "1MiB", *self.flags], stdout=output, stderr=output,
-                preexec_fn=self.set_limit)
-
-        def serving():
-            assert self.process.poll() is None, log.read_text()
-            lines = [json.loads(line) for line in log.read_text().split("\n")[:-1] if '"msg":"serving' in line]
-            addresses = {name: value for line in lines for name, value in line.items()}
-            return "http_addr" in addresses and "kafka_addr" in addresses and addresses
-
-        self.addresses = eventually("logd serves", serving)
+    def start(self, *flags):
+        super().start(*flags)
+        self.addresses = {f"{kind}_addr": address for kind, address in self.await_serving().items()}
 
     def logctl(self, *arguments, input=b""):
         result = subprocess.run([self.logctl_path, *arguments, "--addr", self.addresses["rpc_addr"], "--timeout", str(PATIENCE)],

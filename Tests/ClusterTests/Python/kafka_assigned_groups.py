@@ -8,17 +8,17 @@ A member hears of a change at its next heartbeat, up to 5 seconds later. So the 
 import collections
 import concurrent.futures
 import contextlib
-import json
 import os
 import pathlib
 import re
-import subprocess
 import sys
 import tempfile
 import threading
 
 from confluent_kafka import Consumer, ConsumerGroupState, ConsumerGroupType, KafkaError, KafkaException, Producer
 from confluent_kafka.admin import AdminClient, NewTopic
+
+from cluster import SMALL_FILES, Logd
 
 LOGD, LOGCTL = sys.argv[1:]
 # The helpers want the name of a cluster; every call here gives its own.
@@ -31,26 +31,15 @@ CLASSIC = dict(group_protocol="classic", partition_assignment_strategy="cooperat
 
 class Cluster:
     def __init__(self, folder, cleanup):
-        self.processes, self.addresses = {}, {}
+        self.nodes = {}
+        self.addresses = {}
         for name in ("n1", "n2", "n3"):
-            log = folder / f"{name}.log"
             joining = ["--start-join-addrs", self.addresses["n1"]["gossip"]] if self.addresses else ["--bootstrap"]
-            with log.open("w") as output:
-                process = self.processes[name] = subprocess.Popen(
-                    [LOGD, "--data-dir", folder / name, "--node-name", name, "--bind-addr", "127.0.0.1:0",
-                     "--log-format", "json", "--preallocation-bytes", "1MiB",
-                     *(f"--{port}-port=0" for port in ("rpc", "http", "ops", "kafka")), *joining], stdout=output, stderr=output)
-            cleanup.callback(process.wait)
-            cleanup.callback(process.kill)
-            self.addresses[name] = eventually(f"{name} serves", lambda: self.serving(process, log))
+            node = self.nodes[name] = Logd(LOGD, folder, name, SMALL_FILES, *joining)
+            cleanup.callback(node.kill)
+            node.start()
+            self.addresses[name] = node.await_serving()
         eventually("all vote", lambda: self.status().count(" voter ") == 3)
-
-    @staticmethod
-    def serving(process, log):
-        assert process.poll() is None, log.read_text()
-        lines = [json.loads(line) for line in log.read_text().split("\n")[:-1] if '"msg":"serving' in line]
-        addresses = {name.removesuffix("_addr"): value for line in lines for name, value in line.items()}
-        return {"rpc", "gossip", "kafka"} <= addresses.keys() and addresses
 
     def all(self, port):
         return ",".join(addresses[port] for addresses in self.addresses.values())
@@ -60,8 +49,7 @@ class Cluster:
 
     def kill_leader(self):
         name = eventually("one leads", lambda: re.search(r"(\w+) +voter +leader", self.status()))[1]
-        self.processes[name].kill()
-        self.processes[name].wait()
+        self.nodes[name].kill()
         del self.addresses[name]
 
     def settings(self, **more):

@@ -6,12 +6,12 @@ import json
 import os
 import pathlib
 import shutil
-import socket
 import subprocess
 import sys
 import tempfile
 import unittest
 
+from cluster import free_ports
 from kafka_support import BROKERS, CODECS, PATIENCE, eventually, logctl, new_topic, run, unique, values
 
 SOURCES = pathlib.Path(__file__).parent.parent / "KafkaPrograms"
@@ -28,11 +28,6 @@ def java(*arguments, folder=PROGRAMS):
 
 def old_client(name, **settings):
     run(sys.executable, SOURCES / "old_client.py", BROKERS, name, json.dumps(settings), env={**os.environ, "PYTHONPATH": PROGRAMS})
-
-
-def free_port():
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        return listener.getsockname()[1]
 
 
 @contextlib.contextmanager
@@ -99,7 +94,7 @@ class Programs(unittest.TestCase):
 
     def postgres(self):
         """Starts one; its port, and a way to run SQL there."""
-        programs, port, data = max(glob.glob("/usr/lib/postgresql/*/bin")), str(free_port()), self.folder / "data"
+        programs, port, data = max(glob.glob("/usr/lib/postgresql/*/bin")), str(free_ports(1)[0]), self.folder / "data"
         owner = {"cwd": self.folder}
         if os.getuid() == 0:
             owner["user"] = "postgres"
@@ -113,7 +108,7 @@ class Programs(unittest.TestCase):
 
     def test_connect_with_debezium(self):
         """Rows go through a topic into a file exactly once, across a restart of the worker, which keeps all its state in topics."""
-        (port, sql), name, rest, output = self.postgres(), unique("connect"), f"http://127.0.0.1:{free_port()}", self.file("output", "")
+        (port, sql), name, rest, output = self.postgres(), unique("connect"), f"http://127.0.0.1:{free_ports(1)[0]}", self.file("output", "")
         sql("CREATE TABLE orders (id INT PRIMARY KEY); INSERT INTO orders VALUES (1)")
         worker = java("org.apache.kafka.connect.cli.ConnectDistributed", self.file("worker.properties", f"""
             bootstrap.servers={BROKERS}

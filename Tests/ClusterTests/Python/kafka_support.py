@@ -2,18 +2,17 @@
 
 import os
 import subprocess
-import time
 import uuid
 
 import confluent_kafka
 import kafka
 from confluent_kafka.admin import AdminClient, NewTopic
 
+from cluster import PATIENCE, eventually  # noqa: F401
+
 BROKERS = os.environ["BROKERS"]
 HOSTS = [broker.split(":")[0] for broker in BROKERS.split(",")]
 CODECS = ["gzip", "snappy", "lz4", "zstd"]
-# Seconds. Only a failing test waits that long.
-PATIENCE = 120
 
 
 def settings(**more):
@@ -28,15 +27,6 @@ def python_consumer(*topics, **more):
 
 def unique(prefix="t"):
     return f"{prefix}-{uuid.uuid4().hex[:8]}"
-
-
-def eventually(what, attempt):
-    """The first true result of `attempt`."""
-    deadline = time.monotonic() + PATIENCE
-    while not (result := attempt()):
-        assert time.monotonic() < deadline, f"never happened: {what}"
-        time.sleep(0.05)
-    return result
 
 
 def only(futures):

@@ -19,13 +19,14 @@ import tempfile
 import threading
 import time
 import unittest
-import urllib.request
 
 import confluent_kafka
 import grpc
 from confluent_kafka import admin
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
+
+from cluster import SMALL_FILES, Logd, tls_flags
 
 LOGD, LOGCTL = sys.argv.pop(1), sys.argv.pop(1)
 # The helpers want the name of a cluster; every call here gives its own.
@@ -88,34 +89,20 @@ class Issuer(http.server.BaseHTTPRequestHandler):
         pass
 
 
-class Node:
-    def __init__(self, name, *flags):
-        run(LOGCTL, "certs", "issue", "--profile", "node", "--name", name, "--ip", "127.0.0.1", "--dir", FOLDER)
-        files = {"cert": f"{FOLDER}/{name}.pem", "key": f"{FOLDER}/{name}-key.pem", "ca": AUTHORITY}
-        self.log = FOLDER / f"{name}.log"
-        with self.log.open("w") as output:
-            self.process = subprocess.Popen(
-                [LOGD, "--data-dir", FOLDER / name, "--node-name", name, "--bind-addr", "127.0.0.1:0", "--log-format", "json",
-                 "--preallocation-bytes", "1MiB", "--acl-model-file", FOLDER / "model", "--acl-policy-file", FOLDER / "policy",
-                 *(f"--{port}-port=0" for port in ("rpc", "http", "ops", "kafka")),
-                 *(f"--{side}-tls-{kind}-file={path}" for side in ("server", "peer") for kind, path in files.items()), *flags],
-                stdout=output, stderr=output)
-        unittest.addModuleCleanup(self.stop)
-        self.addresses = eventually(f"{name} serves", self.serving)
+class Node(Logd):
+    """A running node with TLS and the rules in FOLDER."""
 
-    def serving(self):
-        assert self.process.poll() is None, self.log.read_text()
-        lines = [json.loads(line) for line in self.log.read_text().split("\n")[:-1] if '"msg":"serving' in line]
-        addresses = {name.removesuffix("_addr"): value for line in lines for name, value in line.items()}
-        return {"rpc", "http", "kafka"} <= addresses.keys() and addresses
+    def __init__(self, name, *flags, **options):
+        run(LOGCTL, "certs", "issue", "--profile", "node", "--name", name, "--ip", "127.0.0.1", "--dir", FOLDER)
+        super().__init__(LOGD, FOLDER, name, SMALL_FILES, "--acl-model-file", FOLDER / "model", "--acl-policy-file", FOLDER / "policy",
+                         *tls_flags(FOLDER, name), *flags, **options)
+        self.start()
+        unittest.addModuleCleanup(self.stop)
+        self.addresses = self.await_serving()
 
     def stop(self):
         self.process.terminate()
-        assert self.process.wait(PATIENCE) == 0, self.log.read_text()[-3000:]
-
-    def metric(self, name):
-        with urllib.request.urlopen(f"http://{self.addresses['ops']}/metrics") as answer:
-            return next(float(line.split()[-1]) for line in answer.read().decode().splitlines() if line.startswith(name + " "))
+        assert self.process.wait(PATIENCE) == 0, self.output()[-3000:]
 
 
 def setUpModule():

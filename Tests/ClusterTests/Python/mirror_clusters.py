@@ -3,47 +3,30 @@
 KAFKA_HOME, LOGD and LOGCTL name the programs."""
 
 import contextlib
+import functools
 import json
 import os
 import pathlib
-import socket
 import subprocess
-import time
-from collections.abc import Callable, Iterable, Mapping
-from typing import Any, TypeVar
+from collections.abc import Iterable, Mapping
+from typing import Any
 
 from confluent_kafka import IsolationLevel, KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic, OffsetSpec
 
+import cluster
+from cluster import PATIENCE, Logd, Program, fixed_ports, free_ports, tls_flags
+
 KAFKA_HOME, LOGD, LOGCTL = pathlib.Path(os.environ.get("KAFKA_HOME", "KAFKA_HOME is not set")), os.environ["LOGD"], os.environ["LOGCTL"]
-# Seconds. Only a failing test waits that long.
-PATIENCE = 120
 # Seconds for one question to a cluster in which a broker may be down. It is asked again.
 ATTEMPT = 2
 # Several JVMs start at once, often on few cores.
 QUICK_JVM = {"KAFKA_HEAP_OPTS": "-Xmx500m", "KAFKA_JVM_PERFORMANCE_OPTS": "-XX:+UseSerialGC -XX:TieredStopAtLevel=1"}
 # Kafka's scripts then choose the heap and the collector.
 KAFKAS_OWN_JVM = {"KAFKA_HEAP_OPTS": "", "KAFKA_JVM_PERFORMANCE_OPTS": ""}
-Result = TypeVar("Result")
 Partition = tuple[str, int]
-
-
-def eventually(what: str, attempt: Callable[[], Result | None], pause: float = 0.2) -> Result:
-    """The first true result of `attempt`. An error of a Kafka client counts as "not yet"."""
-    deadline, failure = time.monotonic() + PATIENCE, None
-    while time.monotonic() < deadline:
-        try:
-            if result := attempt():
-                return result
-        except KafkaException as error:
-            failure = error
-        time.sleep(pause)
-    raise AssertionError(f"never happened: {what}") from failure
-
-
-def free_ports(count: int) -> list[int]:
-    with contextlib.ExitStack() as stack:
-        return [stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(count)]
+# Brokers are killed here, so an error of a client means "not yet".
+eventually = functools.partial(cluster.eventually, every=0.2, tolerating=(KafkaException,))
 
 
 def loopback(ports: Iterable[int]) -> str:
@@ -52,48 +35,6 @@ def loopback(ports: Iterable[int]) -> str:
 
 def results(futures: Mapping[Any, Any]) -> dict[Any, Any]:
     return {key: future.result(PATIENCE) for key, future in futures.items()}
-
-
-class Program:
-    """A process that can be killed and started again. The output of all its runs is in one file."""
-
-    def __init__(self, log: pathlib.Path, *command: object, environment: Mapping[str, str] = {}) -> None:
-        self.log, self.command, self.environment = log, [str(word) for word in command], {**os.environ, **environment}
-        self.start()
-
-    def start(self) -> None:
-        with self.log.open("a") as output:
-            self.output_start = output.tell()
-            # It ends with this script, even if the script is killed.
-            self.process = subprocess.Popen(["setpriv", "--pdeathsig", "KILL", *self.command], stdout=output, stderr=output, env=self.environment)
-
-    def output(self) -> str:
-        """Of the latest run."""
-        return self.log.read_bytes()[self.output_start:].decode(errors="replace")
-
-    def processor_seconds(self) -> float:
-        # proc(5): utime and stime.
-        fields = pathlib.Path(f"/proc/{self.process.pid}/stat").read_text().rpartition(")")[2].split()
-        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
-    def check(self) -> None:
-        assert self.process.poll() is None, f"{self.log.stem} has ended: {self.output()[-4000:]}"
-
-    def await_output(self, text: str) -> None:
-        def has_printed() -> bool:
-            self.check()
-            return text in self.output()
-
-        eventually(f"{self.log.stem} prints '{text}'", has_printed)
-
-    def stop(self) -> None:
-        self.check()
-        self.process.terminate()
-        self.process.wait(PATIENCE)
-
-    def kill(self) -> None:
-        self.process.kill()
-        self.process.wait()
 
 
 class Site(contextlib.ExitStack):
@@ -106,6 +47,7 @@ class Site(contextlib.ExitStack):
     def start(self, name: str, *command: object, environment: Mapping[str, str] = {}) -> Program:
         program = Program(self.folder / f"{name}.log", *command, environment=environment)
         self.callback(program.kill)
+        program.start()
         return program
 
     def start_script(self, name: str, script: str, *arguments: object, jvm: Mapping[str, str] = QUICK_JVM) -> Program:
@@ -225,27 +167,22 @@ class ProgLog(Cluster):
 
     def __init__(self, site: Site, size: int, certificates: pathlib.Path | None = None, flags: Iterable[str] = (), program: str = LOGD,
                  environment: Mapping[str, str] = {}) -> None:
-        # All of them: a node that chose a port itself could take one that is meant for the next node.
-        ports = free_ports(5 * size)
-        rpc, kafka, gossip, http, ops = (ports[kind::5] for kind in range(5))
-
-        def tls(prefix: str, name: str) -> list[str]:
-            files = {"ca": "ca", "cert": name, "key": f"{name}-key"} if certificates else {}
-            return [f"--{prefix}tls-{kind}-file={certificates}/{file}.pem" for kind, file in files.items()]
-
-        self.ops_ports = ops
-        self.site, self.access = site, ["--addr", loopback(rpc), "--timeout", "60", *tls("", "admin")]
-        self.nodes = {
-            name: site.start(
-                name, program, "--node-name", name, "--data-dir", site.folder / name, "--rpc-port", rpc[number],
-                "--kafka-port", kafka[number], "--bind-addr", loopback([gossip[number]]), "--http-port", http[number],
-                "--ops-port", ops[number],
-                f"--start-join-addrs={loopback(gossip[:1])}" if number else "--bootstrap", *tls("server-", name), *tls("peer-", name), *flags,
-                environment=environment)
-            for number, name in enumerate(f"node-{number}" for number in range(size))}
+        ports = fixed_ports(size)
+        self.site = site
+        self.ops_ports = [own["ops"] for own in ports]
+        self.access = ["--addr", loopback(own["rpc"] for own in ports), "--timeout", "60",
+                       *(tls_flags(certificates, "admin", [""]) if certificates else [])]
+        self.nodes: dict[str, Logd] = {}
+        for number, own in enumerate(ports):
+            name = f"node-{number}"
+            node = self.nodes[name] = Logd(
+                program, site.folder, name, f"--start-join-addrs={loopback([ports[0]['gossip']])}" if number else "--bootstrap",
+                *(tls_flags(certificates, name) if certificates else []), *flags, ports=own, environment=environment)
+            site.callback(node.kill)
+            node.start()
         for node in self.nodes.values():
-            node.await_output("serving Kafka's clients")
-        super().__init__(loopback(kafka), certificate(certificates, "admin") if certificates else {})
+            node.await_serving()
+        super().__init__(loopback(own["kafka"] for own in ports), certificate(certificates, "admin") if certificates else {})
         self.await_brokers(size)
 
     def attempt(self, *arguments: str) -> subprocess.CompletedProcess[str]:

@@ -216,7 +216,7 @@ class Faults(MirrorTest):
         self.create_topics()
         self.fill_compacted()
         load = Background(self.site, self.transactions, *map(self.plain_load, CODECS))
-        eventually("Kafka's cleaner has worked", self.is_compacted, pause=1)
+        eventually("Kafka's cleaner has worked", self.is_compacted, every=1)
         self.delete_records()
         held = self.transactional("held", transaction_timeout_ms=self.DAY_MS)
         held.begin_transaction()
@@ -317,7 +317,7 @@ class Applications(MirrorTest):
         old.create([NewTopic(partitions[0][0], len(partitions)) for partitions in (self.ORDERS, self.TOTALS)])
         producer, old_members, old_streams = self.orders(old), self.billing("old", old), self.streams("old", old)
         eventually("both members work", lambda: all(len(self.billed([member])) > self.HEAD_START for member in old_members))
-        eventually("Streams works", lambda: len(flat(read(old, self.TOTALS))) > self.HEAD_START, pause=1)
+        eventually("Streams works", lambda: len(flat(read(old, self.TOTALS))) > self.HEAD_START, every=1)
 
         # Step 1.
         new.copier("old", "--from", old.brokers, "--topics", "shop.*")
@@ -349,7 +349,7 @@ class Applications(MirrorTest):
         (after,) = producer.stop()
         orders = list(range(next(self.numbers)))
         eventually("all is billed", lambda: self.backlog(new, "billing") == 0)
-        eventually("all is counted", lambda: self.backlog(new, "shop.counter") == 0 and len(flat(read(new, self.TOTALS))) >= len(orders), pause=1)
+        eventually("all is counted", lambda: self.backlog(new, "shop.counter") == 0 and len(flat(read(new, self.TOTALS))) >= len(orders), every=1)
 
         self.assertEqual(sorted(int(record.value) for record in flat(read(new, self.ORDERS))), orders)
         self.assertEqual(sorted(self.billed(old_members + new_members)), orders)
@@ -452,7 +452,7 @@ class Proofs(MirrorTest):
         copier = self.new.copier("rest", "--from", self.old.brokers, "--topics", "other")
         copier.await_output("up to date")
         self.old.nodes[0].kill()
-        eventually("the lag has grown old", lambda: re.search(r"last seen \d\d s ago", self.new.attempt("mirror", "status", "rest").stderr), pause=1)
+        eventually("the lag has grown old", lambda: re.search(r"last seen \d\d s ago", self.new.attempt("mirror", "status", "rest").stderr), every=1)
         self.assertRegex(self.refusal("status", "rest"), r"other +1 +unknown")
         forced = self.new.attempt("mirror", "promote", "rest", "--force", "--yes")
         report(forced.stderr + forced.stdout)
@@ -492,7 +492,7 @@ class WayBack(MirrorTest):
         eventually("the records are back", lambda: mirror_maker.check() or sum(old.ends(partitions).values()) >= len(flat(expected)))
         self.assertEqual(without_offsets(old), expected)
         report(f"MirrorMaker 2 has copied {len(flat(expected))} records back")
-        eventually("the group has its offsets", lambda: committed(old, "billing") == old.ends(partitions), pause=1)
+        eventually("the group has its offsets", lambda: committed(old, "billing") == old.ends(partitions), every=1)
 
 
 class Rights(MirrorTest):

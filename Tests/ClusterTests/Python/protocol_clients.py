@@ -7,7 +7,6 @@ import random
 import re
 import socket
 import ssl
-import subprocess
 import time
 
 import grpc
@@ -16,9 +15,9 @@ from google.protobuf import text_format
 from google.rpc import error_details_pb2, status_pb2
 from kafka.record.memory_records import MemoryRecords
 
+from cluster import PATIENCE as TIMEOUT, SMALL_FILES, Logd, eventually
 from kafka_cases import TIME, batch
 from kafka_probe import build
-from kafka_support import PATIENCE as TIMEOUT, eventually
 from kafka_wire import MESSAGES, Connection
 from log.v1 import log_pb2 as v1
 from log.v2 import log_pb2 as v2
@@ -44,45 +43,26 @@ def normalized(text):
     return text.replace("\n", "\\n").strip()
 
 
-class Node:
+class Node(Logd):
     # Loopback addresses of this run's own, so that the ports can be the usual ones.
     NETWORK = f"127.{random.randrange(1, 255)}.{random.randrange(1, 255)}"
 
     def __init__(self, logd, folder, number, *flags):
-        self.host, self.log_path = f"{self.NETWORK}.{number}", folder / f"n{number}.log"
-        with self.log_path.open("w") as log:
-            self.process = subprocess.Popen(
-                [logd, "--data-dir", folder / f"n{number}", "--node-name", f"n{number}", "--bind-addr", f"{self.host}:8401", "--log-format", "json",
-                 "--election-timeout", "10s", "--preallocation-bytes", "1MiB", *flags], stdout=log, stderr=log)
+        super().__init__(logd, folder, f"n{number}", "--election-timeout", "10s", SMALL_FILES, *flags, host=f"{self.NETWORK}.{number}",
+                         ports={"gossip": 8401, "ops": 8402})
 
     def __enter__(self):
+        self.start()
         return self
 
     def __exit__(self, *_):
-        self.process.kill()
-        self.process.wait()
-
-    def ops(self, path):
-        connection = http.client.HTTPConnection(self.host, 8402, timeout=TIMEOUT)
-        connection.request("GET", path)
-        response = connection.getresponse()
-        return response.read().decode() if response.status == 200 else None
-
-    def await_ready(self):
-        def is_ready():
-            assert self.process.poll() is None, self.log_path.read_text()
-            try:
-                return self.ops("/readyz") is not None
-            except ConnectionError:
-                return False
-
-        eventually(f"{self.host} is ready", is_ready)
+        self.kill()
 
     def throttled_calls(self):
-        return float(re.search(r'^proglog_limited_calls_total{outcome="waited"} (\S+)', self.ops("/metrics"), re.M)[1])
+        return self.metric('proglog_limited_calls_total{outcome="waited"}')
 
     def administration_log(self):
-        lines = (json.loads(line) for line in self.log_path.read_text().split("\n")[:-1] if '"administration: ' in line)
+        lines = self.log_lines('"administration: ')
         return [" ".join([line["msg"]] + [f"{name}={line[name]!r}" for name in ("what", "subject", "why") if name in line]) for line in lines]
 
 
