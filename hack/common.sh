@@ -13,6 +13,9 @@ first_build_minutes=10 # of the quick build on two cores: see docs/kubernetes.md
 say() { printf '\n==> %s\n' "$*"; }
 die() { printf '%s: error: %s\n' "$(basename "$0")" "$*" >&2; exit 1; }
 
+# minutes SECONDS NAME: prints a row of a table of times.
+minutes() { printf '%4d min %02d s  %s\n' $(($1 / 60)) $(($1 % 60)) "$2"; }
+
 # Prints the comment at the head of the calling script: its manual.
 usage() { awk 'NR == 1 { next } !/^#/ { exit } { sub(/^# ?/, ""); print }' "$script"; exit "${1:-0}"; }
 

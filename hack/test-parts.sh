@@ -9,7 +9,11 @@ processes='^ClusterTests'
 few_at_a_time=(--experimental-maximum-parallelization-width "$((3 * $(nproc)))")
 # Their clients are many, and would slow all other processes down.
 kafka='^ClusterTests\.ReplicationTests/KafkaTests'
-files='^(ArchiveTests|ClusterTests\.ReplicationTests/MergeTests)'
+# One cluster at a time leaves a processor idle, mostly while it waits for timeouts. So these run in two halves of about equal length.
+clusters='^ClusterTests\.ReplicationTests'
+first_clusters="$clusters/(?!KafkaTests)[A-K]"
+second_clusters="$clusters/[^A-K]"
+files='^ArchiveTests'
 # Half of what speaks over sockets: all of it at once would keep each other waiting for longer than a client waits.
 servers='^(RPCServerTests|KubernetesClientTests|LogdTests)'
 # Even these are over 600. Begun together on a slow machine, they keep a test from its first connection for 25 seconds.
@@ -21,14 +25,15 @@ timed='^(OperatorTests\.(ControllerTests|LeaderTests)|AuthorizationTests\.Reload
 # An operator that dies at each of its writes: minutes of computing, in which nothing else would get on.
 crashes='^OperatorTests\.OperatorCrashTests'
 # They compute for long and have no time limit, so they can use the processor time that real processes leave.
-simulations='^(SimulationTests|NodeSimulationTests|RaftTests|MirrorTests)'
+simulations='^(SimulationTests|NodeSimulationTests|RaftTests|MirrorTests|OperatorTests\.TraceTests|GossipTests\.GossipSimulationTests)'
 # They compute, but within time limits.
 properties='^(FuzzCorpusTests|AuthorizationTests)'
 gossip='^GossipTests\.(GossipNodeTests|RefusalTests|SerfInteroperationTests|StockAgentTests)'
 
-# each_part RUN [BEGIN]: calls RUN with a part's name and the arguments that choose its tests, part after part. RUN notes a failure and
+# each_part RUN [BEGIN PAIR]: calls RUN with a part's name and the arguments that choose its tests, part after part. RUN notes a failure and
 # returns, for one failure must not hide the next. With FILTER in the environment, the tests that match it are one part.
-# BEGIN is called instead for the parts that may run beside the later ones.
+# BEGIN is called instead for the parts that may run beside the later ones, and PAIR with the names and filters of two parts that may
+# run side by side.
 each_part() {
   if [ -n "${FILTER:-}" ]; then
     "$1" unit --skip '^KubernetesTests' --filter "$FILTER"
@@ -41,7 +46,7 @@ each_part() {
   say "simulations, and an operator that crashes"
   "${2:-$1}" simulations --filter "$simulations"
   "${2:-$1}" crashes --filter "$crashes"
-  each_part_of_processes "$1"
+  each_part_of_processes "$1" "${3:-}"
   say "gossip, and agents of Serf"
   "$1" gossip --filter "$gossip"
   say "logic and the corpus of the fuzzers"
@@ -51,9 +56,14 @@ each_part() {
   "${2:-$1}" logic --filter "$computing" --skip "$gossip" --skip "$timed" --skip "$properties" --skip "$crashes" --skip "$simulations"
 }
 
-each_part_of_processes() {
+each_part_of_processes() { # RUN [PAIR]
   say "real processes"
-  "$1" processes --filter "$processes" --skip "$kafka" --skip "$files" "${few_at_a_time[@]}"
+  "$1" processes --filter "$processes" --skip "$clusters" "${few_at_a_time[@]}"
+  if [ -n "${2:-}" ]; then
+    "$2" clusters-1 "$first_clusters" clusters-2 "$second_clusters"
+  else
+    "$1" clusters --filter "$clusters" --skip "$kafka"
+  fi
   "$1" files --filter "$files" --skip "$timed"
   "$1" kafka --filter "$kafka"
 }

@@ -14,9 +14,11 @@ enum OperatorOutage {
   static var total: Duration { state.withLock { $0.past + ($0.since?.duration(to: .now) ?? .zero) } }
 
   /// Runs `body` while no other test needs the operator to stay, and waits until one is at work again.
-  static func during(_ body: () async throws -> Void) async throws {
+  static func during(test: String = #function, _ body: () async throws -> Void) async throws {
     try await Cluster.operatorTurn.whileMine {
-      state.withLock { $0.since = .now }
+      let began = ContinuousClock.now
+      defer { print("\(test) took the operator away for \(began.duration(to: .now).components.seconds) s") }
+      state.withLock { $0.since = began }
       defer { state.withLock { $0 = ($0.past + ($0.since?.duration(to: .now) ?? .zero), nil) } }
       try await $isOurs.withValue(true) {
         try await body()
