@@ -8,7 +8,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit
 export PATH="$PATH:$PWD/.venv/bin" # where hack/deps puts Helm if the host has none
 
 # shellcheck disable=SC2034  # for the sourcing script
-first_build_minutes=10 # of the quick build on two cores: see docs/kubernetes.md
+first_build_minutes=10 # of the quick build on two cores: see docs/development-clusters.md
 
 say() { printf '\n==> %s\n' "$*"; }
 die() { printf '%s: error: %s\n' "$(basename "$0")" "$*" >&2; exit 1; }

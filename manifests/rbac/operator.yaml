@@ -1,4 +1,4 @@
-# What the operator may do; docs/operator.md says why. Written by 'make manifests'.
+# What the operator may do; docs/operator-design.md says why. Written by 'make manifests'.
 ---
 apiVersion: v1
 kind: ServiceAccount
