@@ -85,7 +85,7 @@ extension KafkaHandlers {
   ) throws(ForwardingRefusal) {
     // A request names its own caller.
     guard !broker.gate.hasAccessRules || member.identity?.profile == .node else { throw .notFromMember }
-    guard let api = Int16(exactly: request.api).flatMap(KafkaAPI.init), KafkaRoute(api) == .leader,
+    guard let api = Int16(exactly: request.api).flatMap(KafkaAPI.init), RequestTable[api].route == .leader,
       let version = Int16(exactly: request.version), api.versions.contains(version)
     else { throw .invalid("version \(request.version) of Kafka's API \(request.api) cannot be forwarded") }
     var identity = Identity(subject: Subject(request.subject), profile: request.isAdmin ? .admin : .client)

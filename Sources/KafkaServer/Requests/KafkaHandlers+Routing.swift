@@ -9,44 +9,26 @@ import ReplicatedState
 
 /// The way in which a request depends on the cluster's leader.
 enum KafkaRoute: Hashable {
-  /// Nothing. It is answered even without a quorum.
+  /// It is answered even without a quorum. Old clients take a closed connection for an older broker or a wrong password, and
+  /// producers for a write with an unknown outcome.
   case always
   /// This node answers, unless it has lost the leader.
   case local
-  /// The same, but during an election the answer would be wrong or useless, so it waits.
+  /// The same, but during an election the answer would be wrong or useless, so it waits. A node that has lost the leader closes the
+  /// connection, because its answer would be stale without saying so.
   case afterElection
+  /// It waits for an election too, but its handler has an error after which clients ask again.
+  case afterElectionOrError
   /// The leader answers, whichever member was asked.
   case leader
 
-  init(_ api: KafkaAPI) {
-    switch api {
-    // Old clients take a closed connection for an older broker or a wrong password, and producers for a write with an unknown outcome.
-    case .apiVersions, .saslHandshake, .saslAuthenticate, .produce: self = .always
-    case .fetch, .listOffsets, .offsetForLeaderEpoch, .joinGroup, .syncGroup, .heartbeat, .leaveGroup, .offsetCommit,
-      .offsetFetch, .offsetDelete, .describeGroups, .deleteGroups, .initProducerID, .addPartitionsToTxn,
-      .addOffsetsToTxn, .txnOffsetCommit, .endTxn, .describeProducers, .describeTransactions, .consumerGroupHeartbeat,
-      .consumerGroupDescribe, .writeTxnMarkers:
-      self = .local
-    case .metadata, .describeCluster, .findCoordinator, .listGroups, .listTransactions, .describeConfigs,
-      .describeLogDirs, .electLeaders, .listPartitionReassignments, .describeACLs,
-      .describeUserScramCredentials, .describeClientQuotas, .describeTopicPartitions, .updateFeatures:
-      self = .afterElection
-    case .createTopics, .deleteTopics, .createPartitions, .deleteRecords, .alterConfigs, .incrementalAlterConfigs,
-      .alterPartitionReassignments, .describeQuorum, .createACLs, .deleteACLs, .alterUserScramCredentials,
-      .alterClientQuotas:
-      self = .leader
-    }
-  }
-
-  /// Whether a node without a leader has an answer after which clients ask again. The other descriptions would be stale without saying so.
-  static func hasRetriableError(_ api: KafkaAPI) -> Bool {
-    KafkaRoute(api) != .afterElection || [.metadata, .findCoordinator, .listGroups, .listTransactions].contains(api)
-  }
+  /// Whether a node without a leader has an answer after which clients ask again.
+  var hasRetriableError: Bool { self != .afterElection }
 }
 
 extension KafkaHandlers {
   func route(_ api: KafkaAPI, _ call: KafkaCall, _ body: ByteBuffer) throws(MalformedFields) {
-    let route = KafkaRoute(api)
+    let route = RequestTable[api].route
     // Answers that hide what a caller may not see have no way to say "try again".
     guard route == .always || broker.gate.knowsRights(of: call.caller) else { return awaitRights(api, call, body) }
     func refuse() { answerWithoutLeader(api, call, body) }
@@ -54,7 +36,7 @@ extension KafkaHandlers {
     case .local where hasLostLeader: refuse()
     case .always, .local: try dispatch(api, call, body)
     // A reassignment changes a setting only where settings are kept, and an earlier release would refuse it from a follower.
-    case .afterElection,
+    case .afterElection, .afterElectionOrError,
       .leader where api == .alterPartitionReassignments && !keepsSettings:
       whenLed(call, orElse: refuse) { self.dispatchOrClose(api, call, body) }
     case .leader:
@@ -70,7 +52,7 @@ extension KafkaHandlers {
       broker.catalog.confirmEnd { [self] _ in
         guard !call.isEnded else { return }
         guard broker.gate.knowsRights(of: call.caller) else { return refuse() }
-        guard KafkaRoute(api) == .leader else { return dispatchOrClose(api, call, body) }
+        guard RequestTable[api].route == .leader else { return dispatchOrClose(api, call, body) }
         forward(call, body) { self.dispatchOrClose(api, call, body) }
       }
     }
@@ -84,7 +66,7 @@ extension KafkaHandlers {
     // Other handlers would take a right that is not known yet for a denial, or this node for the whole cluster.
     let canAnswer =
       api == .findCoordinator || broker.gate.knowsRights(of: call.caller) && broker.leaderStatus.knowsMembers
-    guard !call.session.hasName, KafkaRoute.hasRetriableError(api), canAnswer else { return sendAway(call) }
+    guard !call.session.hasName, RequestTable[api].route.hasRetriableError, canAnswer else { return sendAway(call) }
     // These two report their own refusals.
     if api != .metadata, api != .findCoordinator { reportSendingAway(call.address) }
     dispatchOrClose(api, call, body)

@@ -138,76 +138,26 @@ package final class KafkaHandlers: Sendable {
   }
 
   func dispatch(_ api: KafkaAPI, _ call: KafkaCall, _ body: ByteBuffer) throws(MalformedFields) {
-    func serve<Request: KafkaRequest>(_ handler: @escaping (Request, KafkaCall) -> Void) throws(MalformedFields) {
-      precondition(Request.api == api, "\(api.name) went to the handler of \(Request.api.name)")
-      let version = call.header.version
-      if api.carriesRecords || body.readableBytes <= Self.largestPromptRequestBytes {
-        let request = try Request(decoding: body, version: version)
-        if !dropIfLate(request, call) { handler(request, call) }
-        return
-      }
-      call.work.compute(rows: .max) {
-        Result { () throws(MalformedFields) in try Request(decoding: body, version: version) }
-      } then: { [self] decoded in
-        switch decoded {
-        case .success(let request): if !dropIfLate(request, call) { handler(request, call) }
-        case .failure(let error): close(call, api, after: error)
-        }
-      }
+    try RequestTable[api].serve(self, call, body)
+  }
+
+  /// Decodes a request and passes it to its handler.
+  func decode<Request: KafkaRequest>(
+    _ body: ByteBuffer, of call: KafkaCall, for handler: @escaping RequestTable.Handler<Request>
+  ) throws(MalformedFields) {
+    let version = call.header.version
+    if Request.api.carriesRecords || body.readableBytes <= Self.largestPromptRequestBytes {
+      let request = try Request(decoding: body, version: version)
+      if !dropIfLate(request, call) { handler(self, request, call) }
+      return
     }
-    switch api {
-    case .apiVersions: listVersions(try? ApiVersionsRequest(decoding: body, version: call.header.version), call)
-    case .saslHandshake: try serve(beginLogin)
-    case .saslAuthenticate: try serve(authenticate)
-    case .metadata: try serve(describeTopics)
-    case .describeTopicPartitions: try serve(describeTopicPartitions)
-    case .describeCluster: try serve(describeCluster)
-    case .updateFeatures: try serve(updateFeatures)
-    case .produce: try serve(produce)
-    case .fetch: try serve(fetch)
-    case .listOffsets: try serve(listOffsets)
-    case .offsetForLeaderEpoch: try serve(findEpochEnds)
-    case .findCoordinator: try serve(findCoordinators)
-    case .joinGroup: try serve(joinGroup)
-    case .syncGroup: try serve(syncGroup)
-    case .heartbeat: try serve(heartbeat)
-    case .leaveGroup: try serve(leaveGroup)
-    case .offsetCommit: try serve(commitOffsets)
-    case .offsetFetch: try serve(fetchOffsets)
-    case .offsetDelete: try serve(deleteOffsets)
-    case .listGroups: try serve(listGroups)
-    case .describeGroups: try serve(describeGroups)
-    case .deleteGroups: try serve(deleteGroups)
-    case .createTopics: try serve(createTopics)
-    case .deleteTopics: try serve(deleteTopics)
-    case .deleteRecords: try serve(deleteRecords)
-    case .createPartitions: try serve(createPartitions)
-    case .describeConfigs: try serve(describeConfigs)
-    case .alterConfigs: try serve(replaceConfigs)
-    case .incrementalAlterConfigs: try serve(alterConfigs)
-    case .alterPartitionReassignments: try serve(alterReassignments)
-    case .listPartitionReassignments: try serve(listReassignments)
-    case .electLeaders: try serve(electLeaders)
-    case .describeLogDirs: try serve(describeLogDirs)
-    case .describeQuorum: try serve(describeQuorum)
-    case .describeACLs: try serve(describeACLs)
-    case .createACLs: try serve(createACLs)
-    case .deleteACLs: try serve(deleteACLs)
-    case .describeUserScramCredentials: try serve(describeUsers)
-    case .alterUserScramCredentials: try serve(alterUsers)
-    case .describeClientQuotas: try serve(describeQuotas)
-    case .alterClientQuotas: try serve(alterQuotas)
-    case .initProducerID: try serve(initProducer)
-    case .addPartitionsToTxn: try serve(addPartitions)
-    case .addOffsetsToTxn: try serve(addOffsets)
-    case .txnOffsetCommit: try serve(commitOffsetsInTransaction)
-    case .endTxn: try serve(endTransaction)
-    case .writeTxnMarkers: try serve(abortTransactions)
-    case .describeProducers: try serve(describeProducers)
-    case .describeTransactions: try serve(describeTransactions)
-    case .listTransactions: try serve(listTransactions)
-    case .consumerGroupHeartbeat: try serve(consumerHeartbeat)
-    case .consumerGroupDescribe: try serve(describeConsumerGroups)
+    call.work.compute(rows: .max) {
+      Result { () throws(MalformedFields) in try Request(decoding: body, version: version) }
+    } then: { [self] decoded in
+      switch decoded {
+      case .success(let request): if !dropIfLate(request, call) { handler(self, request, call) }
+      case .failure(let error): close(call, Request.api, after: error)
+      }
     }
   }
 
