@@ -38,7 +38,8 @@ package final class Broker: Sendable {
     log.observeAccess { gate.publish($0) }
     diskUsage = DiskUsage(log: log)
     appender = Appender(catalog: catalog, topicAdmin: topicAdmin)
-    conditionalAppender = ConditionalAppender(catalog: catalog, topicAdmin: topicAdmin, groups: groups)
+    conditionalAppender = ConditionalAppender(
+      catalog: catalog, topicAdmin: topicAdmin, groups: groups, appender: appender)
     tableLimits = TableLimits(catalog: catalog)
     mirrors = MirrorAdmin(catalog: catalog, groups: groups)
   }

@@ -63,7 +63,7 @@ extension Broker {
     bytes: Int, to topic: String, for caller: Caller,
     _ append: @escaping @Sendable (@escaping (Result<Appended, BrokerError>) -> Void) -> Void
   ) async throws -> Appended {
-    let wait = try gate.charge(.produce, bytes: bytes, on: topic, to: caller)
+    let wait = try appender.charge(bytes: bytes, on: topic, to: caller)
     let appended = try await perform(append)
     // The records are stored: if the task is cancelled, the answer is still the right one.
     try? await pause(for: wait)

@@ -1,5 +1,6 @@
 import CommitLog
 import LogFormat
+import Logging
 import NIOCore
 import NIOPosix
 import ReplicatedState
@@ -20,7 +21,9 @@ extension PartialLog {
   /// `log.v1` on this log, for everybody.
   var service: LogService {
     let gate = Gate()
-    return LogService(catalog: Catalog(log: self, gate: gate), gate: gate) { [] }
+    let catalog = Catalog(log: self, gate: gate)
+    let topicAdmin = TopicAdmin(catalog: catalog, autoCreation: nil, logger: Logger(label: "PartialLog"))
+    return LogService(catalog: catalog, appender: Appender(catalog: catalog, topicAdmin: topicAdmin), gate: gate) { [] }
   }
 
   var environment: any NodeEnvironment { SystemEnvironment(eventLoop: eventLoop, readers: .singleton) }

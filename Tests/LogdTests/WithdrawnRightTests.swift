@@ -53,7 +53,8 @@ struct WithdrawnRightTests {
       let broker = try await replica.eventLoop.submit {
         Broker(log: replica, cluster: replica, gate: gate, logger: .silent)
       }.get()
-      let (log, topics) = (LogService(catalog: broker.catalog, gate: gate) { [] }, TopicService(broker: broker))
+      let log = LogService(catalog: broker.catalog, appender: broker.appender, gate: gate) { [] }
+      let topics = TopicService(broker: broker)
       var limits = RPCServer.Configuration.defaults
       limits.listenAddresses = [.init(host: "127.0.0.1", port: 0)]
       let server = RPCServer(

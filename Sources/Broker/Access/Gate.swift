@@ -180,12 +180,13 @@ package final class Gate: Sendable {
   /// Counts bytes of records that are about to be served. Throws if the caller is too far over a limit or a quota to be served.
   ///
   /// - Returns: how long the caller has to wait, after its answer is ready, until it may ask for more.
-  package func charge(
+  func charge(
     _ direction: UsageMeter.Direction, bytes: Int, on topic: String, to caller: Caller
   ) throws(BrokerError) -> TimeAmount {
     guard let use = use(direction, of: topic, by: caller) else { return .zero }
-    try check(use)
-    return meter.count(use, bytes: bytes, now: environment.now)
+    do throws(UsageRefusal) { return try meter.charge(use, bytes: bytes, now: environment.now) } catch {
+      throw refuse(use, error)
+    }
   }
 
   /// Counts bytes however far the caller is over its limits.
@@ -203,7 +204,7 @@ package final class Gate: Sendable {
   ) throws(BrokerError) {
     guard var use = use(direction, of: topic, by: caller) else { return }
     if !withQuota { use.quota = nil }
-    try check(use)
+    do throws(UsageRefusal) { try meter.check(use, now: environment.now) } catch { throw refuse(use, error) }
   }
 
   /// Names the team that the limits give a topic to. A topic without one stands for itself.
@@ -216,11 +217,9 @@ package final class Gate: Sendable {
     use(.consume, of: topic, by: caller).map(meter.allowance) ?? .max
   }
 
-  private func check(_ use: SharedUsageMeter.Use) throws(BrokerError) {
-    do throws(UsageRefusal) { try meter.check(use, now: environment.now) } catch {
-      report(.quota, on: use.topic)
-      throw .overLimit(error)
-    }
+  private func refuse(_ use: SharedUsageMeter.Use, _ refusal: UsageRefusal) -> BrokerError {
+    report(.quota, on: use.topic)
+    return .overLimit(refusal)
   }
 
   /// nil: nothing limits it.

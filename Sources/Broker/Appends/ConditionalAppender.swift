@@ -13,9 +13,13 @@ package final class ConditionalAppender: Sendable {
   private let catalog: Catalog
   private let topicAdmin: TopicAdmin
   private let groups: Groups
+  private let appender: Appender
 
-  init(catalog: Catalog, topicAdmin: TopicAdmin, groups: Groups) {
-    (self.catalog, self.topicAdmin, self.groups) = (catalog, topicAdmin, groups)
+  init(catalog: Catalog, topicAdmin: TopicAdmin, groups: Groups, appender: Appender) {
+    self.catalog = catalog
+    self.topicAdmin = topicAdmin
+    self.groups = groups
+    self.appender = appender
   }
 
   private var log: any ReplicatedLog { catalog.log }
@@ -66,14 +70,9 @@ package final class ConditionalAppender: Sendable {
       let isWriter = load.records > 0 || gate.allows(.writeTopic, on: load.topic, to: caller)
       try gate.permit(isWriter ? .writeTopic : .readTopic, on: load.topic, to: caller)
     }
-    // Before any is counted: the debt for one topic must not refuse the next.
-    for load in loads where load.records > 0 { try gate.checkUsage(.produce, on: load.topic, by: caller) }
-    var wait = TimeAmount.zero
-    for load in loads where load.records > 0 {
-      let bytes = load.bytes + load.records * TopicRecord.overheadBytes
-      wait = max(wait, gate.count(.produce, bytes: bytes, on: load.topic, to: caller))
-    }
-    return wait
+    return try appender.charge(
+      loads.compactMap { $0.records > 0 ? ($0.topic, $0.bytes + $0.records * TopicRecord.overheadBytes) : nil },
+      to: caller)
   }
 
   private func find(

@@ -36,6 +36,18 @@ final class SharedUsageMeter: Sendable {
     return wait
   }
 
+  /// Checks and counts under one lock, so that calls on several threads cannot pass the check together.
+  func charge(_ use: Use, bytes: Int, now: NIODeadline) throws(UsageRefusal) -> TimeAmount {
+    let outcome = withMeter(for: use) {
+      $0.charge(use.direction, bytes: bytes, on: use.topic, by: use.user, quota: use.quota, now: now)
+    }
+    switch outcome {
+    case .success(let wait): if wait > .zero, bytes > 0 { waits.increment() }
+    case .failure: refusals.increment()
+    }
+    return try outcome.get()
+  }
+
   func allowance(for use: Use) -> Int {
     withMeter(for: use) { $0.allowance(use.direction, on: use.topic, by: use.user, quota: use.quota) }
   }

@@ -20,6 +20,8 @@ package struct UsageMeter: Sendable {
     var direction: Direction
   }
 
+  private typealias Rates = [(key: Key, rate: Int)]
+
   package var limits = UsageLimits() {
     didSet { if limits != oldValue { paid = [:] } }
   }
@@ -29,11 +31,28 @@ package struct UsageMeter: Sendable {
 
   package init() {}
 
+  /// Counts what a call takes, unless the caller owes more than ``longestWait``.
+  ///
+  /// - Returns: how long to wait until more is asked for.
+  package mutating func charge(
+    _ direction: Direction, bytes: Int, on topic: String, by user: String?, quota: ClientQuota? = nil, now: NIODeadline
+  ) -> Result<TimeAmount, UsageRefusal> {
+    let rates = rates(direction, on: topic, by: user)
+    if let refusal = refusal(direction, at: rates, quota: quota, now: now) { return .failure(refusal) }
+    return .success(count(direction, bytes: bytes, at: rates, quota: quota, now: now))
+  }
+
   /// Why a call should not be served; nil: the caller owes at most ``longestWait``.
   package mutating func refusal(
     _ direction: Direction, on topic: String, by user: String?, quota: ClientQuota? = nil, now: NIODeadline
   ) -> UsageRefusal? {
-    for (key, rate) in rates(direction, on: topic, by: user) where (paid[key] ?? now) - now > Self.longestWait {
+    refusal(direction, at: rates(direction, on: topic, by: user), quota: quota, now: now)
+  }
+
+  private mutating func refusal(
+    _ direction: Direction, at rates: Rates, quota: ClientQuota?, now: NIODeadline
+  ) -> UsageRefusal? {
+    for (key, rate) in rates where (paid[key] ?? now) - now > Self.longestWait {
       return .rate(key.scope, direction, bytesPerSecond: rate)
     }
     guard let quota, let paid = quotas.paid(quotas.bucket(for: quota, direction, now: now), rate: quota.rate),
@@ -50,6 +69,12 @@ package struct UsageMeter: Sendable {
   package mutating func count(
     _ direction: Direction, bytes: Int, on topic: String, by user: String?, quota: ClientQuota? = nil, now: NIODeadline
   ) -> TimeAmount {
+    count(direction, bytes: bytes, at: rates(direction, on: topic, by: user), quota: quota, now: now)
+  }
+
+  private mutating func count(
+    _ direction: Direction, bytes: Int, at rates: Rates, quota: ClientQuota?, now: NIODeadline
+  ) -> TimeAmount {
     var wait = TimeAmount.zero
     if let quota {
       let bucket = quotas.bucket(for: quota, direction, now: now)
@@ -57,7 +82,7 @@ package struct UsageMeter: Sendable {
       quotas.setPaid(bucket, until: until, rate: quota.rate)
       wait = max(wait, until - now - Self.burst)
     }
-    for (key, rate) in rates(direction, on: topic, by: user) {
+    for (key, rate) in rates {
       let until = max(paid[key] ?? now, now) + Self.price(of: bytes, at: rate)
       paid[key] = until
       wait = max(wait, until - now - Self.burst)
@@ -71,7 +96,7 @@ package struct UsageMeter: Sendable {
     return Int(clamping: Int128(lowest) * Int128(Self.longestWait.nanoseconds) / 1_000_000_000)
   }
 
-  private func rates(_ direction: Direction, on topic: String, by user: String?) -> [(key: Key, rate: Int)] {
+  private func rates(_ direction: Direction, on topic: String, by user: String?) -> Rates {
     limits.limits(on: topic, by: user).compactMap { scope, limit in
       (direction == .produce ? limit.produceRate : limit.consumeRate).map {
         (Key(scope: scope, direction: direction), $0)

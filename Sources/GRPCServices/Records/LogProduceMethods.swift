@@ -16,17 +16,19 @@ final class LogProduceMethods: ProduceMethods {
   static let topic = TopicName.log.rawValue
 
   private let partition: Partition
+  private let appender: Appender
   private let gate: Gate
 
-  init(partition: Partition, gate: Gate) {
+  init(partition: Partition, appender: Appender, gate: Gate) {
     self.partition = partition
+    self.appender = appender
     self.gate = gate
   }
 
   /// Whether its caller may append was asked when the call began, which for a stream may be long ago.
   func admit(_ contents: ProduceContents, bytes: Int, from caller: Caller) throws(BrokerError) -> TimeAmount {
     try gate.permitAgain(.writeTopic, on: Self.topic, to: caller)
-    return try gate.charge(.produce, bytes: bytes, on: Self.topic, to: caller)
+    return try appender.charge(bytes: bytes, on: Self.topic, to: caller)
   }
 
   func decode(_ message: ByteBuffer) throws(MalformedMessage) -> (contents: ProduceContents, trace: TraceContext?) {

@@ -15,6 +15,7 @@ package struct LogService: Sendable {
   package static let name = "log.v1.Log"
 
   let catalog: Catalog
+  let appender: Appender
   let gate: Gate
   /// The members as they say themselves; called on the log's event loop.
   let servers: @Sendable () -> [Log_V1_Server]
@@ -23,18 +24,20 @@ package struct LogService: Sendable {
   var tracer: SpanTracer?
 
   package init(
-    catalog: Catalog, gate: Gate, servers: @escaping @Sendable () -> [Log_V1_Server], pacer: (any RPCPacer)? = nil,
+    catalog: Catalog, appender: Appender, gate: Gate, servers: @escaping @Sendable () -> [Log_V1_Server],
+    pacer: (any RPCPacer)? = nil,
     tracer: SpanTracer? = nil
   ) {
     self.pacer = pacer
     self.catalog = catalog
+    self.appender = appender
     self.gate = gate
     self.servers = servers
     self.tracer = tracer
   }
 
   package var methods: [RPCMethod] {
-    let producing = LogProduceMethods(partition: catalog.logPartition, gate: gate)
+    let producing = LogProduceMethods(partition: catalog.logPartition, appender: appender, gate: gate)
     return [
       .unary("/\(Self.name)/Produce", producing.produce),
       .unary("/\(Self.name)/Consume") { consume(.unary, $0, $1) },

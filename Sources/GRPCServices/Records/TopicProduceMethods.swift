@@ -28,7 +28,7 @@ final class TopicProduceMethods: ProduceMethods {
 
   func admit(_ request: TopicAppend, bytes: Int, from caller: Caller) throws(BrokerError) -> TimeAmount {
     try gate.permit(.writeTopic, on: request.topic, to: caller)
-    return try gate.charge(.produce, bytes: bytes, on: request.topic, to: caller)
+    return try appender.charge(bytes: bytes, on: request.topic, to: caller)
   }
 
   func append(

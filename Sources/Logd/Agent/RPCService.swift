@@ -114,7 +114,7 @@ struct RPCService: Service {
 
   private func listen() async throws -> Listener {
     let service = LogService(
-      catalog: broker.catalog, gate: broker.gate,
+      catalog: broker.catalog, appender: broker.appender, gate: broker.gate,
       servers: { replica.nodeStatus.servers }, pacer: scheduler, tracer: tracer)
     let admin = AdminService(
       control: replica, gate: broker.gate, fingerprints: { [security] in security?.tls.fingerprints },

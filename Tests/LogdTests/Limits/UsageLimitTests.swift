@@ -57,8 +57,7 @@ struct UsageLimitTests {
     _ meter: inout UsageMeter, _ bytes: Int, on topic: String, by user: String? = nil, at seconds: Double
   ) throws(UsageRefusal) -> Double {
     let now = NIODeadline.uptimeNanoseconds(UInt64((100 + seconds) * 1e9))
-    if let refusal = meter.refusal(.produce, on: topic, by: user, now: now) { throw refusal }
-    return Double(meter.count(.produce, bytes: bytes, on: topic, by: user, now: now).nanoseconds) / 1e9
+    return Double(try meter.charge(.produce, bytes: bytes, on: topic, by: user, now: now).get().nanoseconds) / 1e9
   }
 
   @Test("bytes count however large the debt is, and an answer has ten seconds' worth")

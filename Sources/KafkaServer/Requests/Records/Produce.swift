@@ -115,7 +115,8 @@ extension KafkaHandlers {
             partition.index, of: topic.name, for: .writeTopic, call, unconfirmed: unconfirmed)
           if let bytes = call.omittedBatches[position] { throw refusal(ofOmittedBatch: bytes, for: target) }
           if let refusal = overLimit[topicIndex] { throw refusal }
-          let wait = broker.gate.count(.produce, bytes: partition.records.byteCount, on: topic.name, to: call.caller)
+          let wait = broker.appender.chargeWithoutRefusing(
+            bytes: partition.records.byteCount, on: topic.name, to: call.caller)
           progress.pause.extend(to: Pause(wait, to: .produce, topic: topic.name, by: call.caller))
           writes.append(Write(origin: origin, partition: target, rules: target.batchRules, records: records))
         } catch {
@@ -155,7 +156,7 @@ extension KafkaHandlers {
     var refusals: [Int: KafkaFailure] = [:]
     for (index, topic) in request.topics.enumerated() {
       do throws(BrokerError) {
-        try broker.gate.checkUsage(.produce, on: topic.name, by: call.caller, withQuota: false)
+        try broker.appender.checkLimits(on: topic.name, for: call.caller)
       } catch { refusals[index] = KafkaFailure(error) }
     }
     return refusals
