@@ -45,6 +45,9 @@ package struct RPCServerConfiguration: Sendable {
     /// A message must be whole this long after its first byte, while its handler reads; looked at four times in this
     /// time.
     package var messageTimeout: TimeAmount = .seconds(60)
+    /// A client whose first call has this metadata promises to be near and to read at once. When its connection is drained, the server
+    /// still waits for its calls, but only briefly for its goodbye.
+    package var promptClientKey: String?
     /// The limits on a client's frames without work, cancellations and errors. Beyond them it is cut off.
     package var abuse = AbuseBudget.Limits()
   }

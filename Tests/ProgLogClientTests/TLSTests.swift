@@ -87,6 +87,29 @@ struct TLSTests {
     }
   }
 
+  @Test("a member keeps its connection until its certificate is renewed")
+  func renewedMember() async throws {
+    let certificates = try await Certificates()
+    let tls = try certificates.server()
+    let server = RPCServer(
+      router: RPCRouter(HealthService().methods), eventLoopGroup: MultiThreadedEventLoopGroup.singleton,
+      logger: Logger(label: "member"))
+    let bound = try await server.start { server, channel in
+      try channel.pipeline.syncOperations.addHandler(NIOSSLServerHandler(context: tls))
+      try server.attach(to: channel)
+    }
+    defer { server.beginGracefulShutdown() }
+    let address = try NodeAddress(parsing: "127.0.0.1:\(bound[0].port ?? 0)")
+    let connections = MemberConnections(checkTimeout: .seconds(120))
+    let security = certificates.client("client")
+    let first = try await connections.connection(to: address, security: security)
+    let second = try await connections.connection(to: address, security: security)
+    try certificates.replace("client", by: "addressed")
+    let third = try await connections.connection(to: address, security: security)
+    #expect(second === first)
+    #expect(third !== first)
+  }
+
   @Test("calls go over mutual TLS, to a server that is known by another name than its address")
   func mutual() async throws {
     let certificates = try await Certificates()

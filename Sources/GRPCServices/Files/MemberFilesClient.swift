@@ -11,8 +11,12 @@ package struct MemberFilesClient: MemberFiles {
   private static let maximumPartBytes = 1 << 30
 
   private let security: ClientSecurity
+  private let connections: MemberConnections
 
-  package init(security: ClientSecurity) { self.security = security }
+  package init(security: ClientSecurity, connections: MemberConnections) {
+    self.security = security
+    self.connections = connections
+  }
 
   package func report(from address: String, timeout: Duration) async throws -> MemberReport {
     MemberReport(try await client(timeout).files(at: NodeAddress(parsing: address)))
@@ -22,14 +26,14 @@ package struct MemberFilesClient: MemberFiles {
     _ file: MemberFile, from address: String, timeout: Duration,
     write: @escaping @Sendable (ByteBuffer, UInt64) async throws -> Void
   ) async throws {
-    try await client(timeout).readFile(file.name, bytes: file.maximumBytes, at: NodeAddress(parsing: address)) {
+    try await bulkClient(timeout).readFile(file.name, bytes: file.maximumBytes, at: NodeAddress(parsing: address)) {
       try await write(ByteBuffer(bytes: $0), $1)
     }
   }
 
   package func read(_ request: LogPart.Request, from address: String, timeout: Duration) async throws -> LogPart {
     try LogPart(
-      await client(timeout).readLog(
+      await bulkClient(timeout).readLog(
         request.message, maximumBytes: Self.maximumPartBytes, at: NodeAddress(parsing: address)))
   }
 
@@ -40,5 +44,10 @@ package struct MemberFilesClient: MemberFiles {
       NoteReceipt.init)
   }
 
-  private func client(_ timeout: Duration) -> AdminClient { AdminClient(timeout: timeout, security: security) }
+  private func client(_ timeout: Duration) -> AdminClient {
+    AdminClient(timeout: timeout, security: security, connections: connections)
+  }
+
+  /// Each transfer has a connection of its own, so that no forwarded request waits behind its bytes.
+  private func bulkClient(_ timeout: Duration) -> AdminClient { AdminClient(timeout: timeout, security: security) }
 }

@@ -18,8 +18,8 @@ struct AdminTopicCreator: RemoteTopicCreator {
   private let client: AdminClient
   private let eventLoop: any EventLoop
 
-  init(security: ClientSecurity, eventLoop: any EventLoop) {
-    client = AdminClient(timeout: .seconds(5), security: security)
+  init(security: ClientSecurity, connections: MemberConnections, eventLoop: any EventLoop) {
+    client = AdminClient(timeout: .seconds(5), security: security, connections: connections)
     self.eventLoop = eventLoop
   }
 
@@ -35,15 +35,21 @@ struct AdminTopicCreator: RemoteTopicCreator {
 final class AdminKafkaForwarder: KafkaForwarder {
   /// Java's `request.timeout.ms`, after which nobody waits for the answer.
   private static let timeout = Duration.seconds(30)
+  /// A larger request gets a connection of its own: it would delay the others, and the leader bounds the incomplete messages of a
+  /// connection at 32 MiB.
+  private static let largestSharingRequestBytes = 256 << 10
 
   private let client: AdminClient
-  /// Calls to the leader at a time, each with a connection of its own.
+  /// Calls to the leader at a time; far fewer than the 256 that it takes on one connection.
   private let maximumCalls: Int
   private let calls: NIOLoopBoundBox<Int>
   private let logger: Logger
 
-  init(security: ClientSecurity, maximumCalls: Int, eventLoop: any EventLoop, logger: Logger) {
-    client = AdminClient(timeout: Self.timeout, security: security)
+  init(
+    security: ClientSecurity, connections: MemberConnections, maximumCalls: Int, eventLoop: any EventLoop,
+    logger: Logger
+  ) {
+    client = AdminClient(timeout: Self.timeout, security: security, connections: connections)
     self.maximumCalls = maximumCalls
     calls = NIOLoopBoundBox(0, eventLoop: eventLoop)
     self.logger = logger
@@ -54,6 +60,8 @@ final class AdminKafkaForwarder: KafkaForwarder {
       return completion(.notServed)
     }
     calls.value += 1
+    var client = self.client
+    if request.body.readableBytes > Self.largestSharingRequestBytes { client.connections = nil }
     // The client library is async and the event loop is not; the call's timeout ends the task.
     calls.eventLoop.makeFutureWithTask { [client] in
       // No ACL can name a longer one, and metadata is bounded.

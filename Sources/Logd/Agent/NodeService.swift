@@ -36,8 +36,10 @@ struct NodeService: Service {
   let watchdog: StopWatchdog
   let tracer: SpanTracer?
   let logger: Logger
+  let memberConnections = MemberConnections()
 
   func run() async throws {
+    defer { memberConnections.close() }
     let security = try await NodeSecurity.load(configuration, logger: logger)
     let membership = Membership(configuration: configuration, logger: logger)
     let gossip = try membership.gossipConfiguration()
@@ -75,11 +77,12 @@ struct NodeService: Service {
     gossip.limits.streams = keeper.budget.gossipStreams
     gossip.onListen = { [keeper] in try keeper.pace($0, of: nil) }
     let fileEnvironment = SystemFileEnvironment(log: log, eventLoop: loop)
-    let nodeFiles = try await readers.runIfActive { [configuration, logger] in
+    let nodeFiles = try await readers.runIfActive { [configuration, memberConnections, logger] in
       NodeFiles(
         replica, settings: configuration.files, retention: configuration.retention,
         retentionInterval: configuration.retentionInterval, environment: fileEnvironment,
-        members: MemberFilesClient(security: configuration.clientSecurity), logger: logger)
+        members: MemberFilesClient(security: configuration.clientSecurity, connections: memberConnections),
+        logger: logger)
     }
     let periodicTasks = try await loop.submit {
       replica.startPeriodicTasks(retention: configuration.retention, every: TimeAmount(configuration.retentionInterval))
@@ -102,7 +105,8 @@ struct NodeService: Service {
     let autoCreation = configuration.kafka.partitionsOfNewTopics.map {
       TopicAutoCreator.Settings(
         partitions: $0, createsOnAppend: configuration.isDevelopment,
-        remote: AdminTopicCreator(security: configuration.clientSecurity, eventLoop: loop))
+        remote: AdminTopicCreator(
+          security: configuration.clientSecurity, connections: memberConnections, eventLoop: loop))
     }
     let broker = try await loop.submit {
       Broker(log: replica, cluster: replica, gate: gate, autoCreation: autoCreation, logger: logger)
@@ -223,7 +227,8 @@ struct NodeService: Service {
           electionTimeout: configuration.electionTimeout, retention: configuration.retention,
           usersFile: settings.usersFile, addressesFile: settings.addressesFile, followerReads: settings.followerReads),
         forwarder: AdminKafkaForwarder(
-          security: configuration.clientSecurity, maximumCalls: keeper.budget.forwardedCalls, eventLoop: eventLoop,
+          security: configuration.clientSecurity, connections: memberConnections,
+          maximumCalls: keeper.budget.forwardedCalls, eventLoop: eventLoop,
           logger: logger),
         tokens: security?.tokens, tracer: tracer, logger: logger)
     }.get()

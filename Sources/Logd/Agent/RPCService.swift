@@ -8,6 +8,7 @@ import Logging
 import NIOCore
 import Peers
 import ProgLogAPI
+import ProgLogClient
 import RPCServer
 import Raft
 import ReplicaInterface
@@ -137,6 +138,7 @@ struct RPCService: Service {
     limits.listenAddresses = [.init(host: wanted.host, port: wanted.port)]
     // The keeper bounds them, and lets no silent connection keep out one that calls.
     limits.maximumConnections = .max
+    limits.connection.promptClientKey = MemberConnections.metadataKey
     // Space for the message around the largest record, and around the records of the largest batch, which take up to twice
     // as many bytes in a message.
     limits.maximumReceiveMessageBytes = max(

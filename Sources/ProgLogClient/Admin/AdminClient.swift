@@ -4,8 +4,8 @@ import ProgLogAPI
 
 /// Asks nodes about their cluster, and asks for changes of it.
 ///
-/// A connection for each call: calls are rare, and whom to ask changes. Every call throws ``AdminError``, or
-/// `CancellationError`.
+/// Unless it is given ``connections``, it makes a connection for each call: a tool's calls are rare, and whom to ask changes. Every
+/// call throws ``AdminError``, or `CancellationError`.
 package struct AdminClient: Sendable {
   typealias Stub = Proglog_Admin_V1_Admin.Client<HTTP2ClientTransport.Posix>
 
@@ -17,13 +17,16 @@ package struct AdminClient: Sendable {
   /// For the connection, so that a node that is gone does not use up the time of those that are asked after it.
   package var connectionTimeout: Duration
   package var security: ClientSecurity
+  /// `nil`: each call has a connection of its own.
+  package var connections: MemberConnections?
   /// Set by a search for the leader, which need not wait for a node that hangs.
   var bypass: Bypass?
 
   package init(
     timeout: Duration, connectionTimeout: Duration = AdminClient.defaultConnectionTimeout,
-    security: ClientSecurity = .plaintext
+    security: ClientSecurity = .plaintext, connections: MemberConnections? = nil
   ) {
+    self.connections = connections
     self.timeout = timeout
     self.security = security
     self.connectionTimeout = min(connectionTimeout, timeout)
@@ -148,7 +151,7 @@ package struct AdminClient: Sendable {
     }
   }
 
-  /// Makes a connection for `body`.
+  /// Runs `body` once, with a connection.
   ///
   /// - Parameter changes: whether something may have been done when no answer comes, so that the call is not to be
   ///   repeated.
@@ -169,12 +172,27 @@ package struct AdminClient: Sendable {
     _ body: @escaping @Sendable (Node.Connection, CallOptions) async throws -> Result
   ) async throws -> Result {
     var tls: ServerTLS?
+    var shared: MemberConnection?
+    // A connection that was discarded meanwhile closes with its last reference.
+    defer { withExtendedLifetime(shared) {} }
     do {
-      let transport = try self.security.transport(
-        to: address, serverName: nil, material: try self.security.material(), config: .defaults)
-      tls = transport.tls
+      let call: @Sendable () async throws -> Result
+      shared = try await self.connections?.connection(to: address, security: self.security)
+      if let shared {
+        tls = shared.tls
+        call = { try await self.run(body, on: shared.client, tracker) }
+      } else {
+        let transport = try self.security.transport(
+          to: address, serverName: nil, material: try self.security.material(), config: .defaults)
+        tls = transport.tls
+        call = {
+          try await withGRPCClient(transport: transport.http2, interceptors: self.security.interceptors) { client in
+            try await self.run(body, on: client, tracker)
+          }
+        }
+      }
       return try await withThrowingTaskGroup(of: Result?.self) { group in
-        group.addTask { try await self.connectAndCall(transport.http2, tracker, body) }
+        group.addTask { try await call() }
         group.addTask {
           try await Task.sleep(for: self.connectionTimeout)
           if tracker.wasOpened { return nil }
@@ -193,6 +211,7 @@ package struct AdminClient: Sendable {
         preconditionFailure("a call to \(address) ended without an answer and without an error")
       }
     } catch {
+      if let shared { self.connections?.discard(shared) }
       if Task.isCancelled { throw CancellationError() }
       // The call has ended by now. If it got its connection at the last moment, the outcome of a change is unknown.
       if let bypassed = error as? Bypassed, !tracker.wasOpened {
@@ -203,15 +222,13 @@ package struct AdminClient: Sendable {
     }
   }
 
-  private func connectAndCall<Result: Sendable>(
-    _ transport: HTTP2ClientTransport.Posix, _ tracker: CallTracker,
-    _ body: (Node.Connection, CallOptions) async throws -> Result
+  private func run<Result: Sendable>(
+    _ body: @Sendable (Node.Connection, CallOptions) async throws -> Result, on client: Node.Connection,
+    _ tracker: CallTracker
   ) async throws -> Result {
     var options = CallOptions.defaults
     options.timeout = self.timeout
-    return try await withGRPCClient(transport: transport, interceptors: self.security.interceptors) { client in
-      try await CallTracker.$current.withValue(tracker) { try await body(client, options) }
-    }
+    return try await CallTracker.$current.withValue(tracker) { try await body(client, options) }
   }
 }
 

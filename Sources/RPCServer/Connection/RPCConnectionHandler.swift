@@ -1,5 +1,6 @@
 import Logging
 import NIOCore
+import NIOHPACK
 import NIOHTTP2
 import NIOSSL
 
@@ -37,6 +38,8 @@ final class RPCConnectionHandler: ChannelInboundHandler {
   private(set) var areCallsTold = false
   /// See ``RPCCall/settleConnection()``.
   var isSettled = false
+  /// See ``RPCServerConfiguration/Connection/promptClientKey``.
+  private var isPrompt = false
   /// Whether anything was read since the keepalive timer last looked.
   private var sawRead = false
   /// Whether a call was opened since the idle timer last looked.
@@ -223,7 +226,7 @@ final class RPCConnectionHandler: ChannelInboundHandler {
     let actions = drain.begin()
     guard !actions.isEmpty else { return }
     perform(actions)
-    after(Self.drainPingTimeout) { $0.perform($0.drain.announcementRead()) }
+    after(isPrompt ? Self.promptTimeout : Self.drainPingTimeout) { $0.perform($0.drain.announcementRead()) }
   }
 
   /// Ends what is open with UNAVAILABLE, and then the connection.
@@ -238,7 +241,10 @@ final class RPCConnectionHandler: ChannelInboundHandler {
   private func deliver(_ frame: HTTP2Frame) {
     if let call = calls[frame.streamID] {
       call.receive(frame.payload)
-    } else if case .headers = frame.payload {
+    } else if case .headers(let head) = frame.payload {
+      if frame.streamID == 1, let key = environment.configuration.connection.promptClientKey {
+        isPrompt = head.headers.contains(name: key)
+      }
       sawCall = true
       let call = RPCStreamHandler(connection: self, streamID: frame.streamID)
       calls[frame.streamID] = call
@@ -344,6 +350,8 @@ extension RPCConnectionHandler {
   private static let drainPingTimeout = TimeAmount.seconds(5)
   /// How long a client has to take the last answers and to close its side, once the server has closed its own.
   private static let lingerTimeout = TimeAmount.seconds(10)
+  /// Replaces each of these two for a prompt client.
+  private static let promptTimeout = TimeAmount.seconds(1)
 
   /// How long a client that is cut off has to read the GOAWAY.
   private static let cutOffLinger = TimeAmount.seconds(1)
@@ -415,11 +423,16 @@ extension RPCConnectionHandler {
 
   /// Clients see a lost connection, which they retry.
   func closeForMemory() {
-    guard let channel = context?.channel else { return }
+    guard context != nil else { return }
     isCutOff = true
     // Other connections may be read in this turn, and need the memory now. One that is being read gets no further frames.
     if !isReading { for call in calls.values { call.dropRequest() } }
-    // Past TLS, which would keep all that waits for the client while it tries to say goodbye.
+    closeSocket()
+  }
+
+  /// Closes past TLS, which would keep all that waits for the client while it tries to say goodbye.
+  private func closeSocket() {
+    guard let channel = context?.channel else { return }
     eventLoop.execute { channel._channelCore.close0(error: ChannelError.ioOnClosedChannel, mode: .all, promise: nil) }
   }
 
@@ -480,6 +493,7 @@ extension RPCConnectionHandler {
   /// client's that was not read.
   private func closeAfterClient() {
     context?.close(mode: .output, promise: nil)
+    if isPrompt { return after(Self.promptTimeout) { $0.closeSocket() } }
     after(Self.lingerTimeout) { $0.close() }
   }
 
