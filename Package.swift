@@ -90,7 +90,7 @@ let fuzzers: [(folder: String, dependencies: [Target.Dependency])] = [
   ("KubernetesClient", ["KubernetesClient", nioCore]),
   ("Clients", ["KafkaClient", "ProgLogClient", "Logctl", "ProgLogAPI", grpcCore, swiftProtobuf]),
   ("Operator", ["Operator", "KubernetesClient", nioCore]),
-  ("Gossip", ["Gossip"]),
+  ("Gossip", ["Compression", "Gossip"]),
   ("Certificates", ["Certificates", asn1, x509]),
   ("Authorization", ["Authorization"]),
 ]
@@ -248,7 +248,8 @@ let allTargets: [Target] =
       ],
       swiftSettings: swiftSettings),
     .target(
-      name: "Gossip", dependencies: ["Basics", nioCore, nioPosix, crypto, collections, logging, metrics],
+      name: "Gossip",
+      dependencies: ["Basics", "Compression", nioCore, nioPosix, crypto, collections, logging, metrics],
       swiftSettings: swiftSettings + plantedBugs),
     .target(
       name: "Certificates", dependencies: ["Basics", nioCore, nioSSL, nioTLS, crypto, x509, asn1],
@@ -336,7 +337,8 @@ let allTargets: [Target] =
     .target(
       name: "HTTPAPI",
       dependencies: [
-        "Authorization", "BearerTokens", "Broker", "Certificates", "CommitLog", "Compression", "ReplicaInterface",
+        "Authorization", "Basics", "BearerTokens", "Broker", "Certificates", "CommitLog", "Compression",
+        "ReplicaInterface",
         "Telemetry",
         "Transport", nioCore, logging, tracing, serviceLifecycle, hummingbird,
       ], resources: [.embedInCode("openapi.yaml")], swiftSettings: swiftSettings),

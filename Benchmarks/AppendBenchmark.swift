@@ -9,7 +9,6 @@ struct AppendBenchmark: Benchmark {
   private static let payloadBytes = 64 << 10
   private static let rounds = 10
   private static let appendsPerRound = 200
-  private static let target = 0.95
 
   func run(_ environment: BenchmarkEnvironment) async throws -> [Measurement] {
     let log = try Log(directory: "\(environment.directory)/log")
@@ -29,11 +28,10 @@ struct AppendBenchmark: Benchmark {
     try log.close()
     return [
       Measurement(
-        "append of 64 KiB + fdatasync", ours: rates.log, peer: "bare loop", values: rates.loop, unit: "appends/s",
-        goal: .ratioAtLeast(Self.target)),
+        "append of 64 KiB + fdatasync", ours: rates.log, peer: "bare loop", values: rates.loop, unit: "appends/s"),
       Measurement(
         "  beside as many bytes, with the header", ours: rates.log, peer: "bare loop", values: rates.unaligned,
-        unit: "appends/s", goal: .none),
+        unit: "appends/s"),
     ]
   }
 

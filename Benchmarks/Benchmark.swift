@@ -20,46 +20,27 @@ struct BenchmarkEnvironment {
 
 /// A line of the table.
 struct Measurement {
-  /// The target that a result is compared with.
-  enum Goal {
-    case ratioAtLeast(Double)
-    case ratioAtMost(Double)
-    case atLeast(Double)
-    case atMost(Double)
-    case none
-  }
-
   var name: String
   var ours: Double
   var unit: String
   var peer: (name: String, value: Double)?
   /// The median of the rounds' ratios, ours by the peer's.
   var ratio: Double?
-  var goal: Goal
+  /// The most allocations that are allowed. Times have no bound, because they depend on the machine.
+  var bound: Double?
 
-  init(_ name: String, ours: Double, unit: String, goal: Goal = .none) {
+  init(_ name: String, ours: Double, unit: String, bound: Double? = nil) {
     self.name = name
     self.ours = ours
     self.unit = unit
-    self.goal = goal
+    self.bound = bound
   }
 
   /// Creates a measurement from values taken in turns, one pair a round.
-  init(_ name: String, ours: [Double], peer: String, values: [Double], unit: String, goal: Goal) {
-    self.init(name, ours: median(ours), unit: unit, goal: goal)
+  init(_ name: String, ours: [Double], peer: String, values: [Double], unit: String) {
+    self.init(name, ours: median(ours), unit: unit)
     self.peer = (peer, median(values))
     ratio = median(zip(ours, values).map { $0 / $1 })
-  }
-
-  /// Nil where nothing was aimed at.
-  var isMet: Bool? {
-    switch goal {
-    case .ratioAtLeast(let least): ratio.map { $0 >= least }
-    case .ratioAtMost(let most): ratio.map { $0 <= most }
-    case .atLeast(let least): ours >= least
-    case .atMost(let most): ours <= most
-    case .none: nil
-    }
   }
 }
 

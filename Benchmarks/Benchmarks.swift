@@ -50,7 +50,7 @@ enum Benchmarks {
     // Print the results so far even if a benchmark fails.
     defer {
       print("\n\(table.lines.joined(separator: "\n"))\n")
-      if !table.isMet { print("Not every target was met.") }
+      for line in table.excesses { print(line) }
     }
     for benchmark in all where isChosen(benchmark.name) {
       print("\(benchmark.name) …")

@@ -31,7 +31,7 @@ struct ColdReadBenchmark: Benchmark {
           Measurement(
             "a cold topic among \(topics), \(isMerged ? "merged" : "in segments")", ours: rates.map(\.0), peer: "alone",
             values: rates.map(\.1),
-            unit: "MB/s", goal: isMerged ? .atLeast(50) : .none))
+            unit: "MB/s"))
       }
     }
     return measurements

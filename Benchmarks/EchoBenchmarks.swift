@@ -4,7 +4,6 @@ import TestSupport
 struct UnaryEchoBenchmark: Benchmark {
   static let name = "unary"
   private static let callers = [1, 64, 256]
-  private static let target = 0.9
 
   func run(_ environment: BenchmarkEnvironment) async throws -> [Measurement] {
     let ours = try await EchoServerProcess(Products.path("EchoServer"))
@@ -17,7 +16,7 @@ struct UnaryEchoBenchmark: Benchmark {
       measurements.append(
         Measurement(
           "unary echo, \(callers) caller\(callers == 1 ? "" : "s")", ours: turns[0].rates, peer: "grpc-go",
-          values: turns[1].rates, unit: "calls/s", goal: .ratioAtLeast(Self.target)))
+          values: turns[1].rates, unit: "calls/s"))
     }
     return measurements
   }
@@ -27,7 +26,6 @@ struct UnaryEchoBenchmark: Benchmark {
 struct StreamEchoBenchmark: Benchmark {
   static let name = "stream"
   private static let kinds = [("bidi", "bidirectional echo, 1 stream"), ("repeat", "server stream, 1 stream")]
-  private static let target = 0.5
 
   func run(_ environment: BenchmarkEnvironment) async throws -> [Measurement] {
     let ours = try await EchoServerProcess(Products.path("EchoServer"))
@@ -38,8 +36,7 @@ struct StreamEchoBenchmark: Benchmark {
         [.init(kind: kind, addresses: [ours.address]), .init(kind: kind, addresses: [peer.address])], Load(rounds: 7))
       measurements.append(
         Measurement(
-          name, ours: turns[0].rates, peer: "grpc-go", values: turns[1].rates, unit: "messages/s",
-          goal: .ratioAtLeast(Self.target)))
+          name, ours: turns[0].rates, peer: "grpc-go", values: turns[1].rates, unit: "messages/s"))
     }
     return measurements
   }

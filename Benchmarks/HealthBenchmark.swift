@@ -19,7 +19,7 @@ struct HealthBenchmark: Benchmark {
     return [
       Measurement(
         "health checks, \(Self.load.callers) callers", ours: turns[0].rates, peer: "grpc-go", values: turns[1].rates,
-        unit: "calls/s", goal: .ratioAtLeast(1)),
+        unit: "calls/s"),
       .processorTime(turns[0], peer: "grpc-go", turns[1]),
     ]
   }

@@ -22,9 +22,9 @@ struct OpenBenchmark: Benchmark {
     let cold = try Self.open(directory, closing: &log)
     try log?.close()
     return [
-      Measurement("opening a log of 4 GiB, killed before", ours: killed, unit: "s", goal: .atMost(1)),
-      Measurement("the same, closed before", ours: closed, unit: "s", goal: .atMost(1)),
-      Measurement("the same, out of the page cache", ours: cold, unit: "s", goal: .atMost(1)),
+      Measurement("opening a log of 4 GiB, killed before", ours: killed, unit: "s"),
+      Measurement("the same, closed before", ours: closed, unit: "s"),
+      Measurement("the same, out of the page cache", ours: cold, unit: "s"),
     ]
   }
 

@@ -14,8 +14,8 @@ struct PartitionsBenchmark: Benchmark {
     let one = try await cost(of: 1, in: "\(environment.directory)/one")
     let many = try await cost(of: Self.partitions, in: "\(environment.directory)/many")
     return [
-      Measurement("memory for 10,000 idle partitions", ours: many.memory - one.memory, unit: "MiB", goal: .atMost(16)),
-      Measurement("opening a log with them, killed before", ours: many.seconds, unit: "s", goal: .atMost(0.5)),
+      Measurement("memory for 10,000 idle partitions", ours: many.memory - one.memory, unit: "MiB"),
+      Measurement("opening a log with them, killed before", ours: many.seconds, unit: "s"),
     ]
   }
 

@@ -9,8 +9,6 @@ struct ProduceBenchmark: Benchmark {
   static let name = "produce"
   private static let callers = [1, 64, 256]
   private static let rounds = 5
-  /// Calls a second at 64 callers.
-  private static let target = 20_000.0
 
   func run(_ environment: BenchmarkEnvironment) async throws -> [Measurement] {
     var measurements = [try syncRates(environment.directory)]
@@ -26,14 +24,13 @@ struct ProduceBenchmark: Benchmark {
       let name = "durable Produce, \(callers) caller\(callers == 1 ? "" : "s")"
       measurements += [
         Measurement(
-          name, ours: turns[0].rates, peer: "etcd", values: turns[1].rates, unit: "calls/s",
-          goal: callers == 64 ? .atLeast(Self.target) : .none),
+          name, ours: turns[0].rates, peer: "etcd", values: turns[1].rates, unit: "calls/s"),
         Measurement(
           "  the server's processor time", ours: [ours.processorMicroseconds], peer: "etcd",
-          values: [peer.processorMicroseconds], unit: "µs a call", goal: .none),
+          values: [peer.processorMicroseconds], unit: "µs a call"),
         Measurement(
           "  calls that share a sync", ours: [ours.callsPerSync], peer: "etcd", values: [peer.callsPerSync],
-          unit: "calls", goal: .none),
+          unit: "calls"),
       ]
     }
     _ = try await logd.stop()
@@ -59,7 +56,7 @@ struct ProduceBenchmark: Benchmark {
     }
     return Measurement(
       "the disk: overwriting 8 KiB + fdatasync", ours: rates.written, peer: "blocks not written before",
-      values: rates.reserved, unit: "syncs/s", goal: .none)
+      values: rates.reserved, unit: "syncs/s")
   }
 }
 

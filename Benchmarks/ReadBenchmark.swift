@@ -25,8 +25,7 @@ struct ReadBenchmark: Benchmark {
     try log.close()
     return [
       Measurement(
-        "sequential read from the page cache", ours: rates.log, peer: "bare pread", values: rates.loop, unit: "GB/s",
-        goal: .atLeast(1))
+        "sequential read from the page cache", ours: rates.log, peer: "bare pread", values: rates.loop, unit: "GB/s")
     ]
   }
 

@@ -31,9 +31,9 @@ struct RecordBenchmark: Benchmark {
     try log.close()
     return [
       Measurement(
-        "append of 128-byte records, 100 a batch", ours: median(costs), unit: "ns of CPU a record", goal: .atMost(250)),
+        "append of 128-byte records, 100 a batch", ours: median(costs), unit: "ns of CPU a record"),
       // One for each batch, its buffer, and some for each group are left.
-      Measurement("the same", ours: median(allocations), unit: "allocations a record", goal: .atMost(0.05)),
+      Measurement("the same", ours: median(allocations), unit: "allocations a record", bound: 0.05),
     ]
   }
 

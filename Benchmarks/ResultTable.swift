@@ -1,11 +1,16 @@
 /// The measurements as a Markdown table, which `make bench` prints.
 struct ResultTable {
-  private static let header = ["Benchmark", "Ours", "Peer", "Ratio", "Target", "Met"]
+  private static let header = ["Benchmark", "Ours", "Peer", "Ratio"]
 
   var measurements: [Measurement] = []
 
-  /// Whether nothing that was aimed at was missed.
-  var isMet: Bool { measurements.allSatisfy { $0.isMet != false } }
+  /// A line for each measurement that is over its bound.
+  var excesses: [String] {
+    measurements.compactMap { measurement in
+      guard let bound = measurement.bound, measurement.ours > bound else { return nil }
+      return "Over the bound of \(bound) \(measurement.unit): \(measurement.name), with \(measurement.ours)."
+    }
+  }
 
   var lines: [String] {
     let rows = [Self.header] + measurements.map(row)
@@ -18,19 +23,10 @@ struct ResultTable {
   }
 
   private func row(_ measurement: Measurement) -> [String] {
-    let goal =
-      switch measurement.goal {
-      case .ratioAtLeast(let least): "≥ \(Self.text(least)) of the peer"
-      case .ratioAtMost(let most): "≤ \(Self.text(most)) of the peer"
-      case .atLeast(let least): "≥ \(Self.text(least)) \(measurement.unit)"
-      case .atMost(let most): "≤ \(Self.text(most)) \(measurement.unit)"
-      case .none: ""
-      }
-    return [
+    [
       measurement.name, "\(Self.text(measurement.ours)) \(measurement.unit)",
       measurement.peer.map { "\($0.name) \(Self.text($0.value))" } ?? "",
-      measurement.ratio.map(Self.text) ?? "", goal,
-      measurement.isMet.map { $0 ? "yes" : "no" } ?? "",
+      measurement.ratio.map(Self.text) ?? "",
     ]
   }
 

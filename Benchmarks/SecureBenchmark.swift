@@ -5,7 +5,6 @@ import TestSupport
 /// load.
 struct SecureBenchmark: Benchmark {
   static let name = "secure"
-  private static let target = 0.7
 
   func run(_ environment: BenchmarkEnvironment) async throws -> [Measurement] {
     let files = try await SecureFiles(directory: "\(environment.directory)/files")
@@ -26,7 +25,7 @@ struct SecureBenchmark: Benchmark {
       measurements += [
         Measurement(
           "mutual TLS and rules, \(name)", ours: turns[0].rates, peer: "plaintext", values: turns[1].rates,
-          unit: "records/s", goal: .ratioAtLeast(Self.target)),
+          unit: "records/s"),
         .processorTime(turns[0], peer: "plaintext", turns[1]),
       ]
     }

@@ -4,9 +4,8 @@ import TestSupport
 /// load.
 struct TracesBenchmark: Benchmark {
   static let name = "traces"
-  /// The target is within the noise of a single round, so there are many.
+  /// The cost is within the noise of a single round, so there are many.
   private static let rounds = 15
-  private static let target = 0.98
 
   func run(_ environment: BenchmarkEnvironment) async throws -> [Measurement] {
     let plain = try await LogdProcess(dataDirectory: "\(environment.directory)/plain")
@@ -24,7 +23,7 @@ struct TracesBenchmark: Benchmark {
     return [
       Measurement(
         "tracing 1 % of Produce, 64 callers", ours: turns[0].rates, peer: "tracing off", values: turns[1].rates,
-        unit: "calls/s", goal: .ratioAtLeast(Self.target)),
+        unit: "calls/s"),
       .processorTime(turns[0], peer: "tracing off", turns[1]),
     ]
   }

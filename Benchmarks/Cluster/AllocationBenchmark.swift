@@ -9,7 +9,7 @@ struct AllocationBenchmark: Benchmark {
   static let name = "replicated-allocations"
   private static let batches = (few: (records: 100, bytes: 1280), many: (records: 1000, bytes: 128))
   /// None; but a batch that arrives in more reads has more buffers.
-  private static let recordTarget = 0.02
+  private static let recordBound = 0.02
 
   func run(_ environment: BenchmarkEnvironment) async throws -> [Measurement] {
     let cluster = try await CountedCluster(environment, library: AllocationCounter.build())
@@ -32,7 +32,7 @@ struct AllocationBenchmark: Benchmark {
         ),
         Measurement(
           "  of these for a record: \(name)", ours: max(0, perRecord), unit: "a record",
-          goal: .atMost(Self.recordTarget)),
+          bound: Self.recordBound),
       ]
     }
   }

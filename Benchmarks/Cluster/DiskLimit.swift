@@ -18,7 +18,7 @@ extension Measurement {
       limits.append(rate * Double(recordsPerWrite))
     }
     return Measurement(
-      "  the disk's limit", ours: ours, peer: "three bare loops", values: limits, unit: unit, goal: .none)
+      "  the disk's limit", ours: ours, peer: "three bare loops", values: limits, unit: unit)
   }
 
   /// Syncs a second of the middle loop, which is what a quorum waits for.

@@ -22,7 +22,6 @@ struct EarlierReleaseBenchmark: Benchmark {
         + [("batches of 100", "produce-stream", Load(recordsPerMessage: 100, recordsInFlight: 20_000, rounds: rounds))]
     ),
   ]
-  private static let leastRatio = 0.97
 
   func run(_ environment: BenchmarkEnvironment) async throws -> [Measurement] {
     var measurements: [Measurement] = []
@@ -38,11 +37,10 @@ struct EarlierReleaseBenchmark: Benchmark {
           let written = turns.map { $0.map { $0.bytesWritten(perByteOf: load.recordBytes, replicas: nodes) } }
           measurements += [
             Measurement(
-              name, ours: turns[0].rates, peer: peer, values: turns[1].rates, unit: "records/s",
-              goal: .ratioAtLeast(Self.leastRatio)),
+              name, ours: turns[0].rates, peer: peer, values: turns[1].rates, unit: "records/s"),
             .processorTime(turns[0], peer: peer, turns[1]),
             Measurement(
-              "  written to a disk", ours: written[0], peer: peer, values: written[1], unit: "bytes a byte", goal: .none
+              "  written to a disk", ours: written[0], peer: peer, values: written[1], unit: "bytes a byte"
             ),
           ]
         }
@@ -74,7 +72,7 @@ struct EarlierReleaseBenchmark: Benchmark {
         measurements.append(
           Measurement(
             "allocations, \(name): \(role)", ours: rounds.map { $0.ours[keyPath: node] * Double(records) }, peer: peer,
-            values: rounds.map { $0.earlier[keyPath: node] * Double(records) }, unit: "a message", goal: .none))
+            values: rounds.map { $0.earlier[keyPath: node] * Double(records) }, unit: "a message"))
       }
     }
     return measurements

@@ -32,11 +32,10 @@ struct IOThreadsBenchmark: Benchmark {
       }
       measurements += [
         Measurement(
-          "one I/O thread, \(name)", ours: turns[0].rates, peer: "none", values: turns[1].rates, unit: "records/s",
-          goal: .none),
+          "one I/O thread, \(name)", ours: turns[0].rates, peer: "none", values: turns[1].rates, unit: "records/s"),
         .processorTime(turns[0], peer: "none", turns[1]),
         Measurement(
-          "  the leader's main loop", ours: main[0], peer: "none", values: main[1], unit: "µs a record", goal: .none),
+          "  the leader's main loop", ours: main[0], peer: "none", values: main[1], unit: "µs a record"),
         Measurement("  its I/O thread", ours: median(io), unit: "µs a record"),
       ]
     }

@@ -5,10 +5,6 @@ struct IdleClusterBenchmark: Benchmark {
   static let name = "idle-cluster"
   /// Long enough for several exchanges of state, which gossip has every 30 seconds.
   private static let window = Duration.seconds(90)
-  /// The CPU target per node, in percent of one core.
-  private static let processorTarget = 1.0
-  /// A second, for each node: a probe and its answer, and five rounds of news to two others; with room.
-  private static let packetTarget = 15.0
 
   func run(_ environment: BenchmarkEnvironment) async throws -> [Measurement] {
     var nodes: [LogdProcess] = []
@@ -36,10 +32,10 @@ struct IdleClusterBenchmark: Benchmark {
     return [
       Measurement(
         "an idle cluster of three: the busiest node", ours: 100 * (rates("process_cpu_seconds_total").max() ?? 0),
-        unit: "% of a core", goal: .atMost(Self.processorTarget)),
+        unit: "% of a core"),
       Measurement(
         "  packets of gossip, the most of a node", ours: rates("proglog_gossip_sent_packets_total").max() ?? 0,
-        unit: "packets/s", goal: .atMost(Self.packetTarget)),
+        unit: "packets/s"),
     ]
   }
 

@@ -12,13 +12,10 @@ struct KafkaBenchmark: Benchmark {
     var peer: String
     var ours: [Double]
     var theirs: [Double]?
-    var atLeast: Double?
-    var atMost: Double?
 
     var measurement: Measurement {
       guard let theirs else { return Measurement(name, ours: median(ours), unit: unit) }
-      let goal: Measurement.Goal = atLeast.map { .ratioAtLeast($0) } ?? atMost.map { .ratioAtMost($0) } ?? .none
-      return Measurement(name, ours: ours, peer: peer, values: theirs, unit: unit, goal: goal)
+      return Measurement(name, ours: ours, peer: peer, values: theirs, unit: unit)
     }
   }
 

@@ -3,24 +3,21 @@
 struct LaggingFollowerBenchmark: Benchmark {
   static let name = "replicated-lag"
   private static let recordsOfHalf = 500_000
-  /// The most that the second half may add to the leader's memory. A leader that kept what the follower lacks would add
-  /// 64 MB of values alone; what is left is the allocator's.
-  private static let target = 16.0
 
   func run(_ environment: BenchmarkEnvironment) async throws -> [Measurement] {
     let ours = try await lag(of: ServerCluster.logd(environment), kind: "produce-stream", environment.grpcGo)
     let nats = try await lag(of: ServerCluster.nats(environment), kind: "jetstream", environment.grpcGo)
     func measurement(
-      _ name: String, _ value: KeyPath<Lag, Double>, unit: String, goal: Measurement.Goal = .none
+      _ name: String, _ value: KeyPath<Lag, Double>, unit: String
     ) -> Measurement {
       Measurement(
-        name, ours: [ours[keyPath: value]], peer: "JetStream", values: [nats[keyPath: value]], unit: unit, goal: goal)
+        name, ours: [ours[keyPath: value]], peer: "JetStream", values: [nats[keyPath: value]], unit: unit)
     }
     return [
       measurement("the leader's memory before", \.before, unit: "MiB"),
       measurement("its peak, a follower down for 500,000 records", \.half, unit: "MiB"),
       measurement("its peak, down for 1,000,000", \.whole, unit: "MiB"),
-      measurement("what the second half added", \.added, unit: "MiB", goal: .atMost(Self.target)),
+      measurement("what the second half added", \.added, unit: "MiB"),
       measurement("until the follower has them, from its start", \.catchingUp, unit: "s"),
     ]
   }

@@ -58,18 +58,18 @@ struct LargeStateBenchmark: Benchmark {
     let join = try await load("join", figures: 3)
 
     func row(
-      _ name: String, _ figure: KeyPath<Figures, Double>, _ unit: String, _ goal: Measurement.Goal = .none
+      _ name: String, _ figure: KeyPath<Figures, Double>, _ unit: String
     ) -> Measurement {
       Measurement(
-        name, ours: [full[keyPath: figure]], peer: "empty", values: [empty[keyPath: figure]], unit: unit, goal: goal)
+        name, ours: [full[keyPath: figure]], peer: "empty", values: [empty[keyPath: figure]], unit: unit)
     }
     return [
-      row("p99 of a producer, with large tables", \.p99, "ms", .ratioAtMost(2)),
+      row("p99 of a producer, with large tables", \.p99, "ms"),
       row("  its slowest record", \.slowest, "ms"),
       row("  the leader's memory", \.memory, "MiB"), row("  a follower's start after a kill", \.restart, "ms"),
       Measurement("partitions that move when member 201 joins", ours: join[0], unit: "of 400"),
       Measurement(
-        "  the longest pause of others", ours: [join[2]], peer: "before", values: [join[1]], unit: "ms", goal: .none),
+        "  the longest pause of others", ours: [join[2]], peer: "before", values: [join[1]], unit: "ms"),
     ]
   }
 }

@@ -49,11 +49,10 @@ struct MergeBenchmark: Benchmark {
     guard figures.count == 4 else { throw NeverHappened(description: "the load printed \(figures)") }
     return [
       Measurement(
-        "p99 of producers while merging", ours: [figures[1]], peer: "before", values: [figures[0]], unit: "ms",
-        goal: .atMost(3 * figures[0])),
+        "p99 of producers while merging", ours: [figures[1]], peer: "before", values: [figures[0]], unit: "ms"),
       Measurement(
         "fullest disk at its worst", ours: [figures[2]], peer: "1.5 live + 4 segments", values: [figures[3]],
-        unit: "MB", goal: .atMost(figures[3])),
+        unit: "MB"),
     ]
   }
 

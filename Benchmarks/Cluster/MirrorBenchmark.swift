@@ -17,15 +17,15 @@ struct MirrorBenchmark: Benchmark {
     var rows: [Measurement] = []
     for (backlog, title) in Self.backlogs {
       let rounds = try await measure(backlog, environment)
-      func row(_ name: String, _ column: Int, _ unit: String, _ goal: Measurement.Goal) -> Measurement {
+      func row(_ name: String, _ column: Int, _ unit: String) -> Measurement {
         Measurement(
           name, ours: rounds.map { $0[column] }, peer: "MirrorMaker 2",
-          values: rounds.map { $0[column + Self.figuresOfRound / 2] }, unit: unit, goal: goal)
+          values: rounds.map { $0[column + Self.figuresOfRound / 2] }, unit: unit)
       }
       rows += [
-        row("a mirror copies \(title)", 0, "MB/s", .ratioAtLeast(2)),
-        row("  the copier's peak memory", 1, "MiB", .ratioAtMost(0.1)),
-        row("  the copier's processor time", 2, "s/GB", .none),
+        row("a mirror copies \(title)", 0, "MB/s"),
+        row("  the copier's peak memory", 1, "MiB"),
+        row("  the copier's processor time", 2, "s/GB"),
       ]
     }
     return rows

@@ -3,7 +3,7 @@ extension Measurement {
   static func processorTime(_ ours: [Turn], peer: String, _ turns: [Turn]) -> Measurement {
     Measurement(
       "  the servers' processor time", ours: ours.processorMicroseconds, peer: peer,
-      values: turns.processorMicroseconds, unit: "µs a record", goal: .none)
+      values: turns.processorMicroseconds, unit: "µs a record")
   }
 
   static func processorTime(_ ours: [Turn]) -> Measurement {

@@ -2,19 +2,19 @@
 /// peer is etcd: a `Put` of a key for each record.
 struct ReplicatedUnaryBenchmark: Benchmark {
   static let name = "replicated-unary"
-  private static let targets = [(callers: 1, ratio: 2.5), (64, 4), (256, 4)]
+  private static let callerCounts = [1, 64, 256]
 
   func run(_ environment: BenchmarkEnvironment) async throws -> [Measurement] {
     let ours = try await ServerCluster.logd(environment)
     let etcd = try await ServerCluster.etcd(environment)
     var measurements: [Measurement] = []
-    for (callers, ratio) in Self.targets {
+    for callers in Self.callerCounts {
       let turns = try await environment.grpcGo.load(
         [ours.target(kind: "produce"), etcd.target(kind: "put")], Load(callers: callers))
       measurements += [
         Measurement(
           "replicated Produce, \(callers) caller\(callers == 1 ? "" : "s")", ours: turns[0].rates, peer: "etcd",
-          values: turns[1].rates, unit: "calls/s", goal: .ratioAtLeast(ratio)),
+          values: turns[1].rates, unit: "calls/s"),
         .processorTime(turns[0], peer: "etcd", turns[1]),
       ]
       guard callers == 1 else { continue }

@@ -4,8 +4,6 @@ import TestSupport
 /// Its effect on producers shows that the main event loop does not do the work.
 struct ScrapeBenchmark: Benchmark {
   static let name = "scrape"
-  /// In milliseconds.
-  private static let target = 200.0
 
   func run(_ environment: BenchmarkEnvironment) async throws -> [Measurement] {
     let ports = try freePorts(2 * ServerCluster.size)
@@ -21,11 +19,10 @@ struct ScrapeBenchmark: Benchmark {
     guard result.status == 0, figures.count == 5 else { throw NeverHappened(description: "the load: \(result.errors)") }
     return [
       Measurement("a scrape with 10,000 partitions and 1,000 groups", ours: figures[0], unit: "ms"),
-      Measurement("  the slowest of 100", ours: figures[1], unit: "ms", goal: .atMost(Self.target)),
+      Measurement("  the slowest of 100", ours: figures[1], unit: "ms"),
       Measurement("  its size", ours: figures[2], unit: "series"),
       Measurement(
-        "  p99 of a producer meanwhile", ours: [figures[3]], peer: "without scrapes", values: [figures[4]], unit: "ms",
-        goal: .none),
+        "  p99 of a producer meanwhile", ours: [figures[3]], peer: "without scrapes", values: [figures[4]], unit: "ms"),
     ]
   }
 }

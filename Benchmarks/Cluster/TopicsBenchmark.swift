@@ -33,18 +33,18 @@ struct TopicsBenchmark: Benchmark {
     return [
       Measurement(
         "ProduceStream to \(Self.topics) topics", ours: streams[0].rates, peer: "one topic", values: streams[1].rates,
-        unit: "records/s", goal: .ratioAtLeast(0.5)),
+        unit: "records/s"),
       .processorTime(streams[0], peer: "one topic", streams[1]),
       try await neighbour(
         quiet: cluster.target(kind: "topics-quiet"), greedy: cluster.target(kind: "topics-stream-1"), environment.grpcGo
       ),
       Measurement(
         "Produce to \(Self.topics) topics, \(Self.callers) callers", ours: turns[0].rates, peer: "one topic",
-        values: turns[1].rates, unit: "calls/s", goal: .ratioAtLeast(0.9)),
+        values: turns[1].rates, unit: "calls/s"),
       .processorTime(turns[0], peer: "one topic", turns[1]),
       Measurement(
         "Produce to one topic, \(Self.callers) callers", ours: turns[1].rates, peer: "log.v1", values: turns[2].rates,
-        unit: "calls/s", goal: .none),
+        unit: "calls/s"),
       .processorTime(turns[1], peer: "log.v1", turns[2]),
     ] + (try await besideJetStream(cluster, environment))
   }
@@ -61,7 +61,7 @@ struct TopicsBenchmark: Benchmark {
     return [
       Measurement(
         "Produce to \(Self.topics) topics, \(Self.callers) callers", ours: turns[0].rates, peer: "JetStream",
-        values: turns[1].rates, unit: "calls/s", goal: .none),
+        values: turns[1].rates, unit: "calls/s"),
       .processorTime(turns[0], peer: "JetStream", turns[1]),
     ]
   }
@@ -80,8 +80,7 @@ struct TopicsBenchmark: Benchmark {
       _ = try await greed
     }
     var measurement = Measurement(
-      "p99 of calls to a topic beside a greedy one", ours: median(times.beside), unit: "ms",
-      goal: .atMost(5 * median(times.alone)))
+      "p99 of calls to a topic beside a greedy one", ours: median(times.beside), unit: "ms")
     measurement.peer = ("alone", median(times.alone))
     measurement.ratio = median(zip(times.beside, times.alone).map { $0 / $1 })
     return measurement

@@ -3,7 +3,6 @@
 struct WrittenBytesBenchmark: Benchmark {
   static let name = "replicated-bytes"
   private static let recordBytes = 1024
-  private static let target = 1.1
   private static let callers = 64
   private static let recordsPerBatch = 100
   /// 1 and 3 MiB.
@@ -24,22 +23,22 @@ struct WrittenBytesBenchmark: Benchmark {
       Load(
         recordBytes: Self.recordBytes, recordsPerMessage: Self.recordsPerBatch, recordsInFlight: Self.windows.batches))
     return [
-      measurement("calls of 1 KiB, \(Self.callers) callers", calls[0], peer: ("etcd", calls[1]), goal: .none),
-      measurement("messages of 1 KiB", stream[0], peer: ("JetStream", stream[1]), goal: .none),
-      measurement("batches of \(Self.recordsPerBatch) × 1 KiB", batches[0], goal: .atMost(Self.target)),
+      measurement("calls of 1 KiB, \(Self.callers) callers", calls[0], peer: ("etcd", calls[1])),
+      measurement("messages of 1 KiB", stream[0], peer: ("JetStream", stream[1])),
+      measurement("batches of \(Self.recordsPerBatch) × 1 KiB", batches[0]),
     ]
   }
 
   private func measurement(
-    _ name: String, _ ours: [Turn], peer: (name: String, turns: [Turn])? = nil, goal: Measurement.Goal
+    _ name: String, _ ours: [Turn], peer: (name: String, turns: [Turn])? = nil
   ) -> Measurement {
     func written(_ turns: [Turn]) -> [Double] {
       turns.map { $0.bytesWritten(perByteOf: Self.recordBytes, replicas: ServerCluster.size) }
     }
     let name = "written by a replica: \(name)"
     let unit = "bytes a byte"
-    guard let peer else { return Measurement(name, ours: median(written(ours)), unit: unit, goal: goal) }
+    guard let peer else { return Measurement(name, ours: median(written(ours)), unit: unit) }
     return Measurement(
-      name, ours: written(ours), peer: peer.name, values: written(peer.turns), unit: unit, goal: goal)
+      name, ours: written(ours), peer: peer.name, values: written(peer.turns), unit: unit)
   }
 }

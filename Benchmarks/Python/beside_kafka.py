@@ -48,9 +48,6 @@ class Work(NamedTuple):
     settings: Mapping[str, str] = {}
     partitions: int = 12
     uses_java: bool = True
-    # Ratios to Kafka: of the client's figure, and of the servers' processor time.
-    target: float | None = None
-    processor_target: float | None = None
 
 
 class Setup(NamedTuple):
@@ -63,12 +60,12 @@ class Setup(NamedTuple):
 
 SETUPS = [
     Setup("", [
-        Work("produce, defaults", "produce", 300_000, target=3),
-        Work("produce, 1,000 partitions", "produce", 300_000, partitions=1000, target=3),
-        Work("produce, large batches", "produce", 600_000, LARGE, target=1.5),
-        Work("produce, large batches with zstd", "produce", 400_000, ZSTD, processor_target=0.35),
-        Work("consume", "consume", 900_000, LARGE, target=1.2),
-        Work("one record at a time", "latency", 5000, partitions=1, target=0.4),
+        Work("produce, defaults", "produce", 300_000),
+        Work("produce, 1,000 partitions", "produce", 300_000, partitions=1000),
+        Work("produce, large batches", "produce", 600_000, LARGE),
+        Work("produce, large batches with zstd", "produce", 400_000, ZSTD),
+        Work("consume", "consume", 900_000, LARGE),
+        Work("one record at a time", "latency", 5000, partitions=1),
         Work("librdkafka produces", "produce", 600_000, uses_java=False),
         Work("librdkafka consumes", "consume", 900_000, uses_java=False)]),
     Setup("TLS and an I/O thread: ", [
@@ -161,13 +158,13 @@ def measure_kafka(cluster: Kafka, work: Work, clients: tuple[Java, Librdkafka]) 
 
 
 def report(name: str, work: Work, ours: list[Round], theirs: list[Round], earlier: list[Round]) -> None:
-    def row(name: str, unit: str, of: Callable[[Round], float], peer: list[Round] = theirs, **goal: float | None) -> None:
+    def row(name: str, unit: str, of: Callable[[Round], float], peer: list[Round] = theirs) -> None:
         values = {"ours": [of(turn) for turn in ours], "theirs": [of(turn) for turn in peer] or None}
-        print(json.dumps({"name": name, "unit": unit, "peer": "Kafka" if peer is theirs else "earlier", **values, **goal}), flush=True)
+        print(json.dumps({"name": name, "unit": unit, "peer": "Kafka" if peer is theirs else "earlier", **values}), flush=True)
 
-    unit, goal = ("ms", "atMost") if work.kind == "latency" else ("MB/s", "atLeast")
-    row(name, unit, lambda turn: turn.figure, theirs, **{goal: work.target})
-    row("  the servers' processor time", "s/GB", lambda turn: turn.processor, atMost=work.processor_target)
+    unit = "ms" if work.kind == "latency" else "MB/s"
+    row(name, unit, lambda turn: turn.figure)
+    row("  the servers' processor time", "s/GB", lambda turn: turn.processor)
     row("  the client's processor time", "s/GB", lambda turn: turn.client_processor)
     for job in sorted(ours[0].threads):
         row(f"  the leader's {job}", "s/GB", lambda turn: turn.threads[job], peer=[])

@@ -1,3 +1,4 @@
+import Compression
 import FuzzSupport
 
 @testable import Gossip

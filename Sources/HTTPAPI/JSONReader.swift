@@ -1,3 +1,4 @@
+import Basics
 import FoundationEssentials
 import NIOCore
 
@@ -182,20 +183,10 @@ struct JSONReader {
     }
   }
 
-  /// `Character.hexDigitValue` makes a string of each digit, and a body may have four million.
-  private static func value(ofHexDigit digit: UInt8) -> UInt8? {
-    switch digit {
-    case UInt8(ascii: "0")...UInt8(ascii: "9"): digit - UInt8(ascii: "0")
-    case UInt8(ascii: "a")...UInt8(ascii: "f"): digit - UInt8(ascii: "a") + 10
-    case UInt8(ascii: "A")...UInt8(ascii: "F"): digit - UInt8(ascii: "A") + 10
-    default: nil
-    }
-  }
-
   private mutating func codeUnit() throws(BadBody) -> UInt16 {
     var unit: UInt16 = 0
     for _ in 0..<4 {
-      guard let digit = current.flatMap(Self.value(ofHexDigit:)) else {
+      guard let digit = current?.hexDigitValue else {
         throw expected("a hexadecimal digit")
       }
       unit = unit << 4 | UInt16(digit)

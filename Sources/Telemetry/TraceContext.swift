@@ -97,13 +97,10 @@ private struct HexadecimalReader {
   mutating func next(digits: Int) -> UInt64? {
     var value: UInt64 = 0
     for _ in 0..<digits {
-      switch rest.popFirst() {
-      case let digit? where (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(digit):
-        value = value << 4 | UInt64(digit - UInt8(ascii: "0"))
-      case let digit? where (UInt8(ascii: "a")...UInt8(ascii: "f")).contains(digit):
-        value = value << 4 | UInt64(digit - UInt8(ascii: "a") + 10)
-      default: return nil
+      guard let byte = rest.popFirst(), let digit = byte.hexDigitValue, digit < 10 || byte >= UInt8(ascii: "a") else {
+        return nil
       }
+      value = value << 4 | UInt64(digit)
     }
     return value
   }

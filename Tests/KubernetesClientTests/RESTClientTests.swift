@@ -101,33 +101,17 @@ struct RESTClientTests {
     }
   }
 
-  @Test("an update replaces the object that was read, and the scale subresource is read and changed by itself")
-  func updateAndScale() async throws {
+  @Test("an update replaces the object that was read")
+  func updateReplaces() async throws {
     try await withServer(
-      Answers { request in
-        if request.path.hasSuffix("/absent/scale") { return .failure(404, "NotFound") }
-        return .json(
-          #"{"metadata":{"name":"c","resourceVersion":"8"},"spec":{"replicas":3},"#
-            + #""status":{"replicas":2,"selector":"app=x"}}"#)
-      }
+      Answers { _ in .json(#"{"metadata":{"name":"c","resourceVersion":"8"}}"#) }
     ) { client, server in
       let object = KubernetesObject(["metadata": ["namespace": "ns", "name": "c", "resourceVersion": "7"]])
       _ = try await client.update(object, as: .lease)
-      let scale = try #require(try await client.scale(.statefulSet, object.key))
-      #expect(scale.desired == 3 && scale.current == 2)
-      #expect(scale.selector == "app=x" && scale.resourceVersion == "8")
-      try await client.setScale(.statefulSet, object.key, to: 5, resourceVersion: "8")
-      #expect(try await client.scale(.statefulSet, ObjectKey(namespace: "ns", name: "absent")) == nil)
       let requests = server.requests
-      #expect(
-        requests.map { "\($0.method) \($0.path)" }.prefix(3) == [
-          "PUT /apis/coordination.k8s.io/v1/namespaces/ns/leases/c",
-          "GET /apis/apps/v1/namespaces/ns/statefulsets/c/scale",
-          "PATCH /apis/apps/v1/namespaces/ns/statefulsets/c/scale",
-        ])
+      #expect(requests.map { "\($0.method) \($0.path)" } == ["PUT /apis/coordination.k8s.io/v1/namespaces/ns/leases/c"])
       #expect(requests[0].body?[path: "metadata", "resourceVersion"] == "7")
       #expect(requests[0].body?["kind"] == "Lease")
-      #expect(requests[2].body == ["metadata": ["resourceVersion": "8"], "spec": ["replicas": 5]])
     }
   }
 

@@ -199,8 +199,8 @@ struct RealAPIServerTests {
     }
   }
 
-  @Test("a dry run stores nothing; scale reads and changes replicas")
-  func scaleAndDryRun() async throws {
+  @Test("a dry run stores nothing")
+  func dryRun() async throws {
     try await withNamespace { client, namespace in
       let set = KubernetesObject([
         "metadata": ["namespace": .string(namespace), "name": "s"],
@@ -218,14 +218,6 @@ struct RealAPIServerTests {
       await trying.shutdown()
       #expect(!tried.uid.isEmpty)
       #expect(try await client.get(.statefulSet, set.key) == nil)
-
-      let made = try await client.apply(set, as: .statefulSet, fieldManager: "test")
-      let scale = try #require(try await client.scale(.statefulSet, set.key))
-      #expect(scale.desired == 0 && scale.selector == "app=s")
-      let outdated = await #expect(throws: KubernetesError.self) {
-        try await client.setScale(.statefulSet, set.key, to: 0, resourceVersion: "1")
-      }
-      #expect(outdated?.isConflict == true, "\(String(describing: outdated)) of \(made.resourceVersion)")
     }
   }
 

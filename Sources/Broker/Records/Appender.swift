@@ -1,3 +1,4 @@
+import Basics
 package import LogFormat
 import NIOCore
 import ReplicaInterface
@@ -99,7 +100,7 @@ package final class Appender: Sendable {
     if count == 1 { return [TopicWrite(partition: topic.partitions[0], records: request.records)] }
     let withoutKey = Int(catalog.log.environment.random() % UInt64(count))
     let groups = Dictionary(grouping: request.records) { record in
-      record.key.map { Partitioner.index(of: $0, among: count) } ?? withoutKey
+      record.key?.withUnsafeReadableBytes { Partitioner.index(of: $0, among: count) } ?? withoutKey
     }
     return groups.map { TopicWrite(partition: topic.partitions[$0], records: $1) }
   }

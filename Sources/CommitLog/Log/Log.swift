@@ -225,7 +225,7 @@ package final class Log: Sendable {
   /// The bytes that ``saveVote(_:)`` saved last; empty at first.
   package var vote: ByteBuffer { voteFile.withLock { $0.content } }
 
-  /// Saves what must not be forgotten besides the log, up to ``maximumVoteBytes``. Durable on return; when it throws the log has
+  /// Saves what must not be forgotten besides the log, up to ``VoteFile/maximumContentBytes``. Durable on return; when it throws the log has
   /// failed, for nobody knows what is saved.
   package func saveVote(_ vote: ByteBuffer) throws(LogError) {
     try change { (state) throws(LogError) in
@@ -235,8 +235,6 @@ package final class Log: Sendable {
       }
     }
   }
-
-  package static let maximumVoteBytes = VoteFile.maximumContentBytes
 
   /// Notes up to where the log is committed, for a start on a disk that is full still. Needs no room.
   package func noteCommitted(_ index: LogIndex) {

@@ -1,3 +1,5 @@
+import Compression
+
 /// The decoded contents of a packet.
 package struct PacketContents: Hashable, Sendable {
   package var messages: [MemberlistMessage] = []
@@ -15,7 +17,7 @@ extension MemberlistCodec {
     let contents = messages.count == 1 ? messages[0] : compound(of: messages)
     guard isChecksummed else { return contents }
     var packet = [MemberlistType.checksummed.rawValue]
-    withUnsafeBytes(of: CRC32.checksum(contents).bigEndian) { packet += $0 }
+    withUnsafeBytes(of: CRC32.checksum(contents[...]).bigEndian) { packet += $0 }
     return packet + contents
   }
 

@@ -14,7 +14,10 @@ struct ScramKeys: Hashable, Sendable {
   init(_ credential: ScramCredential) { (stored, server) = (credential.storedKey, credential.serverKey) }
 
   init(password: [UInt8], salt: [UInt8], iterations: Int = iterations, _ hash: ScramHash) {
-    let salted = hash.derive(password, salt: salt, iterations: iterations)
+    self.init(saltedPassword: hash.derive(password, salt: salt, iterations: iterations), hash)
+  }
+
+  init(saltedPassword salted: [UInt8], _ hash: ScramHash) {
     stored = hash.digest(of: hash.sign(Array("Client Key".utf8), with: salted))
     server = hash.sign(Array("Server Key".utf8), with: salted)
   }

@@ -1,3 +1,4 @@
+import Basics
 import ProgLogAPI
 
 extension ProgLogClient {
@@ -20,7 +21,7 @@ extension ProgLogClient {
       chosen = partition
     } else {
       let count = try await self.partitionCount(of: topic)
-      chosen = record.key.map { Partitioner.partition(of: $0, among: count) } ?? self.catalog.nextTurn() % count
+      chosen = record.key.map { Partitioner.index(of: $0, among: count) } ?? self.catalog.nextTurn() % count
     }
     return (chosen, try await self.produce(records: [record], to: topic, partition: chosen).lowerBound)
   }

@@ -1,3 +1,5 @@
+import Basics
+
 /// Appends records to topics, each exactly once, in batches of which several can be in flight.
 ///
 /// ```swift
@@ -99,6 +101,6 @@ extension ProgLogClient {
   ) async throws -> TopicQueue.Choice {
     if let partition { return .partition(partition) }
     let count = try await self.partitionCount(of: topic)
-    return record.key.map { .partition(Partitioner.partition(of: $0, among: count)) } ?? .any(of: count)
+    return record.key.map { .partition(Partitioner.index(of: $0, among: count)) } ?? .any(of: count)
   }
 }

@@ -100,10 +100,9 @@ extension ScramCredential {
         .unacceptableCredential,
         "the salted password has \(salted.count) bytes, and \(mechanism) needs \(mechanism.keyBytes)")
     }
-    let hash: ScramHash = mechanism == .sha256 ? .sha256 : .sha512
+    let keys = ScramKeys(saltedPassword: salted, ScramHash(mechanism))
     self.init(
       salt: Array(upsertion.salt.readableBytesView), iterations: Int(upsertion.iterations),
-      storedKey: hash.digest(of: hash.sign(Array("Client Key".utf8), with: salted)),
-      serverKey: hash.sign(Array("Server Key".utf8), with: salted))
+      storedKey: keys.stored, serverKey: keys.server)
   }
 }

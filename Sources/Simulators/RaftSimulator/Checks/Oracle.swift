@@ -40,7 +40,6 @@ struct Oracle {
   private(set) var state = DerivedState()
 
   var committedIndex: UInt64 { UInt64(committed.count) }
-  var highestTerm: UInt64 { leaders.keys.max() ?? 0 }
 
   func chain(at index: UInt64) -> UInt64? {
     index == 0 ? EntryHash.beforeFirst : entry(at: index)?.chain

@@ -1,7 +1,6 @@
-import NIOCore
 import Testing
 
-@testable import LogFormat
+@testable import Basics
 
 @Suite("Partitions of keys")
 struct PartitionerTests {
@@ -24,10 +23,10 @@ struct PartitionerTests {
 
   @Test("a key goes where Kafka's clients send it", arguments: golden)
   func places(key: [UInt8], hash: UInt32, places: [Int]) {
-    var buffer = ByteBuffer(bytes: [1] + key)
     // As keys are in a batch: at any address.
-    buffer.moveReaderIndex(forwardBy: 1)
-    #expect(Partitioner.murmur2(buffer.readableBytesView) == hash)
-    #expect([3, 12, 1000].map { Partitioner.index(of: buffer, among: $0) } == places)
+    let shifted: [UInt8] = [1] + key
+    let found = shifted[1...].withUnsafeBytes { Partitioner.murmur2($0) }
+    #expect(found == hash)
+    #expect([3, 12, 1000].map { Partitioner.index(of: key, among: $0) } == places)
   }
 }
