@@ -145,19 +145,40 @@ extension ProgLogClient {
       }, limit: limit)
   }
 
+  /// The records of some partitions, each up to an offset.
+  ///
+  /// - Parameters:
+  ///   - ends: by partition, the first offset that is not read.
+  ///   - follow: whether to wait until a partition has reached its end.
+  package func consume(
+    topic: String, from position: ConsumePosition, continuing offsets: [Int: UInt64], before ends: [Int: UInt64],
+    follow: Bool, limit: UInt64?
+  ) -> TopicConsumer {
+    TopicConsumer(
+      calls: CallSequence(limit: self.configuration.readAheadBytes) { records in
+        try await TopicReader(
+          client: self, topic: topic, position: position, offsets: offsets, follow: follow, limit: limit,
+          records: records
+        ).run(before: ends)
+      }, limit: limit)
+  }
+
   fileprivate func read(
-    _ place: TopicPartition, from position: ConsumePosition, follow: Bool, limit: UInt64?,
+    _ place: TopicPartition, from position: ConsumePosition, before end: UInt64 = .max, follow: Bool, limit: UInt64?,
     into records: BoundedChannel<ConsumedRecord>, share: Int = 1, questions: TailQuestions = TailQuestions()
   ) async throws {
     let source = RecordSource.partition(place)
     // Its end is that of the partition: how many records lie before it is not known.
-    guard limit != 0, let bounds = try await self.bounds(in: source, from: position, follow: follow, limit: nil) else {
+    guard limit != 0, let bounds = try await self.bounds(in: source, from: position, follow: follow, limit: nil),
+      bounds.lowerBound < end
+    else {
       return
     }
     let stream = share > 1 ? self.partitionStreams.take() : nil
     defer { if let stream { self.partitionStreams.giveBack(stream) } }
     try await self.read(
-      source, from: PartitionPosition(place, bounds, limit: limit), follow: follow, into: records, share: share,
+      source, from: PartitionPosition(place, bounds.clamped(to: 0..<end), limit: limit), follow: follow, into: records,
+      share: share,
       questions: questions, group: stream.map(PartitionStreams.group) ?? 0)
   }
 }
@@ -216,10 +237,22 @@ private struct TopicReader: Sendable {
     }
   }
 
-  private func read(_ partition: Int, from position: ConsumePosition, of count: Int) async throws -> Event {
+  func run(before ends: [Int: UInt64]) async throws {
+    try await withThrowingTaskGroup(of: Event.self) { group in
+      for (partition, end) in ends {
+        let position = self.offsets[partition].map(ConsumePosition.offset) ?? self.position
+        group.addTask { try await self.read(partition, from: position, before: end, of: ends.count) }
+      }
+      for try await _ in group {}
+    }
+  }
+
+  private func read(
+    _ partition: Int, from position: ConsumePosition, before end: UInt64 = .max, of count: Int
+  ) async throws -> Event {
     do {
       try await self.client.read(
-        TopicPartition(topic: self.topic, partition: partition), from: position, follow: self.follow,
+        TopicPartition(topic: self.topic, partition: partition), from: position, before: end, follow: self.follow,
         limit: self.limit, into: self.records, share: count, questions: self.questions)
       return .partitionEnded
     } catch ProgLogError.outOfRange(let requested, let range) where count > 1 {
