@@ -48,7 +48,7 @@ package struct MethodPermissions: Sendable {
         [
           "ListTopics": .topic, "CreateTopic": .topic, "AlterTopic": .topic, "DeleteTopic": .topic,
           "ListDeletedTopics": .topic, "UndeleteTopic": .topic, "PurgeTopic": .topic, "ForwardKafkaRequest": .topic,
-          "SetTopicConfig": .topic,
+          "SetTopicConfig": .topic, "ResetTopicConfig": .topic, "DescribeTopicConfig": .topic, "DeleteRecords": .topic,
         ])
       + methods(
         of: "proglog.admin.v1.Groups",
@@ -57,7 +57,7 @@ package struct MethodPermissions: Sendable {
         of: "proglog.admin.v1.Access",
         [
           "ListAcls": .topic, "CreateAcls": .topic, "DeleteAcls": .topic, "ListUsers": .topic, "SetUser": .topic,
-          "DeleteUser": .topic, "ListQuotas": .topic, "SetQuotas": .topic,
+          "DeleteUser": .topic, "ListQuotas": .topic, "SetQuotas": .topic, "CheckAccess": .topic,
         ])
       + methods(
         of: "proglog.admin.v1.Mirrors",

@@ -118,6 +118,27 @@ package final class Gate: Sendable {
     allows(right.rule, on: name, to: caller)
   }
 
+  /// As ``allows(_:on:to:)``, with the reason for people.
+  package func explain(_ right: Right, on name: String, to caller: Caller) -> (isAllowed: Bool, reason: String) {
+    let isAllowed = allows(right, on: name, to: caller)
+    guard let access else { return (isAllowed, "allowed, because the cluster has no access control") }
+    guard let identity = caller.identity else { return (isAllowed, "denied, because the user has no name") }
+    let rule = right.rule
+    let verdict = isAllowed ? "allowed" : "denied"
+    if acls(for: rule, on: name, to: caller) == (isAllowed ? .allow : .deny) {
+      return (isAllowed, "\(verdict) by an ACL")
+    }
+    for kind in [rule.kind, .consume, .produce, .admin] where rule.actions.contains(Right.FileActions(kind)) {
+      switch kind.verdict(on: identity, by: access.policy?.current, object: rule.object(name), as: rule.objectKind) {
+      case .permitted(let decision?), .denied(_, let decision?):
+        guard decision.isAllowed == isAllowed, decision.reason != .noLine else { continue }
+        return (isAllowed, "\(decision) of the policy file")
+      default: continue
+      }
+    }
+    return (isAllowed, isAllowed ? "allowed by the policy file" : "no ACL and no line of the policy file allows it")
+  }
+
   /// Those of Kafka's operations that the caller is authorized for.
   package func authorized(
     _ operations: [ACL.Operation], on resource: ACL.ResourceType, _ name: String, to caller: Caller

@@ -85,6 +85,11 @@ package enum Right: CaseIterable, Sendable {
     case onlyAlterCluster
   }
 
+  /// `useTransactionalID` gives "use transactional ID".
+  package var title: String {
+    "\(self)".map { $0.isUppercase ? " \($0.lowercased())" : "\($0)" }.joined().replacing(" i d", with: " ID")
+  }
+
   package var rule: Rule {
     switch self {
     case .writeTopic: Rule(.topic, .write, file: .produce)

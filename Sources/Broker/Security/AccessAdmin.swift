@@ -44,6 +44,18 @@ package final class AccessAdmin: Sendable {
     }
   }
 
+  /// Goes on with what explains any user's rights, if the caller may list ACLs. The policy file applies in every cluster version.
+  package func review(for caller: Caller, _ next: @escaping Completion<AccessReview>) {
+    catalog.confirmEnd { [gate] unconfirmed in
+      next(
+        Result { () throws(BrokerError) in
+          guard unconfirmed == nil, let table = gate.accessTable else { throw unconfirmed ?? .unconfirmed(.noLeader) }
+          try gate.permit(.monitorCluster, to: caller)
+          return AccessReview(gate: gate, table: table)
+        })
+    }
+  }
+
   /// Adds all of the ACLs, or none.
   package func add(_ acls: [ACL], for caller: Caller, _ completion: @escaping Completion<Void>) {
     change(.acls, for: caller, completion) { _ in (acls.map { .addACL($0) }, ()) }

@@ -89,9 +89,14 @@ extension TopicConfigs {
     switch name {
     case Name.largestBatch: "Applies up to the cluster's limit of \(largestBatch) bytes."
     case Name.minimumInSync: "Without effect: every write waits for a quorum of the voters."
-    case Name.timestampType, Name.timestampBefore, Name.timestampAfter, Name.timestampDifference: nil
-    default: hasField(name) ? nil : "Without effect: ProgLog only keeps the value."
+    default: hasEffect(name) ? nil : "Without effect: ProgLog only keeps the value."
     }
+  }
+
+  package static func hasEffect(_ name: String) -> Bool {
+    hasField(name)
+      || [Name.largestBatch, Name.timestampType, Name.timestampBefore, Name.timestampAfter, Name.timestampDifference]
+        .contains(name)
   }
 
   // MARK: Lists

@@ -1,7 +1,9 @@
+import Authorization
 package import Broker
 import CommitLog
 import FoundationEssentials
 import MirrorMessages
+import NIOCore
 import ProgLogAPI
 package import RPCServer
 import SwiftProtobuf
@@ -24,6 +26,7 @@ package struct AccessService: Sendable {
       .unary("/\(Self.name)/DeleteAcls", decoding: deleteACLs), .unary("/\(Self.name)/ListUsers", decoding: listUsers),
       .unary("/\(Self.name)/SetUser", decoding: setUser), .unary("/\(Self.name)/DeleteUser", decoding: deleteUser),
       .unary("/\(Self.name)/ListQuotas", decoding: listQuotas), .unary("/\(Self.name)/SetQuotas", decoding: setQuotas),
+      .unary("/\(Self.name)/CheckAccess", decoding: check),
     ]
   }
 
@@ -110,6 +113,37 @@ package struct AccessService: Sendable {
     }
     admin.changeQuotas(quotas, onlyChecks: false, for: call.caller) {
       answer(call, $0) { Proglog_Admin_V1_SetQuotasResponse() }
+    }
+  }
+
+  @Sendable private func check(_ request: Proglog_Admin_V1_CheckAccessRequest, _ call: RPCCall) throws(RPCStatus) {
+    let type: ACL.ResourceType = try required(request.resourceType, "resource_type")
+    let name = type == .cluster ? ACL.clusterName : request.name
+    guard (1...ACL.maximumNameBytes).contains(name.utf8.count) else {
+      throw RPCStatus(.invalidArgument, "name: give the resource's name, of at most \(ACL.maximumNameBytes) bytes")
+    }
+    guard var identity = Identity(subject: Subject(request.user), profile: .client) else {
+      throw RPCStatus(.invalidArgument, "user: it is empty, too long, or has control characters")
+    }
+    if !request.certificateSubject.isEmpty { identity.certificateSubject = request.certificateSubject }
+    let user = Caller(identity: identity, address: try? SocketAddress(ipAddress: request.host, port: 0))
+    guard request.host.isEmpty || user.address != nil else {
+      throw RPCStatus(.invalidArgument, "host: give an IP address, or leave it empty")
+    }
+    admin.review(for: call.caller) { [identity] result in
+      answer(call, result, rows: \.rows) { review in
+        var response = Proglog_Admin_V1_CheckAccessResponse()
+        response.acls = review.acls(of: identity, on: type, name).map { .init($0) }
+        response.decisions = review.decisions(for: user, on: type, name).map { right, isAllowed, reason in
+          .with {
+            $0.right = right.title
+            $0.operation = .init(rawValue: Int(right.rule.operation.rawValue)) ?? .unspecified
+            $0.allowed = isAllowed
+            $0.reason = reason
+          }
+        }
+        return response
+      }
     }
   }
 

@@ -1,6 +1,6 @@
 import Authorization
 package import Broker
-import CommitLog
+package import CommitLog
 import NIOCore
 import ProgLogAPI
 package import RPCServer
@@ -17,11 +17,14 @@ package struct TopicAdminService: Sendable {
   private static let maximumListedPartitions = 2 * TopicTable.maximumPartitions
 
   let broker: Broker
+  /// The cluster's retention.
+  let retention: RetentionPolicy
   /// How long a deleted topic can be restored.
   let undeleteWindow: Duration
 
-  package init(broker: Broker, undeleteWindow: Duration) {
+  package init(broker: Broker, retention: RetentionPolicy, undeleteWindow: Duration) {
     self.broker = broker
+    self.retention = retention
     self.undeleteWindow = undeleteWindow
   }
 
@@ -31,7 +34,8 @@ package struct TopicAdminService: Sendable {
     [
       unary("ListTopics", list), unary("CreateTopic", create), unary("AlterTopic", alter), unary("DeleteTopic", delete),
       unary("ListDeletedTopics", listDeleted), unary("UndeleteTopic", undelete), unary("PurgeTopic", purge),
-      unary("SetTopicConfig", configure),
+      unary("SetTopicConfig", configure), unary("ResetTopicConfig", resetConfig),
+      unary("DescribeTopicConfig", describeConfig), unary("DeleteRecords", deleteRecords),
     ]
   }
 
@@ -101,7 +105,7 @@ package struct TopicAdminService: Sendable {
     return CatalogTopic(try topic(named: TopicName(field: name), for: caller))
   }
 
-  private func topic(named name: TopicName, for caller: Caller) throws(RPCStatus) -> Topic {
+  func topic(named name: TopicName, for caller: Caller) throws(RPCStatus) -> Topic {
     do throws(BrokerError) { return try admin.topic(named: name, for: caller) } catch {
       guard case .topic(let refusal) = error else { throw RPCStatus(error) }
       let version = broker.catalog.clusterVersion
@@ -150,34 +154,14 @@ package struct TopicAdminService: Sendable {
     let operation = TopicOperation.alter(
       topic, partitions: request.partitions == 0 ? nil : Int(request.partitions),
       settings: request.hasSettings || request.hasCleanup || request.hasOwner ? latest.replacing(settings) : nil)
-    admin.perform(operation, for: call.caller) { result in
-      answer(call) { () throws(RPCStatus) in
-        var response = Proglog_Admin_V1_AlterTopicResponse()
-        response.topic = try message(for: name, after: result, call)
-        return response
-      }
-    }
+    admin.perform(operation, for: call.caller) { answer(call, withAltered: name, after: $0) }
   }
 
-  @Sendable private func configure(_ request: Proglog_Admin_V1_SetTopicConfigRequest, _ call: RPCCall) throws(RPCStatus)
-  {
-    let name = try permittedName(request.name, to: [.changeTopicSettings], call)
-    guard broker.catalog.clusterVersion >= .version3 else {
-      throw RPCStatus(BrokerError.needsVersion3("Kafka's settings of a topic"))
-    }
-    let topic = try topic(named: name, for: call.caller)
-    var settings = admin.latestSettings(of: topic)
-    do throws(TopicConfigs.Refusal) {
-      for (key, value) in request.values.sorted(by: { $0.key < $1.key }) {
-        try TopicConfigs.keep(key, as: value, in: &settings)
-      }
-    } catch { throw RPCStatus(.invalidArgument, "values: \(error)") }
-    admin.perform(.configure(topic, settings), for: call.caller) { result in
-      answer(call) { () throws(RPCStatus) in
-        var response = Proglog_Admin_V1_AlterTopicResponse()
-        response.topic = try message(for: name, after: result, call)
-        return response
-      }
+  func answer(_ call: RPCCall, withAltered name: TopicName, after change: Result<Void, BrokerError>) {
+    answer(call) { () throws(RPCStatus) in
+      var response = Proglog_Admin_V1_AlterTopicResponse()
+      response.topic = try message(for: name, after: change, call)
+      return response
     }
   }
 

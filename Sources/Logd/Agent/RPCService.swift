@@ -100,7 +100,7 @@ struct RPCService: Service {
   private var topicMethods: [RPCMethod] {
     let service = TopicService(broker: broker, pacer: scheduler, tracer: tracer)
     let admin = TopicAdminService(
-      broker: broker,
+      broker: broker, retention: configuration.retention,
       undeleteWindow: configuration.files.erasure?.undeleteWindow ?? ErasureSchedule.longestUndeleteWindow)
     let groupService = GroupService(groups: broker.groups, longWork: broker.longWork)
     let transactionService = TransactionService(transactions: broker.transactions, longWork: broker.longWork)

@@ -8,7 +8,7 @@
 // For information on using the generated types, please see the documentation:
 //   https://github.com/apple/swift-protobuf/
 
-/// What `grpc-status-details-bin` carries (gRPC's richer error model), and the two details that the server sends.
+/// The contents of `grpc-status-details-bin` (gRPC's richer error model), and the two details that the server sends.
 /// Field numbers are those of googleapis' google/rpc/status.proto and google/rpc/error_details.proto.
 
 package import SwiftProtobuf

@@ -48,7 +48,7 @@ package nonisolated struct Log_V2_JoinRequest: Sendable {
   /// How long a rebalance waits for the member to join again. 0: the session timeout.
   package var rebalanceTimeoutMilliseconds: UInt32 = 0
 
-  /// What the program calls itself. Tools show it, and the member's ID begins with it.
+  /// The program's name for itself. Tools show it, and the member's ID begins with it.
   package var client: String = String()
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()

@@ -281,7 +281,7 @@ package nonisolated struct Log_V2_GroupOffsets: Sendable {
 
     package var partition: UInt32 = 0
 
-    /// Of the next record that the group wants.
+    /// The offset of the next record that the group wants.
     package var offset: UInt64 = 0
 
     /// If set, and the topic of that name has another ID, nothing is written: NOT_FOUND, with reason TOPIC_DELETED.

@@ -131,6 +131,19 @@ package enum Proglog_Admin_V1_Access: Sendable {
                 type: .unary
             )
         }
+        /// Namespace for "CheckAccess" metadata.
+        package enum CheckAccess: Sendable {
+            /// Request type for "CheckAccess".
+            package typealias Input = Proglog_Admin_V1_CheckAccessRequest
+            /// Response type for "CheckAccess".
+            package typealias Output = Proglog_Admin_V1_CheckAccessResponse
+            /// Descriptor for "CheckAccess".
+            package static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "proglog.admin.v1.Access"),
+                method: "CheckAccess",
+                type: .unary
+            )
+        }
         /// Descriptors for all methods in the "proglog.admin.v1.Access" service.
         package static let descriptors: [GRPCCore.MethodDescriptor] = [
             ListAcls.descriptor,
@@ -140,7 +153,8 @@ package enum Proglog_Admin_V1_Access: Sendable {
             SetUser.descriptor,
             DeleteUser.descriptor,
             ListQuotas.descriptor,
-            SetQuotas.descriptor
+            SetQuotas.descriptor,
+            CheckAccess.descriptor
         ]
     }
 }
@@ -326,6 +340,30 @@ extension Proglog_Admin_V1_Access {
             deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_SetQuotasResponse>,
             options: GRPCCore.CallOptions,
             onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_SetQuotasResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "CheckAccess" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Says which rights a user has to a resource, and why, by the ACLs and this node's policy file. It needs the right to list
+        /// > ACLs, and works in every cluster version.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_CheckAccessRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_CheckAccessRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_CheckAccessResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func checkAccess<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_CheckAccessRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_CheckAccessRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_CheckAccessResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_CheckAccessResponse>) async throws -> Result
         ) async throws -> Result where Result: Sendable
     }
 
@@ -600,6 +638,41 @@ extension Proglog_Admin_V1_Access {
                 onResponse: handleResponse
             )
         }
+
+        /// Call the "CheckAccess" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Says which rights a user has to a resource, and why, by the ACLs and this node's policy file. It needs the right to list
+        /// > ACLs, and works in every cluster version.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_CheckAccessRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_CheckAccessRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_CheckAccessResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        package func checkAccess<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_CheckAccessRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_CheckAccessRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_CheckAccessResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_CheckAccessResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Proglog_Admin_V1_Access.Method.CheckAccess.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
     }
 }
 
@@ -817,6 +890,36 @@ extension Proglog_Admin_V1_Access.ClientProtocol {
             request: request,
             serializer: GRPCProtobuf.ProtobufSerializer<Proglog_Admin_V1_SetQuotasRequest>(),
             deserializer: GRPCProtobuf.ProtobufDeserializer<Proglog_Admin_V1_SetQuotasResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "CheckAccess" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Says which rights a user has to a resource, and why, by the ACLs and this node's policy file. It needs the right to list
+    /// > ACLs, and works in every cluster version.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Proglog_Admin_V1_CheckAccessRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func checkAccess<Result>(
+        request: GRPCCore.ClientRequest<Proglog_Admin_V1_CheckAccessRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_CheckAccessResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.checkAccess(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Proglog_Admin_V1_CheckAccessRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Proglog_Admin_V1_CheckAccessResponse>(),
             options: options,
             onResponse: handleResponse
         )
@@ -1068,6 +1171,40 @@ extension Proglog_Admin_V1_Access.ClientProtocol {
             metadata: metadata
         )
         return try await self.setQuotas(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "CheckAccess" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Says which rights a user has to a resource, and why, by the ACLs and this node's policy file. It needs the right to list
+    /// > ACLs, and works in every cluster version.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func checkAccess<Result>(
+        _ message: Proglog_Admin_V1_CheckAccessRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_CheckAccessResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Proglog_Admin_V1_CheckAccessRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.checkAccess(
             request: request,
             options: options,
             onResponse: handleResponse

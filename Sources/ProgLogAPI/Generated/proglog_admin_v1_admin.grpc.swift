@@ -259,7 +259,7 @@ extension Proglog_Admin_V1_Admin {
         ///
         /// > Source IDL Documentation:
         /// >
-        /// > What a node knows about itself and its cluster. Every node answers; only the leader knows the progress of the others.
+        /// > A node's view of itself and its cluster. Every node answers; only the leader knows the progress of the others.
         ///
         /// - Parameters:
         ///   - request: A request containing a single `Proglog_Admin_V1_GetStatusRequest` message.
@@ -622,7 +622,7 @@ extension Proglog_Admin_V1_Admin {
         ///
         /// > Source IDL Documentation:
         /// >
-        /// > What a node knows about itself and its cluster. Every node answers; only the leader knows the progress of the others.
+        /// > A node's view of itself and its cluster. Every node answers; only the leader knows the progress of the others.
         ///
         /// - Parameters:
         ///   - request: A request containing a single `Proglog_Admin_V1_GetStatusRequest` message.
@@ -1138,7 +1138,7 @@ extension Proglog_Admin_V1_Admin.ClientProtocol {
     ///
     /// > Source IDL Documentation:
     /// >
-    /// > What a node knows about itself and its cluster. Every node answers; only the leader knows the progress of the others.
+    /// > A node's view of itself and its cluster. Every node answers; only the leader knows the progress of the others.
     ///
     /// - Parameters:
     ///   - request: A request containing a single `Proglog_Admin_V1_GetStatusRequest` message.
@@ -1578,7 +1578,7 @@ extension Proglog_Admin_V1_Admin.ClientProtocol {
     ///
     /// > Source IDL Documentation:
     /// >
-    /// > What a node knows about itself and its cluster. Every node answers; only the leader knows the progress of the others.
+    /// > A node's view of itself and its cluster. Every node answers; only the leader knows the progress of the others.
     ///
     /// - Parameters:
     ///   - message: request message to send.

@@ -358,7 +358,7 @@ package nonisolated struct Proglog_Admin_V1_GetStatusResponse: @unchecked Sendab
     set {_uniqueStorage()._logEndOffset = newValue}
   }
 
-  /// What the cluster can do: 1 is the log alone, 2 adds topics. 0 from nodes that know only version 1.
+  /// The cluster's version: 1 is the log alone, 2 adds topics. 0 from nodes that know only version 1.
   package var clusterVersion: UInt32 {
     get {_storage._clusterVersion}
     set {_uniqueStorage()._clusterVersion = newValue}
@@ -416,10 +416,10 @@ package nonisolated struct Proglog_Admin_V1_RemoteStatus: Sendable {
 
   package var bytes: UInt64 = 0
 
-  /// Of `bytes`, those that are still in the folder of the cluster that this one was restored from.
+  /// The part of `bytes` that is still in the folder of the cluster that this one was restored from.
   package var borrowedBytes: UInt64 = 0
 
-  /// Of the segments and merged files on this node's disk.
+  /// The size of the segments and merged files on this node's disk.
   package var localBytes: UInt64 = 0
 
   /// Why this node cannot read some of the files; empty if it can.
@@ -468,7 +468,7 @@ package nonisolated struct Proglog_Admin_V1_Hold: Sendable {
   /// When it ends or would have ended, in seconds since 1970.
   package var until: Int64 = 0
 
-  /// Of two holds, the one with the higher term is in force; if equal, the one with the higher sequence.
+  /// The hold with the higher term is in force; if equal, the one with the higher sequence.
   package var term: UInt64 = 0
 
   package var sequence: UInt64 = 0
@@ -630,7 +630,7 @@ package nonisolated struct Proglog_Admin_V1_MergeResponse: Sendable {
 
   package var isDone: Bool = false
 
-  /// What remains to be done, for people.
+  /// The work that remains to be done, for people.
   package var progress: String = String()
 
   /// How long the archive keeps records after they have left the disks, at least; 0 without an archive.

@@ -219,7 +219,7 @@ extension Proglog_Admin_V1_Files {
         ///
         /// > Source IDL Documentation:
         /// >
-        /// > What a member needs to repair a damaged segment. Only for members, and only what is committed.
+        /// > The entries that a member needs to repair a damaged segment. Only for members, and only what is committed.
         ///
         /// - Parameters:
         ///   - request: A request containing a single `Proglog_Admin_V1_ReadLogRequest` message.
@@ -414,7 +414,7 @@ extension Proglog_Admin_V1_Files {
         ///
         /// > Source IDL Documentation:
         /// >
-        /// > What a member needs to repair a damaged segment. Only for members, and only what is committed.
+        /// > The entries that a member needs to repair a damaged segment. Only for members, and only what is committed.
         ///
         /// - Parameters:
         ///   - request: A request containing a single `Proglog_Admin_V1_ReadLogRequest` message.
@@ -599,7 +599,7 @@ extension Proglog_Admin_V1_Files.ClientProtocol {
     ///
     /// > Source IDL Documentation:
     /// >
-    /// > What a member needs to repair a damaged segment. Only for members, and only what is committed.
+    /// > The entries that a member needs to repair a damaged segment. Only for members, and only what is committed.
     ///
     /// - Parameters:
     ///   - request: A request containing a single `Proglog_Admin_V1_ReadLogRequest` message.
@@ -789,7 +789,7 @@ extension Proglog_Admin_V1_Files.ClientProtocol {
     ///
     /// > Source IDL Documentation:
     /// >
-    /// > What a member needs to repair a damaged segment. Only for members, and only what is committed.
+    /// > The entries that a member needs to repair a damaged segment. Only for members, and only what is committed.
     ///
     /// - Parameters:
     ///   - message: request message to send.

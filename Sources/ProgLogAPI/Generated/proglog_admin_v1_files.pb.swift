@@ -96,7 +96,7 @@ package nonisolated struct Proglog_Admin_V1_GetFilesResponse: Sendable {
 
   package var segments: UInt32 = 0
 
-  /// What it is doing, for people; empty if nothing.
+  /// Its current activity, for people; empty if nothing.
   package var activity: String = String()
 
   /// The first entry of its oldest segment, and the entry after that segment's last. 0 from nodes that do not know the fields.
@@ -121,7 +121,7 @@ package nonisolated struct Proglog_Admin_V1_GetFilesResponse: Sendable {
   fileprivate var _completeAt: UInt64? = nil
 }
 
-/// What members remember about retention outside the log.
+/// The retention state that members keep outside the log.
 package nonisolated struct Proglog_Admin_V1_RetentionNote: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for

@@ -47,7 +47,7 @@ package nonisolated struct Proglog_Admin_V1_Group: Sendable {
 
     package var id: String = String()
 
-    /// What its client calls itself.
+    /// Its client's name for itself.
     package var client: String = String()
 
     package var host: String = String()
@@ -66,10 +66,10 @@ package nonisolated struct Proglog_Admin_V1_Group: Sendable {
 
     package var partition: UInt32 = 0
 
-    /// Of the next record that the group wants.
+    /// The offset of the next record that the group wants.
     package var offset: UInt64 = 0
 
-    /// What can be read of the partition: from `start_offset` up to but not including `end_offset`.
+    /// The partition's readable offsets: from `start_offset` up to but not including `end_offset`.
     package var startOffset: UInt64 = 0
 
     package var endOffset: UInt64 = 0

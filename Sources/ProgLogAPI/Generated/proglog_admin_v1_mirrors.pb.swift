@@ -50,7 +50,7 @@ package nonisolated struct Proglog_Admin_V1_MirrorSource: Sendable {
   package init() {}
 }
 
-/// What the log remembers about the copy of one partition.
+/// The stored state of the copy of one partition.
 package nonisolated struct Proglog_Admin_V1_MirrorProgress: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -294,7 +294,7 @@ package nonisolated struct Proglog_Admin_V1_DescribeMirrorResponse: Sendable {
 
   package var offsets: [Proglog_Admin_V1_MirroredOffset] = []
 
-  /// Of the largest batch that CopyBatches takes.
+  /// The size of the largest batch that CopyBatches takes.
   package var maximumBatchBytes: UInt64 = 0
 
   /// Absent until a copier has reported to this leader.
@@ -310,7 +310,7 @@ package nonisolated struct Proglog_Admin_V1_DescribeMirrorResponse: Sendable {
   /// The names of topics that were promoted and then deleted, until they are purged. A copier leaves them out.
   package var deletedTopics: [String] = []
 
-  /// Of the largest record that a producer may send, decompressed. 0 from earlier releases.
+  /// The size of the largest record that a producer may send, decompressed. 0 from earlier releases.
   package var maximumRecordBytes: UInt64 = 0
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -427,7 +427,7 @@ package nonisolated struct Proglog_Admin_V1_PromoteTopicsRequest: Sendable {
 
     package var id: String = String()
 
-    /// Of each partition.
+    /// The end offset of each partition.
     package var endOffsets: [UInt64] = []
 
     package var unknownFields = SwiftProtobuf.UnknownStorage()

@@ -75,6 +75,45 @@ package enum Proglog_Admin_V1_Topics: Sendable {
                 type: .unary
             )
         }
+        /// Namespace for "ResetTopicConfig" metadata.
+        package enum ResetTopicConfig: Sendable {
+            /// Request type for "ResetTopicConfig".
+            package typealias Input = Proglog_Admin_V1_ResetTopicConfigRequest
+            /// Response type for "ResetTopicConfig".
+            package typealias Output = Proglog_Admin_V1_AlterTopicResponse
+            /// Descriptor for "ResetTopicConfig".
+            package static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "proglog.admin.v1.Topics"),
+                method: "ResetTopicConfig",
+                type: .unary
+            )
+        }
+        /// Namespace for "DescribeTopicConfig" metadata.
+        package enum DescribeTopicConfig: Sendable {
+            /// Request type for "DescribeTopicConfig".
+            package typealias Input = Proglog_Admin_V1_DescribeTopicConfigRequest
+            /// Response type for "DescribeTopicConfig".
+            package typealias Output = Proglog_Admin_V1_DescribeTopicConfigResponse
+            /// Descriptor for "DescribeTopicConfig".
+            package static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "proglog.admin.v1.Topics"),
+                method: "DescribeTopicConfig",
+                type: .unary
+            )
+        }
+        /// Namespace for "DeleteRecords" metadata.
+        package enum DeleteRecords: Sendable {
+            /// Request type for "DeleteRecords".
+            package typealias Input = Proglog_Admin_V1_DeleteRecordsRequest
+            /// Response type for "DeleteRecords".
+            package typealias Output = Proglog_Admin_V1_AlterTopicResponse
+            /// Descriptor for "DeleteRecords".
+            package static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "proglog.admin.v1.Topics"),
+                method: "DeleteRecords",
+                type: .unary
+            )
+        }
         /// Namespace for "DeleteTopic" metadata.
         package enum DeleteTopic: Sendable {
             /// Request type for "DeleteTopic".
@@ -146,6 +185,9 @@ package enum Proglog_Admin_V1_Topics: Sendable {
             CreateTopic.descriptor,
             AlterTopic.descriptor,
             SetTopicConfig.descriptor,
+            ResetTopicConfig.descriptor,
+            DescribeTopicConfig.descriptor,
+            DeleteRecords.descriptor,
             DeleteTopic.descriptor,
             ListDeletedTopics.descriptor,
             UndeleteTopic.descriptor,
@@ -257,6 +299,76 @@ extension Proglog_Admin_V1_Topics {
         func setTopicConfig<Result>(
             request: GRPCCore.ClientRequest<Proglog_Admin_V1_SetTopicConfigRequest>,
             serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_SetTopicConfigRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_AlterTopicResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_AlterTopicResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "ResetTopicConfig" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Gives settings their default, or the cluster's value, again. Needs cluster version 3.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_ResetTopicConfigRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_ResetTopicConfigRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_AlterTopicResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func resetTopicConfig<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_ResetTopicConfigRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_ResetTopicConfigRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_AlterTopicResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_AlterTopicResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "DescribeTopicConfig" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > All settings by Kafka's names, with the values in effect, as DescribeConfigs gives them. Any node answers.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_DescribeTopicConfigRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_DescribeTopicConfigRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_DescribeTopicConfigResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func describeTopicConfig<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_DescribeTopicConfigRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_DescribeTopicConfigRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_DescribeTopicConfigResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_DescribeTopicConfigResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "DeleteRecords" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Deletes the oldest records of partitions for good, of all that are named or of none. Refused for topic `log`, for a topic
+        /// > whose policy is COMPACT, and for one that a mirror owns.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_DeleteRecordsRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_DeleteRecordsRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_AlterTopicResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func deleteRecords<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_DeleteRecordsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_DeleteRecordsRequest>,
             deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_AlterTopicResponse>,
             options: GRPCCore.CallOptions,
             onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_AlterTopicResponse>) async throws -> Result
@@ -523,6 +635,109 @@ extension Proglog_Admin_V1_Topics {
             try await self.client.unary(
                 request: request,
                 descriptor: Proglog_Admin_V1_Topics.Method.SetTopicConfig.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
+        /// Call the "ResetTopicConfig" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Gives settings their default, or the cluster's value, again. Needs cluster version 3.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_ResetTopicConfigRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_ResetTopicConfigRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_AlterTopicResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        package func resetTopicConfig<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_ResetTopicConfigRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_ResetTopicConfigRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_AlterTopicResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_AlterTopicResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Proglog_Admin_V1_Topics.Method.ResetTopicConfig.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
+        /// Call the "DescribeTopicConfig" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > All settings by Kafka's names, with the values in effect, as DescribeConfigs gives them. Any node answers.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_DescribeTopicConfigRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_DescribeTopicConfigRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_DescribeTopicConfigResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        package func describeTopicConfig<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_DescribeTopicConfigRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_DescribeTopicConfigRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_DescribeTopicConfigResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_DescribeTopicConfigResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Proglog_Admin_V1_Topics.Method.DescribeTopicConfig.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
+        /// Call the "DeleteRecords" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Deletes the oldest records of partitions for good, of all that are named or of none. Refused for topic `log`, for a topic
+        /// > whose policy is COMPACT, and for one that a mirror owns.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_DeleteRecordsRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_DeleteRecordsRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_AlterTopicResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        package func deleteRecords<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_DeleteRecordsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_DeleteRecordsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_AlterTopicResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_AlterTopicResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Proglog_Admin_V1_Topics.Method.DeleteRecords.descriptor,
                 serializer: serializer,
                 deserializer: deserializer,
                 options: options,
@@ -821,6 +1036,94 @@ extension Proglog_Admin_V1_Topics.ClientProtocol {
         )
     }
 
+    /// Call the "ResetTopicConfig" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Gives settings their default, or the cluster's value, again. Needs cluster version 3.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Proglog_Admin_V1_ResetTopicConfigRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func resetTopicConfig<Result>(
+        request: GRPCCore.ClientRequest<Proglog_Admin_V1_ResetTopicConfigRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_AlterTopicResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.resetTopicConfig(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Proglog_Admin_V1_ResetTopicConfigRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Proglog_Admin_V1_AlterTopicResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "DescribeTopicConfig" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > All settings by Kafka's names, with the values in effect, as DescribeConfigs gives them. Any node answers.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Proglog_Admin_V1_DescribeTopicConfigRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func describeTopicConfig<Result>(
+        request: GRPCCore.ClientRequest<Proglog_Admin_V1_DescribeTopicConfigRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_DescribeTopicConfigResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.describeTopicConfig(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Proglog_Admin_V1_DescribeTopicConfigRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Proglog_Admin_V1_DescribeTopicConfigResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "DeleteRecords" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Deletes the oldest records of partitions for good, of all that are named or of none. Refused for topic `log`, for a topic
+    /// > whose policy is COMPACT, and for one that a mirror owns.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Proglog_Admin_V1_DeleteRecordsRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func deleteRecords<Result>(
+        request: GRPCCore.ClientRequest<Proglog_Admin_V1_DeleteRecordsRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_AlterTopicResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.deleteRecords(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Proglog_Admin_V1_DeleteRecordsRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Proglog_Admin_V1_AlterTopicResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
     /// Call the "DeleteTopic" method.
     ///
     /// > Source IDL Documentation:
@@ -1096,6 +1399,106 @@ extension Proglog_Admin_V1_Topics.ClientProtocol {
             metadata: metadata
         )
         return try await self.setTopicConfig(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "ResetTopicConfig" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Gives settings their default, or the cluster's value, again. Needs cluster version 3.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func resetTopicConfig<Result>(
+        _ message: Proglog_Admin_V1_ResetTopicConfigRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_AlterTopicResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Proglog_Admin_V1_ResetTopicConfigRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.resetTopicConfig(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "DescribeTopicConfig" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > All settings by Kafka's names, with the values in effect, as DescribeConfigs gives them. Any node answers.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func describeTopicConfig<Result>(
+        _ message: Proglog_Admin_V1_DescribeTopicConfigRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_DescribeTopicConfigResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Proglog_Admin_V1_DescribeTopicConfigRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.describeTopicConfig(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "DeleteRecords" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Deletes the oldest records of partitions for good, of all that are named or of none. Refused for topic `log`, for a topic
+    /// > whose policy is COMPACT, and for one that a mirror owns.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func deleteRecords<Result>(
+        _ message: Proglog_Admin_V1_DeleteRecordsRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_AlterTopicResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Proglog_Admin_V1_DeleteRecordsRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.deleteRecords(
             request: request,
             options: options,
             onResponse: handleResponse

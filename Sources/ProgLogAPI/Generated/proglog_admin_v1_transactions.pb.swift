@@ -54,7 +54,7 @@ package nonisolated struct Proglog_Admin_V1_OpenTransaction: Sendable {
 
     package var partition: UInt32 = 0
 
-    /// Of the transaction's first record: readers of committed records wait there. Absent if it has written none here yet.
+    /// The offset of the transaction's first record: readers of committed records wait there. Absent if it has written none here yet.
     package var firstOffset: UInt64 {
       get {_firstOffset ?? 0}
       set {_firstOffset = newValue}

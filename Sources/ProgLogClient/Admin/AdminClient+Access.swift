@@ -59,8 +59,26 @@ extension AdminClient {
     }
   }
 
+  package func quotas(at address: NodeAddress) async throws -> [Proglog_Admin_V1_Quota] {
+    try await self.repeatable {
+      try await self.callAccess(address, changes: false) { try await $0.listQuotas(.init(), options: $1).quotas }
+    }
+  }
+
+  /// The rights that a user has to a resource, and why. Works in every cluster version.
+  package func checkAccess(
+    _ request: Proglog_Admin_V1_CheckAccessRequest, at address: NodeAddress
+  ) async throws -> Proglog_Admin_V1_CheckAccessResponse {
+    try await self.repeatable {
+      try await self.callAccess(address, changes: false, olderRelease: "cannot explain rights") {
+        try await $0.checkAccess(request, options: $1)
+      }
+    }
+  }
+
   private func callAccess<Result: Sendable>(
-    _ address: NodeAddress, changes: Bool, _ body: @escaping @Sendable (AccessStub, CallOptions) async throws -> Result
+    _ address: NodeAddress, changes: Bool, olderRelease: String = "keeps no users or ACLs in the log",
+    _ body: @escaping @Sendable (AccessStub, CallOptions) async throws -> Result
   ) async throws -> Result {
     try await self.connect(address, changes: changes) { connection, options in
       var options = options
@@ -72,7 +90,7 @@ extension AdminClient {
         where error.code == .unimplemented
       {
         throw RPCError(
-          code: .unimplemented, message: "its release keeps no users or ACLs in the log: upgrade all servers")
+          code: .unimplemented, message: "its release \(olderRelease): upgrade all servers")
       }
     }
   }

@@ -53,14 +53,6 @@ extension AdminClient {
   private func callDeleted<Result: Sendable>(
     _ address: NodeAddress, _ body: @escaping @Sendable (TopicStub, CallOptions) async throws -> Result
   ) async throws -> Result {
-    try await self.callTopics(address) { topics, options in
-      do { return try await body(topics, options) } catch let error as RPCError where error.code == .unimplemented {
-        throw ProgLogError.server(
-          ProgLogError.ServerError(
-            code: ProgLogError.name(of: error.code),
-            message: "its release does not keep deleted topics, so every deletion is final", reason: nil, metadata: [:])
-        )
-      }
-    }
+    try await self.callTopics(address, olderRelease: "does not keep deleted topics, so every deletion is final", body)
   }
 }

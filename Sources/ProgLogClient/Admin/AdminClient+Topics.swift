@@ -91,6 +91,37 @@ extension AdminClient {
     }
   }
 
+  /// Deletes the oldest records of partitions for good.
+  ///
+  /// - Parameter offsets: the first offset to keep, by partition.
+  package func deleteRecords(
+    of topic: TopicDescription, before offsets: [Int: UInt64], at address: NodeAddress
+  ) async throws -> TopicDescription {
+    var request = Proglog_Admin_V1_DeleteRecordsRequest()
+    request.name = topic.name
+    request.id = topic.id
+    for (partition, offset) in offsets { request.before[UInt32(truncatingIfNeeded: partition)] = offset }
+    let older = "deletes records only for Kafka's clients: upgrade all servers, or use kafka-delete-records.sh"
+    return try await self.callTopics(address, olderRelease: older) { [request] in
+      try TopicDescription(try await $0.deleteRecords(request, options: $1).topic)
+    }
+  }
+
+  /// - Parameter olderRelease: continues "its release", for a server that lacks the method.
+  func callTopics<Result: Sendable>(
+    _ address: NodeAddress, olderRelease: String,
+    _ body: @escaping @Sendable (TopicStub, CallOptions) async throws -> Result
+  ) async throws -> Result {
+    try await self.callTopics(address) { topics, options in
+      do { return try await body(topics, options) } catch let error as RPCError where error.code == .unimplemented {
+        throw ProgLogError.server(
+          ProgLogError.ServerError(
+            code: ProgLogError.name(of: error.code), message: "its release \(olderRelease)", reason: nil, metadata: [:])
+        )
+      }
+    }
+  }
+
   func callTopics<Result: Sendable>(
     _ address: NodeAddress, _ body: @escaping @Sendable (TopicStub, CallOptions) async throws -> Result
   ) async throws -> Result {

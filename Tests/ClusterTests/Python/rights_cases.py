@@ -114,6 +114,9 @@ def topics():
     yield case("AlterTopic", settings, topic="altered", meets=["for settings"])
     yield case("AlterTopic", partitions | settings, topic="altered", meets=["for partitions", "for settings"])
     yield case("SetTopicConfig", dict(name="altered", values={"max.message.bytes": "5000"}), topic="altered")
+    yield case("ResetTopicConfig", dict(name="altered", settings=["max.message.bytes"]), topic="altered")
+    yield case("DescribeTopicConfig", dict(name="orders"))
+    yield case("DeleteRecords", dict(name="altered", before={"0": 0}), topic="altered")
     yield case("DeleteTopic", dict(name="doomed"), topic="doomed", prepare=lambda: administer("Topics/CreateTopic", name="doomed"))
     purge = dict(name="purged")
     yield case("PurgeTopic", purge, topic="purged", prepare=lambda: purge.update(id=bury("purged")))
@@ -141,6 +144,7 @@ def cluster():
         "Access/ListAcls": (dict(filter=rule),), "Access/CreateAcls": (dict(acls=[rule]),), "Access/DeleteAcls": (dict(filters=[rule]),),
         "Access/ListUsers": (), "Access/SetUser": (dict(user=dict(name="nobody", credentials=[credential])),),
         "Access/DeleteUser": (dict(name="missing"), "NOT_FOUND"), "Access/ListQuotas": (),
+        "Access/CheckAccess": (dict(user="nobody", resource_type="RESOURCE_TYPE_CLUSTER"),),
         "Access/SetQuotas": (dict(quotas=[dict(entity=[dict(type="user", name="nobody")], key="producer_byte_rate", value=1000)]),),
         "Mirrors/DescribeMirror": (mirror,), "Mirrors/CopyBatches": (mirror,), "Mirrors/CopyOffsets": (mirror,),
         "Mirrors/PromoteTopics": (mirror,), "Mirrors/ReportMirror": (mirror,),

@@ -32,6 +32,9 @@ enum RequestRights {
       + when("for settings", .changeTopicSettings),
     "proglog.admin.v1.Topics/DeleteTopic": all(.deleteTopic), "proglog.admin.v1.Topics/PurgeTopic": all(.deleteTopic),
     "proglog.admin.v1.Topics/SetTopicConfig": all(.changeTopicSettings),
+    "proglog.admin.v1.Topics/ResetTopicConfig": all(.changeTopicSettings),
+    "proglog.admin.v1.Topics/DescribeTopicConfig": all(.seeTopicSettings),
+    "proglog.admin.v1.Topics/DeleteRecords": all(.deleteRecords),
     "proglog.admin.v1.Topics/ListDeletedTopics": listing(.seeTopic),
     "proglog.admin.v1.Topics/UndeleteTopic": all(.undeleteTopic, .createTopic)
       + when("for the old name, if it gets another", .readTopic),
@@ -41,6 +44,7 @@ enum RequestRights {
     "proglog.admin.v1.Groups/DeleteGroup": all(.deleteGroup),
     "proglog.admin.v1.Transactions/ListOpenTransactions": listing(.seeTransactionalID, .seeTopic),
     "proglog.admin.v1.Access/ListAcls": all(.monitorCluster), "proglog.admin.v1.Access/ListUsers": all(.monitorCluster),
+    "proglog.admin.v1.Access/CheckAccess": all(.monitorCluster),
     "proglog.admin.v1.Access/CreateAcls": all(.administerCluster),
     "proglog.admin.v1.Access/DeleteAcls": all(.administerCluster),
     "proglog.admin.v1.Access/SetUser": all(.administerCluster),

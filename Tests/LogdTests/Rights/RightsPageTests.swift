@@ -24,7 +24,7 @@ import Testing
   }
 
   private static func tables() throws -> String {
-    let rights = Right.allCases.map { [title($0), fileCell($0.rule), aclCell($0.rule)] }
+    let rights = Right.allCases.map { [$0.title, fileCell($0.rule), aclCell($0.rule)] }
     let methods = try MethodPermissions.all.paths.map { ["`\($0.dropFirst())`", try cell(ofMethod: $0)] }
     let routes = RequestRights.http.map { ["`\($0.route)`", cell($0.needs)] }
     let requests = KafkaAPI.allCases.sorted { $0.name < $1.name }.map {
@@ -50,12 +50,7 @@ import Testing
 
   private static func cell(_ needs: [RequestRights.Need]) -> String {
     guard !needs.isEmpty else { return "nothing" }
-    return needs.map { title($0.right) + ($0.condition.map { " (\($0))" } ?? "") }.joined(separator: "; ")
-  }
-
-  /// `useTransactionalID` gives "use transactional ID".
-  private static func title(_ right: Right) -> String {
-    "\(right)".map { $0.isUppercase ? " \($0.lowercased())" : "\($0)" }.joined().replacing(" i d", with: " ID")
+    return needs.map { $0.right.title + ($0.condition.map { " (\($0))" } ?? "") }.joined(separator: "; ")
   }
 
   private static func fileCell(_ rule: Right.Rule) -> String {

@@ -2,7 +2,6 @@ import Basics
 import Broker
 import CommitLog
 import KafkaProtocol
-import Raft
 import ReplicaInterface
 
 extension KafkaHandlers {
@@ -22,7 +21,7 @@ extension KafkaHandlers {
               $0.isReadOnly = wanted.resource.type != ConfigResource.topic
               ($0.type, $0.source) = (config.type, config.source.code)
               if request.includesDocumentation, keepsSettings, wanted.resource.type == ConfigResource.topic {
-                $0.documentation = TopicConfigs.documentation(of: config.name, largestBatch: largestBatch)
+                $0.documentation = TopicConfigs.documentation(of: config.name, largestBatch: broker.largestBatch)
               }
               if request.includesSynonyms { $0.listAsOwnSynonym() }
             }
@@ -62,14 +61,7 @@ extension KafkaHandlers {
   }
 
   func configs(of settings: TopicSettings) -> [TopicConfigs.Entry] {
-    // Tools would take a topic with fewer replicas than this for one that cannot be written.
-    let inSync = min(quorum, settings.listedReplicas ?? .max)
-    let effective =
-      TopicConfigs.all(of: settings, in: retention) + [
-        .init(name: TopicConfig.Name.largestBatch, value: largestBatch),
-        .init(name: TopicConfig.Name.minimumInSync, value: "\(inSync)"),
-      ]
-    return keepsSettings ? TopicConfigs.withKept(of: settings, effective) : effective
+    broker.configs(of: settings, in: retention)
   }
 
   /// - Parameter id: nil: what all brokers have in common.
@@ -78,7 +70,7 @@ extension KafkaHandlers {
     let common = [
       ("auto.create.topics.enable", "\(broker.topicAdmin.autoCreator != nil)"),
       ("default.replication.factor", "\(cluster.replicas.count)"), ("delete.topic.enable", "true"),
-      ("message.max.bytes", largestBatch), (TopicConfig.Name.minimumInSync, "\(quorum)"),
+      ("message.max.bytes", broker.largestBatch), (TopicConfig.Name.minimumInSync, "\(broker.quorum)"),
       ("num.partitions", "\(broker.topicAdmin.autoCreator?.settings.partitions ?? 1)"),
       ("transaction.max.timeout.ms", "\(TransactionPlanner.timeouts.upperBound)"),
     ]
@@ -89,13 +81,6 @@ extension KafkaHandlers {
     }
     return entries
   }
-
-  private var largestBatch: String {
-    "\(broker.catalog.batchLimits.maximumBatchBytes - RecordBatch.topicOverheadBytes)"
-  }
-
-  /// A write needs a quorum of the voters, whatever a topic was given.
-  private var quorum: Int { broker.cluster.nodeStatus.configuration?.quorum ?? 1 }
 }
 
 extension TopicConfigs.Entry {

@@ -1,0 +1,26 @@
+package import CommitLog
+import KafkaProtocol
+import Raft
+import ReplicaInterface
+
+extension Broker {
+  /// All settings of a topic with the values in effect, as every protocol tells them.
+  ///
+  /// - Parameter retention: the cluster's.
+  package func configs(of settings: TopicSettings, in retention: RetentionPolicy) -> [TopicConfigs.Entry] {
+    // Tools would take a topic with fewer replicas than this for one that cannot be written.
+    let inSync = min(quorum, settings.listedReplicas ?? .max)
+    let effective =
+      TopicConfigs.all(of: settings, in: retention) + [
+        .init(name: TopicConfig.Name.largestBatch, value: largestBatch),
+        .init(name: TopicConfig.Name.minimumInSync, value: "\(inSync)"),
+      ]
+    return catalog.clusterVersion >= .version3 ? TopicConfigs.withKept(of: settings, effective) : effective
+  }
+
+  /// The cluster's value of `max.message.bytes`.
+  package var largestBatch: String { "\(catalog.batchLimits.maximumBatchBytes - RecordBatch.topicOverheadBytes)" }
+
+  /// A write needs a quorum of the voters, whatever a topic was given.
+  package var quorum: Int { cluster.nodeStatus.configuration?.quorum ?? 1 }
+}

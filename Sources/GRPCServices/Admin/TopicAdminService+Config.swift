@@ -1,0 +1,64 @@
+import Broker
+import CommitLog
+import ProgLogAPI
+import RPCServer
+import SwiftProtobuf
+
+/// The methods for a topic's settings by Kafka's names.
+extension TopicAdminService {
+  private typealias Description = Proglog_Admin_V1_DescribeTopicConfigResponse
+
+  @Sendable func describeConfig(_ request: Proglog_Admin_V1_DescribeTopicConfigRequest, _ call: RPCCall) {
+    // A change that was acknowledged a moment ago must show.
+    broker.catalog.confirmEnd { unconfirmed in
+      answer(call) { () throws(RPCStatus) -> Description in
+        if let unconfirmed { throw RPCStatus(unconfirmed) }
+        let name = try permittedName(request.name, to: [.seeTopicSettings], call)
+        let settings = name == .log ? CatalogTopic.log.settings : try topic(named: name, for: call.caller).settings
+        let entries = broker.configs(of: settings, in: retention).sorted { $0.name < $1.name }
+        return .with { $0.settings = entries.map(message) }
+      }
+    }
+  }
+
+  private func message(of entry: TopicConfigs.Entry) -> Description.Setting {
+    var message = Description.Setting()
+    message.name = entry.name
+    message.value = entry.value
+    message.source =
+      switch entry.source {
+      case .topic: .topic
+      case .cluster: .cluster
+      case .byDefault: .default
+      }
+    message.effective = TopicConfigs.hasEffect(entry.name)
+    message.note = TopicConfigs.documentation(of: entry.name, largestBatch: broker.largestBatch) ?? ""
+    return message
+  }
+
+  @Sendable func configure(_ request: Proglog_Admin_V1_SetTopicConfigRequest, _ call: RPCCall) throws(RPCStatus) {
+    try change(request.values, in: "values", of: request.name, call)
+  }
+
+  @Sendable func resetConfig(_ request: Proglog_Admin_V1_ResetTopicConfigRequest, _ call: RPCCall) throws(RPCStatus) {
+    try change(Dictionary(request.settings.map { ($0, nil) }) { $1 }, in: "settings", of: request.name, call)
+  }
+
+  /// - Parameter values: nil resets a setting.
+  private func change(
+    _ values: [String: String?], in field: String, of name: String, _ call: RPCCall
+  ) throws(RPCStatus) {
+    let name = try permittedName(name, to: [.changeTopicSettings], call)
+    guard broker.catalog.clusterVersion >= .version3 else {
+      throw RPCStatus(BrokerError.needsVersion3("Kafka's settings of a topic"))
+    }
+    let topic = try topic(named: name, for: call.caller)
+    var settings = admin.latestSettings(of: topic)
+    do throws(TopicConfigs.Refusal) {
+      for (key, value) in values.sorted(by: { $0.key < $1.key }) {
+        try TopicConfigs.keep(key, as: value, in: &settings)
+      }
+    } catch { throw RPCStatus(.invalidArgument, "\(field): \(error)") }
+    admin.perform(.configure(topic, settings), for: call.caller) { answer(call, withAltered: name, after: $0) }
+  }
+}
