@@ -340,6 +340,10 @@ let allTargets: [Target] =
         "Telemetry",
         "Transport", nioCore, logging, tracing, serviceLifecycle, hummingbird,
       ], resources: [.embedInCode("openapi.yaml")], swiftSettings: swiftSettings),
+    .target(
+      name: "Schemas",
+      dependencies: ["Basics", "Telemetry", asyncHTTPClient, nioCore, nioPosix, nioHTTP1, nioSSL, swiftProtobuf],
+      swiftSettings: swiftSettings),
     .systemLibrary(name: "CMalloc"),
     // Settings, membership and wiring.
     .target(

@@ -1,0 +1,68 @@
+/// Fetches one schema with its references. Protobuf is asked for as text, the only form that Karapace serves for a reference.
+struct RegistryLookup {
+  /// Gives nil for a path that the registry does not have.
+  let get: @Sendable (_ path: String) async throws -> ExactJSON?
+  private var references: [(name: String, text: String)] = []
+  private var seen: Set<[String]> = []
+  /// The length of all texts so far.
+  private(set) var bytes = 0
+
+  init(get: @escaping @Sendable (String) async throws -> ExactJSON?) { self.get = get }
+
+  mutating func schema(id: Int32) async throws -> Schema {
+    guard let entry = try await get("/schemas/ids/\(id)") else { throw SchemaError("not found in the registry") }
+    return try await schema(entry)
+  }
+
+  mutating func schema(subject: String, version: Int?) async throws -> (id: Int32, schema: Schema) {
+    guard let entry = try await get(Self.path(subject, version)), let id = entry["id"] else {
+      let what = version.map { "version \($0) of the " } ?? ""
+      throw SchemaError(
+        "the schema registry has no \(what)subject '\(subject)'; register the schema, or name another subject")
+    }
+    return try await (id.asInteger(Int32.self), schema(entry))
+  }
+
+  private mutating func schema(_ entry: ExactJSON) async throws -> Schema {
+    let type = entry["schemaType"]?.string ?? "AVRO"
+    guard let format = SchemaFormat(rawValue: type.lowercased()) else {
+      throw SchemaError("the schema type '\(type)' is not AVRO, PROTOBUF or JSON")
+    }
+    let text = try await text(of: entry)
+    do { return try Schema(format, text: text, references: references) } catch {
+      throw SchemaError("the schema is invalid: \(error)")
+    }
+  }
+
+  /// Collects the entry's references on the way.
+  private mutating func text(of entry: ExactJSON) async throws -> String {
+    guard let text = entry["schema"]?.string else {
+      throw SchemaError("the registry's answer has no schema; check its URL")
+    }
+    bytes += text.utf8.count
+    guard bytes <= Limits.schemaBytes, seen.count <= Limits.references else {
+      throw SchemaError("the schema has more than \(Limits.references) references or \(Limits.schemaBytes >> 20) MiB")
+    }
+    for reference in entry["references"]?.elements ?? [] {
+      let name = reference["name"]?.string ?? ""
+      let path = Self.path(reference["subject"]?.string ?? "", reference["version"]?.int)
+      guard seen.insert([name, path]).inserted else { continue }
+      // Old records outlive the soft deletion of their subjects.
+      guard let referenced = try await get(path + "?deleted=true") else {
+        throw SchemaError("the registry lacks the reference '\(name)' (\(path))")
+      }
+      let text = try await self.text(of: referenced)
+      references.append((name, text))
+    }
+    return text
+  }
+
+  private static func path(_ subject: String, _ version: Int?) -> String {
+    let escaped = subject.utf8.map { (byte: UInt8) -> String in
+      let character = Character(Unicode.Scalar(byte))
+      if character.isASCII, character.isLetter || byte.isDigit || "-_.".contains(character) { return String(character) }
+      return "%\(byte < 16 ? "0" : "")\(String(byte, radix: 16, uppercase: true))"
+    }
+    return "/subjects/\(escaped.joined())/versions/\(version.map { String($0) } ?? "latest")"
+  }
+}

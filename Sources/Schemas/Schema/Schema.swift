@@ -1,0 +1,59 @@
+import SwiftProtobuf
+
+package enum SchemaFormat: String, Sendable {
+  case avro, protobuf, json
+}
+
+/// A parsed schema with all that it refers to.
+package struct Schema: Sendable {
+  enum Definition {
+    case avro(AvroSchema)
+    /// Without a message, the frame chooses one, or else it is the first.
+    case protobuf(ProtoSchema, message: Int?)
+    case json(JSONSchema)
+  }
+
+  let definition: Definition
+
+  package var format: SchemaFormat {
+    switch definition {
+    case .avro: .avro
+    case .protobuf: .protobuf
+    case .json: .json
+    }
+  }
+
+  /// Other formats than Protobuf have nothing to choose.
+  func choosing(message name: String?) throws -> Schema {
+    guard let name, case .protobuf(let schema, _) = definition else { return self }
+    return Schema(definition: .protobuf(schema, message: try schema.message(named: name)))
+  }
+}
+
+extension Schema {
+  /// - Parameter references: each comes after those that it needs.
+  init(_ format: SchemaFormat, text: String, references: [(name: String, text: String)] = []) throws {
+    let texts = references.map(\.text) + [text]
+    switch format {
+    case .avro: definition = .avro(try AvroSchema(documents: texts.map { try ExactJSON(parsing: Array($0.utf8)) }))
+    case .protobuf: definition = .protobuf(try ProtoSchema(files: texts.map(Self.descriptor)), message: nil)
+    case .json:
+      let documents = try references.map { ($0.name, try ExactJSON(parsing: Array($0.text.utf8))) }
+      definition = .json(
+        JSONSchema(root: try ExactJSON(parsing: Array(text.utf8)), references: Dictionary(documents) { $1 }))
+    }
+  }
+
+  init(descriptorSet bytes: [UInt8]) throws {
+    guard let set = try? Google_Protobuf_FileDescriptorSet(serializedBytes: bytes), !set.file.isEmpty else {
+      throw SchemaError(
+        "not a descriptor set of 'protoc --include_imports -o'; other schemas must end in .avsc, .proto or .json")
+    }
+    definition = .protobuf(try ProtoSchema(files: set.file), message: nil)
+  }
+
+  /// Clients may register a descriptor in base64, and a registry may serve it as it came.
+  private static func descriptor(_ text: String) throws -> FileDescriptor {
+    try (try? FileDescriptor(serializedBytes: ExactJSON.string(text).asBytes())) ?? ProtoParser.parse(text)
+  }
+}
