@@ -361,7 +361,7 @@ let allTargets: [Target] =
       dependencies: [
         "Archive", "CommitLog", "KafkaClient", "KubernetesClient", "Mirror", "MirrorMessages", "ProgLogAPI",
         "ProgLogClient", "Certificates", "Authorization",
-        "Telemetry",
+        "KafkaProtocol", "Schemas", "Telemetry",
         "TraceExport", "Basics", nioCore, argumentParser, logging, tracing, hummingbird, yams,
       ],
       // Sources/Logctl/Page/PageFiles.swift serves them.

@@ -3,8 +3,11 @@ import ArgumentParser
 /// Prints what makes a shell complete logctl's commands and options.
 struct CompletionCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "completion", abstract: "Prints a shell script that completes commands and options.",
+    commandName: "completion", abstract: "Prints a shell script that completes commands, options and names.",
     discussion: """
+      The names of topics and groups come from the cluster that the line selects. If it does not answer within a second, \
+      none are offered.
+
       Examples:
         logctl completion bash > /etc/bash_completion.d/logctl
         logctl completion zsh > ~/.zfunc/_logctl

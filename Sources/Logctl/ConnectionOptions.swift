@@ -21,7 +21,7 @@ struct ConnectionOptions: ParsableArguments {
   @Option(
     help: ArgumentHelp(
       "A context of the configuration file (logctl context). Default: $\(ServerAccess.contextVariable), or the current one.",
-      valueName: "name"))
+      valueName: "name"), completion: .contexts)
   var context: String?
 
   @Option(
@@ -44,9 +44,13 @@ struct ConnectionOptions: ParsableArguments {
     guard self.kubernetes.kube == nil || self.context == nil else {
       throw ValidationError("--kube and --context both select a log: give only one")
     }
+    try Self.check(self.timeout, of: "--timeout")
+  }
+
+  static func check(_ timeout: Double, of option: String) throws {
     // A day: more is a mistake, and infinity cannot be a duration.
-    guard self.timeout > 0, self.timeout <= 86_400 else {
-      throw ValidationError("--timeout must be more than 0 and at most 86400 seconds, not \(self.timeout)")
+    guard timeout > 0, timeout <= 86_400 else {
+      throw ValidationError("\(option) must be more than 0 and at most 86400 seconds, not \(timeout)")
     }
   }
 
@@ -68,14 +72,15 @@ struct ConnectionOptions: ParsableArguments {
   /// Runs `body` with the servers, and ends the process with one line and the failure's code when it fails.
   func withServers(_ body: (ServerAccess) async throws -> Void) async throws {
     try await Failure.ending {
-      let environment = Environment.process
-      let published = try await self.kubernetes.context()
-      let contexts = try ContextFile(environment: environment)
-      let servers = try ServerAccess(
-        addr: self.addr, context: self.context, published: published, tls: self.tls.fields, environment: environment,
-        contexts: contexts)
+      let servers = try await self.servers()
       try await CommandTrace.following(file: self.tracesFile) { try await body(servers) }
     }
+  }
+
+  func servers() async throws -> ServerAccess {
+    try ServerAccess(
+      addr: self.addr, context: self.context, published: await self.kubernetes.context(), tls: self.tls.fields,
+      environment: .process, contexts: ContextFile(environment: .process))
   }
 }
 

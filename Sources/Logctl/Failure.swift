@@ -31,3 +31,10 @@ enum Failure {
     self.options.reduce("\(error)") { text, option in text.replacing(option.0, with: option.1) }
   }
 }
+
+/// A command cannot do what it was asked to. The text has the remedy.
+struct CommandFailure: Error, Equatable, CustomStringConvertible {
+  let description: String
+
+  init(_ description: String) { self.description = description }
+}

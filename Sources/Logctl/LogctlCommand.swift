@@ -47,7 +47,15 @@ struct LogctlCommand: AsyncParsableCommand {
   static func main() async {
     // A reader that goes away, as `head` does, is seen as EPIPE where it can be handled.
     signal(SIGPIPE, SIG_IGN)
-    await self.main(nil)
+    await self.main(self.translating(Array(CommandLine.arguments.dropFirst())))
+  }
+
+  /// Turns rpk's `topic consume NAME` and `topic produce NAME` into this program's words.
+  static func translating(_ arguments: [String]) -> [String] {
+    guard arguments.count > 2, ["topic", "topics"].contains(arguments[0]),
+      ["consume", "produce"].contains(arguments[1])
+    else { return arguments }
+    return [arguments[1]] + (["-h", "--help"].contains(arguments[2]) ? [] : ["--topic"]) + arguments[2...]
   }
 }
 

@@ -67,6 +67,19 @@ struct ArgumentTests {
       (["produce", "--topic", "a", "--header", "=x"], "'=x' is not a header: write NAME=VALUE"),
       (["produce", "--topic", "a", "--input", "json", "--key", "k"], "keys and headers are in the input"),
       (["produce", "--topic", "a", "--input", "json", "--whole"], "--whole is for --input text"),
+      (["consume", "-o", "9:3"], "the end, 3, is before the start, 9"),
+      (["consume", "-o", "3", "--from", "4"], "give one start"),
+      (["consume", "--until", "3", "--until-time", "1h"], "give one end"),
+      (["consume", "--until-time", "1h", "-f"], "--follow cannot wait for a time"),
+      (["consume", "-t", "a", "-g", "b", "--until", "3"], "a group reads from its offsets to the end"),
+      (["consume", "--key-as", "int32"], "schemas need --topic"),
+      (["tail", "-t", "a", "--value-schema", "f", "--format", "raw"], "prints the stored bytes"),
+      (["produce", "-t", "a", "--value-subject", "s", "--value-schema-id", "1"], "or by ID or file, not both"),
+      (["context", "create", "a", "--addr", "a:1", "-r", "http://u:p@r"], "has a login in it"),
+      (["topics", "trim", "a"], "either --before or --before-time"),
+      (["topics", "alter", "a", "-c", "retention=default"], "there is no setting 'retention'"),
+      (["topics", "alter", "a", "-c", "max.message.bytes=1MB"], "max.message.bytes is \"1MB\": write"),
+      (["topics", "alter", "a", "-c", "retention.ms=1", "--retention-age", "1d"], "different values"),
       (["topics", "create"], "Missing expected argument '<name>'"),
       (["topics", "create", "a", "--partitions", "0"], "--partitions must be more than 0"),
       (["topics", "create", "a", "--retention-age", "7"], "'7' is not a time: write a number and d, h, m or s"),
@@ -185,7 +198,8 @@ struct ArgumentTests {
     let command = try #require(
       try LogctlCommand.parseAsRoot(["topics", "alter", "a"] + arguments) as? TopicsAlterCommand)
     #expect(
-      command.retention.over(TopicRetention(age: .seconds(1), bytes: 7)) == TopicRetention(age: age, bytes: bytes))
+      command.settings.retention.over(TopicRetention(age: .seconds(1), bytes: 7))
+        == TopicRetention(age: age, bytes: bytes))
   }
 
   @Test("values may look like anything after --")

@@ -25,7 +25,7 @@ struct BinaryTests {
       "certs roll status", "acl", "acl check",
       "tail", "members", "bench", "bench produce", "bench consume", "context", "context list",
       "context use", "context show", "completion", "import", "topics", "topics list", "topics describe",
-      "topics create", "topics alter", "topics delete", "cluster upgrade",
+      "topics create", "topics alter", "topics trim", "topics delete", "cluster upgrade", "context create",
     ])
   func help(command: String) async throws {
     let result = try await self.run(command.split(separator: " ").map(String.init) + ["--help"])
@@ -96,7 +96,7 @@ struct BinaryTests {
     try Data("contexts:\n  here: {adrs: x}\n".utf8).write(to: file)
     let wrong = try await self.run(["servers"], environment: environment)
     #expect(wrong.code == 1)
-    #expect(wrong.error == "logctl: \(file.path):2: there is no key 'adrs' here; known keys are addrs, tls\n")
+    #expect(wrong.error == "logctl: \(file.path):2: there is no key 'adrs' here; known keys are addrs, tls, registry\n")
   }
 
   @Test("a completion script names the commands", arguments: ["bash", "zsh", "fish"])

@@ -50,7 +50,7 @@ struct ContextTests {
     arguments: [
       ("contexts: [a]", "f:1: this must be a mapping"),
       ("context:\n  a: 1", "f:1: there is no key 'context' here; known keys are current-context, contexts"),
-      ("contexts:\n  a:\n    addr: x:1", "f:3: there is no key 'addr' here; known keys are addrs, tls"),
+      ("contexts:\n  a:\n    addr: x:1", "f:3: there is no key 'addr' here; known keys are addrs, tls, registry"),
       ("contexts:\n  a:\n    tls: {ca-file: /x}", "the context a has no addrs"),
       ("contexts:\n  a:\n    addrs: []", "the context a has no addrs"),
       (

@@ -41,7 +41,7 @@ import Testing
       "import", "mirror run", "mirror promote",
       "certs init", "certs issue", "certs renew", "certs verify", "certs roll start", "certs roll switch",
       "certs roll finish", "certs roll abort", "acl check", "acl add", "acl remove", "users set", "users delete",
-      "context use", "completion", "version",
+      "context create", "context use", "completion", "version",
     ]
     #expect(Set(without.map(\.0)).symmetricDifference(listingNothing) == [])
   }

@@ -16,10 +16,10 @@ struct ACLOptions: ParsableArguments {
       "One of \(ACLView.operations.map(\.name).joined(separator: ", ")). Can be repeated.", valueName: "name"))
   var operation: [String] = []
 
-  @Option(help: ArgumentHelp("A topic; '*' is every topic.", valueName: "name"))
+  @Option(help: ArgumentHelp("A topic; '*' is every topic.", valueName: "name"), completion: .topics)
   var topic: String?
 
-  @Option(help: ArgumentHelp("A consumer group; '*' is every group.", valueName: "name"))
+  @Option(help: ArgumentHelp("A consumer group; '*' is every group.", valueName: "name"), completion: .groups)
   var group: String?
 
   @Option(help: ArgumentHelp("A transactional ID; '*' is every ID.", valueName: "name"))

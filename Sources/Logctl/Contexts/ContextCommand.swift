@@ -5,9 +5,9 @@ import ProgLogClient
 struct ContextCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "context",
-    abstract: "Shows and selects the clusters in the configuration file.",
+    abstract: "Adds, shows and selects the clusters in the configuration file.",
     discussion: """
-      A context is a named set of addresses and TLS files for one cluster. Contexts are stored in \
+      A context names the addresses, TLS files and schema registry of one cluster. Contexts are stored in \
       ~/.config/proglog/config.yaml, or in the file that $\(ContextFile.pathVariable) names:
 
         current-context: production
@@ -19,14 +19,19 @@ struct ContextCommand: ParsableCommand {
               cert-file: /home/ada/.config/proglog/ada.pem
               key-file: /home/ada/.config/proglog/ada-key.pem
               server-name: log.example.com
+            registry:
+              url: https://registry.example.com
+              user: ada
+              password-file: /home/ada/.config/proglog/password
 
       Examples:
+        logctl context create laptop --addr 127.0.0.1:8400
         logctl context list
         logctl context use production
         logctl context show
         logctl servers --context production
       """,
-    subcommands: [ContextListCommand.self, ContextUseCommand.self, ContextShowCommand.self])
+    subcommands: [ContextCreateCommand.self, ContextListCommand.self, ContextUseCommand.self, ContextShowCommand.self])
 }
 
 /// Lists them.
@@ -72,7 +77,7 @@ struct ContextUseCommand: AsyncParsableCommand {
         logctl context use production
       """)
 
-  @Argument(help: ArgumentHelp("The context.", valueName: "name"))
+  @Argument(help: ArgumentHelp("The context.", valueName: "name"), completion: .contexts)
   var name: String
 
   func run() async throws {
@@ -94,7 +99,7 @@ struct ContextShowCommand: AsyncParsableCommand {
         logctl context show production
       """)
 
-  @Argument(help: ArgumentHelp("The context.", valueName: "name"))
+  @Argument(help: ArgumentHelp("The context.", valueName: "name"), completion: .contexts)
   var name: String?
 
   @Option(help: "table: for people; json: an object.")
@@ -118,7 +123,9 @@ struct ContextShowCommand: AsyncParsableCommand {
       ("cert-file", context.tls?.cert?.shown), ("key-file", context.tls?.key?.shown),
       ("server-name", context.tls?.serverName), ("token-file", context.tls?.tokenFile),
     ]
-    return TextTable.text(fields.compactMap { name, value in value.map { [name, $0] } })
+    return TextTable.text(
+      fields.compactMap { name, value in value.map { [name, $0] } }
+        + context.registry.pairs.map { ["registry-\($0)", $1] })
   }
 }
 
@@ -133,9 +140,10 @@ private struct JSONContext: Encodable {
   let keyFile: String?
   let serverName: String?
   let tokenFile: String?
+  let registry: [String: String]?
 
   private enum CodingKeys: String, CodingKey {
-    case name, current, addrs, tls
+    case name, current, addrs, tls, registry
     case caFile = "ca_file"
     case certFile = "cert_file"
     case keyFile = "key_file"
@@ -145,6 +153,8 @@ private struct JSONContext: Encodable {
 
   init(_ context: ContextFile.Context, in file: ContextFile) {
     (self.name, self.addrs, self.tls) = (context.name, context.addrs, context.tls != nil)
+    let registry = context.registry.pairs.map { ($0.replacing("-", with: "_"), $1) }
+    self.registry = registry.isEmpty ? nil : Dictionary(uniqueKeysWithValues: registry)
     self.current = context.name == file.currentName
     (self.caFile, self.certFile, self.keyFile) = (
       context.tls?.ca?.file, context.tls?.cert?.file, context.tls?.key?.file

@@ -28,6 +28,12 @@ struct ContextFile: Equatable {
     var addrs: [String]
     /// `nil`: plaintext.
     var tls: TLSFields?
+    var registry = RegistryFields()
+
+    mutating func changePaths(_ change: (String) -> String) {
+      self.tls?.changePaths(change)
+      self.registry.changePaths(change)
+    }
   }
 
   static let pathVariable = "LOGCTL_CONFIG"
@@ -42,7 +48,10 @@ struct ContextFile: Equatable {
     let path = Self.path(environment)
     try self.init(path: path, text: try Self.contents(path)?.text ?? "")
     guard let home = environment.value("HOME") else { return }
-    for place in self.contexts.indices { self.contexts[place].tls?.expandHome(home) }
+    // A `~` stands for the home directory, as on a command line.
+    for place in self.contexts.indices {
+      self.contexts[place].changePaths { $0.hasPrefix("~/") ? "\(home)\($0.dropFirst())" : $0 }
+    }
   }
 
   static func path(_ environment: Environment) -> String {
@@ -51,7 +60,7 @@ struct ContextFile: Equatable {
     return "\(home)/proglog/config.yaml"
   }
 
-  private static func contents(_ path: String) throws(ContextError) -> EditedText? {
+  static func contents(_ path: String) throws(ContextError) -> EditedText? {
     guard SmallFile.exists(path) else { return nil }
     let bytes: [UInt8]
     do { bytes = try SmallFile.read(path) } catch { throw ContextError(description: "\(error)") }
@@ -87,9 +96,11 @@ struct ContextFile: Equatable {
 
   private static func context(_ name: String, _ node: Node, _ path: String) throws(ContextError) -> Context {
     var context = Context(name: name, addrs: [], tls: nil)
-    for (key, value) in try Self.fields(of: node, ["addrs", "tls"], path) {
+    for (key, value) in try Self.fields(of: node, ["addrs", "tls", "registry"], path) {
       if key == "tls" {
         context.tls = try Self.tls(value, path)
+      } else if key == "registry" {
+        context.registry = try Self.registry(value, path)
       } else if let list = value.sequence {
         for element in list { context.addrs.append(try Self.text(element, path)) }
       } else {
@@ -100,6 +111,17 @@ struct ContextFile: Equatable {
       throw Self.error(node, path, "the context \(name) has no addrs: add the address of at least one node")
     }
     return context
+  }
+
+  private static func registry(_ node: Node, _ path: String) throws(ContextError) -> RegistryFields {
+    var registry = RegistryFields()
+    for (key, value) in try Self.fields(of: node, RegistryFields.keys.map(\.key), path) {
+      for (name, field) in RegistryFields.keys where name == key {
+        registry[keyPath: field] = try Self.text(value, path)
+      }
+    }
+    if let problem = registry.problem { throw Self.error(node, path, problem) }
+    return registry
   }
 
   private static let tlsFields = ["ca-file", "cert-file", "key-file", "server-name", "ca", "cert", "key", "token-file"]

@@ -21,22 +21,20 @@ struct ServerAccess: Equatable {
     contexts: ContextFile
   ) throws {
     let address = context == nil && published == nil ? environment.value(Self.addressVariable) : nil
-    let name = context ?? environment.value(Self.contextVariable)
-    // An address without the name of a context has nothing to do with the one that happens to be current.
-    let chosen: ContextFile.Context? =
-      if let published {
-        published
-      } else if let name {
-        try contexts.context(name)
-      } else if addr == nil, address == nil {
-        try contexts.current
-      } else {
-        nil
-      }
+    let chosen = try published ?? Self.context(addr: addr, named: context, environment: environment, contexts: contexts)
     let addresses = addr.map(Self.split) ?? address.map(Self.split) ?? chosen?.addrs ?? [Self.defaultAddress]
     self.seeds = try Self.seeds(addresses)
     let fields = tls.over(chosen?.tls ?? TLSFields())
     self.security = chosen?.tls == nil && tls == TLSFields() ? .plaintext : try fields.security
+  }
+
+  /// The context of the configuration file that applies, if any.
+  static func context(
+    addr: String?, named name: String?, environment: Environment, contexts: ContextFile
+  ) throws(ContextError) -> ContextFile.Context? {
+    if let name = name ?? environment.value(Self.contextVariable) { return try contexts.context(name) }
+    // An address without the name of a context has nothing to do with the one that happens to be current.
+    return addr == nil && environment.value(Self.addressVariable) == nil ? try contexts.current : nil
   }
 
   static func split(_ text: String) -> [String] {
@@ -65,14 +63,11 @@ struct TLSFields: Equatable {
       serverName: self.serverName ?? others.serverName, tokenFile: self.tokenFile ?? others.tokenFile)
   }
 
-  /// Takes a `~` at the beginning of a path for the home directory, as a shell does on a command line.
-  mutating func expandHome(_ home: String) {
-    func expanded(_ place: PEMPlace?) -> PEMPlace? {
-      guard case .file(let path)? = place, path.hasPrefix("~/") else { return place }
-      return .file("\(home)\(path.dropFirst())")
+  mutating func changePaths(_ change: (String) -> String) {
+    for place in [\Self.ca, \.cert, \.key] {
+      if let path = self[keyPath: place]?.file { self[keyPath: place] = .file(change(path)) }
     }
-    (self.ca, self.cert, self.key) = (expanded(self.ca), expanded(self.cert), expanded(self.key))
-    self.tokenFile = expanded(self.tokenFile.map(PEMPlace.file))?.file
+    self.tokenFile = self.tokenFile.map(change)
   }
 
   /// Files are named, so that what changes in them is read again; beside a text they are read now.

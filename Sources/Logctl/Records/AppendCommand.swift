@@ -32,10 +32,12 @@ struct AppendCommand: AsyncParsableCommand {
   @Argument(help: ArgumentHelp("The records' values; - for lines of standard input.", valueName: "value"))
   var values: [String] = []
 
-  @Option(help: ArgumentHelp("Append to this topic.", valueName: "name"))
+  @Option(name: .shortAndLong, help: ArgumentHelp("Append to this topic.", valueName: "name"), completion: .topics)
   var topic: String?
 
-  @Option(help: ArgumentHelp("The partition of that topic. Default: 0, whatever the key.", valueName: "number"))
+  @Option(
+    name: .shortAndLong,
+    help: ArgumentHelp("The partition of that topic. Default: 0, whatever the key.", valueName: "number"))
   var partition: UInt32?
 
   @Option(
@@ -58,7 +60,9 @@ struct AppendCommand: AsyncParsableCommand {
   @Option(help: "text: each line is a value; json: records as for 'logctl produce --input json'.")
   var input = TopicProduceOptions.Input.text
 
-  @Option(help: ArgumentHelp("The group whose offsets --commit moves.", valueName: "name"))
+  @Option(
+    name: .shortAndLong, help: ArgumentHelp("The group whose offsets --commit moves.", valueName: "name"),
+    completion: .groups)
   var group: String?
 
   @Option(

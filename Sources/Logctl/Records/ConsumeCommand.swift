@@ -27,6 +27,15 @@ struct ConsumeCommand: AsyncParsableCommand {
         logctl consume --topic orders --print partition,key
         logctl consume --topic orders --partition 3 --from 100 --limit 10
         logctl consume --topic orders --format json --follow
+        logctl consume -t orders --from-time 2h --until-time 1h
+        logctl consume -t orders -p 3 -o -10
+
+      With a schema registry, here or in the context, prints Avro, Protobuf and JSON Schema records as JSON; --format \
+      json has it in value_json, beside the bytes. A record that cannot be decoded is printed as it is, with the reason.
+
+        logctl consume -t orders --registry http://localhost:8081
+        logctl consume -t orders --value-schema shop.proto --value-message Order
+        logctl consume -t counts --print key --key-as int64
 
       With --group, joins a consumer group, which divides the partitions among its members and remembers how far they \
       have read. logctl commits a record once it is written to standard output, so the next run continues after it. \
@@ -50,11 +59,34 @@ struct ConsumeCommand: AsyncParsableCommand {
     transform: { try PointInTime(argument: $0) })
   var fromTime: PointInTime?
 
+  @Option(
+    help: ArgumentHelp("Stop before this offset, in each partition.", valueName: "position"),
+    transform: ConsumePosition.init(argument:))
+  var until: ConsumePosition?
+
+  @Option(
+    parsing: .unconditional,
+    help: ArgumentHelp("Stop before the records appended at that time or later.", valueName: "time"),
+    transform: { try PointInTime(argument: $0) })
+  var untilTime: PointInTime?
+
+  @Option(
+    name: .shortAndLong, parsing: .unconditionalSingleValue,
+    help: ArgumentHelp(
+      """
+      The same as kcat and rpk write it: start, end, 100, -10 (the newest ten of each partition), 100:200, @1h, or \
+      s@MILLISECONDS and e@MILLISECONDS.
+      """, valueName: "range"))
+  var offset: [String] = []
+
+  @Flag(name: .customShort("e"), help: "Exit at the end, as for kcat. This is the default.")
+  var exitsAtEnd = false
+
   @Flag(name: .shortAndLong, help: "Wait for new records and print them as they arrive.")
   var follow = false
 
   @Option(
-    name: [.customShort("n"), .long, .customLong("max-records")],
+    name: [.customShort("n"), .customShort("c"), .long, .customLong("max-records")],
     help: ArgumentHelp("Stop after this many records.", valueName: "count"))
   var limit: UInt64?
 
@@ -65,28 +97,46 @@ struct ConsumeCommand: AsyncParsableCommand {
       """)
   var format = RecordFormat.text
 
-  @Option(help: ArgumentHelp("Read the topic as a member of this consumer group, and commit.", valueName: "name"))
+  @Option(
+    name: .shortAndLong,
+    help: ArgumentHelp("Read the topic as a member of this consumer group, and commit.", valueName: "name"),
+    completion: .groups)
   var group: String?
 
   @OptionGroup(title: "Topic Options") var topic: TopicOptions
   @OptionGroup(title: "Topic Options") var printing: TopicPrintOptions
+  @OptionGroup var schemas: SchemaOptions
   @OptionGroup var connection: ConnectionOptions
 
   /// Where to begin, whichever way it was said.
   var position: ConsumePosition { self.fromTime.map { .time($0.date) } ?? self.from }
 
+  func range() throws(ValidationError) -> ReadRange {
+    var range = ReadRange(from: self.position, until: self.until, follow: self.follow, limit: self.limit)
+    if let time = self.untilTime { try range.end(at: .time(time.date)) }
+    for text in self.offset { try range.apply(offset: text) }
+    try range.validate()
+    return range
+  }
+
   func validate() throws {
+    let range = try self.range()
+    if self.exitsAtEnd, self.follow { throw ValidationError("give -e or --follow, not both") }
     if self.fromTime != nil, self.from != .earliest {
       throw ValidationError("give --from or --from-time, not both")
     }
     if let group = self.group {
       if group.isEmpty { throw ValidationError("--group needs a name") }
       if self.topic.topic == nil { throw ValidationError("--group needs --topic") }
+      if range.until != nil || range.last > 0 {
+        throw ValidationError("a group reads from its offsets to the end: use --limit, or 'logctl groups reset'")
+      }
       if self.topic.partition != nil {
         throw ValidationError("give --group or --partition, not both: the group assigns the partitions")
       }
     }
     try self.printing.validate(with: self.topic, self.format)
+    try self.schemas.validate(topic: self.topic.topic, format: self.format)
   }
 
   func run() async throws {
@@ -101,43 +151,27 @@ struct ConsumeCommand: AsyncParsableCommand {
   }
 
   private func printRecords(of client: ProgLogClient) async throws {
-    let printer = RecordPrinter(format: self.format, isLive: self.follow)
-    guard let topic = self.topic.topic else {
-      return try await printer.print(
-        client.consume(from: self.position, follow: self.follow, limit: self.limit))
-    }
-    if let group = self.group { return try await self.printRecords(of: topic, in: group, client) }
-    let records =
-      if let partition = self.topic.partition {
-        client.consume(
-          topic: topic, partition: Int(partition), from: self.position, follow: self.follow, limit: self.limit)
-      } else {
-        client.consume(topic: topic, from: self.position, follow: self.follow, limit: self.limit)
-      }
-    try await printer.print(records, columns: self.printing.columns)
-  }
-
-  private func printRecords(of topic: String, in group: String, _ client: ProgLogClient) async throws {
-    let format = TopicRecordFormat(format: self.format, columns: self.printing.columns)
+    let printer = try RecordPrinter(self.topic, self.format, self.printing, self.schemas, self.connection)
+    let range = try self.range()
+    guard let group = self.group, let topic = self.topic.topic else { return try await printer.print(range, client) }
     var configuration = GroupConfiguration()
     configuration.clientName = "logctl"
     try await client.withConsumer(
-      group: group, topics: [topic], from: self.position, follow: self.follow, limit: self.limit,
+      group: group, topics: [topic], from: range.from, follow: self.follow, limit: self.limit,
       configuration: configuration
     ) { consumer in
       // Nothing stays in a buffer: asking for the next batch lets this one be committed.
-      var output = Output(isLive: true)
-      for try await batch in consumer.batches { try output.write(batch.flatMap { try format.bytes(of: $0) }) }
+      try await printer.print(consumer.batches, isLive: true)
     }
   }
 }
 
 extension ConsumePosition {
-  /// `earliest`, `latest` or an offset.
+  /// `earliest`, `latest` or an offset, and kcat's and rpk's words for them.
   init(argument: String) throws(ValidationError) {
     switch argument {
-    case "earliest": self = .earliest
-    case "latest": self = .latest
+    case "earliest", "beginning", "start": self = .earliest
+    case "latest", "end": self = .latest
     default:
       guard let offset = UInt64(argument) else {
         throw ValidationError("'\(argument)' is neither an offset (0 or more) nor earliest nor latest")
@@ -165,7 +199,7 @@ struct TailCommand: AsyncParsableCommand {
   var last: UInt64 = 0
 
   @Option(
-    name: [.customShort("n"), .long, .customLong("max-records")],
+    name: [.customShort("n"), .customShort("c"), .long, .customLong("max-records")],
     help: ArgumentHelp("Stop after this many records.", valueName: "count"))
   var limit: UInt64?
 
@@ -174,46 +208,19 @@ struct TailCommand: AsyncParsableCommand {
 
   @OptionGroup(title: "Topic Options") var topic: TopicOptions
   @OptionGroup(title: "Topic Options") var printing: TopicPrintOptions
+  @OptionGroup var schemas: SchemaOptions
   @OptionGroup var connection: ConnectionOptions
 
-  func validate() throws { try self.printing.validate(with: self.topic, self.format) }
+  func validate() throws {
+    try self.printing.validate(with: self.topic, self.format)
+    try self.schemas.validate(topic: self.topic.topic, format: self.format)
+  }
 
   func run() async throws {
     try await self.connection.withClient { client in
-      try await Interruption.stopping {
-        if let topic = self.topic.topic { return try await self.printRecords(of: topic, client) }
-        let position = try await self.position(client)
-        try await RecordPrinter(format: self.format, isLive: true).print(
-          client.consume(from: position, follow: true, limit: self.limit))
-      }
+      let printer = try RecordPrinter(self.topic, self.format, self.printing, self.schemas, self.connection)
+      let range = ReadRange(from: .latest, last: self.last, follow: true, limit: self.limit)
+      try await Interruption.stopping { try await printer.print(range, client) }
     }
-  }
-
-  private func position(_ client: ProgLogClient) async throws -> ConsumePosition {
-    self.last > 0 ? .offset(self.first(of: try await client.offsets())) : .latest
-  }
-
-  /// The oldest of the newest records that are wanted.
-  private func first(of log: Range<UInt64>) -> UInt64 {
-    log.upperBound - min(self.last, log.upperBound - log.lowerBound)
-  }
-
-  private func printRecords(of topic: String, _ client: ProgLogClient) async throws {
-    let printer = RecordPrinter(format: self.format, isLive: true)
-    let records: TopicConsumer
-    if let partition = self.topic.partition.map({ Int($0) }) {
-      let position: ConsumePosition =
-        self.last > 0
-        ? .offset(self.first(of: try await client.offsets(topic: topic, partition: partition))) : .latest
-      records = client.consume(topic: topic, partition: partition, from: position, follow: true, limit: self.limit)
-    } else {
-      // Also where each partition ends now: those that are added later are read from their beginning.
-      let partitions = self.last > 0 ? try await client.offsets(topic: topic) : []
-      let offsets = partitions.enumerated().map { ($0.offset, self.first(of: $0.element)) }
-      records = client.consume(
-        topic: topic, from: .latest, continuing: Dictionary(uniqueKeysWithValues: offsets), follow: true,
-        limit: self.limit)
-    }
-    try await printer.print(records, columns: self.printing.columns)
   }
 }

@@ -31,6 +31,14 @@ struct ProduceCommand: AsyncParsableCommand {
         echo 'customer-7:1 lamp' | logctl produce --topic orders --key-separator :
         logctl consume --topic orders --format json |
           logctl produce --topic copy --input json --quiet
+
+      With --registry, or with --value-as registry for the context's, each value is JSON, and is encoded by the latest \
+      schema of the subject TOPIC-value. With --input json, value_json is encoded, by value_schema_id if that is there. A \
+      value that does not fit ends the command. No schema is registered.
+
+        logctl produce -t orders --registry http://localhost:8081 '{"id":7}'
+        logctl produce -t orders --value-schema order.avsc --file orders.jsonl
+        logctl produce -t counts --key-as int64 --key 7 seven
       """)
 
   enum Format: String, CaseIterable, ExpressibleByArgument {
@@ -74,11 +82,15 @@ struct ProduceCommand: AsyncParsableCommand {
   var maxBatchBytes = 16 << 10  // Kafka's default; larger ones gain little.
 
   @OptionGroup(title: "Topic Options") var topic: TopicProduceOptions
+  @OptionGroup var schemas: SchemaOptions
+  @OptionGroup(title: "Schema Options") var subjects: SubjectOptions
   @OptionGroup var connection: ConnectionOptions
 
   private var readsInput: Bool { self.values.isEmpty || self.values == ["-"] }
 
   func validate() throws {
+    try self.schemas.validate(topic: self.topic.topic, format: nil)
+    try self.subjects.validate(topic: self.topic.topic, self.schemas)
     if self.file != nil, !self.values.isEmpty {
       throw ValidationError("give values or --file, not both")
     }
@@ -99,7 +111,8 @@ struct ProduceCommand: AsyncParsableCommand {
 
   func run() async throws {
     try await self.connection.withClient { client in
-      let input = try self.makeInput()
+      let encoder = try await self.makeEncoder()
+      let input = try self.makeInput(isText: encoder?.encodesValues == true)
       // Who typed a wrong address is to know before all input is read.
       _ = try await client.servers()
       await self.warnIfValueNamesTopic(client)
@@ -107,9 +120,8 @@ struct ProduceCommand: AsyncParsableCommand {
         isShown: Console.isTerminal(STDERR_FILENO) && (self.quiet || !Console.isTerminal(STDOUT_FILENO)))
       defer { progress.finish() }
       let sent = BoundedChannel<SentRecord>(limit: Self.unprintedBytes)
-      let send = self.sender(client)
       // Unstructured: a read that waits for a person's typing cannot be cancelled, and must not hold a failure up.
-      let reader = Task { await Self.read(input, send, sent, progress) }
+      let reader = Task { await Self.read(input, self.sender(client, encoder), sent, progress) }
       defer { reader.cancel() }
       try await self.printOffsets(sent, progress)
     }
@@ -142,18 +154,24 @@ struct ProduceCommand: AsyncParsableCommand {
     var partition: Int?
   }
 
-  /// Sends what was read.
-  private typealias Send = @Sendable (InputRecord) async throws -> SentRecord
+  /// Sends what was read; nil: it was no record.
+  private typealias Send = (InputRecord) async throws -> SentRecord?
 
-  private func sender(_ client: ProgLogClient) -> Send {
-    guard let topic = self.topic.topic else {
+  /// nil for the log.
+  private func makeEncoder() async throws -> RecordEncoder? {
+    guard let topic = self.topic.topic else { return nil }
+    return try await RecordEncoder(topic: topic, self.topic, self.schemas, self.subjects, self.connection)
+  }
+
+  private func sender(_ client: ProgLogClient, _ encoder: RecordEncoder?) -> Send {
+    guard let topic = self.topic.topic, var encoder else {
       let producer = client.makeProducer(self.producerConfiguration)
       return { input in SentRecord(acknowledgement: try await producer.send(input.bytes)) }
     }
     let producer = client.makeTopicProducer(self.producerConfiguration)
     let options = self.topic
     return { input in
-      let record = try options.record(input)
+      guard let record = try await encoder.record(input) else { return nil }
       let sent = try await producer.send(record, to: topic, partition: options.partition.map { Int($0) })
       return SentRecord(acknowledgement: sent.acknowledgement, partition: sent.partition)
     }
@@ -165,7 +183,7 @@ struct ProduceCommand: AsyncParsableCommand {
     do {
       for try await record in input {
         progress.sending(bytes: record.bytes.count)
-        try await sent.send(try await send(record), bytes: MemoryLayout<SentRecord>.size)
+        if let record = try await send(record) { try await sent.send(record, bytes: MemoryLayout<SentRecord>.size) }
       }
       sent.finish(.success(()))
     } catch {
@@ -205,14 +223,17 @@ struct ProduceCommand: AsyncParsableCommand {
     }
   }
 
-  private func makeInput() throws -> RecordInput {
+  /// - Parameter isText: the values are not stored as they are, so their encoding can be converted.
+  private func makeInput(isText: Bool) throws -> RecordInput {
     let isJSON = self.topic.input == .json
     guard self.readsInput else {
       return isJSON ? .jsonValues(self.values, limit: self.maxRecordBytes) : .values(self.values)
     }
     let file = try InputFile(path: self.file)
     if isJSON { return .json(file, limit: self.maxRecordBytes) }
-    if self.topic.keySeparator != nil { return .keyedLines(of: file, limit: self.maxRecordBytes) }
+    if self.topic.keySeparator != nil || (isText && !self.whole) {
+      return .keyedLines(of: file, limit: self.maxRecordBytes)
+    }
     return self.whole ? .whole(file, limit: self.maxRecordBytes) : .lines(of: file, limit: self.maxRecordBytes)
   }
 }

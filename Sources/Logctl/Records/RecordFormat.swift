@@ -10,6 +10,9 @@ enum RecordFormat: String, CaseIterable, ExpressibleByArgument {
   case base64
   case offsetValue = "offset-value"
 
+  /// Whether it promises the stored bytes, so that nothing is decoded.
+  var isExact: Bool { self == .raw || self == .base64 }
+
   func bytes(of record: Record) throws -> [UInt8] {
     let lineEnd = [UInt8(ascii: "\n")]
     switch self {
@@ -41,38 +44,5 @@ private struct JSONRecord: Encodable {
     self.term = record.term
     self.value = String(validating: record.value, as: UTF8.self)
     self.valueBase64 = self.value == nil ? Data(record.value).base64EncodedString() : nil
-  }
-}
-
-/// Prints records as they come.
-struct RecordPrinter: Sendable {
-  let format: RecordFormat
-  /// Each must be seen as it comes.
-  let isLive: Bool
-
-  func print(_ records: Consumer) async throws {
-    try await self.print(records.batches) { try self.format.bytes(of: $0) }
-  }
-
-  /// - Parameter columns: what stands in front of the values.
-  func print(_ records: TopicConsumer, columns: [TopicPrintOptions.Column]) async throws {
-    let format = TopicRecordFormat(format: self.format, columns: columns)
-    try await self.print(records.batches) { try format.bytes(of: $0) }
-  }
-
-  private func print<Element>(
-    _ batches: some AsyncSequence<[Element], any Error>, _ bytes: (Element) throws -> [UInt8]
-  ) async throws {
-    var output = Output(isLive: self.isLive)
-    do {
-      for try await batch in batches {
-        for record in batch { try output.write(bytes(record)) }
-      }
-    } catch let error as ProgLogError {
-      // The records from before the failure are still useful.
-      try output.flush()
-      throw error
-    }
-    try output.flush()
   }
 }

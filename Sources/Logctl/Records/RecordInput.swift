@@ -11,7 +11,7 @@ struct InputRecord: Equatable, Sendable {
 enum RecordInput: AsyncSequence, Sendable {
   case values([String])
   case lines(of: InputFile, limit: Int)
-  /// Each line has a key, a separator and a value.
+  /// Lines of text that are converted to UTF-8: a key, a separator and a value, or JSON for a schema.
   case keyedLines(of: InputFile, limit: Int)
   case whole(InputFile, limit: Int)
   /// Each value is a line of JSON.

@@ -3,10 +3,14 @@ import ProgLogClient
 
 /// A topic, or a partition of it, to read from.
 struct TopicOptions: ParsableArguments {
-  @Option(help: ArgumentHelp("A topic. Default: the log that every cluster has.", valueName: "name"))
+  @Option(
+    name: .shortAndLong, help: ArgumentHelp("A topic. Default: the log that every cluster has.", valueName: "name"),
+    completion: .topics)
   var topic: String?
 
-  @Option(help: ArgumentHelp("One partition of the topic, from 0. Default: all of them.", valueName: "number"))
+  @Option(
+    name: .shortAndLong,
+    help: ArgumentHelp("One partition of the topic, from 0. Default: all of them.", valueName: "number"))
   var partition: UInt32?
 
   func validate() throws {
@@ -42,7 +46,7 @@ struct TopicPrintOptions: ParsableArguments {
   var printed: [Column] = []
 
   @Option(
-    parsing: .unconditional,
+    name: [.customShort("K"), .long], parsing: .unconditional,
     help: ArgumentHelp(
       "With --format text, print the key and this text before each value, as 'logctl produce --key-separator' reads them.",
       valueName: "text"),
@@ -81,27 +85,33 @@ struct TopicProduceOptions: ParsableArguments {
     case json
   }
 
-  @Option(help: ArgumentHelp("Append to this topic. Default: the log that every cluster has.", valueName: "name"))
+  @Option(
+    name: .shortAndLong,
+    help: ArgumentHelp("Append to this topic. Default: the log that every cluster has.", valueName: "name"),
+    completion: .topics)
   var topic: String?
 
   @Option(
+    name: .shortAndLong,
     help: ArgumentHelp(
       "The partition, from 0. Default: by the key; without one, each batch goes to the next partition.",
       valueName: "number"))
   var partition: UInt32?
 
-  @Option(help: ArgumentHelp("The key of all records. Records with the same key stay in order.", valueName: "key"))
+  @Option(
+    name: .shortAndLong,
+    help: ArgumentHelp("The key of all records. Records with the same key stay in order.", valueName: "key"))
   var key: String?
 
   @Option(
-    parsing: .unconditional,
+    name: [.customShort("K"), .long], parsing: .unconditional,
     help: ArgumentHelp(
       #"Split each line at the first occurrence of this text, into key and value. '\t' is a tab."#, valueName: "text"),
     transform: KeySeparator.init(argument:))
   var keySeparator: KeySeparator?
 
   @Option(
-    name: .customLong("header"),
+    name: [.customShort("H"), .customLong("header")],
     help: ArgumentHelp("A header for all records; can be given several times.", valueName: "name=value"),
     transform: Self.header(argument:))
   var headers: [TopicRecord.Header] = []

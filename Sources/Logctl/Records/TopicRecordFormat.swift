@@ -7,19 +7,21 @@ struct TopicRecordFormat: Sendable {
   /// In front of the value, for text.
   var columns: [TopicPrintOptions.Column] = []
 
-  func bytes(of record: ConsumedRecord) throws -> [UInt8] {
-    let value = record.value ?? []
+  func bytes(of record: ConsumedRecord, decoded: DecodedRecord? = nil) throws -> [UInt8] {
+    var value: [UInt8] { decoded?.text(of: .value) ?? record.value ?? [] }
     let lineEnd = [UInt8(ascii: "\n")]
     return switch self.format {
-    case .text: self.columns.flatMap { Self.text($0, of: record) + Self.ending(of: $0) } + value + lineEnd
+    case .text: self.columns.flatMap { Self.text($0, of: record, decoded) + Self.ending(of: $0) } + value + lineEnd
     case .raw: value
     case .base64: Array(Data(value).base64EncodedString().utf8) + lineEnd
     case .offsetValue: Array("\(record.offset)\t".utf8) + value + lineEnd
-    case .json: try JSONText.line(JSONTopicRecord(record))
+    case .json: try decoded?.jsonLine(of: record) ?? JSONText.line(JSONTopicRecord(record))
     }
   }
 
-  private static func text(_ column: TopicPrintOptions.Column, of record: ConsumedRecord) -> [UInt8] {
+  private static func text(
+    _ column: TopicPrintOptions.Column, of record: ConsumedRecord, _ decoded: DecodedRecord?
+  ) -> [UInt8] {
     switch column {
     case .partition: Array("\(record.partition)".utf8)
     case .offset: Array("\(record.offset)".utf8)
@@ -28,7 +30,7 @@ struct TopicRecordFormat: Sendable {
       Array(
         record.headers.map { header in Array("\(header.name)=".utf8) + (header.value ?? []) }
           .joined(separator: [UInt8(ascii: ",")]))
-    case .key, .keyBefore: record.key ?? []
+    case .key, .keyBefore: decoded?.text(of: .key) ?? record.key ?? []
     }
   }
 

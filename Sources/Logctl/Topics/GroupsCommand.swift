@@ -19,7 +19,7 @@ struct GroupsCommand: ParsableCommand {
       """,
     subcommands: [
       GroupsListCommand.self, GroupsDescribeCommand.self, GroupsResetCommand.self, GroupsDeleteCommand.self,
-    ])
+    ], aliases: ["group"])
 }
 
 struct GroupsListCommand: AsyncParsableCommand {
@@ -58,7 +58,7 @@ struct GroupsDescribeCommand: AsyncParsableCommand {
         logctl groups describe billing --format json
       """)
 
-  @Argument(help: ArgumentHelp("The group.", valueName: "name"))
+  @Argument(help: ArgumentHelp("The group.", valueName: "name"), completion: .groups)
   var name: String
 
   @Option(help: "table: for people; json: an object.")
@@ -102,13 +102,13 @@ struct GroupsResetCommand: AsyncParsableCommand {
         logctl groups reset billing --topic orders --partition 2 --to 1500
       """)
 
-  @Argument(help: ArgumentHelp("The group; it is created if there is none.", valueName: "name"))
+  @Argument(help: ArgumentHelp("The group; it is created if there is none.", valueName: "name"), completion: .groups)
   var name: String
 
-  @Option(help: ArgumentHelp("The topic.", valueName: "name"))
+  @Option(name: .shortAndLong, help: ArgumentHelp("The topic.", valueName: "name"), completion: .topics)
   var topic: String
 
-  @Option(help: ArgumentHelp("Only this partition.", valueName: "number"))
+  @Option(name: .shortAndLong, help: ArgumentHelp("Only this partition.", valueName: "number"))
   var partition: UInt32?
 
   @Option(
@@ -178,7 +178,7 @@ struct GroupsDeleteCommand: AsyncParsableCommand {
         logctl groups delete billing
       """)
 
-  @Argument(help: ArgumentHelp("The group.", valueName: "name"))
+  @Argument(help: ArgumentHelp("The group.", valueName: "name"), completion: .groups)
   var name: String
 
   @Flag(help: "Delete it without asking.")

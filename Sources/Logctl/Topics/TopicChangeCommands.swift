@@ -16,6 +16,7 @@ struct TopicsCreateCommand: AsyncParsableCommand {
         logctl topics create orders
         logctl topics create orders --partitions 6 --retention-age 7d
         logctl topics create prices --cleanup compact
+        logctl topics create clicks -p 6 --config max.message.bytes=65536
       """)
 
   @Argument(
@@ -23,11 +24,10 @@ struct TopicsCreateCommand: AsyncParsableCommand {
       "The new topic: up to 249 letters, digits, dots, underscores and dashes.", valueName: "name"))
   var name: String
 
-  @Option(help: ArgumentHelp("How many partitions it has.", valueName: "count"))
+  @Option(name: .shortAndLong, help: ArgumentHelp("How many partitions it has.", valueName: "count"))
   var partitions: UInt32 = 1
 
-  @OptionGroup var retention: RetentionOptions
-  @OptionGroup(title: "Compaction Options") var cleanup: CleanupOptions
+  @OptionGroup var settings: SettingOptions
   @OptionGroup var connection: ConnectionOptions
 
   func validate() throws {
@@ -36,10 +36,22 @@ struct TopicsCreateCommand: AsyncParsableCommand {
 
   func run() async throws {
     try await self.connection.withLeader { leader in
+      if !self.settings.kept.isEmpty,
+        let present = try? await leader({ try await $0.topics([self.name], at: $1) }).first,
+        let other = self.settings.kept.first(where: { present.config?[$0.name] != $0.value })
+      {
+        throw CommandFailure(
+          "topic \(self.name) exists with another \(other.name): change it with 'logctl topics alter'")
+      }
+      let (retention, cleanup) = self.settings.over(TopicRetention(), TopicCleanup())
       let topic = try await leader { client, seed in
         try await client.createTopic(
-          self.name, partitions: Int(self.partitions), retention: self.retention.over(TopicRetention()),
-          cleanup: self.cleanup.over(TopicCleanup()), at: seed)
+          self.name, partitions: Int(self.partitions), retention: retention, cleanup: cleanup, at: seed)
+      }
+      do { try await self.settings.applyKept(to: topic, by: leader) } catch {
+        Console.complain(
+          "topic \(topic.name) is created, but lacks settings: add them with 'logctl topics alter --config'")
+        throw error
       }
       try Console.say(topic.sentence)
       SettingsChange.unusedSettings(of: topic).forEach(Console.complain)
@@ -50,7 +62,7 @@ struct TopicsCreateCommand: AsyncParsableCommand {
 /// Changes one.
 struct TopicsAlterCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "alter", abstract: "Adds partitions to a topic, or changes what it keeps.",
+    commandName: "alter", abstract: "Adds partitions to a topic, or changes its settings.",
     discussion: """
       Records stay in their partition. After partitions were added, new records of a key may go to another partition \
       than its earlier ones, so the order of that key's records is lost at that point.
@@ -62,25 +74,29 @@ struct TopicsAlterCommand: AsyncParsableCommand {
         logctl topics alter orders --partitions 12
         logctl topics alter orders --retention-age 7d --retention-bytes 10GiB
         logctl topics alter orders --retention-age cluster
+        logctl topics alter orders --config max.message.bytes=65536
+        logctl topics alter orders --config max.message.bytes=default
       """)
 
-  @Argument(help: ArgumentHelp("The topic.", valueName: "name"))
+  @Argument(help: ArgumentHelp("The topic.", valueName: "name"), completion: .topics)
   var name: String
 
-  @Option(help: ArgumentHelp("How many partitions it is to have; more than now.", valueName: "count"))
+  @Option(
+    name: .shortAndLong, help: ArgumentHelp("How many partitions it is to have; more than now.", valueName: "count"))
   var partitions: UInt32?
 
   @Flag(help: "Do not ask, even if records will be deleted.")
   var yes = false
 
-  @OptionGroup var retention: RetentionOptions
-  @OptionGroup(title: "Compaction Options") var cleanup: CleanupOptions
+  @OptionGroup var settings: SettingOptions
   @OptionGroup var connection: ConnectionOptions
 
   func validate() throws {
     guard self.partitions != 0 else { throw ValidationError("--partitions must be more than 0") }
-    if self.partitions == nil, self.retention.isEmpty, self.cleanup.over(TopicCleanup()) == nil {
-      throw ValidationError("say what to change: --partitions, --cleanup, --retention-age or --retention-bytes")
+    if self.partitions == nil, !self.settings.changesFields, self.settings.kept.isEmpty {
+      throw ValidationError(
+        "say what to change: --partitions, --cleanup, --retention-age or --retention-bytes, or any setting with --config"
+      )
     }
   }
 
@@ -90,14 +106,17 @@ struct TopicsAlterCommand: AsyncParsableCommand {
       if let topic = try await leader({ try await $0.topics([self.name], at: $1) }).first {
         try await Self.confirm(
           await self.losses(of: topic, servers), of: topic.name, by: self.yes ? nil : Confirmation())
+        try await self.settings.applyKept(to: topic, by: leader)
       }
       let topic = try await leader { client, seed in
         // The request replaces all settings, and they may have changed while the question was open.
         let present = try await client.topics([self.name], at: seed).first
+        if let present, self.partitions == nil, !self.settings.changesFields { return present }
+        let wanted = self.settings.changesFields ? present.map { self.settings.over($0.retention, $0.cleanup) } : nil
         return try await client.alterTopic(
           self.name, partitions: self.partitions.map { Int($0) },
-          retention: self.retention.isEmpty ? nil : present.map { self.retention.over($0.retention) },
-          cleanup: present.flatMap { self.cleanup.over($0.cleanup) }, from: present, at: seed)
+          retention: wanted?.retention,
+          cleanup: wanted?.cleanup, from: present, at: seed)
       }
       try Console.say(topic.sentence)
       SettingsChange.unusedSettings(of: topic).forEach(Console.complain)
@@ -115,8 +134,8 @@ struct TopicsAlterCommand: AsyncParsableCommand {
   }
 
   private func losses(of topic: TopicDescription, _ servers: ServerAccess) async -> [String] {
-    let change = SettingsChange(
-      of: topic, to: self.retention.over(topic.retention), self.cleanup.cleanup ?? topic.cleanup.policy)
+    let (retention, cleanup) = self.settings.over(topic.retention, topic.cleanup)
+    let change = SettingsChange(of: topic, to: retention, cleanup.policy)
     guard let age = change.shorterAge, topic.recordCount > 0 else { return change.losses(youngFrom: nil) }
     let time = Date(timeIntervalSince1970: max(0, Date.now.timeIntervalSince1970 - age / .seconds(1)))
     // The right to change a topic does not include the right to read it; the sentence then has no number.
@@ -145,7 +164,7 @@ struct TopicsDeleteCommand: AsyncParsableCommand {
         logctl topics delete orders --purge --yes
       """)
 
-  @Argument(help: ArgumentHelp("The topic.", valueName: "name"))
+  @Argument(help: ArgumentHelp("The topic.", valueName: "name"), completion: .topics)
   var name: String
 
   @Flag(help: "Delete it without asking.")

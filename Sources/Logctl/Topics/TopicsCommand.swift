@@ -25,8 +25,8 @@ struct TopicsCommand: ParsableCommand {
       """,
     subcommands: [
       TopicsListCommand.self, TopicsDescribeCommand.self, TopicsCreateCommand.self, TopicsAlterCommand.self,
-      TopicsDeleteCommand.self, TopicsUndeleteCommand.self,
-    ])
+      TopicsTrimCommand.self, TopicsDeleteCommand.self, TopicsUndeleteCommand.self,
+    ], aliases: ["topic"])
 }
 
 /// Lists them.
@@ -68,16 +68,28 @@ struct TopicsListCommand: AsyncParsableCommand {
       }
     }
     let showsAll = self.showsAll(onTerminal: Console.isTerminal(STDOUT_FILENO))
-    try await self.connection.withClient { client in
-      let topics = try await showsAll ? client.topicsWithUsage() : client.topics()
-      try self.format.print(topics.map(JSONTopic.init), Self.table(topics, withKept: showsAll))
+    try await self.connection.withServers { servers in
+      let topics = try await ProgLogClient.withClient(self.connection.configuration(servers)) { client in
+        try await showsAll ? client.topicsWithUsage() : client.topics()
+      }
+      var cluster: [TopicSetting]?
+      if self.format == .table, Console.isTerminal(STDOUT_FILENO),
+        let plain = topics.first(where: { $0.retention == TopicRetention() && $0.cleanup.policy == .delete })
+      {
+        cluster = try? await self.connection.settings(of: plain.name, among: servers)
+      }
+      try self.format.print(topics.map(JSONTopic.init), Self.table(topics, withKept: showsAll, cluster: cluster))
     }
   }
 
-  static func table(_ topics: [TopicDescription], withKept: Bool = false) -> String {
+  /// - Parameter cluster: the settings of a topic that has no retention of its own.
+  static func table(_ topics: [TopicDescription], withKept: Bool = false, cluster: [TopicSetting]? = nil) -> String {
     let rows = topics.map { topic in
       [topic.name, "\(topic.partitions.count)", "\(topic.recordCount)"] + (withKept ? [sizeText(topic.keptBytes)] : [])
-        + [sizeText(topic.appendedBytes(of: topic.partitions)), topic.retentionText]
+        + [
+          sizeText(topic.appendedBytes(of: topic.partitions)),
+          topic.retentionText(topic.cleanup.policy == .delete ? cluster : nil),
+        ]
     }
     return TextTable.text(
       [["NAME", "PARTITIONS", "RECORDS"] + (withKept ? ["KEPT"] : []) + ["WRITTEN", "RETENTION"]] + rows)
@@ -92,13 +104,20 @@ struct TopicsDescribeCommand: AsyncParsableCommand {
       LATEST is the offset that the next record of the partition will get, and WRITTEN is the size of all records that \
       were ever appended to it.
 
+      On a terminal, it also lists the settings that have an effect or were set, by Kafka's names, and says whether each \
+      value is the topic's, the cluster's or a default. --all and --format json list every setting, also for scripts.
+
       Examples:
         logctl topics describe orders
+        logctl topics describe orders --all
         logctl topics describe orders --format json
       """)
 
-  @Argument(help: ArgumentHelp("The topic.", valueName: "name"))
+  @Argument(help: ArgumentHelp("The topic.", valueName: "name"), completion: .topics)
   var name: String
+
+  @Flag(name: .shortAndLong, help: "List every setting, also those that are only kept for Kafka's tools.")
+  var all = false
 
   @Option(help: "table: for people; json: an object.")
   var format = ListFormat.table
@@ -106,28 +125,48 @@ struct TopicsDescribeCommand: AsyncParsableCommand {
   @OptionGroup var connection: ConnectionOptions
 
   func run() async throws {
-    try await self.connection.withClient { client in
-      // Servers describe `log` only together with its usage.
-      let topics = try await self.name == logTopic ? client.topicsWithUsage([self.name]) : client.topics([self.name])
-      for topic in topics { try self.format.print([JSONTopic(topic)], Self.text(topic)) }
+    try await self.connection.withServers { servers in
+      let topics = try await ProgLogClient.withClient(self.connection.configuration(servers)) { client in
+        // Servers describe `log` only together with its usage.
+        try await self.name == logTopic ? client.topicsWithUsage([self.name]) : client.topics([self.name])
+      }
+      let settings = try await self.settings(servers)
+      for topic in topics {
+        var object = JSONTopic(topic)
+        object.settings = settings
+        let shown = settings?.filter { self.all || $0.hasEffect || $0.source == .topic }
+        try self.format.print([object], Self.text(topic, settings: shown))
+      }
     }
   }
 
-  static func text(_ topic: TopicDescription) -> String {
-    var fields = [["name", topic.name], ["id", topic.id], ["retention", topic.retentionText]]
+  /// Seeing the settings is a right of its own, so only --all insists on them.
+  private func settings(_ servers: ServerAccess) async throws -> [TopicSetting]? {
+    let isTerminal = Console.isTerminal(STDOUT_FILENO)
+    guard self.all || self.format == .json || isTerminal else { return nil }
+    do { return try await self.connection.settings(of: self.name, among: servers) } catch  where !self.all {
+      if isTerminal { Console.complain("the settings are left out: \(Failure.text(error))") }
+      return nil
+    }
+  }
+
+  /// - Parameter settings: nil: the form that scripts rely on.
+  static func text(_ topic: TopicDescription, settings: [TopicSetting]? = nil) -> String {
+    var fields = [["name", topic.name], ["id", topic.id], ["retention", topic.retentionText(settings)]]
     let times = [
       ("min compaction lag", topic.cleanup.minimumLag), ("max compaction lag", topic.cleanup.maximumLag),
       ("tombstone age", topic.cleanup.tombstoneAge),
     ]
     for case (let name, let time?) in times { fields.append([name, DurationText.text(time)]) }
     if let owner = topic.owner { fields.append(["owner", owner]) }
+    if settings != nil, let mirror = topic.mirror { fields.append(["mirror", mirror]) }
     let partitions = topic.partitions.enumerated().map { number, partition in
       [
         "\(number)", "\(partition.offsets.lowerBound)", "\(partition.offsets.upperBound)",
         sizeText(topic.appendedBytes(of: [partition])),
       ]
     }
-    return TextTable.text(fields) + "\n"
+    return TextTable.text(fields) + "\n" + (settings.map { TopicSetting.table($0) + "\n" } ?? "")
       + TextTable.text([["PARTITION", "EARLIEST", "LATEST", "WRITTEN"]] + partitions)
   }
 }
@@ -143,11 +182,11 @@ extension TopicDescription {
     self.name == logTopic ? nil : partitions.reduce(0) { $0 + $1.appendedBytes }
   }
 
-  fileprivate var retentionText: String {
+  fileprivate func retentionText(_ settings: [TopicSetting]?) -> String {
     switch self.cleanup.policy {
-    case .delete: self.retention.text
+    case .delete: self.retention.text(settings)
     case .compact: "compacted"
-    case .compactAndDelete: "compacted, \(self.retention.text)"
+    case .compactAndDelete: "compacted, \(self.retention.text(settings))"
     }
   }
 
@@ -157,12 +196,12 @@ extension TopicDescription {
 
 extension TopicRetention {
   /// For people.
-  fileprivate var text: String {
+  fileprivate func text(_ settings: [TopicSetting]?) -> String {
     // Kafka's clients set the largest number to ask for no limit.
     let size = self.bytes.map { $0 == Int64.max ? "any size" : "\(ByteCount.text($0)) per partition" }
     let parts = [self.age.map(DurationText.text), size]
     let text = parts.compactMap { $0 }.joined(separator: ", ")
-    return text.isEmpty ? "as the cluster" : text
+    return text.isEmpty ? "as the cluster" + (settings.map { " (\(TopicSetting.retention(in: $0)))" } ?? "") : text
   }
 }
 
@@ -191,6 +230,8 @@ struct JSONTopic: Encodable, Sendable {
   let retentionBytes: UInt64?
   let cleanup: String?
   let owner: String?
+  let mirror: String?
+  var settings: [TopicSetting]?
 
   private enum CodingKeys: String, CodingKey {
     case name
@@ -201,6 +242,8 @@ struct JSONTopic: Encodable, Sendable {
     case retentionBytes = "retention_bytes"
     case cleanup
     case owner
+    case mirror
+    case settings
   }
 
   init(_ topic: TopicDescription) {
@@ -216,5 +259,6 @@ struct JSONTopic: Encodable, Sendable {
     self.cleanup = topic.cleanup.policy == .delete ? nil : topic.cleanup.policy.rawValue
     self.retentionBytes = topic.retention.bytes
     self.owner = topic.owner
+    self.mirror = topic.mirror
   }
 }

@@ -1,0 +1,150 @@
+import Basics
+import ProgLogClient
+import Schemas
+
+/// Turns the input of `produce` into records, and encodes their keys and values where a schema was asked for.
+struct RecordEncoder: Sendable {
+  private enum Source {
+    case fixed(PayloadEncoder)
+    /// The schema that a record names, or else the latest of the topic's subject.
+    case named(SchemaRegistry)
+  }
+
+  private struct SchemaName: Hashable {
+    var part: RecordPart
+    var id: Int32?
+    var message: String?
+  }
+
+  /// Far more versions than one topic has.
+  private static let maximumCachedEncoders = 256
+
+  private let topic: String
+  private let options: TopicProduceOptions
+  private let schemas: SchemaOptions
+  private var sources: [RecordPart: Source] = [:]
+  private var encoders: [SchemaName: PayloadEncoder] = [:]
+  /// The parts whose unused JSON was mentioned.
+  private var mentioned: Set<RecordPart> = []
+
+  init(
+    topic: String, _ options: TopicProduceOptions, _ schemas: SchemaOptions, _ subjects: SubjectOptions,
+    _ connection: ConnectionOptions
+  ) async throws {
+    self.topic = topic
+    self.options = options
+    self.schemas = schemas
+    var shared: SchemaRegistry?
+    for part in RecordPart.allCases {
+      let subject = subjects[part]
+      if let schema = try schemas.schema(of: part) {
+        self.sources[part] = .fixed(PayloadEncoder(schema: schema, id: subject.id))
+        continue
+      }
+      // A registry in the context alone must not change what a script writes.
+      let isAsked =
+        subject != .init() || schemas[part].message != nil || (part == .value && schemas.registry.registry != nil)
+      switch schemas[part].encoding ?? (isAsked ? .registry : .bytes) {
+      case .bytes: break
+      case .int32: self.sources[part] = .fixed(.int32)
+      case .int64: self.sources[part] = .fixed(.int64)
+      case .registry:
+        shared = try shared ?? schemas.registry.settings(for: connection).map { try SchemaRegistry($0) }
+        guard let registry = shared else { throw SchemaOptions.missingRegistry }
+        let source: Source =
+          options.input == .json && subject == .init()
+          ? .named(registry) : .fixed(try await self.fetch(subject, message: nil, of: part, from: registry))
+        self.sources[part] = source
+      }
+    }
+  }
+
+  var encodesValues: Bool { self.sources[.value] != nil }
+
+  private func fetch(
+    _ choice: SubjectOptions.Choice, message: String?, of part: RecordPart, from registry: SchemaRegistry
+  ) async throws -> PayloadEncoder {
+    let message = self.schemas[part].message ?? message
+    if let id = choice.id { return try await PayloadEncoder(registry: registry, id: id, message: message) }
+    return try await PayloadEncoder(
+      registry: registry, subject: choice.subject ?? "\(self.topic)-\(part)", version: choice.version, message: message)
+  }
+
+  /// nil for a blank line between JSON values.
+  mutating func record(_ input: InputRecord) async throws -> TopicRecord? {
+    if self.encodesValues, input.bytes.allSatisfy(" \t\r".utf8.contains) { return nil }
+    if self.sources.isEmpty, let record = try? self.options.record(input) { return record }
+    let object = try self.object(in: input)
+    var record = try self.options.record(Self.withoutDecodedFields(input, object))
+    for part in RecordPart.allCases {
+      do {
+        record[keyPath: part.bytes] = try await self.encode(part, record[keyPath: part.bytes], in: object)
+      } catch {
+        throw CommandFailure("line \(input.place.line): the \(part) cannot be encoded: \(error)")
+      }
+    }
+    return record
+  }
+
+  /// The record with `--input json`, and otherwise null.
+  private func object(in input: InputRecord) throws -> ExactJSON {
+    guard self.options.input == .json else { return .null }
+    do { return try ExactJSON(parsing: input.bytes) } catch {
+      // Without schemas, the plain reader has the better advice.
+      if self.sources.isEmpty { return .null }
+      throw InvalidRecordLine(line: input.place.line, column: input.place.column, reason: "\(error)")
+    }
+  }
+
+  private static func withoutDecodedFields(_ input: InputRecord, _ object: ExactJSON) -> InputRecord {
+    guard case .object(let members) = object else { return input }
+    var plain = members.filter { !DecodedRecord.Field.names.contains($0.name) }
+    guard plain.count < members.count else { return input }
+    if object[DecodedRecord.Field.json.name(.value)] != nil, object["value"] == nil, object["value_base64"] == nil {
+      plain.append(.init("value", .null))
+    }
+    return InputRecord(bytes: Array(ExactJSON.object(plain).text.utf8), place: input.place)
+  }
+
+  private mutating func encode(_ part: RecordPart, _ bytes: [UInt8]?, in object: ExactJSON) async throws -> [UInt8]? {
+    let name = DecodedRecord.Field.json.name(part)
+    guard let source = self.sources[part] else {
+      guard object[name] != nil else { return bytes }
+      guard bytes != nil else { throw CommandFailure("\(name) needs --\(part)-as or --\(part)-schema") }
+      if self.schemas[part].encoding == nil, self.mentioned.insert(part).inserted {
+        Console.complain(
+          "the \(part)s' bytes are copied; to encode an edited \(name), give --\(part)-as or --\(part)-schema")
+      }
+      return bytes
+    }
+    if let json = object[name] { return try await self.encoder(source, of: part, in: object).encode(json) }
+    // Tombstones, and bytes that were not decoded, stay as they are.
+    guard let bytes, object["\(part.rawValue)_base64"] == nil, object[DecodedRecord.Field.error.name(part)] == nil
+    else { return bytes }
+    return try await self.encoder(source, of: part, in: object).encode(
+      text: Array(EditedText(decoding: bytes).text.utf8))
+  }
+
+  private mutating func encoder(
+    _ source: Source, of part: RecordPart, in object: ExactJSON
+  ) async throws -> PayloadEncoder {
+    switch source {
+    case .fixed(let encoder): return encoder
+    case .named(let registry):
+      var name = SchemaName(part: part)
+      let idField = DecodedRecord.Field.schemaID.name(part)
+      if let given = object[idField] {
+        guard let id = Int32(given.text), id > 0 else {
+          throw CommandFailure("\(idField) must be a whole number from 1")
+        }
+        name.id = id
+      }
+      if case .string(let message)? = object[DecodedRecord.Field.type.name(part)] { name.message = message }
+      if let known = self.encoders[name] { return known }
+      let encoder = try await self.fetch(.init(id: name.id), message: name.message, of: part, from: registry)
+      if self.encoders.count == Self.maximumCachedEncoders { self.encoders = [:] }
+      self.encoders[name] = encoder
+      return encoder
+    }
+  }
+}
