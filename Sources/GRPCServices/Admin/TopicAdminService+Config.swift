@@ -14,7 +14,8 @@ extension TopicAdminService {
       answer(call) { () throws(RPCStatus) -> Description in
         if let unconfirmed { throw RPCStatus(unconfirmed) }
         let name = try permittedName(request.name, to: [.seeTopicSettings], call)
-        let settings = name == .log ? CatalogTopic.log.settings : try topic(named: name, for: call.caller).settings
+        let settings =
+          try broker.catalog.lookUp(request.name)?.settings ?? topic(named: name, for: call.caller).settings
         let entries = broker.configs(of: settings, in: retention).sorted { $0.name < $1.name }
         return .with { $0.settings = entries.map(message) }
       }

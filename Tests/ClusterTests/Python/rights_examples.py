@@ -248,3 +248,22 @@ class Examples(unittest.TestCase):
             return next((line for line in lines if line["msg"] == "permission denied"), None)
 
         self.assertEqual(eventually("the denial is logged", logged).get("principals"), "User:larry or User:CN=larry")
+
+    def test_an_access_check_names_the_rule_that_decides(self):
+        add_lines([("chad", "orders", "consume"), ("chad", "orders", "produce")])
+        rules = [acl("chad", "Write", "topic", "orders", "deny"),
+                 acl("chad", "Delete", "topic", "ord") | dict(pattern_type="PATTERN_TYPE_PREFIXED", host="192.0.2.1")]
+        add_acls(*rules, acl("chad", "Alter", "topic", "other"))
+        question = dict(user="chad", resource_type="RESOURCE_TYPE_TOPIC", name="orders")
+
+        def decision(right, **more):
+            found = next(each for each in administer("Access/CheckAccess", **question, **more)["decisions"] if each["right"] == right)
+            return f"{found.get('allowed', False)}: {found['reason']}"
+
+        self.assertRegex(decision("read topic"), r"True: allowed by line \d+ of the policy file")
+        self.assertEqual(decision("write topic"), "False: denied by an ACL")
+        self.assertEqual(decision("delete records"), "False: no ACL and no line of the policy file allows it")
+        self.assertEqual(decision("delete records", host="192.0.2.1"), "True: allowed by an ACL")
+        self.assertCountEqual(administer("Access/CheckAccess", **question)["acls"], rules)
+        for wrong in dict(user=""), dict(name=""), dict(host="here"), dict(resource_type=0):
+            self.assertEqual(call(ADMIN, API + "Access/CheckAccess", **question | wrong)[0], "INVALID_ARGUMENT")

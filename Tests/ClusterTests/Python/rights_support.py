@@ -27,7 +27,7 @@ TOKENS = {}
 IDLE = {}
 
 
-def start():
+def start(*flags):
     """Topic `orders` has three records, of which group `billing` has read one, and `log` has one."""
     unittest.addModuleCleanup(logins.TEMPORARY.cleanup)
     protos = ROOT / "Proto"
@@ -41,7 +41,7 @@ def start():
     (FOLDER / "policy").write_text("")
     (FOLDER / "keys").write_text(json.dumps({"keys": [KEY.jwk]}))
     logins.NODES.append(logins.Node("n1", "--bootstrap", "--token-issuer=https://idp.test", "--token-audience=proglog",
-                                    "--token-clock-skew=0s", f"--token-jwks={FOLDER}/keys"))
+                                    "--token-clock-skew=0s", f"--token-jwks={FOLDER}/keys", *flags))
     eventually("the node leads", lambda: call(ADMIN, API + "Topics/CreateTopic", name="orders")[0] == "OK")
     assert administer("Admin/GetStatus")["cluster_version"] >= 3
     succeed(ADMIN, "log.v2.Log/Produce", topic="orders", records=[RECORD] * 3)
