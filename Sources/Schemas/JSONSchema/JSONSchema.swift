@@ -14,13 +14,16 @@ struct JSONSchema: Sendable {
 private struct JSONChecker {
   let references: [String: ExactJSON]
   var budget = Budget()
+  /// Past the limit no other branch is tried: a schema that refers to itself would make that exponential.
+  var deepest = 0
 
   /// An error costs about as much time as this many bytes of values.
   private static let costOfFailedBranch = 256
 
   mutating func check(_ value: ExactJSON, against schema: ExactJSON, in document: ExactJSON, depth: Int) throws {
     try budget.spend(Budget.bytesPerValue + (schema.members?.count ?? 0) + (schema["enum"]?.elements?.count ?? 0))
-    try Limits.check(depth: depth, limit: Limits.jsonDepth)
+    deepest = max(deepest, depth)
+    try Limits.check(depth: deepest, limit: Limits.jsonDepth)
     if schema == .bool(false) { throw SchemaError("the schema allows no value here") }
     // Up to draft 7, the keywords beside a reference do not count.
     if let reference = schema["$ref"]?.string {

@@ -126,7 +126,7 @@ struct ProtoParser {
       entry.field.append(Self.field("value", type: try tokens.name(), number: 2))
       try tokens.expect(">")
       let name = try tokens.name()
-      entry.name = "_\(name)Entry".camelCased
+      entry.name = MessageDescriptor.entryName(ofMap: name)
       parent.nestedType.append(entry)
       field = Self.field(name, type: entry.name, number: try number())
       field.label = .repeated

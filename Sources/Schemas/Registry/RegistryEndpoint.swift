@@ -9,6 +9,10 @@ import Telemetry
 
 /// Speaks HTTP with a registry, and words its failures.
 struct RegistryEndpoint: Sendable {
+  private static let timeouts: [HTTPClientError] = [
+    .deadlineExceeded, .connectTimeout, .tlsHandshakeTimeout, .getConnectionFromPoolTimeout,
+  ]
+
   /// The URL without a login, so that messages can show it.
   private let base: String
   private var headers: HTTPHeaders = [
@@ -91,12 +95,14 @@ struct RegistryEndpoint: Sendable {
         }
         tasks.addTask {
           try await Task.sleep(for: timeout)
-          throw failure(
-            "did not answer in time", detail: "\(timeout)", "check the URL, and that the registry is healthy")
+          throw HTTPClientError.deadlineExceeded
         }
         guard let value = try await tasks.next() else { throw CancellationError() }
         return .success(value)
       }
+    } catch let error as HTTPClientError where Self.timeouts.contains(error) {
+      let remedy = "check the URL, and that the registry is healthy"
+      return .failure(failure("did not answer in time", detail: "\(timeout)", remedy))
     } catch {
       return .failure(failure(for: error))
     }

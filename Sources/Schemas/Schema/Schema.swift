@@ -54,6 +54,9 @@ extension Schema {
 
   /// Clients may register a descriptor in base64, and a registry may serve it as it came.
   private static func descriptor(_ text: String) throws -> FileDescriptor {
-    try (try? FileDescriptor(serializedBytes: ExactJSON.string(text).asBytes())) ?? ProtoParser.parse(text)
+    if let file = try? FileDescriptor(serializedBytes: ExactJSON.string(text).asBytes()) { return file }
+    var file = try ProtoParser.parse(text)
+    for index in file.messageType.indices { file.messageType[index].adjustMapsOfRegistry() }
+    return file
   }
 }

@@ -1,0 +1,31 @@
+import SwiftProtobuf
+
+extension MessageDescriptor {
+  /// Reads maps in a registry's text as its other clients do, which is not quite as protoc would.
+  mutating func adjustMapsOfRegistry() {
+    // The indexes in a frame count only the messages that the text spells out.
+    nestedType = nestedType.filter { !$0.isImpliedByMap } + nestedType.filter(\.isImpliedByMap)
+    // Karapace turns a registered descriptor into text without the option `map_entry`. Only protoc's names tell a map then.
+    var entryNames: Set<String> = []
+    for field in field where field.label == .repeated && field.typeName.hasPrefix(".") {
+      let entryName = Self.entryName(ofMap: field.name)
+      if field.typeName.hasSuffix(".\(entryName)") { entryNames.insert(entryName) }
+    }
+    for index in nestedType.indices {
+      if entryNames.contains(nestedType[index].name), nestedType[index].hasFieldsOfEntry {
+        nestedType[index].options.mapEntry = true
+      }
+      nestedType[index].adjustMapsOfRegistry()
+    }
+  }
+
+  static func entryName(ofMap name: String) -> String { "_\(name)Entry".camelCased }
+
+  /// The parser gives a label to each field that is written, and none to those that it makes for `map<,>`.
+  private var isImpliedByMap: Bool { options.mapEntry && !field.contains(where: \.hasLabel) }
+
+  private var hasFieldsOfEntry: Bool {
+    field.map(\.name) == ["key", "value"] && field.map(\.number) == [1, 2] && !field[0].hasTypeName
+      && field.allSatisfy { $0.label == .optional && !$0.hasOneofIndex }
+  }
+}
