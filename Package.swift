@@ -342,6 +342,10 @@ let allTargets: [Target] =
         "Telemetry",
         "Transport", nioCore, logging, tracing, serviceLifecycle, hummingbird,
       ], resources: [.embedInCode("openapi.yaml")], swiftSettings: swiftSettings),
+    .target(
+      name: "Schemas",
+      dependencies: ["Basics", "Telemetry", asyncHTTPClient, nioCore, nioPosix, nioHTTP1, nioSSL, swiftProtobuf],
+      swiftSettings: swiftSettings),
     .systemLibrary(name: "CMalloc"),
     // Settings, membership and wiring.
     .target(
@@ -359,7 +363,7 @@ let allTargets: [Target] =
       dependencies: [
         "Archive", "CommitLog", "KafkaClient", "KubernetesClient", "Mirror", "MirrorMessages", "ProgLogAPI",
         "ProgLogClient", "Certificates", "Authorization",
-        "Telemetry",
+        "KafkaProtocol", "Schemas", "Telemetry",
         "TraceExport", "Basics", nioCore, argumentParser, logging, tracing, hummingbird, yams,
       ],
       // Sources/Logctl/Page/PageFiles.swift serves them.
