@@ -352,20 +352,24 @@ let allTargets: [Target] =
         argumentParser, logging, metrics, tracing, serviceLifecycle, unixSignals, hummingbird, yams, asyncHTTPClient,
         nioHTTP1, nioSSL,
       ], swiftSettings: swiftSettings),
+    // The page of `logctl console`, and the answers to its calls.
+    .target(
+      name: "WebConsole",
+      dependencies: ["Archive", "CommitLog", "ProgLogAPI", "ProgLogClient", nioCore, logging, hummingbird],
+      // Sources/WebConsole/PageFiles.swift serves them.
+      resources: [
+        "console.html", "console.css", "console.js", "api.js", "backups.js", "bytes.js", "changes.js", "cluster.js",
+        "dom.js", "format.js", "groups.js", "history.js", "plot.js", "record.js", "records.js", "scan.js", "table.js",
+        "topics.js", "transactions.js",
+      ].map { .embedInCode("Web/\($0)") }, swiftSettings: swiftSettings),
     .target(
       name: "Logctl",
       dependencies: [
         "Archive", "CommitLog", "KafkaClient", "KubernetesClient", "Mirror", "MirrorMessages", "ProgLogAPI",
         "ProgLogClient", "Certificates", "Authorization",
         "Telemetry",
-        "TraceExport", "Basics", nioCore, argumentParser, logging, tracing, hummingbird, yams,
-      ],
-      // Sources/Logctl/Page/PageFiles.swift serves them.
-      resources: [
-        "console.html", "console.css", "console.js", "api.js", "backups.js", "bytes.js", "changes.js", "cluster.js",
-        "dom.js", "format.js", "groups.js", "history.js", "plot.js", "record.js", "records.js", "scan.js", "table.js",
-        "topics.js", "transactions.js",
-      ].map { .embedInCode("Page/Web/\($0)") }, swiftSettings: swiftSettings),
+        "TraceExport", "Basics", nioCore, argumentParser, logging, tracing, yams, "WebConsole",
+      ], swiftSettings: swiftSettings),
     .target(
       name: "Operator",
       dependencies: [
@@ -489,6 +493,9 @@ let allTargets: [Target] =
         swiftProtobuf,
         grpcCore, grpcTransport, logging, tracing, serviceLifecycle, crypto, cryptoExtras,
       ] + serverTargets, exclude: ["Peers/Golden"],
+      swiftSettings: swiftSettings),
+    .testTarget(
+      name: "WebConsoleTests", dependencies: ["ProgLogAPI", "ProgLogClient", "TestSupport", "WebConsole"],
       swiftSettings: swiftSettings),
     .testTarget(
       name: "LogctlTests",

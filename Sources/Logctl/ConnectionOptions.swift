@@ -55,11 +55,10 @@ struct ConnectionOptions: ParsableArguments {
     try await self.withServers { servers in try await ProgLogClient.withClient(self.configuration(servers), body) }
   }
 
-  /// - Parameter maximumTimeout: waits no longer for an answer, whatever `--timeout` says.
-  func configuration(_ servers: ServerAccess, maximumTimeout: Duration? = nil) -> ClientConfiguration {
+  func configuration(_ servers: ServerAccess) -> ClientConfiguration {
     var configuration = ClientConfiguration(seeds: servers.seeds)
     configuration.security = servers.security
-    configuration.timeout = min(.seconds(self.timeout), maximumTimeout ?? .seconds(self.timeout))
+    configuration.timeout = .seconds(self.timeout)
     configuration.attemptTimeout = min(configuration.attemptTimeout, configuration.timeout)
     configuration.discoveryTimeout = min(Self.discoveryTimeout, configuration.timeout)
     return configuration

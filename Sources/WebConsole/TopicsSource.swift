@@ -118,7 +118,8 @@ struct TopicsSource: Sendable {
 extension TopicsSource.Summary {
   fileprivate init(_ topic: TopicDescription) {
     self.init(
-      name: topic.name, id: topic.id, partitions: topic.partitions.count, records: topic.recordCount,
+      name: topic.name, id: topic.id, partitions: topic.partitions.count,
+      records: topic.partitions.reduce(0) { $0 + UInt64($1.offsets.count) },
       keptBytes: topic.keptBytes, writtenRecords: topic.partitions.reduce(0) { $0 + $1.offsets.upperBound },
       writtenBytes: topic.name == TopicName.log.rawValue ? nil : topic.partitions.reduce(0) { $0 + $1.appendedBytes },
       cleanup: topic.cleanup.policy.rawValue, retentionMilliseconds: topic.retention.age?.wholeMilliseconds,

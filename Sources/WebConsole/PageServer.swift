@@ -1,4 +1,5 @@
 import FoundationEssentials
+import Glibc
 import HTTPTypes
 import Hummingbird
 import Logging
@@ -12,6 +13,7 @@ struct PageServer {
   private static let maximumRequestBytes = 8 << 20
 
   let port: Int
+  let host: any ConsoleHost
   let pageGuard: PageGuard
   let cluster: ClusterMonitor
   let topics: TopicsSource
@@ -33,7 +35,8 @@ struct PageServer {
         onListening("http://127.0.0.1:\(channel.localAddress?.port ?? 0)/\(secret)/")
       }, logger: Logger(label: "logctl") { _ in SwiftLogNoOpLogHandler() })
     do { try await application.run() } catch let error as IOError {
-      throw SystemError(action: "cannot listen on 127.0.0.1:\(self.port)", code: error.errnoCode)
+      let reason = String(cString: strerror(error.errnoCode)).lowercased()
+      throw PageError(.serviceUnavailable, "cannot listen on 127.0.0.1:\(self.port): \(reason)")
     }
   }
 
@@ -64,7 +67,7 @@ struct PageServer {
     _ path: RouterPath, in page: Routes, _ answer: @escaping @Sendable () async throws -> Answer
   ) {
     page.get(path) { request, _ in
-      try await Self.json {
+      try await self.json {
         try self.pageGuard.checkCall(request.head)
         return try await answer()
       }
@@ -77,7 +80,7 @@ struct PageServer {
     _ answer: @escaping @Sendable (Question) async throws -> Answer
   ) {
     page.post(path) { request, _ in
-      try await Self.json {
+      try await self.json {
         try self.pageGuard.checkCall(request.head)
         if isChange { try self.pageGuard.checkChange(request.head) }
         let body: ByteBuffer
@@ -89,10 +92,12 @@ struct PageServer {
     }
   }
 
-  private static func json(_ body: () async throws -> some Encodable) async throws -> Response {
-    do { return self.answer("application/json", try JSONText.line(await body())) } catch {
-      let error = PageError(error)
-      return self.answer("application/json", try JSONText.line(["error": error.message]), status: error.status)
+  private func json(_ body: () async throws -> some Encodable) async throws -> Response {
+    let encoder = JSONEncoder()
+    encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+    do { return Self.answer("application/json", Array(try encoder.encode(await body()))) } catch {
+      let error = PageError(error, host: self.host)
+      return Self.answer("application/json", Array(try encoder.encode(["error": error.message])), status: error.status)
     }
   }
 

@@ -35,8 +35,14 @@ struct GroupsSource: Sendable {
       let partition: UInt32
     }
 
+    struct Member: Encodable, Sendable {
+      let id: String
+      let client: String
+      let host: String
+    }
+
     let state: String
-    let members: [GroupView.Member]
+    let members: [Member]
     var partitions: [Partition]
     var assignments: [Assignment] = []
     /// Why something is not shown.
@@ -63,18 +69,20 @@ struct GroupsSource: Sendable {
   private static let maximumAges = 64
 
   let client: ProgLogClient
+  let host: any ConsoleHost
   private let shared = SharedAnswer<[Summary]>(lifetime: ClusterMonitor.freshness)
 
-  init(client: ProgLogClient) {
+  init(client: ProgLogClient, host: any ConsoleHost) {
     self.client = client
+    self.host = host
   }
 
   func list() async throws -> [Summary] {
     try await self.shared.value {
-      try await self.client.groups().map(GroupView.init).map { group in
+      try await self.client.groups().map { group in
         Summary(
           name: group.name, state: group.state, members: group.members.count,
-          lagByTopic: Dictionary(group.partitions.map { ($0.topic, $0.lag) }, uniquingKeysWith: +))
+          lagByTopic: Dictionary(zip(group.offsets.map(\.topic), self.host.lags(of: group)), uniquingKeysWith: +))
       }
     }
   }
@@ -83,20 +91,20 @@ struct GroupsSource: Sendable {
     guard let group = try await self.client.groups(named: question.name).first else {
       throw PageError(.notFound, "there is no group \"\(question.name)\"")
     }
-    let view = GroupView(group)
-    let partitions = zip(view.partitions, group.offsets).map { shown, entry in
+    let partitions = zip(group.offsets, self.host.lags(of: group)).map { entry, lag in
       Detail.Partition(
-        topic: shown.topic, partition: shown.partition, offset: shown.offset, latest: shown.latest, lag: shown.lag,
+        topic: entry.topic, partition: Int(entry.partition), offset: entry.offset, latest: entry.endOffset, lag: lag,
         lost: entry.startOffset - min(entry.offset, entry.startOffset))
     }
-    var detail = Detail(state: view.state, members: view.members, partitions: partitions)
+    let members = group.members.map { Detail.Member(id: $0.id, client: $0.client, host: $0.host) }
+    var detail = Detail(state: group.state, members: members, partitions: partitions)
     do {
       detail.assignments = try await self.client.assignments(group: question.name).map {
         Detail.Assignment(member: $0.memberID, topic: $0.topic, partition: $0.partition)
       }
-    } catch { detail.notes.append("Assignments are not shown: \(PageError(error).message)") }
+    } catch { detail.notes.append("Assignments are not shown: \(PageError(error, host: self.host).message)") }
     do { try await self.findAges(&detail.partitions) } catch {
-      detail.notes.append("The age of the lag is not shown: \(PageError(error).message)")
+      detail.notes.append("The age of the lag is not shown: \(PageError(error, host: self.host).message)")
     }
     return detail
   }

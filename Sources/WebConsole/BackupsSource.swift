@@ -22,16 +22,18 @@ struct BackupsSource: Sendable {
   private static let freshness = Duration.seconds(30)
 
   let url: String?
+  let host: any ConsoleHost
   private let shared = SharedAnswer<Listing>(lifetime: Self.freshness)
 
-  init(url: String?) {
+  init(url: String?, host: any ConsoleHost) {
     self.url = url
+    self.host = host
   }
 
   func archive() async throws -> Listing {
     guard let url else { return Listing() }
     return try await self.shared.value {
-      let environment: S3Location.Environment = { Environment.process.value($0) }
+      let environment: S3Location.Environment = { self.host.environmentVariable($0) }
       var listing = Listing(url: url)
       try await S3Store.with(S3Location(url, environment), environment: environment) { store in
         listing.periods = ArchiveIndex.all(in: try await store.list("")).flatMap { index in

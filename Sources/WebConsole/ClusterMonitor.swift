@@ -3,13 +3,19 @@ import ProgLogClient
 
 /// The cluster as the caller may see it.
 actor ClusterMonitor {
+  struct Server: Encodable, Sendable {
+    let id: String
+    let address: String
+    let leader: Bool
+  }
+
   struct State: Encodable, Sendable {
     /// The log's name, as the caller gave it.
     var name: String
     var allowsChanges: Bool
-    var cluster: JSONCluster?
+    var cluster: HostValue?
     /// The members as anybody may know them, where the caller may not ask for more.
-    var servers: [JSONServer]?
+    var servers: [Server]?
     /// Why `cluster` is missing, if that is by the access rules.
     var denial: String?
     /// The leader's settings, or another node's if no leader answered.
@@ -37,11 +43,8 @@ actor ClusterMonitor {
   /// A server that is away must not hold up the others' news.
   static let timeout = Duration.seconds(2)
 
-  private let name: String
-  private let allowsChanges: Bool
-  private let servers: ServerAccess
+  private let session: ConsoleSession
   private let client: ProgLogClient
-  private let readPlan: (@Sendable () async throws -> [String])?
 
   private let shared = SharedAnswer<State>(lifetime: ClusterMonitor.freshness)
   private let plan = SharedAnswer<[String]>(lifetime: ClusterMonitor.planFreshness)
@@ -49,25 +52,26 @@ actor ClusterMonitor {
   /// Members that were seen: they answer also when those are gone that the caller named.
   private var seen: [NodeAddress] = []
 
-  init(
-    name: String, allowsChanges: Bool, servers: ServerAccess, client: ProgLogClient,
-    readPlan: (@Sendable () async throws -> [String])?
-  ) {
-    (self.name, self.allowsChanges) = (name, allowsChanges)
-    (self.servers, self.client, self.readPlan) = (servers, client, readPlan)
+  init(session: ConsoleSession, client: ProgLogClient) {
+    self.session = session
+    self.client = client
   }
 
   func state() async throws -> State { try await self.shared.value { await self.ask() } }
 
   private func ask() async -> State {
-    var state = State(name: self.name, allowsChanges: self.allowsChanges)
+    var state = State(name: self.session.name, allowsChanges: self.session.allowsChanges)
     if let denial, .now < denial.until { state.denial = denial.message } else { await self.askMembers(&state) }
     if state.cluster == nil {
-      do { state.servers = try await self.client.servers().map(JSONServer.init) } catch {
-        if state.notes.isEmpty { state.notes.append("The servers are not shown: \(Failure.text(error))") }
+      do {
+        state.servers = try await self.client.servers().map {
+          Server(id: $0.id, address: $0.address, leader: $0.isLeader)
+        }
+      } catch {
+        if state.notes.isEmpty { state.notes.append("The servers are not shown: \(self.session.host.text(of: error))") }
       }
     }
-    if let readPlan {
+    if let readPlan = self.session.readPlan {
       do { state.plan = try await self.plan.value(asking: readPlan) } catch {
         state.notes.append("The operator's plan is not shown: \(error)")
       }
@@ -76,12 +80,14 @@ actor ClusterMonitor {
   }
 
   private func askMembers(_ state: inout State) async {
-    let seeds = self.servers.seeds + self.seen.filter { !self.servers.seeds.contains($0) }
-    let admin = AdminClient(timeout: Self.timeout, connectionTimeout: Self.timeout, security: self.servers.security)
-    let answers = (try? await ClusterSurvey(client: admin).answers(seeds: seeds)) ?? []
-    let reports = answers.compactMap(\.known)
+    let given = self.session.configuration
+    let seeds = given.seeds + self.seen.filter { !given.seeds.contains($0) }
+    let admin = AdminClient(timeout: Self.timeout, connectionTimeout: Self.timeout, security: given.security)
+    guard let survey = try? await self.session.host.survey(seeds: seeds, client: admin) else { return }
+    let reports = survey.reports.compactMap { try? $0.get() }
     if let report = reports.first(where: { $0.state == .leader }) ?? reports.first {
-      (state.cluster, state.settings) = (ClusterView(answers).json, report.settings)
+      state.cluster = survey.status.map(HostValue.init)
+      state.settings = report.settings
       (state.restorableUntil, state.archiveProblem) = (report.restorableUntil, report.archiveProblem)
       (state.remoteBytes, state.borrowedBytes) = (report.remote?.bytes, report.remote?.borrowedBytes)
       state.localBytes = report.remote?.localBytes
@@ -89,7 +95,9 @@ actor ClusterMonitor {
         .reduce(into: []) { if !$0.contains($1) { $0.append($1) } }
       return
     }
-    let errors = answers.compactMap { if case .failure(let error) = $0.report { PageError(error) } else { nil } }
+    let errors = survey.reports.compactMap {
+      if case .failure(let error) = $0 { PageError(error, host: self.session.host) } else { nil }
+    }
     if let denied = errors.first(where: \.isDenial) {
       state.denial = denied.message
       self.denial = (denied.message, .now + Self.denialFreshness)

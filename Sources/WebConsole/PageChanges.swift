@@ -54,6 +54,7 @@ struct PageChanges: Sendable {
 
   let client: ProgLogClient
   let leader: LeaderCall
+  let host: any ConsoleHost
 
   @Sendable func produce(_ new: NewRecord) async throws -> Appended {
     let record = TopicRecord(
@@ -68,15 +69,16 @@ struct PageChanges: Sendable {
     guard let policy = TopicCleanup.Policy(rawValue: new.cleanup) else {
       throw PageError(.badRequest, "the cleanup must be delete, compact or compact,delete")
     }
-    let retention = TopicRetention(
-      age: try new.retentionAge.map(DurationText.duration(argument:)),
-      bytes: try new.retentionBytes.map(ByteCount.bytes(argument:)))
+    let retention: TopicRetention
+    do { retention = try self.host.retention(age: new.retentionAge, bytes: new.retentionBytes) } catch {
+      throw PageError(.badRequest, self.host.text(of: error))
+    }
     let topic = try await self.leader { client, seed in
       try await client.createTopic(
         new.name, partitions: Int(new.partitions), retention: retention, cleanup: TopicCleanup(policy: policy), at: seed
       )
     }
-    return Done(warnings: SettingsChange.unusedSettings(of: topic))
+    return Done(warnings: self.host.unusedSettings(of: topic))
   }
 
   /// Refuses a preview that is out of date: the caller has agreed to what it showed, and to nothing else.

@@ -5,7 +5,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import Logctl
+@testable import WebConsole
 
 @Suite("The console's search") struct RecordSearchTests {
   private static func record(_ offset: UInt64, time: Int64 = 0, key: String = "", value: Data = Data()) -> Log_V2_Record

@@ -1,9 +1,8 @@
-import ArgumentParser
 import HTTPTypes
 import ProgLogClient
 
 /// Why the page does not get what it asked for.
-struct PageError: Error {
+struct PageError: Error, CustomStringConvertible {
   let status: HTTPResponse.Status
   /// For people.
   let message: String
@@ -12,15 +11,14 @@ struct PageError: Error {
     (self.status, self.message) = (status, message)
   }
 
-  init(_ error: any Error) {
+  init(_ error: any Error, host: any ConsoleHost) {
     switch error {
     case let error as PageError: self = error
-    case let error as ValidationError: self.init(.badRequest, error.message)
     case is DecodingError: self.init(.badRequest, "the request is malformed: \(error)")
     case ProgLogError.server(let error), AdminError.failed(.server(let error)):
       self.init(code: error.code, error.message)
     case AdminError.refused(let refusal): self.init(code: refusal.code, refusal.message)
-    default: self.init(.badGateway, Failure.text(error))
+    default: self.init(.badGateway, host.text(of: error))
     }
   }
 
@@ -36,6 +34,8 @@ struct PageError: Error {
     default: self.init(.badGateway, message)
     }
   }
+
+  var description: String { self.message }
 
   /// The access rules do not let the caller.
   var isDenial: Bool { self.status == .forbidden }

@@ -1,5 +1,7 @@
 import ArgumentParser
+import ProgLogAPI
 import ProgLogClient
+import WebConsole
 
 /// Shows the cluster in a browser.
 struct ConsoleCommand: AsyncParsableCommand {
@@ -19,11 +21,6 @@ struct ConsoleCommand: AsyncParsableCommand {
         logctl console --context production --port 8090
         logctl console --archive-url s3://backups/orders backups
       """)
-
-  /// For an answer about the cluster: a page that waits longer shows what was.
-  private static let statusTimeout = Duration.seconds(3)
-  /// The flow-control window, which limits the bytes that a server sends on a stream that a search no longer needs.
-  private static let windowBytes = 1 << 20
 
   @Argument(help: ArgumentHelp("The view to open, such as groups/billing. Default: the topics.", valueName: "view"))
   var view: String?
@@ -52,38 +49,38 @@ struct ConsoleCommand: AsyncParsableCommand {
 
   func run() async throws {
     try await self.connection.withServers { servers in
-      var configuration = self.connection.configuration(servers)
-      configuration.windowBytes = Self.windowBytes
-      try await Interruption.stopping { [configuration] in
-        try await ProgLogClient.withClient(self.connection.configuration(servers, maximumTimeout: Self.statusTimeout)) {
-          statusClient in
-          try await ProgLogClient.withClient(configuration) { client in
-            // Who closed the output has the address, or wants none.
-            try await self.server(servers, client: client, statusClient: statusClient).run { address in
-              try? Console.say(address + (self.view.map { "#/\($0)" } ?? ""))
-            }
-          }
-        }
+      let kubernetes = self.connection.kubernetes
+      var session = ConsoleSession(
+        name: kubernetes.kube?.description ?? self.connection.context ?? servers.seeds[0].description,
+        configuration: self.connection.configuration(servers), host: CommandLineHost())
+      session.port = self.port
+      session.allowsChanges = self.allowChanges
+      session.archiveURL = self.archiveUrl
+      session.readPlan = kubernetes.kube == nil ? nil : kubernetes.readPlan
+      try await Interruption.stopping { [session] in
+        // Who closed the output has the address, or wants none.
+        try await session.run { address in try? Console.say(address + (self.view.map { "#/\($0)" } ?? "")) }
       }
     }
   }
+}
 
-  /// - Parameter statusClient: gives up after ``statusTimeout``.
-  private func server(_ servers: ServerAccess, client: ProgLogClient, statusClient: ProgLogClient) -> PageServer {
-    let kubernetes = self.connection.kubernetes
-    let leader = LeaderCall(
-      seeds: servers.seeds, timeout: .seconds(self.connection.timeout), security: servers.security)
-    return PageServer(
-      port: Int(self.port), pageGuard: PageGuard(allowsChanges: self.allowChanges),
-      cluster: ClusterMonitor(
-        name: kubernetes.kube?.description ?? self.connection.context ?? servers.seeds[0].description,
-        allowsChanges: self.allowChanges, servers: servers, client: statusClient,
-        readPlan: kubernetes.kube == nil ? nil : kubernetes.readPlan),
-      topics: TopicsSource(client: client, security: servers.security), groups: GroupsSource(client: client),
-      backups: BackupsSource(url: self.archiveUrl),
-      search: RecordSearch {
-        try await client.fetch(topic: $0, partition: $1, offsets: $2, bytes: RecordSearch.fetchBytes)
-      },
-      changes: PageChanges(client: client, leader: leader))
+/// Lends the page what the other commands use.
+private struct CommandLineHost: ConsoleHost {
+  func text(of error: any Error) -> String { Failure.text(error) }
+
+  func environmentVariable(_ name: String) -> String? { Environment.process.value(name) }
+
+  func survey(seeds: [NodeAddress], client: AdminClient) async throws -> Survey {
+    let answers = try await ClusterSurvey(client: client).answers(seeds: seeds)
+    return (answers.map(\.report), answers.contains { $0.known != nil } ? ClusterView(answers).json : nil)
   }
+
+  func lags(of group: Proglog_Admin_V1_Group) -> [UInt64] { GroupView(group).partitions.map(\.lag) }
+
+  func retention(age: String?, bytes: String?) throws -> TopicRetention {
+    try TopicRetention(age: age.map(DurationText.duration(argument:)), bytes: bytes.map(ByteCount.bytes(argument:)))
+  }
+
+  func unusedSettings(of topic: TopicDescription) -> [String] { SettingsChange.unusedSettings(of: topic) }
 }

@@ -1,0 +1,25 @@
+package import ProgLogAPI
+package import ProgLogClient
+
+/// The rules and words of the command line. The page borrows them, so that both say the same about a cluster.
+package protocol ConsoleHost: Sendable {
+  /// Each node's own report, and what `logctl cluster status --format json` makes of them if there are any.
+  typealias Survey = (reports: [Result<NodeReport, AdminError>], status: (any Encodable & Sendable)?)
+
+  func text(of error: any Error) -> String
+  func environmentVariable(_ name: String) -> String?
+  func survey(seeds: [NodeAddress], client: AdminClient) async throws -> Survey
+  /// One for each of the group's offsets.
+  func lags(of group: Proglog_Admin_V1_Group) -> [UInt64]
+  /// Reads what people write, such as `7d` and `10GiB`.
+  func retention(age: String?, bytes: String?) throws -> TopicRetention
+  /// A sentence for each setting that has no effect.
+  func unusedSettings(of topic: TopicDescription) -> [String]
+}
+
+/// A value of the host that the page gets as it is.
+struct HostValue: Encodable, Sendable {
+  let value: any Encodable & Sendable
+
+  func encode(to encoder: any Encoder) throws { try self.value.encode(to: encoder) }
+}

@@ -1,0 +1,58 @@
+package import ProgLogClient
+
+/// One run of the console: its settings, and its connections to the cluster.
+package struct ConsoleSession: Sendable {
+  /// For an answer about the cluster: a page that waits longer shows what was.
+  private static let statusTimeout = Duration.seconds(3)
+  /// The flow-control window, which limits the bytes that a server sends on a stream that a search no longer needs.
+  private static let windowBytes = 1 << 20
+
+  /// 0: any free one.
+  package var port: UInt16 = 0
+  package var allowsChanges = false
+  package var archiveURL: String?
+  /// Reads the operator's next steps.
+  package var readPlan: (@Sendable () async throws -> [String])?
+
+  let name: String
+  let configuration: ClientConfiguration
+  let host: any ConsoleHost
+
+  /// - Parameter name: the cluster's name, as the caller gave it.
+  package init(name: String, configuration: ClientConfiguration, host: any ConsoleHost) {
+    self.name = name
+    self.configuration = configuration
+    self.host = host
+  }
+
+  /// Serves the page until the task is cancelled.
+  ///
+  /// - Parameter onListening: told the page's address.
+  package func run(onListening: @escaping @Sendable (String) -> Void) async throws {
+    var patient = self.configuration
+    patient.windowBytes = Self.windowBytes
+    var hasty = self.configuration
+    hasty.timeout = min(hasty.timeout, Self.statusTimeout)
+    hasty.attemptTimeout = min(hasty.attemptTimeout, hasty.timeout)
+    try await ProgLogClient.withClient(hasty) { [patient] statusClient in
+      try await ProgLogClient.withClient(patient) { client in
+        try await self.server(client: client, statusClient: statusClient).run(onListening: onListening)
+      }
+    }
+  }
+
+  /// - Parameter statusClient: gives up after ``statusTimeout``.
+  private func server(client: ProgLogClient, statusClient: ProgLogClient) -> PageServer {
+    let security = self.configuration.security
+    let leader = LeaderCall(seeds: self.configuration.seeds, timeout: self.configuration.timeout, security: security)
+    return PageServer(
+      port: Int(self.port), host: self.host, pageGuard: PageGuard(allowsChanges: self.allowsChanges),
+      cluster: ClusterMonitor(session: self, client: statusClient),
+      topics: TopicsSource(client: client, security: security), groups: GroupsSource(client: client, host: self.host),
+      backups: BackupsSource(url: self.archiveURL, host: self.host),
+      search: RecordSearch {
+        try await client.fetch(topic: $0, partition: $1, offsets: $2, bytes: RecordSearch.fetchBytes)
+      },
+      changes: PageChanges(client: client, leader: leader, host: self.host))
+  }
+}
