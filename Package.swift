@@ -359,12 +359,16 @@ let allTargets: [Target] =
     // The page of `logctl console`, and the answers to its calls.
     .target(
       name: "WebConsole",
-      dependencies: ["Archive", "CommitLog", "ProgLogAPI", "ProgLogClient", nioCore, logging, hummingbird],
+      dependencies: [
+        "Archive", "CommitLog", "MirrorMessages", "ProgLogAPI", "ProgLogClient", "Schemas", nioCore, logging,
+        hummingbird,
+      ],
       // Sources/WebConsole/PageFiles.swift serves them.
       resources: [
-        "console.html", "console.css", "console.js", "api.js", "backups.js", "bytes.js", "changes.js", "cluster.js",
-        "dom.js", "format.js", "groups.js", "history.js", "plot.js", "record.js", "records.js", "scan.js", "table.js",
-        "topics.js", "transactions.js",
+        "console.html", "console.css", "access.js", "api.js", "backups.js", "bytes.js", "changes.js", "cluster.js",
+        "console.js", "deleted.js", "dom.js", "download.js", "format.js", "forms.js", "groups.js", "history.js",
+        "mirrors.js", "plot.js", "produce.js", "record.js", "records.js", "scan.js", "settings.js", "table.js",
+        "topics.js", "transactions.js", "trend.js",
       ].map { .embedInCode("Web/\($0)") }, swiftSettings: swiftSettings),
     .target(
       name: "Logctl",
@@ -499,7 +503,7 @@ let allTargets: [Target] =
       ] + serverTargets, exclude: ["Peers/Golden"],
       swiftSettings: swiftSettings),
     .testTarget(
-      name: "WebConsoleTests", dependencies: ["ProgLogAPI", "ProgLogClient", "TestSupport", "WebConsole"],
+      name: "WebConsoleTests", dependencies: ["ProgLogAPI", "ProgLogClient", "Schemas", "TestSupport", "WebConsole"],
       swiftSettings: swiftSettings),
     .testTarget(
       name: "LogctlTests",

@@ -1,6 +1,7 @@
 import ArgumentParser
 import ProgLogAPI
 import ProgLogClient
+import Schemas
 import WebConsole
 
 /// Shows the cluster in a browser.
@@ -17,6 +18,7 @@ struct ConsoleCommand: AsyncParsableCommand {
       Examples:
         logctl console
         logctl console 'topics/orders?key=customer-7'
+        logctl console --registry http://localhost:8081 'topics/orders?text=id=7'
         logctl console --kube default/log --allow-changes
         logctl console --context production --port 8090
         logctl console --archive-url s3://backups/orders backups
@@ -28,7 +30,8 @@ struct ConsoleCommand: AsyncParsableCommand {
   @Option(help: ArgumentHelp("The page's port. Default: any free port.", valueName: "port"))
   var port: UInt16 = 0
 
-  @Flag(help: "Let the page produce records, create topics and reset groups, as far as your permissions go.")
+  @Flag(
+    help: "Let the page produce records, create and restore topics, and reset groups, as far as your permissions go.")
   var allowChanges = false
 
   @Option(
@@ -36,15 +39,19 @@ struct ConsoleCommand: AsyncParsableCommand {
       "Also list the backups in this archive, s3://BUCKET/FOLDER, as 'logctl backup list' does.", valueName: "url"))
   var archiveUrl: String?
 
+  @OptionGroup var schemas: SchemaOptions
   @OptionGroup var connection: ConnectionOptions
 
   func validate() throws {
-    guard let view, view.wholeMatch(of: /(topics|groups|transactions|backups|cluster)([\/?][!-~]*)?/) == nil else {
+    try self.schemas.validate(topic: logTopic, format: .json)
+    guard let view,
+      view.wholeMatch(of: /(topics|groups|transactions|access|mirrors|deleted|backups|cluster)([\/?][!-~]*)?/) == nil
+    else {
       return
     }
     throw ValidationError(
       "'\(view)' is not a view: copy one from the page's Share button, or write topics, topics/NAME, groups, "
-        + "groups/NAME, transactions, backups or cluster")
+        + "groups/NAME, transactions, access, mirrors, deleted, backups or cluster")
   }
 
   func run() async throws {
@@ -57,10 +64,24 @@ struct ConsoleCommand: AsyncParsableCommand {
       session.allowsChanges = self.allowChanges
       session.archiveURL = self.archiveUrl
       session.readPlan = kubernetes.kube == nil ? nil : kubernetes.readPlan
+      session.registry = try self.schemas.registry.settings(for: self.connection).map { try SchemaRegistry($0) }
+      session.keyDecoder = try self.decoder(of: .key, registry: session.registry)
+      session.valueDecoder = try self.decoder(of: .value, registry: session.registry)
       try await Interruption.stopping { [session] in
         // Who closed the output has the address, or wants none.
         try await session.run { address in try? Console.say(address + (self.view.map { "#/\($0)" } ?? "")) }
       }
+    }
+  }
+
+  /// nil: the options leave it to the page.
+  private func decoder(of part: RecordPart, registry: SchemaRegistry?) throws -> PayloadDecoder? {
+    switch self.schemas[part].encoding {
+    case .bytes: .plain
+    case .int32: .int32
+    case .int64: .int64
+    case .registry where registry == nil: throw SchemaOptions.missingRegistry
+    case .registry, nil: try self.schemas.schema(of: part).map(PayloadDecoder.schema)
     }
   }
 }
@@ -83,4 +104,14 @@ private struct CommandLineHost: ConsoleHost {
   }
 
   func unusedSettings(of topic: TopicDescription) -> [String] { SettingsChange.unusedSettings(of: topic) }
+
+  func view(of acl: AdminClient.ACL) -> any Encodable & Sendable { ACLView(acl) }
+
+  func silence(ofCopier mirror: Proglog_Admin_V1_DescribeMirrorResponse) -> [String] {
+    MirrorStatusCommand.silence(mirror) ?? []
+  }
+
+  func jsonLine(of record: ConsumedRecord, key: Decoding, value: Decoding) throws -> String {
+    String(decoding: try DecodedRecord(parts: [.key: key, .value: value]).jsonLine(of: record), as: UTF8.self)
+  }
 }

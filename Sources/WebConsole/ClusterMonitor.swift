@@ -13,6 +13,7 @@ actor ClusterMonitor {
     /// The log's name, as the caller gave it.
     var name: String
     var allowsChanges: Bool
+    var schemas: RecordCodecs.State
     var cluster: HostValue?
     /// The members as anybody may know them, where the caller may not ask for more.
     var servers: [Server]?
@@ -60,7 +61,8 @@ actor ClusterMonitor {
   func state() async throws -> State { try await self.shared.value { await self.ask() } }
 
   private func ask() async -> State {
-    var state = State(name: self.session.name, allowsChanges: self.session.allowsChanges)
+    var state = State(
+      name: self.session.name, allowsChanges: self.session.allowsChanges, schemas: self.session.codecs.state)
     if let denial, .now < denial.until { state.denial = denial.message } else { await self.askMembers(&state) }
     if state.cluster == nil {
       do {

@@ -1,5 +1,6 @@
 package import ProgLogAPI
 package import ProgLogClient
+package import Schemas
 
 /// The rules and words of the command line. The page borrows them, so that both say the same about a cluster.
 package protocol ConsoleHost: Sendable {
@@ -15,6 +16,12 @@ package protocol ConsoleHost: Sendable {
   func retention(age: String?, bytes: String?) throws -> TopicRetention
   /// A sentence for each setting that has no effect.
   func unusedSettings(of topic: TopicDescription) -> [String]
+  /// An ACL as `logctl acl list --format json` prints it.
+  func view(of acl: AdminClient.ACL) -> any Encodable & Sendable
+  /// A sentence if no copier has reported lately.
+  func silence(ofCopier mirror: Proglog_Admin_V1_DescribeMirrorResponse) -> [String]
+  /// A record as `logctl consume --format json` prints it, with the end of the line.
+  func jsonLine(of record: ConsumedRecord, key: Decoding, value: Decoding) throws -> String
 }
 
 /// A value of the host that the page gets as it is.

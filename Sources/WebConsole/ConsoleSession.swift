@@ -1,4 +1,5 @@
 package import ProgLogClient
+package import Schemas
 
 /// One run of the console: its settings, and its connections to the cluster.
 package struct ConsoleSession: Sendable {
@@ -11,6 +12,10 @@ package struct ConsoleSession: Sendable {
   package var port: UInt16 = 0
   package var allowsChanges = false
   package var archiveURL: String?
+  package var registry: SchemaRegistry?
+  /// These take the place of the registry, in every topic.
+  package var keyDecoder: PayloadDecoder?
+  package var valueDecoder: PayloadDecoder?
   /// Reads the operator's next steps.
   package var readPlan: (@Sendable () async throws -> [String])?
 
@@ -23,6 +28,10 @@ package struct ConsoleSession: Sendable {
     self.name = name
     self.configuration = configuration
     self.host = host
+  }
+
+  var codecs: RecordCodecs {
+    RecordCodecs(registry: self.registry, keyDecoder: self.keyDecoder, valueDecoder: self.valueDecoder)
   }
 
   /// Serves the page until the task is cancelled.
@@ -45,14 +54,19 @@ package struct ConsoleSession: Sendable {
   private func server(client: ProgLogClient, statusClient: ProgLogClient) -> PageServer {
     let security = self.configuration.security
     let leader = LeaderCall(seeds: self.configuration.seeds, timeout: self.configuration.timeout, security: security)
+    let topics = TopicsSource(client: client, leader: leader)
+    let fetch: RecordSearch.Fetch = {
+      try await client.fetch(topic: $0, partition: $1, offsets: $2, bytes: RecordSearch.fetchBytes)
+    }
     return PageServer(
       port: Int(self.port), host: self.host, pageGuard: PageGuard(allowsChanges: self.allowsChanges),
       cluster: ClusterMonitor(session: self, client: statusClient),
-      topics: TopicsSource(client: client, security: security), groups: GroupsSource(client: client, host: self.host),
+      topics: topics, groups: GroupsSource(client: client, host: self.host),
       backups: BackupsSource(url: self.archiveURL, host: self.host),
-      search: RecordSearch {
-        try await client.fetch(topic: $0, partition: $1, offsets: $2, bytes: RecordSearch.fetchBytes)
-      },
-      changes: PageChanges(client: client, leader: leader, host: self.host))
+      access: AccessSource(leader: leader, host: self.host),
+      mirrors: MirrorsSource(leader: leader, topics: topics, host: self.host),
+      search: RecordSearch(fetch: fetch, codecs: self.codecs),
+      export: RecordExport(fetch: fetch, codecs: self.codecs, jsonLine: self.host.jsonLine),
+      changes: PageChanges(client: client, leader: leader, host: self.host, codecs: self.codecs))
   }
 }

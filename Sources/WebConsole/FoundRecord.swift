@@ -1,52 +1,45 @@
 import FoundationEssentials
-import Glibc
 import ProgLogAPI
-
-/// Which records a search wants. It compares bytes, so capitals count.
-struct RecordFilter: Decodable, Sendable {
-  /// The whole key.
-  var key: Data?
-  /// A part of the key, of the value, or of a header's name or value.
-  var text: Data?
-
-  var isEmpty: Bool { self.key == nil && self.text == nil }
-
-  func matches(_ record: Log_V2_Record) -> Bool {
-    if let key, !record.hasKey || record.key != key { return false }
-    guard let text else { return true }
-    return record.value.has(text) || record.key.has(text)
-      || record.headers.contains { $0.value.has(text) || Data($0.name.utf8).has(text) }
-  }
-}
-
-extension Data {
-  /// By the C library, whose `memchr` takes many bytes at a time: a search spends most of its time here.
-  fileprivate func has(_ part: Data) -> Bool {
-    self.withUnsafeBytes { all in
-      part.withUnsafeBytes { part in
-        guard let first = part.first, let wanted = part.baseAddress else { return true }
-        guard all.count >= part.count, var next = all.baseAddress else { return false }
-        let end = next + (all.count - part.count + 1)
-        while next < end, let hit = memchr(next, Int32(first), end - next) {
-          if memcmp(hit, wanted, part.count) == 0 { return true }
-          next = UnsafeRawPointer(hit) + 1
-        }
-        return false
-      }
-    }
-  }
-}
+import Schemas
 
 /// A record as the page gets it. Bytes travel in Base64; the page decides whether they are text.
 struct FoundRecord: Encodable, Sendable {
+  struct Decoded: Encodable, Sendable {
+    /// As text, because JavaScript's numbers have only 53 bits.
+    let json: String
+    let isCut: Bool
+    let schemaID: Int32?
+    /// `nil`: a plain number.
+    let format: String?
+    let name: String?
+
+    init(_ value: DecodedValue, keeping count: Int) {
+      let text = value.json.text
+      self.json = text.utf8.count <= count ? text : String(text.unicodeScalars.prefix(count))
+      self.isCut = self.json.utf8.count < text.utf8.count
+      self.schemaID = value.schemaID
+      self.format = value.format?.rawValue
+      self.name = value.name
+    }
+  }
+
   struct Bytes: Encodable, Sendable {
     /// All of them, or the first ones.
     let base64: Data
     let size: Int
+    var decoded: Decoded?
+    /// Why they could not be decoded.
+    var problem: String?
 
-    init(_ bytes: Data, keeping count: Int = .max) {
+    init(_ bytes: Data, _ decoding: Decoding = .plain, keeping count: Int = .max) {
       // A slice would keep all bytes in memory.
-      (self.base64, self.size) = (bytes.count <= count ? bytes : Data(Array(bytes.prefix(count))), bytes.count)
+      self.base64 = bytes.count <= count ? bytes : Data(Array(bytes.prefix(count)))
+      self.size = bytes.count
+      switch decoding {
+      case .plain: break
+      case .decoded(let value): self.decoded = Decoded(value, keeping: count)
+      case .undecodable(let reason): self.problem = reason
+      }
     }
   }
 
@@ -67,11 +60,11 @@ struct FoundRecord: Encodable, Sendable {
   /// Only of a whole record.
   let headers: [Header]?
 
-  init(_ record: Log_V2_Record, in partition: UInt32, isWhole: Bool) {
+  init(_ record: Log_V2_Record, in partition: UInt32, isWhole: Bool, codecs: RecordCodecs) async {
     let count = isWhole ? .max : Self.previewBytes
     (self.partition, self.offset, self.timestamp) = (partition, record.offset, record.timestampMilliseconds)
-    self.key = record.hasKey ? Bytes(record.key, keeping: count) : nil
-    self.value = record.hasValue ? Bytes(record.value, keeping: count) : nil
+    self.key = record.hasKey ? Bytes(record.key, await codecs.decode(key: record.key), keeping: count) : nil
+    self.value = record.hasValue ? Bytes(record.value, await codecs.decode(value: record.value), keeping: count) : nil
     self.headers =
       isWhole ? record.headers.map { Header(name: $0.name, value: $0.hasValue ? Bytes($0.value) : nil) } : nil
   }

@@ -7,7 +7,7 @@ struct PageChanges: Sendable {
   struct NewRecord: Decodable, Sendable {
     struct Header: Decodable, Sendable {
       let name: String
-      let value: Data
+      let value: Data?
     }
 
     let topic: String
@@ -17,6 +17,9 @@ struct PageChanges: Sendable {
     /// `nil`: the key is deleted.
     let value: Data?
     let headers: [Header]
+    /// With one of these, the key or the value is JSON that is yet to be encoded.
+    let keyEncoding: RecordCodecs.Encoding?
+    let valueEncoding: RecordCodecs.Encoding?
   }
 
   struct Appended: Encodable, Sendable {
@@ -47,6 +50,12 @@ struct PageChanges: Sendable {
     let moves: [Move]
   }
 
+  struct Undeletion: Decodable, Sendable {
+    let name: String
+    let id: String
+    let newName: String
+  }
+
   struct Done: Encodable, Sendable {
     /// Consequences that the caller may not expect.
     var warnings: [String] = []
@@ -55,11 +64,13 @@ struct PageChanges: Sendable {
   let client: ProgLogClient
   let leader: LeaderCall
   let host: any ConsoleHost
+  let codecs: RecordCodecs
 
   @Sendable func produce(_ new: NewRecord) async throws -> Appended {
     let record = TopicRecord(
-      key: new.key.map(Array.init), value: new.value.map(Array.init),
-      headers: new.headers.map { TopicRecord.Header(name: $0.name, value: Array($0.value)) })
+      key: try await self.codecs.encode(new.key, by: new.keyEncoding, isKey: true),
+      value: try await self.codecs.encode(new.value, by: new.valueEncoding, isKey: false),
+      headers: new.headers.map { TopicRecord.Header(name: $0.name, value: $0.value.map(Array.init)) })
     let appended = try await self.client.produce(record, to: new.topic, partition: new.partition.map(Int.init))
     return Appended(partition: appended.partition, offset: appended.offset)
   }
@@ -79,6 +90,12 @@ struct PageChanges: Sendable {
       )
     }
     return Done(warnings: self.host.unusedSettings(of: topic))
+  }
+
+  @Sendable func undeleteTopic(_ topic: Undeletion) async throws -> Done {
+    let newName = topic.newName == topic.name ? nil : topic.newName
+    _ = try await self.leader { try await $0.undeleteTopic(topic.name, id: topic.id, as: newName, at: $1) }
+    return Done()
   }
 
   /// Refuses a preview that is out of date: the caller has agreed to what it showed, and to nothing else.

@@ -19,7 +19,10 @@ struct PageServer {
   let topics: TopicsSource
   let groups: GroupsSource
   let backups: BackupsSource
+  let access: AccessSource
+  let mirrors: MirrorsSource
   let search: RecordSearch
+  let export: RecordExport
   let changes: PageChanges
   /// 128 bits of the system's randomness, in hexadecimal.
   let secret = (0..<2).map { _ in String(UInt64.random(in: 1 << 60 ... .max), radix: 16) }.joined()
@@ -53,12 +56,23 @@ struct PageServer {
     self.get("groups", in: page) { try await self.groups.list() }
     self.get("transactions", in: page) { try await self.groups.transactions() }
     self.get("backups", in: page) { try await self.backups.archive() }
+    self.get("deleted-topics", in: page) { try await self.topics.deleted() }
+    self.get("users", in: page) { try await self.access.users() }
+    self.get("acls", in: page) { try await self.access.acls() }
+    self.get("quotas", in: page) { try await self.access.quotas() }
+    self.get("mirrors", in: page) { try await self.mirrors.list() }
+    self.get("subjects", in: page) { try await self.search.codecs.subjects() }
     self.post("topic", in: page, self.topics.detail)
     self.post("offsets", in: page, self.topics.offsets)
     self.post("group", in: page, self.groups.detail)
     self.post("records", in: page, self.search.step)
+    self.post("export", in: page, self.export.piece)
+    self.post("settings", in: page, self.topics.settings)
+    self.post("check-access", in: page, self.access.check)
+    self.post("mirror", in: page, self.mirrors.detail)
     self.post("produce", in: page, isChange: true, self.changes.produce)
     self.post("create-topic", in: page, isChange: true, self.changes.createTopic)
+    self.post("undelete-topic", in: page, isChange: true, self.changes.undeleteTopic)
     self.post("reset-group", in: page, isChange: true, self.changes.resetGroup)
     return router
   }

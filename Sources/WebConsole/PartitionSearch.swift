@@ -14,11 +14,16 @@ struct PartitionSearch: Sendable {
   private(set) var span: RecordSearch.Span
   /// In the order of the search.
   private(set) var found: [FoundRecord] = []
+  private(set) var matcher: RecordMatcher
+  private let codecs: RecordCodecs
   private let query: RecordSearch.Query
   private var window: UInt64
 
-  init(_ span: RecordSearch.Span, _ query: RecordSearch.Query) {
-    (self.span, self.query) = (span, query)
+  init(_ span: RecordSearch.Span, _ query: RecordSearch.Query, codecs: RecordCodecs) {
+    self.span = span
+    self.query = query
+    self.codecs = codecs.with(numericKeys: query.hasNumericKeys)
+    self.matcher = RecordMatcher(query.filter, codecs: self.codecs)
     let first = UInt64(query.limit) * (query.filter.isEmpty ? 1 : Self.windowFactor)
     self.window = min(max(span.window ?? first, 1), Self.largestWindow)
   }
@@ -48,7 +53,7 @@ struct PartitionSearch: Sendable {
     let count = min(self.span.end - self.span.start, self.query.filter.isEmpty ? UInt64(self.missing) : .max)
     let read = try await self.read(self.span.start..<self.span.start + count, fetch)
     let taken = read.matches.prefix(self.missing)
-    self.found += taken.map { FoundRecord($0, in: self.span.partition, isWhole: self.query.isWhole) }
+    for record in taken { self.found.append(await self.shown(record)) }
     self.span.start = read.matches.dropFirst(taken.count).first?.offset ?? read.next
   }
 
@@ -60,9 +65,7 @@ struct PartitionSearch: Sendable {
       guard bytes <= Self.largestWindowBytes else { return self.window = max(1, size / Self.windowFactor) }
       let read = try await self.read(next..<self.span.end, fetch)
       (next, bytes) = (read.next, bytes + read.bytes)
-      newest += read.matches.suffix(self.missing).map {
-        FoundRecord($0, in: self.span.partition, isWhole: self.query.isWhole)
-      }
+      for record in read.matches.suffix(self.missing) { newest.append(await self.shown(record)) }
       newest = newest.suffix(self.missing)
     }
     // Older matches of this window may have been dropped.
@@ -74,15 +77,19 @@ struct PartitionSearch: Sendable {
     }
   }
 
+  private func shown(_ record: Log_V2_Record) async -> FoundRecord {
+    await FoundRecord(record, in: self.span.partition, isWhole: self.query.isWhole, codecs: self.codecs)
+  }
+
   /// One fetch. `next` is behind the first of the offsets, and at most at their end.
-  private func read(
+  private mutating func read(
     _ offsets: Range<UInt64>, _ fetch: RecordSearch.Fetch
   ) async throws -> (matches: [Log_V2_Record], next: UInt64, bytes: Int) {
     let answer = try await fetch(self.query.topic, self.span.partition, offsets)
     var (matches, bytes) = ([Log_V2_Record](), 0)
     for record in answer.records where record.offset < offsets.upperBound {
       bytes += record.contentBytes
-      if self.query.filter.matches(record) { matches.append(record) }
+      if await self.matcher.matches(record) { matches.append(record) }
     }
     // An answer that does not get on is at the partition's end, or at an open transaction.
     let isAtEnd = answer.nextOffset <= offsets.lowerBound

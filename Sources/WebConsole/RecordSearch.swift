@@ -32,11 +32,14 @@ struct RecordSearch: Sendable {
     var filter = RecordFilter()
     /// One record with all its bytes, instead of the beginnings of many.
     var isWhole = false
+    var hasNumericKeys = false
   }
 
   struct Step: Encodable, Sendable {
     var records: [FoundRecord]
     var spans: [Span]
+    /// Why the fields of some record could not be searched.
+    var undecodedReason: String?
   }
 
   /// Records from the start of the offsets on.
@@ -50,6 +53,7 @@ struct RecordSearch: Sendable {
   static let width = 8
 
   let fetch: Fetch
+  var codecs = RecordCodecs()
   /// A partition is read for this long, and a step with a filter begins no partition later.
   var time = Duration.milliseconds(500)
 
@@ -62,19 +66,21 @@ struct RecordSearch: Sendable {
     let deadline = ContinuousClock.now + self.time
     var waiting = query.spans.filter { !$0.isEmpty }[...]
     var merge = RecordMerge(order: query.order, limit: query.limit)
+    var undecodedReason: String?
     try await withThrowingTaskGroup(of: PartitionSearch.self) { group in
       func begin(_ span: Span) {
-        group.addTask { try await PartitionSearch(span, query).run(for: self.time, self.fetch) }
+        group.addTask { try await PartitionSearch(span, query, codecs: self.codecs).run(for: self.time, self.fetch) }
       }
       for _ in 0..<Self.width { waiting.popFirst().map(begin) }
       while let search = try await group.next() {
         merge.add(search.found, leaving: search.span)
+        undecodedReason = undecodedReason ?? search.matcher.undecodedReason
         // Without a filter any partition may have the first record, and each is quickly read.
         if query.filter.isEmpty || .now < deadline { waiting.popFirst().map(begin) }
       }
     }
     // Those that had no turn come first in the next step.
-    return Step(records: merge.records, spans: Array(waiting) + merge.spans)
+    return Step(records: merge.records, spans: Array(waiting) + merge.spans, undecodedReason: undecodedReason)
   }
 }
 

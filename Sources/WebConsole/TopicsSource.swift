@@ -23,6 +23,16 @@ struct TopicsSource: Sendable {
     let maximumLagMilliseconds: Int64?
     let tombstoneMilliseconds: Int64?
     let owner: String?
+    /// The mirror that alone may write to it.
+    let mirror: String?
+  }
+
+  struct Deleted: Encodable, Sendable {
+    let name: String
+    let id: String
+    let partitions: Int
+    let deletedMilliseconds: Int64
+    let remainingMilliseconds: Int64
   }
 
   struct Question: Decodable, Sendable {
@@ -63,11 +73,12 @@ struct TopicsSource: Sendable {
   }
 
   let client: ProgLogClient
-  let security: ClientSecurity
+  let leader: LeaderCall
   private let shared = SharedAnswer<[Summary]>(lifetime: ClusterMonitor.freshness)
 
-  init(client: ProgLogClient, security: ClientSecurity) {
-    (self.client, self.security) = (client, security)
+  init(client: ProgLogClient, leader: LeaderCall) {
+    self.client = client
+    self.leader = leader
   }
 
   func list() async throws -> [Summary] {
@@ -85,10 +96,23 @@ struct TopicsSource: Sendable {
     return Detail(summary: Summary(topic), partitions: partitions, sent: await sent)
   }
 
+  @Sendable func settings(_ question: Question) async throws -> [TopicSetting] {
+    // An earlier release tells none, and the page then shows those of the summary.
+    try await self.leader { try await $0.settings(ofTopic: question.name, at: $1) } ?? []
+  }
+
+  func deleted() async throws -> [Deleted] {
+    try await self.leader { try await $0.deletedTopics(at: $1) }.map {
+      Deleted(
+        name: $0.name, id: $0.id, partitions: $0.partitions, deletedMilliseconds: $0.deletedMilliseconds,
+        remainingMilliseconds: $0.remaining.wholeMilliseconds)
+    }
+  }
+
   /// Any server serves reads, and counts only its own.
   private func sent(of topic: String) async throws -> [String: Detail.Sent]? {
     let admin = AdminClient(
-      timeout: ClusterMonitor.timeout, connectionTimeout: ClusterMonitor.timeout, security: self.security)
+      timeout: ClusterMonitor.timeout, connectionTimeout: ClusterMonitor.timeout, security: self.leader.security)
     let servers = try await self.client.servers()
     let counts = try await servers.concurrentMap { server in
       try await admin.topics([topic], withUsage: true, at: NodeAddress(parsing: server.address)).first?.traffic
@@ -125,6 +149,6 @@ extension TopicsSource.Summary {
       cleanup: topic.cleanup.policy.rawValue, retentionMilliseconds: topic.retention.age?.wholeMilliseconds,
       retentionBytes: topic.retention.bytes, minimumLagMilliseconds: topic.cleanup.minimumLag?.wholeMilliseconds,
       maximumLagMilliseconds: topic.cleanup.maximumLag?.wholeMilliseconds,
-      tombstoneMilliseconds: topic.cleanup.tombstoneAge?.wholeMilliseconds, owner: topic.owner)
+      tombstoneMilliseconds: topic.cleanup.tombstoneAge?.wholeMilliseconds, owner: topic.owner, mirror: topic.mirror)
   }
 }

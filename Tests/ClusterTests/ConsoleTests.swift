@@ -61,7 +61,11 @@ import Testing
   func `It works in a browser, with the caller's own rights`() async throws {
     async let archive = S3Server(isFaulty: false)
     let security = try await ClusterSecurity()
-    try "p, ann, shop.data, consume\np, ann, shop.readers, consume\np, ann, shop.writer, produce\n"
+    let rights = [
+      "shop.data, consume", "shop.readers, consume", "shop.writer, produce", "shop.orders, consume",
+      "shop.retries, consume", "shop.retries, produce",
+    ]
+    try rights.map { "p, ann, \($0)\n" }.joined()
       .write(toFile: security.policyFile, atomically: true, encoding: .utf8)
     _ = try await security.authority.issueAdmin("admin")
     _ = try await security.authority.issueClient("ann")

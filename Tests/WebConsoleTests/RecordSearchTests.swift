@@ -115,10 +115,40 @@ import Testing
   @Test(arguments: [
     ("ey", true), ("aab", true), ("name", true), ("r", true), ("aaaab", false), ("bk", false), ("KEY", false),
   ])
-  func `Text is found in the key, the value and the headers`(text: String, isFound: Bool) {
+  func `Text is found in the key, the value and the headers`(text: String, isFound: Bool) async {
     var (record, header) = (Self.record(0, key: "key"), Log_V2_Header())
     (header.name, header.value) = ("name", Data("header".utf8))
     (record.value, record.headers) = (Data("aaab".utf8), [header])
-    #expect(RecordFilter(text: Data(text.utf8)).matches(record) == isFound)
+    var matcher = RecordMatcher(RecordFilter(text: Data(text.utf8)), codecs: RecordCodecs())
+    #expect(await matcher.matches(record) == isFound)
+  }
+
+  @Test(arguments: [("a.id=9007199254740993", true), ("a.id=9007199254740992", false), ("a.id=9", false)])
+  func `A field of plain JSON is found by its whole value`(text: String, isFound: Bool) async {
+    var matcher = RecordMatcher(RecordFilter(text: Data(text.utf8)), codecs: RecordCodecs())
+    #expect(await matcher.matches(Self.record(0, value: Data(#" {"a": {"id": 9007199254740993}}"#.utf8))) == isFound)
+  }
+
+  @Test func `A download has the records that are still there, in pieces of a bounded size`() async throws {
+    let records = [2, 3, 5, 6, 7, 5_000].map { Self.record($0) }
+    let padding = String(repeating: " ", count: 3 << 20)
+    let export = RecordExport(fetch: Self.fetch([records], start: 2, most: 2), codecs: RecordCodecs()) { record, _, _ in
+      "\(record.offset)" + padding
+    }
+    var question = RecordExport.Question(
+      topic: "t", partition: 0, offsets: [0, 2, 4, 5, 7, 5_000, 5_001], format: .jsonl)
+    var text = ""
+    while !question.offsets.isEmpty {
+      let piece = try await export.piece(question)
+      try #require(piece.handled > 0 && piece.written <= 2)
+      question.offsets.removeFirst(piece.handled)
+      text += piece.text
+    }
+    let isExpected = text == [2, 5, 7, 5_000].map { "\($0)" + padding }.joined()
+    #expect(isExpected)
+    for offsets: [UInt64] in [[3, 2], [.max], Array(0...1_000)] {
+      question.offsets = offsets
+      await #expect(throws: PageError.self) { try await export.piece(question) }
+    }
   }
 }

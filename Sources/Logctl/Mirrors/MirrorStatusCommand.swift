@@ -103,7 +103,7 @@ struct MirrorStatusCommand: AsyncParsableCommand {
   }
 
   /// nil if a copier has reported lately.
-  private static func silence(_ answer: Proglog_Admin_V1_DescribeMirrorResponse) -> [String]? {
+  static func silence(_ answer: Proglog_Admin_V1_DescribeMirrorResponse) -> [String]? {
     answer.hasReport && answer.report.ageMilliseconds < Self.silenceMilliseconds
       ? nil : ["no copier has reported to the leader lately: check that 'logctl mirror run' is running"]
   }

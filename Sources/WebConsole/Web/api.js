@@ -3,7 +3,8 @@
 import { h, notice, redraw } from "./dom.js";
 import { sentence } from "./format.js";
 
-const period = 2000; // ms between two questions
+const usualPeriod = 2000; // ms between two questions
+export const slowPeriod = 10000; // the same for what seldom changes
 const hiddenPeriod = 10000; // the same while nobody sees the page
 const restFactor = 4; // after a slow answer the servers get this many times as long to rest
 const staleAfter = 8000; // ms without an answer after which figures count as old, however long --timeout is
@@ -16,7 +17,7 @@ export async function call(path, question, signal) {
   const answer = await response?.json().catch(() => null);
   signal?.throwIfAborted();
   if (!answer) throw new Error("logctl does not answer: start 'logctl console' again and open the address that it prints");
-  if (!response.ok) throw Object.assign(new Error(answer.error), { isFinal: [403, 404].includes(response.status) });
+  if (!response.ok) throw Object.assign(new Error(answer.error), { isDenial: response.status === 403, isFinal: [403, 404].includes(response.status) });
   return answer;
 }
 
@@ -24,10 +25,11 @@ export const pause = (milliseconds) => new Promise((resolve) => setTimeout(resol
 
 /**
  * Asks again and again, until the signal says stop.
- * @returns the latest `value`, and the `error` if the latest question failed.
+ * @returns the latest `value`, and the `error` if the latest question failed. The promise `first` waits for the first value.
  */
-export function watch(path, { question, signal, onValue } = {}) {
-  const watched = {};
+export function watch(path, { question, signal, onValue, period = usualPeriod } = {}) {
+  const first = Promise.withResolvers();
+  const watched = { first: first.promise };
   (async () => {
     while (!signal?.aborted) {
       const start = performance.now();
@@ -37,6 +39,7 @@ export function watch(path, { question, signal, onValue } = {}) {
       }, staleAfter);
       try {
         Object.assign(watched, { value: await call(path, question, signal), error: null });
+        first.resolve();
         onValue?.(watched.value);
       } catch (error) {
         watched.error = error;

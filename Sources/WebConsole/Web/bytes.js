@@ -1,4 +1,5 @@
 // Keys and values are bytes. logctl sends `{base64, size}`, where `base64` may be only the beginning.
+// It adds `decoded` or the `problem` with that. `decoded.json` is text and stays text, because parsing would round 64-bit numbers.
 
 export const fromText = (text) => new TextEncoder().encode(text);
 
@@ -72,3 +73,5 @@ export function layOutJSON(text) {
     return "{[".includes(token[0]) ? [null, token[0] + token.at(-1)] : ["literal", token];
   });
 }
+
+export const indented = (json) => layOutJSON(json)?.map(([, part]) => part).join("") ?? json;

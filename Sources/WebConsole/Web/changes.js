@@ -1,67 +1,10 @@
-// The dialogs of `--allow-changes`.
+// The dialogs of `--allow-changes` for topics and groups.
 
 import { call } from "./api.js";
-import { fromText, toBase64 } from "./bytes.js";
-import { address, button, field, go, h, input, link, notice, openDialog, select, submitting } from "./dom.js";
+import { address, button, field, go, h, input, link, notice, select } from "./dom.js";
 import * as format from "./format.js";
-import { partitionField, positionFields } from "./records.js";
+import { formDialog, partitionField, positionFields } from "./forms.js";
 import { locate } from "./scan.js";
-
-/**
- * A dialog with a form. `fields()` and `moreButtons()` are called at each drawing.
- * @returns `draw()`, and `perform(action)`, which shows what the action returns or throws, and takes no second one meanwhile.
- */
-function formDialog(title, { fields, label, submit, oninput, moreButtons }) {
-  let [isBusy, error, outcome] = [false];
-  async function perform(action) {
-    if (isBusy) return;
-    [isBusy, error, outcome] = [true];
-    draw();
-    outcome = await action().catch((failure) => void (error = failure));
-    isBusy = false;
-    draw();
-  }
-  const { draw } = openDialog(title, () =>
-    h("form", { class: "stack", onsubmit: submitting((values) => perform(() => submit(values))), oninput },
-      fields(),
-      error && notice("bad", format.sentence(error.message)),
-      h("div", { role: "status", "data-key": "outcome" }, [outcome].flat().map((node) => node?.cloneNode(true))),
-      h("footer", null, h("button", { class: moreButtons?.() ? null : "primary", "aria-disabled": String(isBusy) }, label), moreButtons?.())));
-  return { draw, perform };
-}
-
-const base64 = (text) => toBase64(fromText(text));
-
-function parseHeaders(text) {
-  return text.split(/\r?\n/).filter((line) => line.trim()).map((line) => {
-    const equals = line.indexOf("=");
-    if (equals < 1) throw new Error(`"${line}" is not a header: write NAME=VALUE`);
-    return { name: line.slice(0, equals), value: base64(line.slice(equals + 1)) };
-  });
-}
-
-export function produceRecord(topic, partitions) {
-  // The records of topic `log` have only a value.
-  const isFull = topic !== "log";
-  formDialog(`Produce a record to ${topic}`, {
-    label: "Produce",
-    fields: () => [
-      isFull && h("div", { class: "pair" }, field("Key", input("key", { placeholder: "None", autofocus: true })), partitionField(partitions, "", "By the key")),
-      field("Value", h("textarea", { name: "value", rows: 7, spellcheck: "false", autofocus: !isFull })),
-      isFull && h("label", { class: "check" }, input("tombstone", { type: "checkbox" }), "No value: delete the key from a compacted topic"),
-      isFull && field("Headers", h("textarea", { name: "headers", rows: 2, spellcheck: "false", placeholder: "NAME=VALUE, one on each line" })),
-    ],
-    async submit({ key, partition, value, tombstone, headers = "" }) {
-      if (tombstone && value) throw new Error("a record that deletes its key has no value: clear the value, or the box below it");
-      const appended = await call("produce", {
-        topic, partition: partition ? Number(partition) : null, key: key ? base64(key) : null,
-        value: tombstone ? null : base64(value), headers: parseHeaders(headers),
-      });
-      const where = link(["topics", topic], `partition ${appended.partition}, offset ${appended.offset}`, { open: `${appended.partition}-${appended.offset}` });
-      return notice("good", "Produced to ", where, ".");
-    },
-  });
-}
 
 export function createTopic() {
   const cleanups = [["delete", "Delete old records"], ["compact", "Compact: keep the newest of each key"], ["compact,delete", "Compact, and delete old records"]];
@@ -79,6 +22,20 @@ export function createTopic() {
       const { warnings } = await call("create-topic", { name, partitions: Number(partitions), cleanup, retentionAge: age || null, retentionBytes: bytes || null });
       if (warnings.length === 0) return go(address(["topics", name]));
       return notice("warn", "Created ", link(["topics", name], name), `, but ${warnings.join("; ")}.`);
+    },
+  });
+}
+
+export function undeleteTopic({ name, id }) {
+  formDialog(`Restore ${name}`, {
+    label: "Restore",
+    fields: () => [
+      h("p", null, "The topic comes back with its records, its settings and the offsets of its groups."),
+      field("Name", input("newName", { value: name, required: true, autofocus: true }), "Choose another if a new topic has taken this one."),
+    ],
+    async submit({ newName }) {
+      await call("undelete-topic", { name, id, newName });
+      go(address(["topics", newName]));
     },
   });
 }

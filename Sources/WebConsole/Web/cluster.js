@@ -58,7 +58,7 @@ export function clusterView({ known, signal }) {
       tail = new Scan("log", { live: 1 }, signal);
       tail.run();
     }
-    return tail && section("New records in topic log", scanStatus(tail), recordTable(tail));
+    return tail && section("New records in topic log", scanStatus(tail), recordTable(tail, known));
   };
   const content = (state) => {
     const problems = [...(state.cluster?.problems ?? []), ...state.notes];

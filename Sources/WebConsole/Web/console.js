@@ -1,21 +1,27 @@
 // The frame of the page, and which view an address names.
 
+import { accessView } from "./access.js";
 import { watch } from "./api.js";
 import { backupsView } from "./backups.js";
 import { clusterView, health, rememberState, rememberTotals } from "./cluster.js";
+import { deletedView } from "./deleted.js";
 import { address, button, currentRoute, empty, h, link, shareButton, update } from "./dom.js";
 import { groupView, groupsView, rememberGroups } from "./groups.js";
+import { mirrorView, mirrorsView } from "./mirrors.js";
 import { rememberTopics, topicView, topicsView } from "./topics.js";
 import { transactionsView } from "./transactions.js";
 
 /**
  * By the first part of an address: a label, the view, and the view of one item.
- * A view gets the route, what is `known` and a `signal` that ends with it. It returns a `title`, `render()` and maybe `changes()`.
+ * A view gets the route, what is `known` and a `signal` that ends with it. It returns a `title`, `render()` and maybe `changes()` and `marks()`.
  */
 const areas = new Map([
   ["topics", ["Topics", topicsView, topicView]],
   ["groups", ["Groups", groupsView, groupView]],
   ["transactions", ["Transactions", transactionsView]],
+  ["access", ["Access", accessView]],
+  ["mirrors", ["Mirrors", mirrorsView, mirrorView]],
+  ["deleted", ["Deleted topics", deletedView]],
   ["backups", ["Backups", backupsView]],
   ["cluster", ["Cluster", clusterView]],
 ]);
@@ -45,7 +51,7 @@ function draw() {
   ]);
   update(main, [
     h("header", null,
-      h("div", { class: "grow" }, isItem && link([area], areas.get(area)[0]), h("h1", null, view.title)),
+      h("div", { class: "grow" }, isItem && link([area], areas.get(area)[0]), h("div", { class: "row" }, h("h1", null, view.title), view.marks?.())),
       h("div", { class: "row" }, shareButton(currentRoute), state?.allowsChanges && view.changes?.())),
     view.render(),
   ]);

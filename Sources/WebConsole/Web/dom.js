@@ -101,6 +101,11 @@ export const empty = (title, ...advice) => h("div", { class: "empty" }, h("stron
 export const section = (title, ...content) =>
   h("section", { "data-key": title, "aria-label": title }, h("h2", null, title), content);
 
+/** @param items each a label, its path, and whether it is open. */
+export const tabs = (name, items) =>
+  h("nav", { class: "tabs", "aria-label": name }, items.map(([text, path, isCurrent]) =>
+    h("a", { href: address(path), id: `tab-${text}`, "aria-current": isCurrent && "page" }, text)));
+
 export const stats = (...items) =>
   h("dl", { class: "stats" }, items.map(([name, value, detail]) =>
     h("div", null, h("dt", null, name), h("dd", null, h("b", null, value), detail && h("small", null, detail)))));

@@ -55,12 +55,17 @@ export function ranges(numbers) {
   return runs.map(([first, last]) => (first === last ? first : `${first}–${last}`)).join(", ");
 }
 
-/** Of an error's message. Only common words get a capital: it may begin with a name. */
+/** An error's message as a sentence. Only common words get a capital: it may begin with a name. */
 export const sentence = (text) =>
-  text.replace(/^(a|an|cannot|no|only|partition|the|there|this|topic|waited) /, (word) => word[0].toUpperCase() + word.slice(1));
+  text.replace(/^(a|an|cannot|it|no|only|partition|the|there|this|topic|waited) /, (word) => word[0].toUpperCase() + word.slice(1));
 
 /** Control characters as escapes, also those that would turn the text around. Tabs and line breaks stay. */
 export const visible = (text) =>
   text.replace(/[^\P{Cc}\t\n\r]|\p{Bidi_Control}/gu, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`);
 
 export const sum = (values) => values.reduce((total, value) => total + value, 0);
+
+export const schemaFormats = { avro: "Avro", protobuf: "Protobuf", json: "JSON Schema" };
+
+/** Names the schema of a decoded key or value. */
+export const schema = (decoded) => (decoded?.schemaID ? `schema ${decoded.schemaID}` : "the schema file");

@@ -7,8 +7,7 @@ import * as format from "./format.js";
 import { mostFollowed, remember, samples } from "./history.js";
 import { plot } from "./plot.js";
 import { filterBox, filtered, table } from "./table.js";
-
-const trendWindow = 10e3; // ms over which the change of a lag is taken: clients commit every 5 s
+import { trendOf } from "./trend.js";
 
 const lagName = (group, topic = "") => `lag ${topic} ${group}`;
 /** Unknown until the group has committed an offset. */
@@ -28,13 +27,7 @@ export function rememberGroups(groups) {
   }
 }
 
-/** Records per second by which a lag grows. */
-function trend(group, topic) {
-  const all = samples(lagName(group, topic)).filter(({ value }) => value != null);
-  const last = all.at(-1);
-  const first = all.findLast(({ time }) => time <= last.time - trendWindow) ?? all[0];
-  return first === last ? null : ((last.value - first.value) * 1000) / (last.time - first.time);
-}
+const trend = (group, topic) => trendOf(samples(lagName(group, topic)));
 
 function trendText(value) {
   if (value == null) return format.unknown;

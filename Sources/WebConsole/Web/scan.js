@@ -7,9 +7,12 @@ import { sum } from "./format.js";
 
 const pageRecords = 50;
 export const mostRecords = 500; // that the page keeps
+export const mostPlaces = 100000; // records in a download
+const stepRecords = 200; // RecordSearch.maximumRecords
 const longestRun = 60e3; // ms after which a search waits to be continued: it loads the servers
 const tailPeriod = 1000; // ms
 
+const placeOf = ({ partition, offset }) => ({ partition, offset });
 const lengthOf = (spans) => sum(spans.map(({ start, end }) => end - start));
 
 function wholeNumber(text, name) {
@@ -42,6 +45,10 @@ export class Scan {
   /** Milliseconds spent searching. */
   elapsed = 0;
   error = null;
+  /** Why the search could not look into the fields of some record. */
+  undecodedReason = null;
+  /** Where all records are that were found, also those that the list has dropped. */
+  #places = [];
   #spans = null;
   #running = null;
 
@@ -49,6 +56,7 @@ export class Scan {
   constructor(topic, query, signal) {
     Object.assign(this, { topic, query });
     this.isLive = Boolean(query.live);
+    this.hasNumericKeys = Boolean(query.number);
     this.isFiltered = Boolean(query.key || query.text);
     this.order = !this.isLive && ["oldest", "offset", "time"].includes(query.from) ? "oldest" : "newest";
     signal.addEventListener("abort", () => this.stop());
@@ -76,10 +84,28 @@ export class Scan {
     redraw();
   }
 
-  #step(spans, limit, signal) {
+  /** The `places` of what is found by now, and the `spans` that are left. */
+  snapshot() {
+    return { places: this.isLive ? this.records.map(placeOf) : [...this.#places], spans: this.#spans, isPartial: this.left > 0 };
+  }
+
+  /** Searches the rest of a snapshot, and leaves the list as it is. */
+  async complete({ places: [...places], spans }, signal, onStep) {
+    while (lengthOf(spans) > 0 && places.length < mostPlaces) {
+      onStep(places.length, lengthOf(spans));
+      const step = await this.#step(spans, Math.min(stepRecords, mostPlaces - places.length), signal);
+      places.push(...step.records.map(placeOf));
+      spans = step.spans;
+    }
+    return { places, isCut: lengthOf(spans) > 0 };
+  }
+
+  async #step(spans, limit, signal) {
     const { key, text, hex } = this.query;
     const filter = { key: key ? toBase64((hex ? fromHex : fromText)(key)) : undefined, text: text ? toBase64(fromText(text)) : undefined };
-    return call("records", { topic: this.topic, spans, order: this.order, limit, filter, isWhole: false }, signal);
+    const step = await call("records", { topic: this.topic, spans, order: this.order, limit, filter, isWhole: false, hasNumericKeys: this.hasNumericKeys }, signal);
+    this.undecodedReason ??= step.undecodedReason;
+    return step;
   }
 
   async #search(signal) {
@@ -92,6 +118,7 @@ export class Scan {
     for (let missing = pageRecords; missing > 0 && this.left > 0 && performance.now() - began < longestRun;) {
       const step = await this.#step(this.#spans, missing, signal);
       this.#spans = step.spans;
+      this.#places.push(...step.records.slice(0, mostPlaces - this.#places.length).map(placeOf));
       missing -= step.records.length;
       this.records = [...this.records, ...step.records].slice(-mostRecords);
       // Each partition gets on at its own pace, so that a later step can find a record that belongs further up.

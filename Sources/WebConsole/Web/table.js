@@ -57,8 +57,8 @@ export function filterBox(label) {
   return input("filter", { type: "search", id: "search", placeholder: label, "aria-label": label, value: currentRoute().query.filter, oninput });
 }
 
-/** The items whose names have what is in the filter box. */
-export function filtered(items) {
+/** The items whose names, or other texts, have what is in the filter box. */
+export function filtered(items, textOf = (item) => item.name) {
   const part = (currentRoute().query.filter ?? "").toLowerCase();
-  return items.filter((item) => item.name.toLowerCase().includes(part));
+  return items.filter((item) => textOf(item).toLowerCase().includes(part));
 }

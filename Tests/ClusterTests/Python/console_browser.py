@@ -4,26 +4,36 @@ SERVERS and BROKERS are its addresses, CERTIFICATES has those of `admin` and `an
 ARCHIVE is where the cluster keeps its backup.
 """
 
+import base64
+import csv
 import http.client
 import http.server
 import json
 import os
+import pathlib
 import re
 import shlex
 import shutil
 import subprocess
+import sys
 import threading
 import time
 import unittest
 import urllib.parse
 
 import confluent_kafka
+import grpc
 from playwright.sync_api import expect, sync_playwright
+
+from schema_registry_stub import RegistryStub
 
 FOLDER = os.environ["CERTIFICATES"]
 RECORDS = int(os.environ["RECORDS"])
 PATIENCE = 90
 MARKUP = "<img src=x onerror=alert(1)></td><script>alert(2)</script>"
+# JavaScript would round it.
+LARGE = 2**53 + 1
+ORDER = {"type": "record", "name": "shop.Order", "doc": MARKUP, "fields": [{"name": "id", "type": "long"}, {"name": "note", "type": "string"}]}
 expect.set_options(timeout=PATIENCE * 1000)
 # These mostly wait for the page's next question, or for the first backup.
 long = unittest.skipUnless(os.environ.get("PROGLOG_LONG_TESTS") == "1", "make test-long")
@@ -42,6 +52,23 @@ def kafka(kind, **settings):
     return kind({"bootstrap.servers": os.environ["BROKERS"], "security.protocol": "ssl", "ssl.ca.location": f"{FOLDER}/ca.pem",
                  "ssl.certificate.location": f"{FOLDER}/admin.pem", "ssl.key.location": f"{FOLDER}/admin-key.pem",
                  **{name.replace("_", "."): value for name, value in settings.items()}})
+
+
+def order(schema, number, note):
+    """In Avro, with Confluent's frame."""
+    def varint(value):
+        return bytes([value]) if value < 128 else bytes([value & 127 | 128]) + varint(value >> 7)
+
+    return b"\0" + schema.to_bytes(4) + varint(2 * number) + varint(2 * len(note.encode())) + note.encode()
+
+
+def contents(lines):
+    """The key, the value and the headers in each line of JSON."""
+    def of(fields, name):
+        return base64.b64decode(fields[f"{name}_base64"]) if f"{name}_base64" in fields else fields.get(name) and fields[name].encode()
+
+    return [(of(record, "key"), of(record, "value"), [(header["name"], of(header, "value")) for header in record.get("headers", [])])
+            for record in map(json.loads, lines.splitlines())]
 
 
 def start_console(cleanup, user, *arguments):
@@ -92,6 +119,164 @@ class Console(unittest.TestCase):
         producer.flush(PATIENCE)
         self.addCleanup(producer.abort_transaction, PATIENCE)
 
+    def await_only_match(self, page):
+        # A program without optimization may need more than the minute after which a search stops.
+        while "searched all" not in page.locator("#found[aria-busy=false]", has_text="searched").inner_text():
+            page.get_by_role("button", name="Continue").click()
+            expect(page.get_by_role("button", name="Continue")).to_have_count(0)
+        expect(page.locator("#found")).to_contain_text(f"1 record · searched all {RECORDS:,} offsets")
+
+    def download(self, page, **choices):
+        page.get_by_role("button", name="Download").click()
+        for name, choice in choices.items():
+            page.select_option(f"[name={name}]", choice)
+        with page.expect_download() as download:
+            page.get_by_role("dialog").get_by_role("button", name="Download").click()
+        page.keyboard.press("Escape")
+        return download.value.path().read_text()
+
+    def call(self, service, method, **fields):
+        """For what logctl has no command."""
+        sys.path.append(str(pathlib.Path(__file__).resolve().parents[3] / "Proto"))
+        messages, stubs = grpc.protos_and_services(f"proglog/admin/v1/{service.lower()}.proto")
+        credentials = grpc.ssl_channel_credentials(*(pathlib.Path(FOLDER, f"{name}.pem").read_bytes() for name in ("ca", "admin-key", "admin")))
+        leader = next(server for server in map(json.loads, logctl("servers", "--format", "json").splitlines()) if server["leader"])
+        with grpc.secure_channel(leader["address"], credentials, [("grpc.enable_http_proxy", 0)]) as channel:
+            getattr(getattr(stubs, f"{service}Stub")(channel), method)(getattr(messages, f"{method}Request")(**fields), timeout=PATIENCE)
+
+    def test_a_team_finds_a_record_by_a_field_downloads_it_and_produces_it_again(self):
+        registry = self.enterContext(RegistryStub())
+        for subject in "shop.orders-value", "shop.retries-value", MARKUP:
+            schema = registry.register(subject, ORDER)
+        logctl("topics", "create", "shop.orders", "--partitions", "4")
+        logctl("topics", "create", "shop.retries")
+        wanted = key, value, headers = LARGE.to_bytes(8), order(schema, LARGE, MARKUP), [("trace", b"at line\r\n" * 500), ("raw", b"\xff"), ("none", None)]
+        producer = kafka(confluent_kafka.Producer, queue_buffering_max_messages=0, compression_type="lz4", linger_ms=50)
+        producer.produce("shop.orders", value, key, headers=headers)
+        for number in range(1, RECORDS):
+            producer.produce("shop.orders", order(schema, LARGE - number, "paid"), b"k%d" % number)
+        self.assertEqual(producer.flush(600), 0)
+        ann = start_console(self.addCleanup, "ann", "--allow-changes", "--registry", registry.url)
+        page = self.open(f"{ann}#/topics/shop.orders?number=1")
+        page.get_by_label("Contains").fill(f"id={LARGE}")
+        page.keyboard.press("Enter")
+        self.await_only_match(page)
+        print("found one field; the page says:", page.inner_text("#found"))
+        expect(page.locator(".records td.key")).to_have_text(str(LARGE))
+        expect(page.locator(".records mark")).to_have_text(f'"id":{LARGE}')
+
+        line = self.download(page)
+        self.assertEqual((contents(line), json.loads(line)["value_json"]), ([wanted], {"id": LARGE, "note": MARKUP}))
+        [row] = csv.DictReader(self.download(page, kind="csv").splitlines())
+        self.assertEqual((row["key"], json.loads(row["value"])), (f"'{LARGE}", {"id": LARGE, "note": MARKUP}))
+
+        page.locator(".records tbody tr").click()
+        expect(page.locator("dialog pre")).to_contain_text(f'"id": {LARGE}, "note": "{MARKUP}"')
+        expect(page.locator("dialog pre")).to_be_in_viewport(ratio=1)
+        page.get_by_role("button", name="Produce again").click()
+        form = page.locator("dialog form")
+
+        def produce(outcome, **texts):
+            for name, text in texts.items():
+                form.locator(f"[name={name}]").fill(text)
+            form.get_by_role("button", name="Produce").click()
+            expect(form).to_contain_text(outcome)
+
+        produce("ann not permitted to produce to shop.orders")
+        produce("offset 0 of shop.retries", topic="shop.retries")
+        produce("offset 1 of", value=form.locator("[name=value]").input_value().replace(MARKUP, "edited"), key="-2")
+        form.get_by_label("Write the value as").select_option("subject")
+        produce(re.compile("value cannot be encoded.*note"), value='{"id": 1, "note": 2}')
+        produce("offset 2 of", value='{"id": 1, "note": "new"}', valueSubject=MARKUP, key="", headers="")
+        self.assertEqual(page.locator("body img, body script").count(), 0)
+        logctl("produce", "--topic", "shop.retries", "--input", "json", lines=line)
+        self.assertEqual(contents(logctl("consume", "--topic", "shop.retries", "--format", "json")),
+                         [wanted, ((-2).to_bytes(8, signed=True), order(schema, LARGE, "edited"), headers), (None, order(schema, 1, "new"), []), wanted])
+        page.goto(f"{ann}#/topics/shop.retries?number=1&key=-2")
+        expect(page.locator(".records td.key")).to_have_text(["-2"])
+
+    def test_a_download_has_more_than_the_list(self):
+        logctl("topics", "create", "many")
+        logctl("produce", "--topic", "many", lines="".join(f"{number % 2}:{number}\n" for number in range(600)))
+        page = self.open(f"{admin}#/topics/many?text=1:")
+        self.assertEqual([value for _, value, _ in contents(self.download(page, scope="all"))], [b"1:%d" % number for number in range(1, 600, 2)])
+
+    def check_bytes_are_shown(self, topic, url, message):
+        logctl("topics", "create", topic)
+        producer = kafka(confluent_kafka.Producer)
+        for schema in 1, 2, 3:
+            producer.produce(topic, order(schema, 1, "a"))
+        producer.flush(PATIENCE)
+        page = self.open(f"{start_console(self.addCleanup, 'admin', '--registry', url)}#/topics/{topic}")
+        expect(page.locator(".records td.value").first).to_have_text("not decoded 00 00 00 00 03 02 02 61")
+        expect(page.locator(".notice")).to_contain_text(re.compile(message))
+        return page
+
+    def test_records_that_cannot_be_decoded_are_bytes_with_a_reason(self):
+        with RegistryStub() as registry:
+            registry.register("good", ORDER)
+            registry.register("bad", {"type": MARKUP})
+            page = self.check_bytes_are_shown("unknown", registry.url, "schema.* 3")
+            expect(page.locator(".records td.value").last).to_have_text('{"id":1,"note":"a"}')
+            page.locator(".records tbody tr").nth(1).click()
+            expect(page.locator("dialog .notice")).to_contain_text("<img src=x")
+            self.assertEqual(page.locator("body img, body script").count(), 0)
+            registry.status = 401
+            self.check_bytes_are_shown("refused", registry.url, "401.*--registry-")
+
+    @long
+    def test_a_registry_that_is_slow_or_away(self):
+        with RegistryStub() as registry:
+            registry.delay = 600
+            self.check_bytes_are_shown("slow", registry.url, f"{registry.url}.*within")
+        self.check_bytes_are_shown("away", registry.url, f"{registry.url}.*check")
+
+    def test_access_is_listed_and_explained(self):
+        logctl("users", "set", "bob", lines="a long password")
+        logctl("acl", "add", "--user", "bob", "--operation", "read", "--group", MARKUP, "--deny")
+        self.call("Access", "SetQuotas", quotas=[{"entity": [{"type": "user", "name": "bob"}], "key": "producer_byte_rate", "value": 2**20}])
+        page = self.open(f"{admin}#/access?user=ann&name=shop.data")
+        expect(page.get_by_role("row", name="read topic")).to_contain_text(re.compile("yes.*line 1"))
+        for tab, text in ("Users", "SCRAM-SHA-512"), ("Quotas", "1 MiB/s"), ("ACLs", MARKUP):
+            page.get_by_role("link", name=tab).click()
+            expect(page.get_by_role("table", name=tab)).to_contain_text(text)
+        page.get_by_role("link", name="User:bob").click()
+        expect(page.get_by_role("table", name="Rights")).to_contain_text("denied by an ACL")
+
+    def test_a_mirror_says_what_stops_its_promotion(self):
+        self.call("Mirrors", "DeclareTopic", name="copied", partitions=1, source={"mirror": "old", "address": "kafka.test:9092", "cluster_id": "c", "topic_id": "1" * 32})
+        self.call("Mirrors", "ReportMirror", mirror="old", report={"lag": 1234, "lag_age_milliseconds": 0, "problem": MARKUP})
+        page = self.open(admin)
+        page.get_by_role("link", name="mirrored").click()
+        expect(page.get_by_role("region", name="What stops promote")).to_contain_text(MARKUP)
+        page.get_by_role("link", name="Mirrors").first.click()
+        expect(page.get_by_role("table", name="Mirrors")).to_contain_text("1,234")
+
+    def test_a_deleted_topic_comes_back_with_its_settings(self):
+        logctl("topics", "create", "lost", "--retention-bytes", str(LARGE))
+        logctl("produce", "--topic", "lost", "still here")
+        logctl("topics", "delete", "lost", "--yes")
+        page = self.open(f"{admin}#/deleted")
+        page.get_by_role("button", name="Restore lost").click()
+        page.get_by_role("dialog").get_by_label("Name").fill("found")
+        page.keyboard.press("Enter")
+        expect(page.locator(".records td.value")).to_have_text(["still here"])
+        page.get_by_role("link", name="Details").click()
+        expect(page.get_by_role("table", name="Settings")).to_contain_text(re.compile(f"max.message.bytes.*retention.bytes{LARGE}"))
+
+    def test_the_trend_follows_the_lag_and_not_the_commits(self):
+        page = self.open(admin)
+        for commit in 1, 5, 7, 30:
+            for consumed, sign in (500, 1), (950, 1), (1000, 0), (1500, -1):
+                # 1,000 records are produced each second. The page opens just before a commit.
+                seconds = [commit - 0.1 + 2.03 * sample for sample in range(60)]
+                samples = [{"time": 1000 * now, "value": round(1e6 + 1000 * now - consumed * (now - now % commit))} for now in seconds]
+                trends = page.evaluate("async all => { const {trendOf} = await import('./trend.js'); return all.map((_, end) => trendOf(all.slice(0, end + 1))) }", samples)
+                signs = {(trend > 0) - (trend < 0) for trend in trends if trend is not None}
+                self.assertIn(sign, signs, (commit, consumed))
+                if sign > 0:
+                    self.assertNotIn(-1, signs, (commit, consumed))
+
     def test_one_record_is_found_by_its_key(self):
         logctl("topics", "create", "haystack", "--partitions", "4")
         producer = kafka(confluent_kafka.Producer, queue_buffering_max_messages=0, compression_type="lz4", linger_ms=50)
@@ -110,11 +295,7 @@ class Console(unittest.TestCase):
         page.keyboard.type("key-7")
         start = time.monotonic()
         page.keyboard.press("Enter")
-        # A program without optimization may need more than the minute after which a search stops.
-        while "searched all" not in page.locator("#found[aria-busy=false]", has_text="searched").inner_text():
-            page.get_by_role("button", name="Continue").click()
-            expect(page.get_by_role("button", name="Continue")).to_have_count(0)
-        expect(page.locator("#found")).to_contain_text(f"1 record · searched all {RECORDS:,} offsets")
+        self.await_only_match(page)
         print(f"found one key among {RECORDS:,} records in {time.monotonic() - start:.1f} s; the page says:", page.inner_text("#found"))
         for _ in range(10):
             if not page.evaluate("document.activeElement.matches('.records button')"):
@@ -200,8 +381,9 @@ class Console(unittest.TestCase):
         for view in "topics/staff.data", "groups/staff.readers":
             page.goto(f"{ann}#/{view}")
             expect(page.get_by_role("alert")).to_contain_text(f"ann not permitted to consume to {view.split('/')[1]}")
-        page.goto(f"{ann}#/backups")
-        expect(page.locator("main")).to_contain_text("for administrators")
+        for view in "access/acls", "backups", "access?user=admin&resource=cluster":
+            page.goto(f"{ann}#/{view}")
+            expect(page.locator("main")).to_contain_text("for administrators")
         page.goto(f"{ann}#/topics/shop.data")
         expect(page.locator(".records td.value")).to_have_text(["shop secret"])
         page.get_by_role("button", name="Produce record").click()
@@ -268,12 +450,16 @@ class Console(unittest.TestCase):
     def test_another_origin_changes_nothing(self):
         logctl("topics", "create", "guarded")
         logctl("groups", "reset", "guards", "--topic", "guarded", "--to", "earliest")
+        logctl("topics", "create", "buried")
+        logctl("topics", "delete", "buried", "--yes")
         changes = {"produce": {"topic": "guarded", "value": "", "headers": []},
                    "create-topic": {"name": "intruder", "partitions": 1, "cleanup": "delete"},
+                   "undelete-topic": {"name": "buried", "id": "", "newName": "buried"},
                    "reset-group": {"group": "intruders", "topic": "guarded", "moves": [{"partition": 0, "new": 0}]}}
 
         def made():
-            return ["intruder" in logctl("topics", "list"), "intruders" in logctl("groups", "list"), logctl("consume", "--topic", "guarded") != ""]
+            topics = logctl("topics", "list")
+            return ["intruder" in topics, "buried" in topics, "intruders" in logctl("groups", "list"), logctl("consume", "--topic", "guarded") != ""]
 
         class Blank(http.server.BaseHTTPRequestHandler):
             def do_GET(self):
@@ -311,9 +497,9 @@ class Console(unittest.TestCase):
         read_only = start_console(self.addCleanup, "admin")
         for path in changes:
             self.assertEqual([post(read_only, path), post(admin, path, origin=page.url[:-1]), post(admin, path, host="rebound.test")], [403] * 3)
-        self.assertEqual(made(), [False] * 3)
-        self.assertEqual([post(admin, path) for path in changes], [200] * 3)
-        self.assertEqual(made(), [True] * 3)
+        self.assertEqual(made(), [False] * 4)
+        self.assertEqual([post(admin, path) for path in changes], [200] * 4)
+        self.assertEqual(made(), [True] * 4)
 
     @long
     def test_the_cluster_and_its_backups(self):

@@ -1,0 +1,55 @@
+import FoundationEssentials
+import ProgLogClient
+import Schemas
+
+/// A record as a row of RFC 4180, for a spreadsheet.
+enum CSVLine {
+  /// Without the byte order mark, Excel does not read UTF-8.
+  static let heading = "\u{FEFF}partition,offset,timestamp,key,value,headers,key_format,value_format\r\n"
+
+  /// Up to the year 9999. A producer may send any number.
+  private static let dateMilliseconds: Range<Int64> = 0..<253_402_300_800_000
+
+  static func text(_ found: ConsumedRecord, key: Decoding, value: Decoding) -> String {
+    let key = self.content(found.record.key, key)
+    let value = self.content(found.record.value, value)
+    let headers = found.record.headers.map { header in
+      let value = self.content(header.value, .plain)
+      let name = value.format == "base64" ? "value_base64" : "value"
+      return ExactJSON.object([
+        .init("name", .string(header.name)), .init(name, value.text.map(ExactJSON.string) ?? .null),
+      ])
+    }
+    let cells = [
+      "\(found.partition)", "\(found.offset)", found.record.timestampMilliseconds.map(self.time) ?? "",
+      self.cell(key.text), self.cell(value.text), self.cell(headers.isEmpty ? nil : ExactJSON.array(headers).text),
+      key.format, value.format,
+    ]
+    return cells.joined(separator: ",") + "\r\n"
+  }
+
+  /// Quotes alone do not keep a spreadsheet from running `=1+1`, rounding an ID, or making a date of `MARCH1`. Which texts it
+  /// converts depends on its language, so all get an apostrophe but those that begin as JSON does.
+  static func cell(_ text: String?) -> String {
+    guard let text else { return "" }
+    let quote = UInt8(ascii: "\"")
+    let isInert = text.utf8.first.map { "{[".utf8.contains($0) } ?? false
+    // By bytes, because a quote with a combining mark is another character.
+    let doubled = text.utf8.split(separator: quote, omittingEmptySubsequences: false).joined(separator: [quote, quote])
+    return "\"\(isInert ? "" : "'")\(String(decoding: Array(doubled), as: UTF8.self))\""
+  }
+
+  private static func content(_ bytes: [UInt8]?, _ decoding: Decoding) -> (text: String?, format: String) {
+    guard let bytes else { return (nil, "null") }
+    if case .decoded(let value) = decoding { return (value.json.text, value.format?.rawValue ?? "number") }
+    let hasControls = bytes.contains { $0 < UInt8(ascii: " ") && !"\t\r\n".utf8.contains($0) }
+    if !hasControls, let text = String(validating: bytes, as: UTF8.self) { return (text, "text") }
+    return (Data(bytes).base64EncodedString(), "base64")
+  }
+
+  private static func time(_ milliseconds: Int64) -> String {
+    guard self.dateMilliseconds.contains(milliseconds) else { return self.cell("\(milliseconds)") }
+    let second = Date(timeIntervalSince1970: Double(milliseconds / 1_000)).formatted(Date.ISO8601FormatStyle())
+    return "\(second.dropLast()).\(String(1_000 + milliseconds % 1_000).dropFirst())Z"
+  }
+}

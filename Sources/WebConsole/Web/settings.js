@@ -1,0 +1,33 @@
+// A topic's settings, by Kafka's names. Their values are text, so that 64-bit numbers stay exact.
+
+import { badge, button, h, redraw } from "./dom.js";
+import * as format from "./format.js";
+import { table } from "./table.js";
+
+const unlimited = ["-1", "9223372036854775807"];
+
+/** A time or a size as people read it. Null for other settings. */
+export function inWords({ name, value }) {
+  const write = name.endsWith(".ms") ? format.duration : name.endsWith(".bytes") ? format.size : null;
+  if (write && unlimited.includes(value)) return "no limit";
+  return write && /^[1-9]\d*$/.test(value) ? write(Number(value)) : null;
+}
+
+/** @returns a function that draws settings. Those that do nothing and that nobody has set come on request. */
+export function settingsTable() {
+  let showsAll = false;
+  const list = table("Settings", [
+    { title: "Name", value: (setting) => setting.name, cell: (name, setting) => [h("code", null, name), !setting.has_effect && [" ", badge("no effect")]] },
+    { title: "Value", value: (setting) => setting.value, cell: (value, setting) => [format.visible(value), " ", h("small", null, inWords(setting))] },
+    { title: "Set by", value: (setting) => setting.source, cell: (source) => h(source === "topic" ? "b" : "small", null, source) },
+    { title: "Note", isMinor: true, value: (setting) => setting.note ?? "", cell: (note) => h("small", null, note) },
+  ], (setting) => setting.name);
+  const showAll = () => {
+    showsAll = true;
+    redraw();
+  };
+  return (settings) => {
+    const rows = settings.filter((setting) => showsAll || setting.has_effect || setting.source === "topic");
+    return [list(rows), rows.length < settings.length && h("div", null, button(`Show ${settings.length - rows.length} more without effect`, showAll))];
+  };
+}
