@@ -1,0 +1,136 @@
+import HTTPTypes
+import ProgLogAPI
+import ProgLogClient
+
+/// Consumer groups and transactions, as the caller may see them.
+struct GroupsSource: Sendable {
+  struct Summary: Encodable, Sendable {
+    let name: String
+    let state: String
+    let members: Int
+    /// In the topics in which it has committed an offset.
+    let lagByTopic: [String: UInt64]
+  }
+
+  struct Question: Decodable, Sendable {
+    let name: String
+  }
+
+  struct Detail: Encodable, Sendable {
+    struct Partition: Encodable, Sendable {
+      let topic: String
+      let partition: Int
+      let offset: UInt64
+      let latest: UInt64
+      let lag: UInt64
+      /// Records that retention removed before the group had read them.
+      let lost: UInt64
+      /// The timestamp of the first unread record, in milliseconds since 1970.
+      var unreadSince: Int64?
+    }
+
+    struct Assignment: Encodable, Sendable {
+      let member: String
+      let topic: String
+      let partition: UInt32
+    }
+
+    struct Member: Encodable, Sendable {
+      let id: String
+      let client: String
+      let host: String
+    }
+
+    let state: String
+    let members: [Member]
+    var partitions: [Partition]
+    var assignments: [Assignment] = []
+    /// Why something is not shown.
+    var notes: [String] = []
+  }
+
+  struct Transaction: Encodable, Sendable {
+    struct Partition: Encodable, Sendable {
+      let topic: String
+      let partition: UInt32
+      let firstOffset: UInt64?
+    }
+
+    let id: String
+    /// As text, because JavaScript's numbers have only 53 bits.
+    let producer: String
+    let epoch: Int32
+    let startMilliseconds: Int64
+    let timeoutMilliseconds: Int32
+    let partitions: [Partition]
+  }
+
+  /// The age of a lag costs a read, so it is found only for the partitions that are furthest behind.
+  private static let maximumAges = 64
+
+  let client: ProgLogClient
+  let host: any ConsoleHost
+  private let shared = SharedAnswer<[Summary]>(lifetime: ClusterMonitor.freshness)
+
+  init(client: ProgLogClient, host: any ConsoleHost) {
+    self.client = client
+    self.host = host
+  }
+
+  func list() async throws -> [Summary] {
+    try await self.shared.value {
+      try await self.client.groups().map { group in
+        Summary(
+          name: group.name, state: group.state, members: group.members.count,
+          lagByTopic: Dictionary(zip(group.offsets.map(\.topic), self.host.lags(of: group)), uniquingKeysWith: +))
+      }
+    }
+  }
+
+  @Sendable func detail(_ question: Question) async throws -> Detail {
+    guard let group = try await self.client.groups(named: question.name).first else {
+      throw PageError(.notFound, "there is no group \"\(question.name)\"")
+    }
+    let partitions = zip(group.offsets, self.host.lags(of: group)).map { entry, lag in
+      Detail.Partition(
+        topic: entry.topic, partition: Int(entry.partition), offset: entry.offset, latest: entry.endOffset, lag: lag,
+        lost: entry.startOffset - min(entry.offset, entry.startOffset))
+    }
+    let members = group.members.map { Detail.Member(id: $0.id, client: $0.client, host: $0.host) }
+    var detail = Detail(state: group.state, members: members, partitions: partitions)
+    do {
+      detail.assignments = try await self.client.assignments(group: question.name).map {
+        Detail.Assignment(member: $0.memberID, topic: $0.topic, partition: $0.partition)
+      }
+    } catch { detail.notes.append("Assignments are not shown: \(PageError(error, host: self.host).message)") }
+    do { try await self.findAges(&detail.partitions) } catch {
+      detail.notes.append("The age of the lag is not shown: \(PageError(error, host: self.host).message)")
+    }
+    return detail
+  }
+
+  private func findAges(_ partitions: inout [Detail.Partition]) async throws {
+    let behind = partitions.enumerated().filter { $1.lag > 0 }.sorted { $0.element.lag > $1.element.lag }
+      .prefix(Self.maximumAges)
+    let times = try await behind.concurrentMap { _, entry in
+      // The fewest bytes that still ask for a record. Markers and aborted records may come before it.
+      try await self.client.fetch(
+        topic: entry.topic, partition: UInt32(entry.partition), offsets: entry.latest - entry.lag..<entry.latest,
+        bytes: 2
+      ).records.first?.timestampMilliseconds
+    }
+    for (entry, time) in zip(behind, times) { partitions[entry.offset].unreadSince = time }
+  }
+
+  func transactions() async throws -> [Transaction] {
+    try await self.client.openTransactions().map { open in
+      Transaction(
+        id: open.transactionalID, producer: "\(open.producerID)", epoch: open.producerEpoch,
+        startMilliseconds: open.startMilliseconds, timeoutMilliseconds: open.timeoutMilliseconds,
+        partitions: open.partitions.map {
+          Transaction.Partition(
+            topic: $0.topic, partition: $0.partition, firstOffset: $0.hasFirstOffset ? $0.firstOffset : nil)
+        })
+    }
+  }
+}
