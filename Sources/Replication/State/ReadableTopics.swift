@@ -51,6 +51,12 @@ final class ReadableTopics {
     return LogExtent(start: partition.startOffset, end: end)
   }
 
+  func offsets(of number: PartitionNumber) -> PartitionBounds? {
+    guard isKnown, let partition = known.topics.livePartition(number) else { return nil }
+    return PartitionBounds(
+      start: partition.startOffset, stableEnd: known.transactions.stableEnd(of: partition), end: partition.nextOffset)
+  }
+
   /// nil while it is not known, and the news then stays.
   func takeAccess() -> AccessTable? {
     guard isKnown else { return nil }
@@ -107,6 +113,7 @@ final class ReadableTopics {
     guard isKnown else { return .none }
     var partitions: [PartitionNumber] = []
     var isChanged = false
+    var isOrdered = false
     while let first = pending.first, first.index <= readable {
       pending.removeFirst()
       known.apply(first)
@@ -114,13 +121,22 @@ final class ReadableTopics {
       if first.kind == .accessChanges || first.kind == .clusterVersion { hasAccessNews = true }
       if first.holdsTopics {
         partitions += first.partitions
-        if first.holdsChanges { isChanged = isChanged || first.changes.contains { $0.kind != .groupChanges } }
-      } else if first.kind == .topicChange || first.kind == .clusterVersion {
+        for change in first.holdsChanges ? first.changes : [] where change.kind != .groupChanges {
+          if change.kind.movesOffsets { isChanged = true } else { isOrdered = true }
+        }
+      } else if first.kind.movesOffsets || first.kind == .clusterVersion {
         isChanged = true
       }
     }
+    // A change wakes readers in the order of their partitions, whether it concerns all of them or a few.
+    if isOrdered { partitions.sort() }
     return isChanged ? .topics : partitions.isEmpty ? .none : .records(partitions)
   }
+}
+
+extension BatchKind {
+  /// Whether such a change may remove a partition, or move its offsets without a batch in it. A transaction ends with markers.
+  fileprivate var movesOffsets: Bool { self == .topicChange || self == .mirrorChange }
 }
 
 extension RecordBatch {
