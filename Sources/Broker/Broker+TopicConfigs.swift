@@ -15,7 +15,7 @@ extension Broker {
         .init(name: TopicConfig.Name.largestBatch, value: largestBatch),
         .init(name: TopicConfig.Name.minimumInSync, value: "\(inSync)"),
       ]
-    return catalog.clusterVersion >= .version3 ? TopicConfigs.withKept(of: settings, effective) : effective
+    return catalog.clusterVersion.has(.keptSettings) ? TopicConfigs.withKept(of: settings, effective) : effective
   }
 
   /// The cluster's value of `max.message.bytes`.

@@ -24,15 +24,15 @@ package struct ApiVersionsRequest: KafkaRequest, Hashable {
     package init() {}
 
     /// All that a cluster of version 2 answers.
-    package static let ofVersion2 = Response(hasVersion3: false)
-    package static let all = Response(hasVersion3: true)
+    package static let ofVersion2 = Response(servesKafka4: false)
+    package static let all = Response(servesKafka4: true)
 
-    private init(hasVersion3: Bool) {
+    private init(servesKafka4: Bool) {
       apis = KafkaAPI.allCases.compactMap { api in
-        api.versions(hasVersion3: hasVersion3).map { Range(api, newest: $0.upperBound) }
+        api.versions(servesKafka4: servesKafka4).map { Range(api, newest: $0.upperBound) }
       }
       // Clients take the features of the highest epoch that they have seen.
-      features = hasVersion3 ? Feature.fields(Feature.ofKafka4, epoch: 1) : Feature.fields(Feature.ofKafka3, epoch: 0)
+      features = servesKafka4 ? Feature.fields(Feature.ofKafka4, epoch: 1) : Feature.fields(Feature.ofKafka3, epoch: 0)
     }
 
     /// For a version that is not known here: in the layout of version 0, which every client reads, with what it may ask for instead (KIP-511).

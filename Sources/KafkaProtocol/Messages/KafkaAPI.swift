@@ -123,7 +123,7 @@ package enum KafkaAPI: Int16, CaseIterable, Sendable {
   package var versions: ClosedRange<Int16> { row.versions }
 
   /// Those that a cluster answers; nil: none.
-  package func versions(hasVersion3: Bool) -> ClosedRange<Int16>? { hasVersion3 ? versions : versionsOfVersion2 }
+  package func versions(servesKafka4: Bool) -> ClosedRange<Int16>? { servesKafka4 ? versions : versionsOfVersion2 }
 
   /// Those that need no cluster version 3.
   private var versionsOfVersion2: ClosedRange<Int16>? {

@@ -25,8 +25,10 @@ final class KafkaSession {
   var leaderlessStay = LeaderlessStay()
   /// Whether the connection has waited for a limit or a quota.
   var hasPaused = false
-  /// When a Fetch was last answered.
-  var lastFetched: NIODeadline?
+  /// The first Fetch makes it.
+  var backlogReader: BacklogReader?
+  /// The ID of the fetch session that the connection has opened last; 0: none.
+  var lastFetchSession: Int32 = 0
   private let identify: () -> Principal?
   private var certified: Principal?
 

@@ -52,7 +52,7 @@ package final class KafkaHandlers: Sendable {
 
   let addresses: KafkaAddresses
   let leaderWatch: NIOLoopBound<LeaderWatch>
-  let readAhead: NIOLoopBoundBox<FetchCall.Reads>
+  let fetchSessions: NIOLoopBound<FetchSessions>
   /// nil: a follower answers NOT_CONTROLLER.
   let forwarder: (any KafkaForwarder)?
   let maximumRequestBytes: Int
@@ -86,7 +86,7 @@ package final class KafkaHandlers: Sendable {
     self.addresses = addresses
     leaderWatch = NIOLoopBound(
       LeaderWatch(broker, electionTimeout: TimeAmount(settings.electionTimeout)), eventLoop: environment.eventLoop)
-    readAhead = NIOLoopBoundBox(FetchCall.Reads(), eventLoop: environment.eventLoop)
+    fetchSessions = NIOLoopBound(FetchSessions(broker), eventLoop: environment.eventLoop)
     self.forwarder = forwarder
     // A producer sends a batch of each partition in one request; librdkafka and Java keep such requests to 1 MB unless told otherwise.
     maximumRequestBytes = ClientMemory.Limits.largestRequest(
@@ -101,11 +101,11 @@ package final class KafkaHandlers: Sendable {
     self.logger = logger
   }
 
-  var hasVersion3: Bool { broker.catalog.lastKnownVersion.has(.kafka4) }
+  var servesKafka4: Bool { broker.catalog.lastKnownVersion.has(.kafka4) }
 
   func handle(_ call: KafkaCall, _ body: ByteBuffer) throws(Refusal) {
     let header = call.header
-    guard let api = KafkaAPI(rawValue: header.api), let versions = api.versions(hasVersion3: hasVersion3) else {
+    guard let api = KafkaAPI(rawValue: header.api), let versions = api.versions(servesKafka4: servesKafka4) else {
       throw Refusal(reason: "API \(header.api) of Kafka is not supported\(Self.client(header))", label: "unknown_api")
     }
     metrics.began(api)

@@ -53,6 +53,12 @@ final class ReadableTopics {
     return LogExtent(start: partition.startOffset, end: end)
   }
 
+  func offsets(of number: PartitionNumber) -> PartitionBounds? {
+    guard isKnown, let partition = known.topics.livePartition(number) else { return nil }
+    return PartitionBounds(
+      start: partition.startOffset, stableEnd: known.transactions.stableEnd(of: partition), end: partition.nextOffset)
+  }
+
   /// While the state is unknown, the tables remain changed.
   func takeChangedTables() -> Set<BatchKind> {
     defer { if isKnown { changedTables = [] } }
@@ -110,26 +116,32 @@ final class ReadableTopics {
     guard isKnown else { return .none }
     var partitions: [PartitionNumber] = []
     var isChanged = false
+    var isOrdered = false
     while let first = pending.first, first.index <= readable {
       pending.removeFirst()
       known.apply(first)
       index = first.index
       if first.kind == .clusterVersion { changedTables = Self.allTables }
+      if first.kind != .records, Self.allTables.contains(first.kind) { changedTables.insert(first.kind) }
       if first.holdsTopics {
         partitions += first.partitions
-        guard first.holdsChanges else { continue }
-        for change in first.changes {
+        for change in first.holdsChanges ? first.changes : [] where change.kind != .groupChanges {
           if case .table = change { changedTables.insert(change.kind) }
-          if change.kind != .groupChanges { isChanged = true }
+          if change.kind.movesOffsets { isChanged = true } else { isOrdered = true }
         }
-      } else if first.kind == .topicChange || first.kind == .clusterVersion {
+      } else if first.kind.movesOffsets || first.kind == .clusterVersion {
         isChanged = true
-      } else if Self.allTables.contains(first.kind) {
-        changedTables.insert(first.kind)
       }
     }
+    // A change wakes readers in the order of their partitions, whether it concerns all of them or a few.
+    if isOrdered { partitions.sort() }
     return isChanged ? .topics : partitions.isEmpty ? .none : .records(partitions)
   }
+}
+
+extension BatchKind {
+  /// Whether such a change may remove a partition, or move its offsets without a batch in it. A transaction ends with markers.
+  fileprivate var movesOffsets: Bool { self == .topicChange || self == .mirrorChange }
 }
 
 extension RecordBatch {

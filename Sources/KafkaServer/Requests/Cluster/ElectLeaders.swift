@@ -21,7 +21,7 @@ extension KafkaHandlers {
       .electionNotNeeded, "one member leads all partitions: 'logctl cluster transfer' chooses another")
     broker.catalog.awaitTopics(request.topics?.map(\.name) ?? []) { [self] unconfirmed in
       guard let topics = request.topics else {
-        guard hasVersion3, broker.catalog.table != nil else { return call.answer(ElectLeadersRequest.self, .init()) }
+        guard servesKafka4, broker.catalog.table != nil else { return call.answer(ElectLeadersRequest.self, .init()) }
         let (catalog, caller) = (broker.catalog.view, call.caller)
         return call.answer(ElectLeadersRequest.self, rows: catalog.table.partitions.count) {
           let all = catalog.partitions(nil, shownTo: caller)

@@ -1,5 +1,6 @@
 import Authorization
 import Broker
+import CommitLog
 import CoreMetrics
 import KafkaProtocol
 import LogFormat
@@ -8,16 +9,14 @@ import ReplicaInterface
 import ReplicatedState
 
 /// Reads for one Fetch request until ``FetchPlan`` has enough.
+///
+/// In a ``FetchSession`` it has only the active partitions, and takes on others as they change.
 final class FetchCall {
   /// The size limit of a response, even if the client accepts more: it stays in memory until the client has read it.
   static let maximumBytes = 4 << 20
-  /// The partitions of one request that wait for object storage. Many more would push each other out of the cache before they are read.
-  private static let maximumLoads = 32
 
   /// A read of the disk counts as at least so many bytes until it has ended: a batch of the default size.
   private static let leastReadBytes = 1 << 20
-
-  typealias Reads = ReadAhead<EventLoopFuture<[StoredRecords]>>
 
   struct Source {
     var offset: Offset
@@ -32,9 +31,19 @@ final class FetchCall {
     fileprivate var waiter: ReadWaiter?
 
     init(offset: Offset, maximumBytes: Int) { (self.offset, self.maximumBytes) = (offset, maximumBytes) }
+
+    fileprivate var planned: FetchPlan<StoredRecords>.Partition {
+      var planned = FetchPlan<StoredRecords>.Partition(from: offset, maximumBytes: maximumBytes)
+      planned.isDone = partition == nil || isThrottled
+      return planned
+    }
   }
 
-  private let request: FetchRequest
+  /// Its partitions are those of `sources` and `plan`, in the same order.
+  private var request: FetchRequest
+  private let turn: FetchSession.Turn?
+  /// Why the log has given up on the session's quiet partitions.
+  private var sessionFailure: KafkaFailure?
   private var sources: [Source]
   private var plan: FetchPlan<StoredRecords>
   private let handlers: KafkaHandlers
@@ -43,13 +52,10 @@ final class FetchCall {
   private var isWaiting = false
   /// For records, for the leader or for the disk: entries may have been committed since the caller's rights were checked.
   private var hasWaited = false
-  /// Some records were no longer in memory.
-  private var isBehind = false
   /// The converted records that are sent instead of the stored batches of some partitions.
   private var converted: [Int: ByteBuffer] = [:]
-  private var loadCount = 0
-  /// The partitions that are postponed until one of the loads ends.
-  private var queued: [Int] = []
+  private let reader: BacklogReader
+  private lazy var backlog = BacklogRequest(of: reader) { [weak self] in self?.resume($0) }
   private var timer: Scheduled<Void>?
   /// Counts the batches until the answer is the connection's to count. It is made for the first read.
   private var hold: MemoryHold?
@@ -58,21 +64,20 @@ final class FetchCall {
   private var hasMemory = false
 
   init(
-    _ request: FetchRequest, _ sources: [Source], _ limits: FetchPlan<StoredRecords>.Limits,
-    handlers: KafkaHandlers, _ call: KafkaCall
+    _ request: FetchRequest, _ sources: [Source], _ turn: FetchSession.Turn?, handlers: KafkaHandlers, _ call: KafkaCall
   ) {
     self.request = request
     self.sources = sources
+    self.turn = turn
     self.handlers = handlers
     self.call = call
-    let partitions = sources.map { source in
-      var partition = FetchPlan<StoredRecords>.Partition(from: source.offset, maximumBytes: source.maximumBytes)
-      partition.isDone = source.partition == nil || source.isThrottled
-      return partition
-    }
+    reader = call.session.backlogReader ?? handlers.broker.backlogReaders.value.makeReader()
+    call.session.backlogReader = reader
+    let maximumBytes = handlers.allowance(for: request.topics, in: request, call)
     plan = FetchPlan(
-      partitions, limits: limits,
-      answersAtOnce: request.maximumWaitMilliseconds <= 0 || sources.contains { $0.failure != nil })
+      sources.map(\.planned), limits: .init(minimumBytes: Int(request.minimumBytes), maximumBytes: maximumBytes),
+      answersAtOnce: request.maximumWaitMilliseconds <= 0 || sources.contains { $0.failure != nil },
+      expectsMore: turn?.current?.state.hasMore ?? false)
   }
 
   func start() {
@@ -80,6 +85,10 @@ final class FetchCall {
       guard !call.isEnded else { return }
       call.onEnd = { self.stopWaiting() }
       call.onDrain = { self.expire() }
+      turn?.current?.onChange = { [self] reason in
+        if let reason { sessionFailure = KafkaFailure(reason) }
+        wake()
+      }
       if request.maximumWaitMilliseconds > 0 {
         timer = call.eventLoop.assumeIsolated().scheduleTask(
           in: .milliseconds(Int64(request.maximumWaitMilliseconds))
@@ -91,11 +100,43 @@ final class FetchCall {
 
   /// The client is to read from another server, which is nearer to it (KIP-392).
   func send(to broker: Int32) {
-    call.answer(FetchRequest.self, response(preferring: broker))
+    turn?.current?.activateAll()
+    takeActivePartitions()
+    if !answerIfRefused() { call.answer(FetchRequest.self, response(preferring: broker)) }
   }
+
+  // MARK: Sessions
+
+  /// Adds the session's partitions that have changed since the request began.
+  private func takeActivePartitions() {
+    guard var topics = turn?.current?.takeActive(), !topics.isEmpty else { return }
+    if call.fetchesByTopicID { handlers.name(&topics) }
+    let added = topics.flatMap { handlers.sources(of: $0, in: request, call, unconfirmed: nil) }
+    request.topics += topics
+    sources += added
+    plan.append(added.map(\.planned), maximumBytes: handlers.allowance(for: topics, in: request, call))
+    for index in sources.indices.suffix(added.count) {
+      if let sessionFailure { refuse(index, sessionFailure) }
+      if sources[index].failure != nil { plan.fail(index) }
+    }
+  }
+
+  /// - Returns: whether the request has lost its session, and was answered so.
+  private func answerIfRefused() -> Bool {
+    guard let error = turn?.refusal else { return false }
+    hold = nil
+    call.answer(FetchRequest.self, .with { $0.error = error })
+    return true
+  }
+
+  // MARK: Offsets
 
   /// A client whose offset is out of range forgets it, so a client that may only be ahead of this node is not told so.
   private func checkOffsets(_ next: @escaping () -> Void) {
+    let areInRange = sources.allSatisfy { source in
+      source.partition?.offsets.map { $0.start <= source.offset && source.offset <= $0.end } ?? false
+    }
+    if areInRange { return next() }
     let isAhead = sources.contains { source in source.partition?.highWatermark.map { source.offset > $0 } ?? false }
     guard isAhead, let partition = sources.lazy.compactMap(\.partition).first else {
       refuseWrongOffsets()
@@ -117,11 +158,11 @@ final class FetchCall {
   }
 
   private func refuseWrongOffset(_ index: Int) {
-    guard let extent = sources[index].partition?.extent else {
+    guard let extent = sources[index].partition?.offsets else {
       return refuse(index, KafkaFailure(.unknownTopicOrPartition, "the topic was deleted"))
     }
     let offset = plan.partitions[index].next
-    guard offset < extent.start || offset > sources[index].partition?.highWatermark ?? extent.end else { return }
+    guard offset < extent.start || offset > extent.end else { return }
     refuse(index, KafkaFailure(.offsetOutOfRange, "offset \(offset) is not in \(extent.start) to \(extent.end)"))
   }
 
@@ -136,6 +177,9 @@ final class FetchCall {
   // MARK: Reading
 
   private func advance() {
+    guard !call.isEnded else { return }
+    guard turn?.refusal == nil else { return answer() }
+    takeActivePartitions()
     while !call.isEnded {
       let step = plan.next { [sources] index, next in
         !sources[index].isWatched && sources[index].partition?.extent?.contains(next) == true
@@ -158,9 +202,8 @@ final class FetchCall {
         guard let partition = sources[index].partition else { preconditionFailure("partition \(index) cannot be read") }
         let next = plan.partitions[index].next
         let cached = partition.readCached(from: next, maximumBytes: maximumBytes)
-        if cached == nil, loadCount >= Self.maximumLoads, partition.isStored(next) {
+        if cached == nil, backlog.postponeIfBusy(partition, index: index, at: next) {
           plan.postpone(index)
-          queued.append(index)
           continue
         }
         // The disk gives a whole batch however little is asked for.
@@ -170,13 +213,15 @@ final class FetchCall {
           add(cached)
           continue
         }
-        (hasWaited, isBehind) = (true, true)
-        return read(partition, from: next, maximumBytes: maximumBytes).assumeIsolated().whenComplete { result in
-          switch result {
-          case .success(let batches): self.add(batches)
-          case .failure(let miss as RemoteMiss): self.postpone(index, until: miss.finished)
-          case .failure(let error):
-            self.refuse(index, KafkaFailure(.storageError, "\(error)"))
+        hasWaited = true
+        plan.postpone(index)
+        return backlog.read(partition, index: index, from: next, maximumBytes: maximumBytes) { outcome in
+          switch outcome {
+          case .batches(let batches):
+            self.plan.resume(index)
+            self.add(batches)
+          case .postponed: break
+          case .failed(let error): self.refuse(index, KafkaFailure(.storageError, "\(error)"))
           }
           self.advance()
         }
@@ -186,6 +231,17 @@ final class FetchCall {
 
   private func add(_ batches: [StoredRecords]) {
     plan.add(batches.map { ($0, $0.byteCount, $0.nextOffset) })
+  }
+
+  private func readAhead() {
+    reader.readAhead(afterRequestAt: call.began) {
+      zip(sources, plan.partitions).compactMap { source, read in
+        guard !source.isThrottled, let partition = source.partition else { return nil }
+        return BacklogReader.Position(
+          partition, at: read.next, maximumBytes: min(source.maximumBytes, Self.maximumBytes),
+          wasServed: !read.batches.isEmpty)
+      }
+    }
   }
 
   // MARK: Memory
@@ -222,58 +278,11 @@ final class FetchCall {
     }
   }
 
-  // MARK: Reading ahead
-
-  private func reader(of partition: Partition) -> Reads.Reader {
-    Reads.Reader(connection: call.session.number, partition: partition.number, isolation: partition.isolation)
-  }
-
-  private func read(_ partition: Partition, from offset: Offset, maximumBytes: Int) -> EventLoopFuture<[StoredRecords]>
-  {
-    let again = { @Sendable in partition.readLoaded(from: offset, maximumBytes: maximumBytes) }
-    let now = handlers.environment.now
-    guard let ahead = handlers.readAhead.value.read(for: reader(of: partition), at: offset, now: now) else {
-      return again()
-    }
-    handlers.metrics.readAheadHits.increment()
-    // A failure may have passed since.
-    return ahead.recover { _ in [] }.flatMap { $0.isEmpty ? again() : ahead }
-  }
-
-  /// Begins the reads of the next requests, which name the partitions first that this answer has nothing of.
-  private func readAhead() {
-    let now = handlers.environment.now
-    let last = exchange(&call.session.lastFetched, with: now)
-    guard isBehind, let last, call.began - last < Reads.longestPause else { return }
-    let served = sources.indices.filter { !plan.partitions[$0].batches.isEmpty }
-    for index in served {
-      guard let partition = sources[index].partition else { continue }
-      handlers.readAhead.value.move(reader(of: partition), to: plan.partitions[index].next)
-    }
-    for index in sources.indices.filter({ plan.partitions[$0].batches.isEmpty }) + served {
-      let (next, bytes) = (plan.partitions[index].next, min(sources[index].maximumBytes, Self.maximumBytes))
-      guard !sources[index].isThrottled, let partition = sources[index].partition, partition.mayReadAhead(at: next)
-      else { continue }
-      let hasSpace = handlers.readAhead.value.begin(for: reader(of: partition), at: next, bytes: bytes, now: now) {
-        partition.isCached(next) ? nil : partition.readLoaded(from: next, maximumBytes: bytes)
-      }
-      guard hasSpace else { return }
-    }
-  }
-
   // MARK: Waiting
 
-  /// A load that outlasts the request still fills the cache for the next one.
-  private func postpone(_ index: Int, until finished: EventLoopFuture<Void>) {
-    plan.postpone(index)
-    loadCount += 1
-    finished.assumeIsolated().whenComplete { [weak self] _ in
-      guard let self else { return }
-      loadCount -= 1
-      for index in queued + [index] { plan.resume(index) }
-      queued = []
-      wake()
-    }
+  private func resume(_ indexes: [Int]) {
+    for index in indexes { plan.resume(index) }
+    wake()
   }
 
   private func wait(for indexes: [Int]) {
@@ -316,6 +325,7 @@ final class FetchCall {
 
   private func stopWaiting() {
     for index in sources.indices { stopWatching(index) }
+    turn?.current?.onChange = nil
     isWaiting = false
     if exchange(&isWaitingForMemory, with: false) { hold?.release() }
     timer?.cancel()
@@ -361,11 +371,13 @@ final class FetchCall {
       // The client logs in again before its next request, and gets the records then.
       if call.session.login?.hasExpired(at: handlers.environment.now) == true { plan.discardBatches() }
     }
+    turn?.current?.review(term: handlers.leaderWatch.value.term)
+    takeActivePartitions()
     refuseOldEpochs()
     refuseWithdrawnRights()
     readAhead()
     convert { [self] in
-      guard !call.isEnded else { return }
+      guard !call.isEnded, !answerIfRefused() else { return }
       var (response, pause, rest) = (response(), Pause?.none, plan.partitions[...])
       for topic in request.topics {
         let bytes = rest.prefix(topic.partitions.count).reduce(0) { $0 + $1.bytes }
@@ -393,6 +405,7 @@ final class FetchCall {
       }
     }
     if sources.contains(where: { $0.failure != nil }) { nameLeader(in: &response) }
+    turn?.current?.reduce(&response, readsCommitted: request.readsCommitted) { sources[$0].partition }
     return response
   }
 
@@ -426,14 +439,13 @@ final class FetchCall {
       return result
     }
     let partition = plan.partitions[index]
-    if let source = sources[index].partition, let start = source.extent?.start, let end = source.highWatermark,
-      let stableEnd = source.stableEnd
-    {
-      result.highWatermark = Int64(end.rawValue)
-      result.lastStableOffset = Int64(stableEnd.rawValue)
-      result.startOffset = Int64(start.rawValue)
+    if let offsets = sources[index].partition?.offsets {
+      result.highWatermark = Int64(offsets.end.rawValue)
+      result.lastStableOffset = Int64(offsets.stableEnd.rawValue)
+      result.startOffset = Int64(offsets.start.rawValue)
     }
     if request.readsCommitted { result.abortedTransactions = partition.batches.abortedTransactions }
+    guard !partition.batches.isEmpty else { return result }
     var batches = partition.batches.compactMap(\.batchOfTopic?.buffer)
     // librdkafka needs the marker, and asks in version 11 or later. Simpler clients of older versions might show it as a record.
     if call.header.version >= 11, let marker = partition.batches.last?.batchOfTopic?.markerForEmptyBatch {

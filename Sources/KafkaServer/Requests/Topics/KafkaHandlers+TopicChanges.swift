@@ -12,7 +12,7 @@ extension KafkaHandlers {
 
   /// Whether a request that contradicts itself is refused, as in Kafka. Earlier releases guessed, and a cluster goes on doing so until its
   /// version is raised.
-  var isStrict: Bool { hasVersion3 }
+  var isStrict: Bool { servesKafka4 }
 
   /// Performs one operation after the other, so that each is judged by what came of those before it.
   func carryOut<Wanted>(

@@ -16,7 +16,7 @@ final class KafkaWorkload: ClientWorkload {
   func start() { create(WorkloadTopic.allCases[...], KafkaClient("setup", context)) }
 
   func version3Began() {
-    context.hasVersion3 = true
+    context.servesKafka4 = true
     if hasStartedClients, !context.isFinishing { startVersion3Clients() }
   }
 
@@ -59,7 +59,7 @@ final class KafkaWorkload: ClientWorkload {
     if context.oneIn(5) { GreedyClient(context).start() }
     hasStartedClients = true
     startMembers(context.pick([0, 0, 1, 2, 3]))
-    if context.hasVersion3 { startVersion3Clients() }
+    if context.servesKafka4 { startVersion3Clients() }
     if context.owners.claims.isEmpty || context.oneIn(3) { SoloConsumer(context).start() }
     for _ in 0..<context.pick([0, 2, 3]) { TableReader(context).start() }
     // Readers that come late find their first records in object storage.

@@ -50,7 +50,7 @@ package struct DiskImage: Sendable {
     return afterCrash(&outcome)
   }
 
-  func afterCrash(_ outcome: inout CrashOutcome) -> DiskImage {
+  package func afterCrash(_ outcome: inout CrashOutcome) -> DiskImage {
     var found = DiskImage()
     found.bootID = bootID + 1
     // In order: the outcome is drawn along the way. A directory comes after the one that holds it.

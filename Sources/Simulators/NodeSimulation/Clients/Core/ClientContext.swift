@@ -21,7 +21,7 @@ final class ClientContext {
   /// The percentage of the members started at cluster version 3 that speak the consumer protocol.
   let consumerProtocolPercent: Int
 
-  var hasVersion3 = false
+  var servesKafka4 = false
   /// The ID of each ``WorkloadTopic``, by name.
   var topicIDs: [String: KafkaID] = [:]
   /// The keys that producers write to the compacted topic at present.

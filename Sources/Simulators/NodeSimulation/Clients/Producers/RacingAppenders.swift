@@ -36,7 +36,7 @@ final class RacingAppenders {
         (remaining, winners) = (remaining - 1, winners + (succeeded ? 1 : 0))
         guard remaining == 0 else { return }
         if winners == 1 { context.world.cover("one of several conditional appends wins") }
-        guard context.hasVersion3, context.oneIn(3) else { return context.pause(then: start) }
+        guard context.servesKafka4, context.oneIn(3) else { return context.pause(then: start) }
         client.fetchOffsets(of: Self.offset.group, in: [Self.offset.partition]) { _ in self.start() }
       }
     }
@@ -54,7 +54,7 @@ final class RacingAppenders {
       request.parts.append(.init(partition.name, expectedEnd: Offset(UInt64(end)), records: records.map(\.encoded)))
       return records
     }
-    let commit = context.hasVersion3 && context.oneIn(2) ? context.groups.makeBareCommit(Self.offset, in: whole) : nil
+    let commit = context.servesKafka4 && context.oneIn(2) ? context.groups.makeBareCommit(Self.offset, in: whole) : nil
     request.commit = commit.map {
       GroupCommit(group: Self.offset.group, offsets: [.init(Self.offset.partition.name, offset: UInt64($0))])
     }

@@ -37,7 +37,7 @@ final class TransactionalProducer {
   /// Begins an epoch, which aborts what is open.
   func start() {
     guard !hasSuccessor else { return client.close() }
-    usesVersion2 = context.hasVersion3 && context.oneIn(2)
+    usesVersion2 = context.servesKafka4 && context.oneIn(2)
     client.versions =
       usesVersion2
       ? [.produce: 12...12, .endTxn: 5...5, .txnOffsetCommit: 5...5]
