@@ -3,6 +3,7 @@ import CommitLog
 import Glibc
 import LogFormat
 import NIOCore
+import ReplicatedState
 
 /// Measures the cost of writing a small record to disk: processor time of the whole process, the kernel's part too, and
 /// allocations. Batches are built record by record, stamped, appended and synced in groups, as the storage thread does.

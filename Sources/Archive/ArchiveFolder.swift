@@ -1,4 +1,3 @@
-import CommitLog
 package import LogFormat
 import PlantedFaults
 import ReplicatedState

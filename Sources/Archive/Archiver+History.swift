@@ -1,4 +1,3 @@
-import CommitLog
 import LogFormat
 import NIOPosix
 import PlantedFaults

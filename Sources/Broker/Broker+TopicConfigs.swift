@@ -1,7 +1,9 @@
 package import CommitLog
 import KafkaProtocol
+import LogFormat
 import Raft
 import ReplicaInterface
+package import ReplicatedState
 
 extension Broker {
   /// All settings of a topic with the values in effect, as every protocol tells them.

@@ -1,4 +1,3 @@
-import CommitLog
 package import LogFormat
 package import ReplicatedState
 

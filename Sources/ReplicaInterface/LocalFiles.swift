@@ -1,4 +1,4 @@
-package import CommitLog
+import CommitLog
 package import LogFormat
 package import NIOCore
 

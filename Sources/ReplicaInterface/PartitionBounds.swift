@@ -1,4 +1,4 @@
-package import CommitLog
+package import LogFormat
 
 /// The bounds of a partition for readers of both isolation levels.
 package struct PartitionBounds: Sendable, Equatable {

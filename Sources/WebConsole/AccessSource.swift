@@ -1,7 +1,8 @@
-import CommitLog
 import HTTPTypes
+import LogFormat
 import ProgLogAPI
 import ProgLogClient
+import ReplicatedState
 
 /// The users, ACLs and quotas in the log, and the servers' decisions about a user.
 struct AccessSource: Sendable {

@@ -1,8 +1,9 @@
-import CommitLog
 import HTTPTypes
+import LogFormat
 import MirrorMessages
 import ProgLogAPI
 import ProgLogClient
+import ReplicatedState
 
 /// Mirrors as this cluster knows them. The console has no login for their sources.
 struct MirrorsSource: Sendable {

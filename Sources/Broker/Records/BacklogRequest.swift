@@ -1,4 +1,4 @@
-package import CommitLog
+package import LogFormat
 import NIOCore
 package import ReplicaInterface
 

@@ -1,5 +1,6 @@
 package import Authorization
-package import CommitLog
+import LogFormat
+package import ReplicatedState
 
 /// Explains a user's rights to somebody who may know them. Use it off the event loop.
 package struct AccessReview: Sendable {

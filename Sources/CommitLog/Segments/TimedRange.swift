@@ -1,5 +1,6 @@
 package import LogFormat
 import NIOCore
+import ReplicatedState
 
 /// Consecutive offsets of one partition, and a bound on the timestamps that producers gave their records.
 package struct TimedRange: Hashable, Sendable {

@@ -1,7 +1,8 @@
 import Broker
-import CommitLog
+import LogFormat
 import ProgLogAPI
 import RPCServer
+import ReplicatedState
 import SwiftProtobuf
 
 /// The methods for a topic's settings by Kafka's names.

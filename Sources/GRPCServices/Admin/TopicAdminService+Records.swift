@@ -1,8 +1,9 @@
 import Broker
-import CommitLog
+import LogFormat
 import ProgLogAPI
 import RPCServer
 import ReplicaInterface
+import ReplicatedState
 
 extension TopicAdminService {
   @Sendable func deleteRecords(_ request: Proglog_Admin_V1_DeleteRecordsRequest, _ call: RPCCall) {

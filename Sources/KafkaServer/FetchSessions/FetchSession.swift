@@ -1,8 +1,9 @@
 import Broker
-import CommitLog
 import KafkaProtocol
+import LogFormat
 import NIOCore
 import ReplicaInterface
+import ReplicatedState
 
 /// The shell of a ``FetchSessionState``: it watches the quiet partitions, also between requests. Use it on the event loop.
 final class FetchSession {

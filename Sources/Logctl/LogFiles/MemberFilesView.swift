@@ -3,6 +3,7 @@ import CommitLog
 import LogFormat
 import ProgLogAPI
 import ProgLogClient
+import ReplicatedState
 
 /// The files on one member's disk, as they are printed.
 struct MemberFilesView: Encodable {

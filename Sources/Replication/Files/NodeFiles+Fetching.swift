@@ -1,4 +1,3 @@
-import CommitLog
 import LogFormat
 import NIOCore
 import ReplicaInterface

@@ -1,5 +1,4 @@
 import Archive
-import CommitLog
 import LogFormat
 import NIOCore
 import ReplicaInterface

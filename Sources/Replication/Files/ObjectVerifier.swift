@@ -1,5 +1,4 @@
 import Archive
-import CommitLog
 import CoreMetrics
 import LogFormat
 import ReplicaInterface

@@ -1,4 +1,3 @@
-import CommitLog
 import CoreMetrics
 import LogFormat
 package import NIOCore

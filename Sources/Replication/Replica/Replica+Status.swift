@@ -1,4 +1,3 @@
-import CommitLog
 import LogFormat
 package import NIOCore
 import Raft

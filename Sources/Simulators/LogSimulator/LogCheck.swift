@@ -2,6 +2,7 @@ import CommitLog
 import LogFormat
 import NIOCore
 import ReplicatedState
+import SimulatorCore
 import TestSupport
 
 /// Compares a log with what it must be.

@@ -1,6 +1,5 @@
 import Authorization
 import Broker
-import CommitLog
 import CoreMetrics
 import KafkaProtocol
 import LogFormat
