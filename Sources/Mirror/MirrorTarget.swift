@@ -1,6 +1,6 @@
 import KafkaClient
-import LogFormat
-import ReplicatedState
+package import LogFormat
+package import ReplicatedState
 
 /// The cluster that one mirror copies to. A call throws a ``MirrorRefusal`` or a ``MirrorError``.
 package protocol MirrorTarget: Sendable {

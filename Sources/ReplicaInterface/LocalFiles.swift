@@ -1,4 +1,4 @@
-import CommitLog
+package import CommitLog
 package import LogFormat
 package import NIOCore
 

@@ -1,4 +1,4 @@
-import CommitLog
+package import CommitLog
 package import ReplicatedState
 
 /// Why a record was not appended. Unless a case says otherwise, nothing of it is in the log, nor will be.

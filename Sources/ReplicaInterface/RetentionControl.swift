@@ -1,4 +1,4 @@
-import CommitLog
+package import CommitLog
 package import LogFormat
 
 /// The administrative interface for holds and for erasing on request. Call everything on the environment's event loop.

@@ -22,7 +22,7 @@ struct ConsumeBuffer: ConsumeBuffering {
   /// The first of the batches, with its records at hand.
   private struct OpenedBatch {
     var records: Records.Iterator
-    var upcoming: CommitLog.Record?
+    var upcoming: LogFormat.Record?
     var term: Term
 
     init(_ records: Records.Iterator, of batch: RecordBatch, from offset: Offset) {

@@ -68,7 +68,7 @@ struct DumpedBatch: Encodable {
     }
   }
 
-  private static func fields(of record: CommitLog.Record) -> RecordFields {
+  private static func fields(of record: LogFormat.Record) -> RecordFields {
     let text = String(validating: record.value.readableBytesView, as: UTF8.self)
     return RecordFields(
       offset: record.offset.rawValue, value: text,

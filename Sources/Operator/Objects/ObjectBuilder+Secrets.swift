@@ -112,9 +112,4 @@ extension Names {
   static let tlsSecret = "kubernetes.io/tls"
 
   static func copiedSecret(_ prefix: String, _ ordinal: Int) -> String { "\(prefix)-\(ordinal)" }
-
-  /// All that the servers' Secret holds of one pod.
-  static func serverSecretKeys(_ pod: String) -> [String] {
-    [nodeCertificate(pod), nodeKey(pod), serverCertificate(pod), serverKey(pod)]
-  }
 }

@@ -17,6 +17,8 @@ package protocol ReplicatedTable: Hashable, Sendable {
   /// The approximate encoded size of a table that grows with the number of clients. Such a table may be kept in a state file
   /// instead of in every segment. nil for a table that every checkpoint has.
   static var largeBytes: (@Sendable (Self) -> Int)? { get }
+  /// Whether a change can move the offsets of a partition, so that waiting readers have to look again.
+  static var movesOffsets: Bool { get }
   static var storage: WritableKeyPath<DerivedState, Self> { get }
 
   init()
@@ -33,6 +35,7 @@ package protocol ReplicatedTable: Hashable, Sendable {
 
 extension ReplicatedTable {
   package static var largeBytes: (@Sendable (Self) -> Int)? { nil }
+  package static var movesOffsets: Bool { false }
   package mutating func removeDeleted(from topics: TopicTable) {}
 
   static func decodeChange(_ payload: ByteBuffer) throws(TopicFormatError) -> any TableChange {

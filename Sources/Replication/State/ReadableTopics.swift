@@ -141,7 +141,7 @@ final class ReadableTopics {
 
 extension BatchKind {
   /// Whether such a change may remove a partition, or move its offsets without a batch in it. A transaction ends with markers.
-  fileprivate var movesOffsets: Bool { self == .topicChange || self == .mirrorChange }
+  fileprivate var movesOffsets: Bool { self == .topicChange || DerivedState.tables.contains { $0.entryKind == self && $0.movesOffsets } }
 }
 
 extension RecordBatch {

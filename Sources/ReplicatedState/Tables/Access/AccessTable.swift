@@ -24,7 +24,6 @@ package struct AccessTable: Hashable, Sendable {
   package init() {}
 
   package var isEmpty: Bool { byteCount == 0 }
-  package var hasUsers: Bool { !credentials.isEmpty }
   package var hasQuotas: Bool { !quotaValues.isEmpty }
 
   package func credential(of user: String, _ mechanism: ScramMechanism) -> ScramCredential? {

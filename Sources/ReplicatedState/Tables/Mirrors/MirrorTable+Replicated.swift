@@ -4,6 +4,7 @@ extension MirrorTable: ReplicatedTable {
   package static let feature = Feature.mirrors
   package static let entryKind = BatchKind.mirrorChange
   package static let sectionTag: UInt32 = 7
+  package static let movesOffsets = true
   package static var storage: WritableKeyPath<DerivedState, Self> { \.mirrors }
 }
 

@@ -1,6 +1,6 @@
 extension Collection where Self: Sendable, Element: Sendable {
   /// Like `map`, with up to `width` calls at a time. The first error cancels the others.
-  func map<Result: Sendable>(
+  package func map<Result: Sendable>(
     width: Int, _ transform: @escaping @Sendable (Element) async throws -> Result
   ) async throws -> [Result] {
     try await withThrowingTaskGroup(of: (Int, Result).self) { tasks in
