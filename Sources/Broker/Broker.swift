@@ -1,5 +1,6 @@
 package import GroupProtocols
 package import Logging
+package import NIOCore
 package import ReplicaInterface
 import ReplicatedState
 
@@ -12,6 +13,7 @@ package final class Broker: Sendable {
   package let gate: Gate
   package let longWork: LongWork
   package let catalog: Catalog
+  package let backlogReaders: NIOLoopBound<BacklogReaders>
   package let groups: Groups
   package let transactions: Transactions
   package let topicAdmin: TopicAdmin
@@ -32,6 +34,7 @@ package final class Broker: Sendable {
     self.gate = gate
     longWork = LongWork(environment: log.environment, logger: logger)
     catalog = Catalog(log: log, gate: gate)
+    backlogReaders = NIOLoopBound(BacklogReaders(environment: log.environment), eventLoop: log.environment.eventLoop)
     groups = Groups(log: log, cluster: cluster, gate: gate, catalog: catalog, timing: groupTiming, logger: logger)
     transactions = Transactions(log: log, gate: gate, catalog: catalog, groups: groups)
     topicAdmin = TopicAdmin(catalog: catalog, autoCreation: autoCreation, logger: logger)

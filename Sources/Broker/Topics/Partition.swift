@@ -41,11 +41,11 @@ package struct Partition: Sendable {
   }
 
   /// The same, but fails with ``RemoteMiss`` if the batches have to come from object storage first.
-  package func readLoaded(from offset: Offset, maximumBytes: Int) -> EventLoopFuture<[StoredRecords]> {
+  func readLoaded(from offset: Offset, maximumBytes: Int) -> EventLoopFuture<[StoredRecords]> {
     markingAborted(log.loadedBatches(of: number, from: offset, maximumBytes: maximumBytes))
   }
 
-  package func isCached(_ offset: Offset) -> Bool { log.isCached(offset, of: number) }
+  func isCached(_ offset: Offset) -> Bool { log.isCached(offset, of: number) }
 
   /// Whether reading there may need object storage.
   package func isStored(_ offset: Offset) -> Bool { log.isStored(offset, of: number) }
@@ -55,7 +55,7 @@ package struct Partition: Sendable {
 
   /// Whether batches may be read before a consumer asks for them. Object storage has its own read-ahead. Of a compacted topic, a record
   /// that was read early could outlast the tombstone that deletes it.
-  package func mayReadAhead(at offset: Offset) -> Bool {
+  func mayReadAhead(at offset: Offset) -> Bool {
     extent?.contains(offset) == true && log.topics?.topic(of: number)?.settings.needsKeys != true && !isStored(offset)
   }
 

@@ -25,8 +25,8 @@ final class KafkaSession {
   var leaderlessStay = LeaderlessStay()
   /// Whether the connection has waited for a limit or a quota.
   var hasPaused = false
-  /// When a Fetch was last answered.
-  var lastFetched: NIODeadline?
+  /// The first Fetch makes it.
+  var backlogReader: BacklogReader?
   private let identify: () -> Principal?
   private var certified: Principal?
 

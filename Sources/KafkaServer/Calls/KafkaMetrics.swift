@@ -14,7 +14,6 @@ struct KafkaMetrics: Sendable {
       ($0, CoreMetrics.Timer(label: "proglog_kafka_request_duration_seconds", dimensions: [("api", $0.name)]))
     })
   let connections = Gauge(label: "proglog_kafka_connections")
-  let readAheadHits = Counter(label: "proglog_kafka_read_ahead_hits_total")
 
   func answered(_ call: KafkaCall, at now: NIODeadline) {
     KafkaAPI(rawValue: call.header.api).flatMap { durations[$0] }?.recordNanoseconds(

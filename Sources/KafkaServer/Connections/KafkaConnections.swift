@@ -91,7 +91,7 @@ package final class KafkaConnections {
   private func closeOverdue() {
     let now = handlers.environment.now
     for (connection, _) in oldestFirst { connection.closeIfOverdue(at: now) }
-    handlers.readAhead.value.expire(at: now)
+    handlers.broker.backlogReaders.value.expire()
   }
 
   /// Also sends away the clients that are idle or wait for records, which would not ask in time. Their requests that wait for a quorum get no

@@ -3,7 +3,7 @@ import NIOCore
 import ReplicaInterface
 import Testing
 
-@testable import KafkaServer
+@testable import Broker
 
 @Suite struct ReadAheadTests {
   private typealias Reads = ReadAhead<String>

@@ -1,6 +1,5 @@
 import Authorization
 import Broker
-import CoreMetrics
 import KafkaProtocol
 import LogFormat
 import NIOCore
@@ -11,13 +10,9 @@ import ReplicatedState
 final class FetchCall {
   /// The size limit of a response, even if the client accepts more: it stays in memory until the client has read it.
   static let maximumBytes = 4 << 20
-  /// The partitions of one request that wait for object storage. Many more would push each other out of the cache before they are read.
-  private static let maximumLoads = 32
 
   /// A read of the disk counts as at least so many bytes until it has ended: a batch of the default size.
   private static let leastReadBytes = 1 << 20
-
-  typealias Reads = ReadAhead<EventLoopFuture<[StoredRecords]>>
 
   struct Source {
     var offset: Offset
@@ -43,13 +38,10 @@ final class FetchCall {
   private var isWaiting = false
   /// For records, for the leader or for the disk: entries may have been committed since the caller's rights were checked.
   private var hasWaited = false
-  /// Some records were no longer in memory.
-  private var isBehind = false
   /// The converted records that are sent instead of the stored batches of some partitions.
   private var converted: [Int: ByteBuffer] = [:]
-  private var loadCount = 0
-  /// The partitions that are postponed until one of the loads ends.
-  private var queued: [Int] = []
+  private let reader: BacklogReader
+  private lazy var backlog = BacklogRequest(of: reader) { [weak self] in self?.resume($0) }
   private var timer: Scheduled<Void>?
   /// Counts the batches until the answer is the connection's to count. It is made for the first read.
   private var hold: MemoryHold?
@@ -65,6 +57,8 @@ final class FetchCall {
     self.sources = sources
     self.handlers = handlers
     self.call = call
+    reader = call.session.backlogReader ?? handlers.broker.backlogReaders.value.makeReader()
+    call.session.backlogReader = reader
     let partitions = sources.map { source in
       var partition = FetchPlan<StoredRecords>.Partition(from: source.offset, maximumBytes: source.maximumBytes)
       partition.isDone = source.partition == nil || source.isThrottled
@@ -158,9 +152,8 @@ final class FetchCall {
         guard let partition = sources[index].partition else { preconditionFailure("partition \(index) cannot be read") }
         let next = plan.partitions[index].next
         let cached = partition.readCached(from: next, maximumBytes: maximumBytes)
-        if cached == nil, loadCount >= Self.maximumLoads, partition.isStored(next) {
+        if cached == nil, backlog.postponeIfBusy(partition, index: index, at: next) {
           plan.postpone(index)
-          queued.append(index)
           continue
         }
         // The disk gives a whole batch however little is asked for.
@@ -170,13 +163,12 @@ final class FetchCall {
           add(cached)
           continue
         }
-        (hasWaited, isBehind) = (true, true)
-        return read(partition, from: next, maximumBytes: maximumBytes).assumeIsolated().whenComplete { result in
-          switch result {
-          case .success(let batches): self.add(batches)
-          case .failure(let miss as RemoteMiss): self.postpone(index, until: miss.finished)
-          case .failure(let error):
-            self.refuse(index, KafkaFailure(.storageError, "\(error)"))
+        hasWaited = true
+        return backlog.read(partition, index: index, from: next, maximumBytes: maximumBytes) { outcome in
+          switch outcome {
+          case .batches(let batches): self.add(batches)
+          case .postponed: self.plan.postpone(index)
+          case .failed(let error): self.refuse(index, KafkaFailure(.storageError, "\(error)"))
           }
           self.advance()
         }
@@ -186,6 +178,17 @@ final class FetchCall {
 
   private func add(_ batches: [StoredRecords]) {
     plan.add(batches.map { ($0, $0.byteCount, $0.nextOffset) })
+  }
+
+  private func readAhead() {
+    reader.readAhead(afterRequestAt: call.began) {
+      zip(sources, plan.partitions).compactMap { source, read in
+        guard !source.isThrottled, let partition = source.partition else { return nil }
+        return BacklogReader.Position(
+          partition, at: read.next, maximumBytes: min(source.maximumBytes, Self.maximumBytes),
+          wasServed: !read.batches.isEmpty)
+      }
+    }
   }
 
   // MARK: Memory
@@ -222,58 +225,11 @@ final class FetchCall {
     }
   }
 
-  // MARK: Reading ahead
-
-  private func reader(of partition: Partition) -> Reads.Reader {
-    Reads.Reader(connection: call.session.number, partition: partition.number, isolation: partition.isolation)
-  }
-
-  private func read(_ partition: Partition, from offset: Offset, maximumBytes: Int) -> EventLoopFuture<[StoredRecords]>
-  {
-    let again = { @Sendable in partition.readLoaded(from: offset, maximumBytes: maximumBytes) }
-    let now = handlers.environment.now
-    guard let ahead = handlers.readAhead.value.read(for: reader(of: partition), at: offset, now: now) else {
-      return again()
-    }
-    handlers.metrics.readAheadHits.increment()
-    // A failure may have passed since.
-    return ahead.recover { _ in [] }.flatMap { $0.isEmpty ? again() : ahead }
-  }
-
-  /// Begins the reads of the next requests, which name the partitions first that this answer has nothing of.
-  private func readAhead() {
-    let now = handlers.environment.now
-    let last = exchange(&call.session.lastFetched, with: now)
-    guard isBehind, let last, call.began - last < Reads.longestPause else { return }
-    let served = sources.indices.filter { !plan.partitions[$0].batches.isEmpty }
-    for index in served {
-      guard let partition = sources[index].partition else { continue }
-      handlers.readAhead.value.move(reader(of: partition), to: plan.partitions[index].next)
-    }
-    for index in sources.indices.filter({ plan.partitions[$0].batches.isEmpty }) + served {
-      let (next, bytes) = (plan.partitions[index].next, min(sources[index].maximumBytes, Self.maximumBytes))
-      guard !sources[index].isThrottled, let partition = sources[index].partition, partition.mayReadAhead(at: next)
-      else { continue }
-      let hasSpace = handlers.readAhead.value.begin(for: reader(of: partition), at: next, bytes: bytes, now: now) {
-        partition.isCached(next) ? nil : partition.readLoaded(from: next, maximumBytes: bytes)
-      }
-      guard hasSpace else { return }
-    }
-  }
-
   // MARK: Waiting
 
-  /// A load that outlasts the request still fills the cache for the next one.
-  private func postpone(_ index: Int, until finished: EventLoopFuture<Void>) {
-    plan.postpone(index)
-    loadCount += 1
-    finished.assumeIsolated().whenComplete { [weak self] _ in
-      guard let self else { return }
-      loadCount -= 1
-      for index in queued + [index] { plan.resume(index) }
-      queued = []
-      wake()
-    }
+  private func resume(_ indexes: [Int]) {
+    for index in indexes { plan.resume(index) }
+    wake()
   }
 
   private func wait(for indexes: [Int]) {

@@ -1,0 +1,89 @@
+package import LogFormat
+import CoreMetrics
+package import NIOCore
+import ReplicaInterface
+
+/// Reads the disk for one consumer, and ahead of it while it is behind: the shell of ``ReadAhead``. Use it on the event loop.
+package final class BacklogReader {
+  /// Where the consumer will go on in a partition.
+  package struct Position {
+    let partition: Partition
+    let offset: Offset
+    let maximumBytes: Int
+    /// Whether the last answer had records of the partition.
+    let wasServed: Bool
+
+    package init(_ partition: Partition, at offset: Offset, maximumBytes: Int, wasServed: Bool) {
+      self.partition = partition
+      self.offset = offset
+      self.maximumBytes = maximumBytes
+      self.wasServed = wasServed
+    }
+  }
+
+  private let node: BacklogReaders
+  private let number: Int
+  private var lastAnswered: NIODeadline?
+  /// Whether some records of the present request were no longer in memory.
+  private var isBehind = false
+
+  fileprivate init(_ node: BacklogReaders, number: Int) {
+    self.node = node
+    self.number = number
+  }
+
+  /// As ``Partition/readLoaded(from:maximumBytes:)``, from a read that was begun ahead if there is one.
+  func read(_ partition: Partition, from offset: Offset, maximumBytes: Int) -> EventLoopFuture<[StoredRecords]> {
+    isBehind = true
+    let again = { @Sendable in partition.readLoaded(from: offset, maximumBytes: maximumBytes) }
+    guard let ahead = node.reads.read(for: reader(of: partition), at: offset, now: node.environment.now) else {
+      return again()
+    }
+    node.hits.increment()
+    // A failure may have passed since.
+    return ahead.recover { _ in [] }.flatMap { $0.isEmpty ? again() : ahead }
+  }
+
+  /// Begins the reads of the next requests, which put the partitions first that this answer has nothing of. Call it for each answer.
+  ///
+  /// - Parameter positions: is called only if the consumer is behind, and has asked promptly.
+  package func readAhead(afterRequestAt began: NIODeadline, from positions: () -> [Position]) {
+    let now = node.environment.now
+    let last = exchange(&lastAnswered, with: now)
+    guard exchange(&isBehind, with: false), let last, began - last < BacklogReaders.Reads.longestPause else { return }
+    let positions = positions()
+    let served = positions.filter(\.wasServed)
+    for next in served { node.reads.move(reader(of: next.partition), to: next.offset) }
+    for next in positions.filter({ !$0.wasServed }) + served where next.partition.mayReadAhead(at: next.offset) {
+      let partition = next.partition
+      let hasSpace = node.reads.begin(for: reader(of: partition), at: next.offset, bytes: next.maximumBytes, now: now) {
+        partition.isCached(next.offset) ? nil : partition.readLoaded(from: next.offset, maximumBytes: next.maximumBytes)
+      }
+      guard hasSpace else { return }
+    }
+  }
+
+  private func reader(of partition: Partition) -> BacklogReaders.Reads.Reader {
+    .init(connection: number, partition: partition.number, isolation: partition.isolation)
+  }
+}
+
+/// The reads ahead of all consumers of a node, which share one bound. Use it on the event loop.
+package final class BacklogReaders {
+  fileprivate typealias Reads = ReadAhead<EventLoopFuture<[StoredRecords]>>
+
+  fileprivate let environment: any NodeEnvironment
+  fileprivate let hits = Counter(label: "proglog_kafka_read_ahead_hits_total")
+  fileprivate var reads = Reads()
+  private var lastNumber = 0
+
+  init(environment: any NodeEnvironment) { self.environment = environment }
+
+  package func makeReader() -> BacklogReader {
+    lastNumber += 1
+    return BacklogReader(self, number: lastNumber)
+  }
+
+  /// Frees the reads that no consumer has come for. Call it every few seconds.
+  package func expire() { reads.expire(at: environment.now) }
+}
