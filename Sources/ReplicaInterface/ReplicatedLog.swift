@@ -82,6 +82,9 @@ package protocol ReplicatedLog: AnyObject, Sendable {
   /// nil: the partition was deleted, or this node does not know it yet.
   func extent(of partition: PartitionNumber, _ isolation: Isolation) -> LogExtent?
 
+  /// The same for both isolation levels, in one lookup.
+  func offsets(of partition: PartitionNumber) -> PartitionBounds?
+
   /// As ``batches(of:from:maximumBytes:)``, at once and without a system call; nil when they are not in memory.
   func cachedBatches(of partition: PartitionNumber, from offset: Offset, maximumBytes: Int) -> [StoredRecords]?
 
@@ -121,6 +124,10 @@ package protocol ReplicatedLog: AnyObject, Sendable {
     for offset: Offset, in partition: PartitionNumber, _ isolation: Isolation,
     orElse giveUp: ((EndUnconfirmed) -> Void)?, _ action: @escaping () -> Void
   ) -> ReadWaiter
+
+  /// Runs `action` once, and never within this call: when the partition's offsets have changed or it is gone, or with a reason when this
+  /// node does not receive the leader's entries.
+  func waitForChange(of partition: PartitionNumber, _ action: @escaping (EndUnconfirmed?) -> Void) -> ReadWaiter
 
   func cancel(_ waiter: ReadWaiter, in partition: PartitionNumber)
 

@@ -83,6 +83,8 @@ extension PartialLog {
 
   func extent(of partition: PartitionNumber, _ isolation: Isolation) -> LogExtent? { nil }
 
+  func offsets(of partition: PartitionNumber) -> PartitionBounds? { nil }
+
   func cachedBatches(of partition: PartitionNumber, from offset: Offset, maximumBytes: Int) -> [StoredRecords]? { nil }
 
   func isCached(_ offset: Offset, of partition: PartitionNumber) -> Bool { false }
@@ -109,6 +111,10 @@ extension PartialLog {
     for offset: Offset, in partition: PartitionNumber, _ isolation: Isolation,
     orElse giveUp: ((EndUnconfirmed) -> Void)?, _ action: @escaping () -> Void
   ) -> ReadWaiter { ReadWaiter(number: 0) }
+
+  func waitForChange(of partition: PartitionNumber, _ action: @escaping (EndUnconfirmed?) -> Void) -> ReadWaiter {
+    ReadWaiter(number: 0)
+  }
 
   func cancel(_ waiter: ReadWaiter, in partition: PartitionNumber) {}
 

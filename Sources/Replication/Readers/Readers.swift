@@ -13,10 +13,21 @@ import ReplicatedState
 final class Readers {
   typealias EndCompletion = (Result<Void, EndUnconfirmed>) -> Void
 
+  private enum Condition {
+    case record(Offset, Isolation)
+    case change(from: PartitionBounds?)
+
+    func isMet(by offsets: PartitionBounds) -> Bool {
+      switch self {
+      case .record(let offset, let isolation): offset < offsets.end(for: isolation)
+      case .change(let earlier): offsets != earlier
+      }
+    }
+  }
+
   private struct Waiter {
     var number: UInt64
-    var offset: Offset
-    var isolation: Isolation
+    var condition: Condition
     var action: () -> Void
     var giveUp: ((EndUnconfirmed) -> Void)?
   }
@@ -73,12 +84,22 @@ final class Readers {
     if views.extent(of: partition, isolation).map({ offset < $0.end }) ?? (views.committed.topics != nil) {
       action()
     } else {
-      waiters[partition, default: []].append(
-        Waiter(number: number, offset: offset, isolation: isolation, action: action, giveUp: giveUp))
-      waiterCount += 1
-      if stall != nil, giveUp != nil { sendWaitersAwayLater() }
+      add(Waiter(number: number, condition: .record(offset, isolation), action: action, giveUp: giveUp), to: partition)
     }
     return ReadWaiter(number: number)
+  }
+
+  func waitForChange(of partition: PartitionNumber, _ action: @escaping (EndUnconfirmed?) -> Void) -> ReadWaiter {
+    lastWaiter += 1
+    let condition = Condition.change(from: views.offsets(of: partition))
+    add(Waiter(number: lastWaiter, condition: condition, action: { action(nil) }, giveUp: action), to: partition)
+    return ReadWaiter(number: lastWaiter)
+  }
+
+  private func add(_ waiter: Waiter, to partition: PartitionNumber) {
+    waiters[partition, default: []].append(waiter)
+    waiterCount += 1
+    if stall != nil, waiter.giveUp != nil { sendWaitersAwayLater() }
   }
 
   func cancel(_ waiter: ReadWaiter, in partition: PartitionNumber) {
@@ -119,13 +140,24 @@ final class Readers {
     }
   }
 
-  /// Those whose record is there, or whose partition is not.
+  /// A snapshot has replaced the log, so any partition may have changed without an entry.
+  func logReplaced() {
+    for partition in waiters.keys.sorted() {
+      guard let row = waiters.index(forKey: partition) else { continue }
+      removeWaiters(at: row) { waiter in
+        guard case .change = waiter.condition else { return false }
+        deliveries.add(waiter.action)
+        return true
+      }
+    }
+  }
+
+  /// Wakes those whose condition is met, or whose partition is gone.
   private func wakeWaiters(of partition: PartitionNumber) {
     guard let row = waiters.index(forKey: partition), !waiters.values[row].isEmpty else { return }
-    let end = views.extent(of: partition, .readUncommitted)?.end
-    let stableEnd = views.extent(of: partition, .readCommitted)?.end
+    let offsets = views.offsets(of: partition)
     removeWaiters(at: row) { waiter in
-      if let end = waiter.isolation == .readCommitted ? stableEnd : end, waiter.offset >= end { return false }
+      if let offsets, !waiter.condition.isMet(by: offsets) { return false }
       deliveries.add(waiter.action)
       return true
     }

@@ -98,6 +98,7 @@ extension Replica {
     }
     state.proposals.failPending(.leadershipLost)
     state.views.reset(to: derived, start: snapshot.start)
+    state.readers.logReplaced()
     recordExtent()
     metrics.snapshotsInstalled.increment()
     logger.notice(

@@ -41,6 +41,8 @@ extension Replica: ReplicatedLog {
     state.views.extent(of: partition, isolation)
   }
 
+  package func offsets(of partition: PartitionNumber) -> PartitionBounds? { state.views.offsets(of: partition) }
+
   package func cachedBatches(of partition: PartitionNumber, from offset: Offset, maximumBytes: Int) -> [StoredRecords]?
   {
     let batches = readTailCache(of: partition, from: offset, maximumBytes: maximumBytes)
@@ -219,6 +221,12 @@ extension Replica: ReplicatedLog {
     orElse giveUp: ((EndUnconfirmed) -> Void)?, _ action: @escaping () -> Void
   ) -> ReadWaiter {
     state.readers.wait(for: offset, in: partition, isolation, orElse: giveUp, action)
+  }
+
+  package func waitForChange(
+    of partition: PartitionNumber, _ action: @escaping (EndUnconfirmed?) -> Void
+  ) -> ReadWaiter {
+    state.readers.waitForChange(of: partition, action)
   }
 
   package func cancel(_ waiter: ReadWaiter, in partition: PartitionNumber) {

@@ -53,6 +53,12 @@ final class ReadableTopics {
     return LogExtent(start: partition.startOffset, end: end)
   }
 
+  func offsets(of number: PartitionNumber) -> PartitionBounds? {
+    guard isKnown, let partition = known.topics.livePartition(number) else { return nil }
+    return PartitionBounds(
+      start: partition.startOffset, stableEnd: known.transactions.stableEnd(of: partition), end: partition.nextOffset)
+  }
+
   /// While the state is unknown, the tables remain changed.
   func takeChangedTables() -> Set<BatchKind> {
     defer { if isKnown { changedTables = [] } }
@@ -110,6 +116,7 @@ final class ReadableTopics {
     guard isKnown else { return .none }
     var partitions: [PartitionNumber] = []
     var isChanged = false
+    var isOrdered = false
     while let first = pending.first, first.index <= readable {
       pending.removeFirst()
       known.apply(first)
@@ -120,14 +127,23 @@ final class ReadableTopics {
         guard first.holdsChanges else { continue }
         for change in first.changes {
           if case .table = change { changedTables.insert(change.kind) }
-          if change.kind != .groupChanges { isChanged = true }
+          switch change.kind {
+          case .groupChanges: break
+          // A transaction moves offsets only by its batches and markers.
+          case .transactionChange: isOrdered = true
+          default: isChanged = true
+          }
         }
       } else if first.kind == .topicChange || first.kind == .clusterVersion {
         isChanged = true
       } else if Self.allTables.contains(first.kind) {
         changedTables.insert(first.kind)
+        // A table may move the offsets of partitions.
+        isChanged = true
       }
     }
+    // A change wakes readers in the order of their partitions, whether it concerns all of them or a few.
+    if isOrdered { partitions.sort() }
     return isChanged ? .topics : partitions.isEmpty ? .none : .records(partitions)
   }
 }

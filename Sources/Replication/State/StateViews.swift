@@ -36,6 +36,12 @@ final class StateViews {
     number == .log ? logExtent : committed.extent(of: number, isolation)
   }
 
+  func offsets(of number: PartitionNumber) -> PartitionBounds? {
+    guard number == .log else { return committed.offsets(of: number) }
+    let extent = logExtent
+    return PartitionBounds(start: extent.start, stableEnd: extent.end, end: extent.end)
+  }
+
   // MARK: Changes of the log
 
   func appended(_ batches: [RecordBatch]) {

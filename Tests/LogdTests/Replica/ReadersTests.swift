@@ -55,6 +55,10 @@ import Testing
       commit(RecordBatch(topics: [(partition, builder.finish())], baseOffsets: [base]))
     }
 
+    func watch(_ name: String) {
+      _ = readers.waitForChange(of: Self.orders) { self.told.append($0 == nil ? name : "\(name) gave up") }
+    }
+
     @discardableResult
     func wait(_ name: String, for offset: UInt64, in partition: PartitionNumber, mayGiveUp: Bool = false) -> ReadWaiter
     {
@@ -79,6 +83,30 @@ import Testing
     log.wait("at once", for: 0, in: partition)
     log.commitRecord(to: partition)
     #expect(log.told == ["a", "b", "d", "at once", "later"])
+  }
+
+  @Test func `A wait for a change ends with any change of its partition, and with no other`() throws {
+    let log = try Fixture()
+    func moveStarts(_ starts: [PartitionNumber: Offset]) {
+      log.commit(
+        .topicChange(.moveStarts(log: Offset(0), index: LogIndex(0), partitions: starts), timestamp: Fixture.time))
+    }
+    let changes: [(name: String, make: () -> Void)] = [
+      ("record", { log.commitRecord(to: Fixture.orders) }),
+      ("start", { moveStarts([Fixture.orders: Offset(1)]) }),
+      ("snapshot", { log.readers.logReplaced() }),
+      ("leaderless", { log.readers.sendWaitersAwayIfStalled(leaderlessSince: .now() - CatchUp.timeout, cause: nil) }),
+      ("deletion", { log.commit(.topicChange(.delete(id: Fixture.id), timestamp: Fixture.time)) }),
+    ]
+    for (count, change) in changes.enumerated() {
+      log.watch(change.name)
+      log.commitRecord(to: .log)
+      moveStarts([:])
+      #expect(log.told.count == count)
+      change.make()
+      log.deliveries.run()
+    }
+    #expect(log.told == ["record", "start", "snapshot", "leaderless gave up", "deletion"])
   }
 
   @Test func `Deleting a topic wakes its waiters alone`() throws {
