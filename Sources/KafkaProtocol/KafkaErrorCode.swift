@@ -58,6 +58,7 @@ package enum KafkaErrorCode: Int16, Error, Sendable {
   case groupNotFound = 69
   /// Send a Fetch that names all partitions.
   case fetchSessionNotFound = 70
+  case invalidFetchSessionEpoch = 71
   case listenerNotFound = 72
   case fencedLeaderEpoch = 74
   case unknownLeaderEpoch = 75
@@ -83,6 +84,8 @@ package enum KafkaErrorCode: Int16, Error, Sendable {
   case unknownTopicID = 100
   case inconsistentTopicID = 103
   case transactionalIDNotFound = 105
+  /// A fetch session names its topics either by name or by ID.
+  case fetchSessionTopicIDError = 106
   /// Give up all partitions, and join again.
   case fencedMemberEpoch = 110
   /// The member that has this instance ID has not left.

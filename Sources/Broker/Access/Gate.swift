@@ -63,6 +63,9 @@ package final class Gate: Sendable {
   /// The committed ACLs, users and quotas; empty before cluster version 3. nil: this node does not know them yet.
   package var accessTable: AccessTable? { published.table }
 
+  /// Changes whenever ``accessTable`` does.
+  package var accessRevision: Int { published.revision }
+
   /// They belong to ``accessTable`` if both are read in one turn of the event loop.
   package var firstCredentials: FirstCredentials { published.firstCredentials }
 
@@ -210,6 +213,11 @@ package final class Gate: Sendable {
   /// Names the team that the limits give a topic to. A topic without one stands for itself.
   package func team(of topic: String) -> String {
     "\(limiter?.file.contents.team(of: topic, user: nil) ?? .topics(topic))"
+  }
+
+  /// The team that the limits give a topic to, or else the caller's user.
+  package func team(of topic: String, usedBy caller: Caller) -> UsageScope? {
+    (limiter?.file.contents ?? UsageLimits()).team(of: topic, user: caller.user)
   }
 
   /// The most bytes that one answer should bring the caller, so that it does not wait for long afterwards.

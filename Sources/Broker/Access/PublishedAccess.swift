@@ -8,6 +8,7 @@ final class PublishedAccess: Sendable {
   private let current = Mutex<AccessTable?>(AccessTable())
   private let first = Mutex(FirstCredentials(of: nil))
   private let known = Atomic(true)
+  private let replacements = Atomic(0)
   private let withACLs = Atomic(false)
   private let withQuotas = Atomic(false)
   /// For ``PlantedNodeFault/rightsOfLogin``.
@@ -16,6 +17,7 @@ final class PublishedAccess: Sendable {
   var table: AccessTable? { current.withLock { $0 } }
   var firstCredentials: FirstCredentials { first.withLock { $0 } }
   var isKnown: Bool { known.load(ordering: .acquiring) }
+  var revision: Int { replacements.load(ordering: .acquiring) }
   var hasACLs: Bool { withACLs.load(ordering: .acquiring) }
   var hasQuotas: Bool { withQuotas.load(ordering: .acquiring) }
 
@@ -36,6 +38,7 @@ final class PublishedAccess: Sendable {
     first.withLock { $0 = FirstCredentials(of: table) }
     withACLs.store(table?.acls.isEmpty == false || PlantedNodeFault.rightsOfLogin.isPlanted, ordering: .releasing)
     withQuotas.store(table?.hasQuotas == true, ordering: .releasing)
+    replacements.add(1, ordering: .releasing)
     known.store(table != nil, ordering: .releasing)
   }
 }

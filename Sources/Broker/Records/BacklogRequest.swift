@@ -37,6 +37,7 @@ package final class BacklogRequest {
     return true
   }
 
+  /// If a load ends at once, the partition is resumed before `completion` runs. So the caller sets it aside before this call.
   package func read(
     _ partition: Partition, index: Int, from offset: Offset, maximumBytes: Int, completion: @escaping (Outcome) -> Void
   ) {
@@ -45,9 +46,8 @@ package final class BacklogRequest {
       case .success(let batches): completion(.batches(batches))
       case .failure(let miss as RemoteMiss):
         loadCount += 1
-        // The load may have ended already, and the caller has to hear of the postponement first.
-        completion(.postponed)
         miss.finished.assumeIsolated().whenComplete { [weak self] _ in self?.loadEnded(for: index) }
+        completion(.postponed)
       case .failure(let error): completion(.failed(error))
       }
     }

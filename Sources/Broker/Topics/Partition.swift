@@ -17,10 +17,10 @@ package struct Partition: Sendable {
 
   /// The offsets that this reader can read, or nil if the topic was deleted.
   package var extent: LogExtent? { log.extent(of: number, isolation) }
+  /// The bounds for both isolation levels, or nil if the topic was deleted.
+  package var offsets: PartitionBounds? { log.offsets(of: number) }
   /// Behind the last record, though an open transaction may keep this reader from it for now.
   package var highWatermark: Offset? { log.extent(of: number, .readUncommitted)?.end }
-  /// In front of the first open transaction.
-  package var stableEnd: Offset? { log.extent(of: number, .readCommitted)?.end }
 
   /// The counters of the partition's topic, or nil if the topic was deleted.
   var counters: TopicCounters? { traffic.counters(of: number) }
@@ -48,7 +48,7 @@ package struct Partition: Sendable {
   func isCached(_ offset: Offset) -> Bool { log.isCached(offset, of: number) }
 
   /// Whether reading there may need object storage.
-  package func isStored(_ offset: Offset) -> Bool { log.isStored(offset, of: number) }
+  func isStored(_ offset: Offset) -> Bool { log.isStored(offset, of: number) }
 
   /// Where its records are on this node. nil: the topic was deleted.
   package func tiers() -> EventLoopFuture<TierOffsets?> { log.tiers(of: number) }
@@ -107,6 +107,11 @@ package struct Partition: Sendable {
     _ offset: Offset, orElse giveUp: ((EndUnconfirmed) -> Void)?, _ action: @escaping () -> Void
   ) -> ReadWaiter {
     log.wait(for: offset, in: number, isolation, orElse: giveUp, action)
+  }
+
+  /// Runs `action` once ``offsets`` has changed, or with a reason when this node does not receive the leader's entries.
+  package func whenChanged(_ action: @escaping (EndUnconfirmed?) -> Void) -> ReadWaiter {
+    log.waitForChange(of: number, action)
   }
 
   package func cancel(_ waiter: ReadWaiter) { log.cancel(waiter, in: number) }

@@ -9,6 +9,10 @@ package struct FetchRequest: KafkaRequest, Hashable {
   package static let firstVersionWithEndpoints: Int16 = 16
   /// From here on an answer can send a consumer to another replica.
   package static let firstVersionWithRack: Int16 = 11
+  /// The session epoch of a request that asks for a new session (KIP-227).
+  package static let openingEpoch: Int32 = 0
+  /// The session epoch of a request that wants no session.
+  package static let closingEpoch: Int32 = -1
 
   /// The ID of the replicating broker, or -1 for a client.
   package var replica: Int32 = -1
@@ -17,17 +21,19 @@ package struct FetchRequest: KafkaRequest, Hashable {
   package var maximumBytes: Int32 = .max
   /// Whether to leave out what open and aborted transactions wrote.
   package var readsCommitted = false
-  private var sessionID: Int32 = 0
-  private var sessionEpoch: Int32 = -1
+  /// 0: the client has no session.
+  package var sessionID: Int32 = 0
+  package var sessionEpoch = closingEpoch
   package var topics: [Topic] = []
-  private var forgotten: [ForgottenTopic] = []
+  /// The partitions that leave the session.
+  package var forgotten: [ForgottenTopic] = []
   /// Where the client is, to be sent to a server near it.
   package var rack = ""
 
   package init() {}
 
-  /// Whether it names only the partitions that have changed since the last request of a session (KIP-227).
-  package var continuesSession: Bool { sessionID != 0 && sessionEpoch > 0 }
+  /// Whether it names all its partitions, and not only those that have changed since the last request of its session.
+  package var isFull: Bool { sessionEpoch == Self.openingEpoch || sessionEpoch == Self.closingEpoch }
 
   package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
     // Later it is a tagged field, which no client sends.
@@ -52,6 +58,12 @@ package struct FetchRequest: KafkaRequest, Hashable {
     package var partitions: [Element] = []
 
     package init() {}
+
+    package init(name: String, id: KafkaID = .none, partitions: [Element] = []) {
+      self.name = name
+      self.id = id
+      self.partitions = partitions
+    }
 
     package init(_ topic: TopicPartitions<Element>) { (name, partitions) = (topic.name, topic.partitions) }
 
@@ -89,13 +101,13 @@ package struct FetchRequest: KafkaRequest, Hashable {
     }
   }
 
-  private typealias ForgottenTopic = Partitions<Number<Int32>>
+  package typealias ForgottenTopic = Partitions<Number<Int32>>
 
   package struct Response: Fields, Hashable {
     package var throttleMilliseconds: Int32 = 0
     package var error = KafkaErrorCode.none
-    /// 0: there are no sessions, so that each request names all its partitions (KIP-227).
-    private var sessionID: Int32 = 0
+    /// 0: the client has no session, so its next request has to name all its partitions.
+    package var sessionID: Int32 = 0
     package var topics: [TopicResult] = []
     /// The endpoints of the leaders that the errors name.
     package var endpoints: [MetadataRequest.Broker] = []

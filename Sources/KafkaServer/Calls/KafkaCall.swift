@@ -27,6 +27,8 @@ final class KafkaSession {
   var hasPaused = false
   /// The first Fetch makes it.
   var backlogReader: BacklogReader?
+  /// The ID of the fetch session that the connection has opened last; 0: none.
+  var lastFetchSession: Int32 = 0
   private let identify: () -> Principal?
   private var certified: Principal?
 

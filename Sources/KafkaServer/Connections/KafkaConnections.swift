@@ -92,6 +92,7 @@ package final class KafkaConnections {
     let now = handlers.environment.now
     for (connection, _) in oldestFirst { connection.closeIfOverdue(at: now) }
     handlers.broker.backlogReaders.value.expire()
+    handlers.fetchSessions.value.expire()
   }
 
   /// Also sends away the clients that are idle or wait for records, which would not ask in time. Their requests that wait for a quorum get no

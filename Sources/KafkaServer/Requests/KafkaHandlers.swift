@@ -52,6 +52,7 @@ package final class KafkaHandlers: Sendable {
 
   let addresses: KafkaAddresses
   let leaderWatch: NIOLoopBound<LeaderWatch>
+  let fetchSessions: NIOLoopBound<FetchSessions>
   /// nil: a follower answers NOT_CONTROLLER.
   let forwarder: (any KafkaForwarder)?
   let maximumRequestBytes: Int
@@ -85,6 +86,7 @@ package final class KafkaHandlers: Sendable {
     self.addresses = addresses
     leaderWatch = NIOLoopBound(
       LeaderWatch(broker, electionTimeout: TimeAmount(settings.electionTimeout)), eventLoop: environment.eventLoop)
+    fetchSessions = NIOLoopBound(FetchSessions(broker), eventLoop: environment.eventLoop)
     self.forwarder = forwarder
     // A producer sends a batch of each partition in one request; librdkafka and Java keep such requests to 1 MB unless told otherwise.
     maximumRequestBytes = ClientMemory.Limits.largestRequest(

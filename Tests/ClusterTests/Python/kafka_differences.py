@@ -65,7 +65,6 @@ KNOWN = {
                                  "bytes after the batch", "offsets out of order"),
     "A batch that is sent again": [Rule(r"Produce \d+: .* again", "*/log_append_time_ms", -1)],
     "The largest timestamp of a batch": [Rule(r"ListOffsets \d+: a record later than its batch says", "*/partitions/0/*", -1)],
-    "Fetch sessions": [Rule(r"Fetch \d+: a new session", "/session_id", 0)],
     "Leader epochs": [
         *accepted("(Fetch|ListOffsets)", "a later epoch"),
         *accepted("OffsetForLeaderEpoch", "a client in a later epoch"),
@@ -158,7 +157,7 @@ KNOWN_AT_VERSION_3 = {
     ],
     **as_before("Timeouts", "Malformed batches"),
     "A batch that is sent again": [Rule(r"Produce (\d+: .* again|12: in a transaction)", "*/log_append_time_ms", -1)],
-    **as_before("The largest timestamp of a batch", "Fetch sessions", "Leader epochs"),
+    **as_before("The largest timestamp of a batch", "Leader epochs"),
     "A commit after an abort": [
         Rule(r"EndTxn 5: (committing after the timeout|an abort is repeated as a commit)", "/error_code", TRANSACTION_ABORTABLE),
     ],

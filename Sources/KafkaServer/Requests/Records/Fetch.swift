@@ -9,65 +9,101 @@ import ReplicatedState
 
 extension KafkaHandlers {
   func fetch(_ request: FetchRequest, _ call: KafkaCall) {
-    // The session is one of a Kafka broker that had this address.
-    guard !request.continuesSession else {
-      return call.answer(FetchRequest.self, .with { $0.error = .fetchSessionNotFound })
+    switch fetchSessions.value.admit(request, call) {
+    case .refused(let error): call.answer(FetchRequest.self, .with { $0.error = error })
+    case .sessionless: awaitTopics(request, call, turn: nil)
+    case .session(let turn):
+      let conditions = FetchSession.Conditions(
+        term: leaderWatch.value.term, isCutOff: isCutOff(call), readsCommitted: request.readsCommitted,
+        accessRevision: broker.gate.accessRevision, connection: call.session.number)
+      turn.session.review(under: conditions, for: call.caller, broker: broker)
+      var active = request
+      active.topics = turn.session.takeActive()
+      awaitTopics(active, call, turn: turn)
     }
-    guard call.header.version >= FetchRequest.firstVersionWithTopicIDs else {
-      return broker.catalog.awaitTopics(request.topics.map(\.name)) { self.start(request, call, unconfirmed: $0) }
-    }
-    let named = naming(request)
-    guard named.topics.contains(where: \.name.isEmpty) else { return start(named, call, unconfirmed: nil) }
-    // The topic may have been created a moment ago.
-    broker.catalog.confirmEnd { self.start(self.naming(request), call, unconfirmed: $0) }
   }
 
-  /// With the name that each ID has now; an empty one where no topic has the ID.
-  private func naming(_ request: FetchRequest) -> FetchRequest {
+  private func awaitTopics(_ request: FetchRequest, _ call: KafkaCall, turn: FetchSession.Turn?) {
+    guard call.fetchesByTopicID else {
+      return broker.catalog.awaitTopics(request.topics.map(\.name)) { self.start(request, call, turn, unconfirmed: $0) }
+    }
     var named = request
-    for (index, topic) in request.topics.enumerated() {
-      named.topics[index].name = broker.catalog.name(of: TopicID(topic.id))?.rawValue ?? ""
+    name(&named.topics)
+    guard named.topics.contains(where: \.name.isEmpty) else { return start(named, call, turn, unconfirmed: nil) }
+    // The topic may have been created a moment ago.
+    broker.catalog.confirmEnd {
+      self.name(&named.topics)
+      self.start(named, call, turn, unconfirmed: $0)
     }
-    return named
   }
 
-  private func start(_ request: FetchRequest, _ call: KafkaCall, unconfirmed: BrokerError?) {
-    guard !call.isEnded else { return }
-    let isolation: Isolation = request.readsCommitted ? .readCommitted : .readUncommitted
-    var maximumBytes = min(Int(request.maximumBytes), FetchCall.maximumBytes)
-    // No new records would come, and only an error makes a consumer look for the leader.
-    let isCutOff = !call.session.hasName && hasLostLeader
-    let sources = request.topics.flatMap { topic in
-      // A pause holds for one connection; a client that is deep in debt gets nothing on another.
-      let isThrottled = (try? broker.gate.checkUsage(.consume, on: topic.name, by: call.caller)) == nil
-      maximumBytes = min(maximumBytes, broker.gate.readAllowance(on: topic.name, to: call.caller))
-      return topic.partitions.map { wanted in
-        var source = FetchCall.Source(
-          offset: Offset(UInt64(max(0, wanted.offset))), maximumBytes: Int(max(1, wanted.maximumBytes)))
-        do throws(KafkaFailure) {
-          if isCutOff { throw KafkaFailure(.notLeaderOrFollower, "this node cannot reach a quorum") }
-          if topic.name.isEmpty, call.header.version >= FetchRequest.firstVersionWithTopicIDs {
-            throw unconfirmed.map { KafkaFailure($0) } ?? KafkaFailure(.unknownTopicID, "no topic has this ID")
-          }
-          let partition = try partition(
-            wanted.index, of: topic.name, isolation, for: .readTopic, call, unconfirmed: unconfirmed)
-          guard wanted.offset >= 0 else { throw KafkaFailure(.offsetOutOfRange, "the offset is negative") }
-          source.isThrottled = isThrottled
-          source.partition = partition
-        } catch { source.failure = error }
-        return source
-      }
+  /// Gives each topic the name that its ID has now; an empty one where no topic has the ID.
+  func name(_ topics: inout [FetchRequest.Topic]) {
+    for index in topics.indices {
+      topics[index].name = broker.catalog.name(of: TopicID(topics[index].id))?.rawValue ?? ""
     }
-    let limits = FetchPlan<StoredRecords>.Limits(
-      minimumBytes: Int(request.minimumBytes),
-      maximumBytes: max(1, maximumBytes))
-    let fetch = FetchCall(request, sources, limits, handlers: self, call)
+  }
+
+  private func start(
+    _ request: FetchRequest, _ call: KafkaCall, _ turn: FetchSession.Turn?, unconfirmed: BrokerError?
+  ) {
+    guard !call.isEnded else { return }
+    let sources = request.topics.flatMap { self.sources(of: $0, in: request, call, unconfirmed: unconfirmed) }
+    let fetch = FetchCall(request, sources, turn, handlers: self, call)
     guard mayReadFromFollower(request, call) else { return fetch.start() }
-    let factor = request.topics.compactMap { broker.catalog.lookUp($0.name)?.settings.listedReplicas }.min()
+    let factors = request.topics.map { broker.catalog.lookUp($0.name)?.settings.listedReplicas }
+    let factor = (factors + [turn?.session.replicationFactor]).compactMap(\.self).min()
+    turn?.session.replicationFactor = factor
     let nearest = cluster(for: call).nearest(
       to: request.rack, turn: call.session.number, factor: factor, lagging: leaderWatch.value.followerLag.lagging)
     if let nearest { fetch.send(to: nearest) } else { fetch.start() }
   }
+
+  /// The most bytes of records for an answer with these topics.
+  func allowance(for topics: [FetchRequest.Topic], in request: FetchRequest, _ call: KafkaCall) -> Int {
+    let asked = min(Int(request.maximumBytes), FetchCall.maximumBytes)
+    return max(1, topics.reduce(asked) { min($0, broker.gate.readAllowance(on: $1.name, to: call.caller)) })
+  }
+
+  /// Looks a topic up and checks the caller's rights, once for all its partitions.
+  func sources(
+    of topic: FetchRequest.Topic, in request: FetchRequest, _ call: KafkaCall, unconfirmed: BrokerError?
+  ) -> [FetchCall.Source] {
+    guard !topic.partitions.isEmpty else { return [] }
+    let isolation: Isolation = request.readsCommitted ? .readCommitted : .readUncommitted
+    // A pause holds for one connection; a client that is deep in debt gets nothing on another.
+    let isThrottled = (try? broker.gate.checkUsage(.consume, on: topic.name, by: call.caller)) == nil
+    let refusal = refusal(toFetch: topic.name, call, unconfirmed: unconfirmed)
+    let numbers = broker.catalog.lookUp(topic.name)?.partitions
+    return topic.partitions.map { wanted in
+      var source = FetchCall.Source(
+        offset: Offset(UInt64(max(0, wanted.offset))), maximumBytes: Int(max(1, wanted.maximumBytes)))
+      do throws(KafkaFailure) {
+        if let refusal { throw refusal }
+        guard let numbers, numbers.indices.contains(Int(wanted.index)) else {
+          throw unconfirmed.map { KafkaFailure($0) } ?? KafkaFailure(.unknownTopicOrPartition, "no such partition")
+        }
+        guard wanted.offset >= 0 else { throw KafkaFailure(.offsetOutOfRange, "the offset is negative") }
+        source.isThrottled = isThrottled
+        source.partition = broker.catalog.partition(numbers[Int(wanted.index)], isolation)
+      } catch { source.failure = error }
+      return source
+    }
+  }
+
+  private func refusal(toFetch topic: String, _ call: KafkaCall, unconfirmed: BrokerError?) -> KafkaFailure? {
+    if isCutOff(call) { return KafkaFailure(.notLeaderOrFollower, "this node cannot reach a quorum") }
+    if topic.isEmpty, call.fetchesByTopicID {
+      return unconfirmed.map { KafkaFailure($0) } ?? KafkaFailure(.unknownTopicID, "no topic has this ID")
+    }
+    do throws(BrokerError) { try broker.gate.permit(.readTopic, on: topic, to: call.caller) } catch {
+      return KafkaFailure(error)
+    }
+    return nil
+  }
+
+  /// No new records would come, and only an error makes such a consumer look for the leader.
+  private func isCutOff(_ call: KafkaCall) -> Bool { !call.session.hasName && hasLostLeader }
 
   /// By default a consumer without a rack stays: some clients ignore being sent on, and those that stop at the end expect the leader's.
   func mayReadFromFollower(_ request: FetchRequest, _ call: KafkaCall) -> Bool {

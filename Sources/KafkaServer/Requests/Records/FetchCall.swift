@@ -7,6 +7,8 @@ import ReplicaInterface
 import ReplicatedState
 
 /// Reads for one Fetch request until ``FetchPlan`` has enough.
+///
+/// In a ``FetchSession`` it has only the active partitions, and takes on others as they change.
 final class FetchCall {
   /// The size limit of a response, even if the client accepts more: it stays in memory until the client has read it.
   static let maximumBytes = 4 << 20
@@ -27,9 +29,19 @@ final class FetchCall {
     fileprivate var waiter: ReadWaiter?
 
     init(offset: Offset, maximumBytes: Int) { (self.offset, self.maximumBytes) = (offset, maximumBytes) }
+
+    fileprivate var planned: FetchPlan<StoredRecords>.Partition {
+      var planned = FetchPlan<StoredRecords>.Partition(from: offset, maximumBytes: maximumBytes)
+      planned.isDone = partition == nil || isThrottled
+      return planned
+    }
   }
 
-  private let request: FetchRequest
+  /// Its partitions are those of `sources` and `plan`, in the same order.
+  private var request: FetchRequest
+  private let turn: FetchSession.Turn?
+  /// Why the log has given up on the session's quiet partitions.
+  private var sessionFailure: KafkaFailure?
   private var sources: [Source]
   private var plan: FetchPlan<StoredRecords>
   private let handlers: KafkaHandlers
@@ -50,23 +62,20 @@ final class FetchCall {
   private var hasMemory = false
 
   init(
-    _ request: FetchRequest, _ sources: [Source], _ limits: FetchPlan<StoredRecords>.Limits,
-    handlers: KafkaHandlers, _ call: KafkaCall
+    _ request: FetchRequest, _ sources: [Source], _ turn: FetchSession.Turn?, handlers: KafkaHandlers, _ call: KafkaCall
   ) {
     self.request = request
     self.sources = sources
+    self.turn = turn
     self.handlers = handlers
     self.call = call
     reader = call.session.backlogReader ?? handlers.broker.backlogReaders.value.makeReader()
     call.session.backlogReader = reader
-    let partitions = sources.map { source in
-      var partition = FetchPlan<StoredRecords>.Partition(from: source.offset, maximumBytes: source.maximumBytes)
-      partition.isDone = source.partition == nil || source.isThrottled
-      return partition
-    }
+    let maximumBytes = handlers.allowance(for: request.topics, in: request, call)
     plan = FetchPlan(
-      partitions, limits: limits,
-      answersAtOnce: request.maximumWaitMilliseconds <= 0 || sources.contains { $0.failure != nil })
+      sources.map(\.planned), limits: .init(minimumBytes: Int(request.minimumBytes), maximumBytes: maximumBytes),
+      answersAtOnce: request.maximumWaitMilliseconds <= 0 || sources.contains { $0.failure != nil },
+      expectsMore: turn?.current?.state.hasMore ?? false)
   }
 
   func start() {
@@ -74,6 +83,10 @@ final class FetchCall {
       guard !call.isEnded else { return }
       call.onEnd = { self.stopWaiting() }
       call.onDrain = { self.expire() }
+      turn?.current?.onChange = { [self] reason in
+        if let reason { sessionFailure = KafkaFailure(reason) }
+        wake()
+      }
       if request.maximumWaitMilliseconds > 0 {
         timer = call.eventLoop.assumeIsolated().scheduleTask(
           in: .milliseconds(Int64(request.maximumWaitMilliseconds))
@@ -85,11 +98,43 @@ final class FetchCall {
 
   /// The client is to read from another server, which is nearer to it (KIP-392).
   func send(to broker: Int32) {
-    call.answer(FetchRequest.self, response(preferring: broker))
+    turn?.current?.activateAll()
+    takeActivePartitions()
+    if !answerIfRefused() { call.answer(FetchRequest.self, response(preferring: broker)) }
   }
+
+  // MARK: Sessions
+
+  /// Adds the session's partitions that have changed since the request began.
+  private func takeActivePartitions() {
+    guard var topics = turn?.current?.takeActive(), !topics.isEmpty else { return }
+    if call.fetchesByTopicID { handlers.name(&topics) }
+    let added = topics.flatMap { handlers.sources(of: $0, in: request, call, unconfirmed: nil) }
+    request.topics += topics
+    sources += added
+    plan.append(added.map(\.planned), maximumBytes: handlers.allowance(for: topics, in: request, call))
+    for index in sources.indices.suffix(added.count) {
+      if let sessionFailure { refuse(index, sessionFailure) }
+      if sources[index].failure != nil { plan.fail(index) }
+    }
+  }
+
+  /// - Returns: whether the request has lost its session, and was answered so.
+  private func answerIfRefused() -> Bool {
+    guard let error = turn?.refusal else { return false }
+    hold = nil
+    call.answer(FetchRequest.self, .with { $0.error = error })
+    return true
+  }
+
+  // MARK: Offsets
 
   /// A client whose offset is out of range forgets it, so a client that may only be ahead of this node is not told so.
   private func checkOffsets(_ next: @escaping () -> Void) {
+    let areInRange = sources.allSatisfy { source in
+      source.partition?.offsets.map { $0.start <= source.offset && source.offset <= $0.end } ?? false
+    }
+    if areInRange { return next() }
     let isAhead = sources.contains { source in source.partition?.highWatermark.map { source.offset > $0 } ?? false }
     guard isAhead, let partition = sources.lazy.compactMap(\.partition).first else {
       refuseWrongOffsets()
@@ -111,11 +156,11 @@ final class FetchCall {
   }
 
   private func refuseWrongOffset(_ index: Int) {
-    guard let extent = sources[index].partition?.extent else {
+    guard let extent = sources[index].partition?.offsets else {
       return refuse(index, KafkaFailure(.unknownTopicOrPartition, "the topic was deleted"))
     }
     let offset = plan.partitions[index].next
-    guard offset < extent.start || offset > sources[index].partition?.highWatermark ?? extent.end else { return }
+    guard offset < extent.start || offset > extent.end else { return }
     refuse(index, KafkaFailure(.offsetOutOfRange, "offset \(offset) is not in \(extent.start) to \(extent.end)"))
   }
 
@@ -130,6 +175,9 @@ final class FetchCall {
   // MARK: Reading
 
   private func advance() {
+    guard !call.isEnded else { return }
+    guard turn?.refusal == nil else { return answer() }
+    takeActivePartitions()
     while !call.isEnded {
       let step = plan.next { [sources] index, next in
         !sources[index].isWatched && sources[index].partition?.extent?.contains(next) == true
@@ -164,10 +212,13 @@ final class FetchCall {
           continue
         }
         hasWaited = true
+        plan.postpone(index)
         return backlog.read(partition, index: index, from: next, maximumBytes: maximumBytes) { outcome in
           switch outcome {
-          case .batches(let batches): self.add(batches)
-          case .postponed: self.plan.postpone(index)
+          case .batches(let batches):
+            self.plan.resume(index)
+            self.add(batches)
+          case .postponed: break
           case .failed(let error): self.refuse(index, KafkaFailure(.storageError, "\(error)"))
           }
           self.advance()
@@ -272,6 +323,7 @@ final class FetchCall {
 
   private func stopWaiting() {
     for index in sources.indices { stopWatching(index) }
+    turn?.current?.onChange = nil
     isWaiting = false
     if exchange(&isWaitingForMemory, with: false) { hold?.release() }
     timer?.cancel()
@@ -317,11 +369,13 @@ final class FetchCall {
       // The client logs in again before its next request, and gets the records then.
       if call.session.login?.hasExpired(at: handlers.environment.now) == true { plan.discardBatches() }
     }
+    turn?.current?.review(term: handlers.leaderWatch.value.term)
+    takeActivePartitions()
     refuseOldEpochs()
     refuseWithdrawnRights()
     readAhead()
     convert { [self] in
-      guard !call.isEnded else { return }
+      guard !call.isEnded, !answerIfRefused() else { return }
       var (response, pause, rest) = (response(), Pause?.none, plan.partitions[...])
       for topic in request.topics {
         let bytes = rest.prefix(topic.partitions.count).reduce(0) { $0 + $1.bytes }
@@ -349,6 +403,7 @@ final class FetchCall {
       }
     }
     if sources.contains(where: { $0.failure != nil }) { nameLeader(in: &response) }
+    turn?.current?.reduce(&response, readsCommitted: request.readsCommitted) { sources[$0].partition }
     return response
   }
 
@@ -382,14 +437,13 @@ final class FetchCall {
       return result
     }
     let partition = plan.partitions[index]
-    if let source = sources[index].partition, let start = source.extent?.start, let end = source.highWatermark,
-      let stableEnd = source.stableEnd
-    {
-      result.highWatermark = Int64(end.rawValue)
-      result.lastStableOffset = Int64(stableEnd.rawValue)
-      result.startOffset = Int64(start.rawValue)
+    if let offsets = sources[index].partition?.offsets {
+      result.highWatermark = Int64(offsets.end.rawValue)
+      result.lastStableOffset = Int64(offsets.stableEnd.rawValue)
+      result.startOffset = Int64(offsets.start.rawValue)
     }
     if request.readsCommitted { result.abortedTransactions = partition.batches.abortedTransactions }
+    guard !partition.batches.isEmpty else { return result }
     var batches = partition.batches.compactMap(\.batchOfTopic?.buffer)
     // librdkafka needs the marker, and asks in version 11 or later. Simpler clients of older versions might show it as a record.
     if call.header.version >= 11, let marker = partition.batches.last?.batchOfTopic?.markerForEmptyBatch {

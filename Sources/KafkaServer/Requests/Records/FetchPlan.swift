@@ -40,19 +40,28 @@ struct FetchPlan<Batch> {
   /// be one of every further partition.
   private static var maximumMisfits: Int { 3 }
 
-  private let limits: Limits
+  private var limits: Limits
   private(set) var partitions: [Partition]
   private(set) var bytes = 0
   /// The current index in this round through the partitions.
   private var turn = 0
   private var answersAtOnce: Bool
   private var misfits = 0
+  /// Whether partitions may still be appended, so that waiting makes sense although none of these is open.
+  private let expectsMore: Bool
 
   /// - Parameter answersAtOnce: the request does not want to wait, or one of its partitions has an error that its client is to know.
-  init(_ partitions: [Partition], limits: Limits, answersAtOnce: Bool) {
+  init(_ partitions: [Partition], limits: Limits, answersAtOnce: Bool, expectsMore: Bool = false) {
     self.partitions = partitions
     self.limits = limits
-    self.answersAtOnce = answersAtOnce || partitions.allSatisfy(\.isDone)
+    self.answersAtOnce = answersAtOnce || !expectsMore && partitions.allSatisfy(\.isDone)
+    self.expectsMore = expectsMore
+  }
+
+  /// - Parameter maximumBytes: lowers the limit of the answer.
+  mutating func append(_ more: [Partition], maximumBytes: Int) {
+    partitions += more
+    limits.maximumBytes = min(limits.maximumBytes, maximumBytes)
   }
 
   /// - Parameter hasMore: whether a partition has that offset.
@@ -66,10 +75,9 @@ struct FetchPlan<Batch> {
       }
       turn += 1
     }
+    guard !answersAtOnce, bytes < limits.minimumBytes, bytes < limits.maximumBytes else { return .answer }
     let open = partitions.indices.filter { !partitions[$0].isDone }
-    guard !answersAtOnce, bytes < limits.minimumBytes, bytes < limits.maximumBytes, !open.isEmpty else {
-      return .answer
-    }
+    guard expectsMore || !open.isEmpty else { return .answer }
     turn = 0
     return .wait(open.filter { !partitions[$0].isPostponed })
   }
