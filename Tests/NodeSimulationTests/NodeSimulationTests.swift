@@ -76,6 +76,13 @@ struct NodeSimulationTests {
     }
   }
 
+  @Test("consumers in fetch sessions get what full requests promise")
+  func fetchSessions() throws {
+    let seeds = (0..<UInt64(TestLength.isFull ? 50 : 2)).map { World.firstSeedWithFetchSessions + 2 * $0 }
+    let situations = try seeds.flatMap { try World.run(seed: $0).coverage.keys }
+    #expect(situations.contains("a fetch session leaves out a partition"))
+  }
+
   @Test("a leader that stays when its disk has stalled is found")
   func slowLeader() throws {
     for seed in Self.slowLeaderSeed..<Self.slowLeaderSeed + 200 {

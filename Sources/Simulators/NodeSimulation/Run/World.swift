@@ -44,7 +44,10 @@ package final class World {
   private static let maximumEvents = 2_000_000
   private static let lastingFaultPercent = 35
   private static let pollInterval = TimeAmount.milliseconds(20)
+  /// From this seed on, every other one has fetch sessions. It is not drawn, so that the seeds that tests name keep their runs.
+  package static let firstSeedWithFetchSessions: UInt64 = 10_000
 
+  let hasFetchSessions: Bool
   let scheduler: Scheduler
   let recorder: Recorder
   let cluster: Cluster
@@ -59,6 +62,7 @@ package final class World {
   private var isComplete = false
 
   private init(seed: UInt64, isTiered: Bool, transcript: Transcript?, adjust: (inout NodeSettings) -> Void) {
+    hasFetchSessions = seed >= Self.firstSeedWithFetchSessions && seed.isMultiple(of: 2)
     scheduler = Scheduler(seed: seed)
     recorder = Recorder(scheduler, transcript: transcript)
     var settings = NodeSettings(&scheduler.dice, isTiered: isTiered)

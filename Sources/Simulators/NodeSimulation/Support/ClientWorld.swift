@@ -13,6 +13,8 @@ protocol ClientWorld: AnyObject {
   var checksAccess: Bool { get }
   /// Old records go to object storage.
   var isTiered: Bool { get }
+  /// Whether consumers ask for fetch sessions.
+  var hasFetchSessions: Bool { get }
   /// The nodes that have a ``LastingFault``. While there are any, the others are a sound quorum.
   var lastinglyFaulty: [String] { get }
   /// Whether a full disk or an erasure may purge a deleted topic before its day is over.

@@ -21,6 +21,7 @@ final class GuardedReader {
     (self.user, self.context) = (user, context)
     client = KafkaClient("reader", context, user: user)
     client.expectsProgress = false
+    client.usesFetchSessions = context.world.hasFetchSessions
   }
 
   func start() { for node in context.world.bootstrapServers { fetch(from: node) } }

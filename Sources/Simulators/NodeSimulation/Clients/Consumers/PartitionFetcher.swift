@@ -18,6 +18,7 @@ final class PartitionFetcher {
     (self.client, context) = (client, client.context)
     readsCommitted = !context.oneIn(3)
     rack = context.oneIn(2) ? "elsewhere" : ""
+    client.usesFetchSessions = context.world.hasFetchSessions
   }
 
   /// - Parameter positions: a partition without one is read from offset 0.

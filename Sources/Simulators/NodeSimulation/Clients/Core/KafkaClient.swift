@@ -19,6 +19,9 @@ final class KafkaClient {
   /// The versions to use for the requests whose meaning depends on the version. Later versions of Fetch name topics by
   /// ID.
   var versions: [KafkaAPI: ClosedRange<Int16>] = [.fetch: 12...12]
+  /// Only for a client that has one Fetch at a time at each node.
+  var usesFetchSessions = false
+  private var fetchSessions: [String: ClientFetchSession] = [:]
   /// nil: an administrator, to which no ACL applies.
   private let user: String?
   /// The key that FindCoordinator is asked for.
@@ -105,6 +108,17 @@ final class KafkaClient {
     context.world.schedule(in: context.milliseconds(longest / 2...longest)) { if !self.isClosed { next() } }
   }
 
+  private func expand(
+    _ response: FetchRequest.Response, to request: FetchRequest, from address: String
+  ) -> FetchRequest.Response? {
+    let full = fetchSessions[address]?.expand(response, to: request)
+    context.reporter.require(
+      full != nil && response.error == .none, "responses are well-formed",
+      "\(address) breaks the fetch session of \(name): \(response.error)")
+    if full?.results.count != response.results.count { context.world.cover("a fetch session leaves out a partition") }
+    return full
+  }
+
   private func send<Request: ClientRequest>(
     _ request: Request, _ address: String, _ lane: Lane, _ wait: TimeAmount,
     _ completion: @escaping (Request.Response?) -> Void
@@ -113,8 +127,17 @@ final class KafkaClient {
     let (versions, timeout) = (versions[Request.api] ?? Request.api.versions, context.requestTimeout(wait: wait))
     let (sentAt, isChecked) = (context.world.now, expectsProgress && context.progress.isRequired)
     let knownEnds = isChecked && request is FetchRequest ? context.records.knownEnds : [:]
-    connection(to: address, lane).send(request, in: versions, timeout: timeout) { [self] response in
+    let ofSession = (usesFetchSessions ? request as? FetchRequest : nil).map {
+      fetchSessions[address, default: ClientFetchSession()].reduce($0)
+    }
+    connection(to: address, lane).send(ofSession as? Request ?? request, in: versions, timeout: timeout) {
+      [self] response in
       guard !isClosed else { return }
+      var response = response
+      if let ofSession, let reduced = response as? FetchRequest.Response {
+        guard reduced.error != .fetchSessionNotFound else { return send(request, address, lane, wait, completion) }
+        response = expand(reduced, to: ofSession, from: address) as? Request.Response
+      }
       let error = response.map(Request.error)
       lastEvent = "\(Request.api.name) at \(address): \(error.map { $0 == .none ? "ok" : "\($0)" } ?? "no answer")"
       note(lastEvent)
