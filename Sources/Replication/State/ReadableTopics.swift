@@ -122,14 +122,23 @@ final class ReadableTopics {
       known.apply(first)
       index = first.index
       if first.kind == .clusterVersion { changedTables = Self.allTables }
-      if first.kind != .records, Self.allTables.contains(first.kind) { changedTables.insert(first.kind) }
       if first.holdsTopics {
         partitions += first.partitions
-        for change in first.holdsChanges ? first.changes : [] where change.kind != .groupChanges {
+        guard first.holdsChanges else { continue }
+        for change in first.changes {
           if case .table = change { changedTables.insert(change.kind) }
-          if change.kind.movesOffsets { isChanged = true } else { isOrdered = true }
+          switch change.kind {
+          case .groupChanges: break
+          // A transaction moves offsets only by its batches and markers.
+          case .transactionChange: isOrdered = true
+          default: isChanged = true
+          }
         }
-      } else if first.kind.movesOffsets || first.kind == .clusterVersion {
+      } else if first.kind == .topicChange || first.kind == .clusterVersion {
+        isChanged = true
+      } else if Self.allTables.contains(first.kind) {
+        changedTables.insert(first.kind)
+        // A table may move the offsets of partitions.
         isChanged = true
       }
     }
@@ -137,11 +146,6 @@ final class ReadableTopics {
     if isOrdered { partitions.sort() }
     return isChanged ? .topics : partitions.isEmpty ? .none : .records(partitions)
   }
-}
-
-extension BatchKind {
-  /// Whether such a change may remove a partition, or move its offsets without a batch in it. A transaction ends with markers.
-  fileprivate var movesOffsets: Bool { self == .topicChange || DerivedState.tables.contains { $0.entryKind == self && $0.movesOffsets } }
 }
 
 extension RecordBatch {

@@ -1,6 +1,5 @@
 import Authorization
 import Broker
-import CoreMetrics
 import KafkaProtocol
 import LogFormat
 import NIOCore
