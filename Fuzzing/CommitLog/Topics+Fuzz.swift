@@ -145,13 +145,13 @@ extension FuzzTarget {
       return [Array(plain.readableBytesView.dropFirst(16)), Array(buffer: wrapper) + Array(buffer: zipped)]
     },
     run: { input in
-      var (messages, room) = (ByteBuffer(), 256)
+      var (messages, available) = (ByteBuffer(), 256)
       messages.writeMultipleIntegers(Int64(0), Int32(4 + input.count), CRC32.checksum(ByteBuffer(bytes: input)))
       messages.writeBytes(input)
-      _ = try? MessageSet.batch(of: ByteBuffer(bytes: input), room: &room)
-      guard var converted = try? MessageSet.batch(of: messages, room: &room).buffer else { return false }
+      _ = try? MessageSet.batch(of: ByteBuffer(bytes: input), available: &available)
+      guard var converted = try? MessageSet.batch(of: messages, available: &available).buffer else { return false }
       _ = try TopicBatch(decoding: &converted)
-      try require(room >= 0, "more was decompressed than there is room for")
+      try require(available >= 0, "more was decompressed than there is room for")
       return true
     })
 

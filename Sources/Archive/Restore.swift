@@ -7,7 +7,7 @@ package import ReplicatedState
 /// Makes a log what a backup says. It blocks on the disk.
 ///
 /// Merges since the base are carried out again and must come to the checksums that the cluster committed. So the archive needs no
-/// file that lived between two bases, and a restore no more room than the cluster had. Of stored files it takes only the
+/// file that lived between two bases, and a restore no more space than the cluster had. Of stored files it takes only the
 /// directories: the new cluster borrows their objects.
 package struct Restore: Sendable {
   package struct Timeouts: Sendable {

@@ -8,7 +8,7 @@ import Synchronization
 
 /// Says whose a bearer token is, for all ports of a node. From any thread.
 package final class TokenVerifier: Sendable {
-  /// Leaves room for other headers in gRPC's 16 KiB of metadata.
+  /// Leaves space for other headers in gRPC's 16 KiB of metadata.
   package static let maximumTokenBytes = 12 << 10
   /// gRPC and HTTP send the token with every call. An entry takes at most 1 KiB.
   static let maximumCached = 16_384

@@ -5,7 +5,7 @@ package import NIOCore
 package enum Gzip {
   /// Speed over ratio, as grpc-go does by default.
   private static let level: Int32 = 1
-  /// How much output room each round of zlib gets, in bytes.
+  /// How much output space each round of zlib gets, in bytes.
   private static let chunkBytes = 64 * 1024
 
   /// Appends `message`, compressed, to `output`.
@@ -18,8 +18,8 @@ package enum Gzip {
       stream.setInput(input)
       var result = Z_OK
       while result == Z_OK {
-        let room = max(Int(deflateBound(&stream, uLong(stream.avail_in))), 64)
-        output.writeWithUnsafeMutableBytes(minimumWritableBytes: room) { space in
+        let available = max(Int(deflateBound(&stream, uLong(stream.avail_in))), 64)
+        output.writeWithUnsafeMutableBytes(minimumWritableBytes: available) { space in
           stream.run(into: space) {
             deflate(&$0, Z_FINISH)
           } result: {
@@ -44,9 +44,9 @@ package enum Gzip {
       stream.setInput(input)
       var result = Z_OK
       while result == Z_OK, output.readableBytes <= maximumBytes {
-        let room = min(chunkBytes, maximumBytes - output.readableBytes + 1)
-        output.writeWithUnsafeMutableBytes(minimumWritableBytes: room) { space in
-          stream.run(into: UnsafeMutableRawBufferPointer(rebasing: space.prefix(room))) {
+        let available = min(chunkBytes, maximumBytes - output.readableBytes + 1)
+        output.writeWithUnsafeMutableBytes(minimumWritableBytes: available) { space in
+          stream.run(into: UnsafeMutableRawBufferPointer(rebasing: space.prefix(available))) {
             inflate(&$0, Z_NO_FLUSH)
           } result: {
             result = $0

@@ -26,7 +26,7 @@ struct InformerStateMachine {
     case start
     /// The version that we would go on from is gone from the server's history.
     case expired
-    /// The watch failed so that we are in doubt.
+    /// The watch failed so that the cache may be stale.
     case failure
   }
 

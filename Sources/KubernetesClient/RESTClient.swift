@@ -104,7 +104,7 @@ extension RESTClient {
     package var pageSize = 500
     /// Bytes of one answer. A page of the largest objects that etcd takes (1.5 MiB) is cut off: no sane list has it.
     package var maximumBodyBytes = 64 << 20
-    /// Bytes of one event of a watch: the largest object that etcd takes, with room for its JSON form.
+    /// Bytes of one event of a watch: the largest object that etcd takes, with space for its JSON form.
     package var maximumEventBytes = 8 << 20
     /// How old a token, certificate or CA from a file may be before the file is read again.
     package var credentialLifetime = Duration.seconds(60)

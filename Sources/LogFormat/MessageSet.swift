@@ -9,15 +9,15 @@ import RecordCompression
 package enum MessageSet {
   private static let format: UInt8 = 1
 
-  /// - Parameter room: how many bytes may still be decompressed.
-  package static func batch(of messages: ByteBuffer, room: inout Int) throws(TopicBatchError) -> TopicBatch {
+  /// - Parameter available: how many bytes may still be decompressed.
+  package static func batch(of messages: ByteBuffer, available: inout Int) throws(TopicBatchError) -> TopicBatch {
     var builder = TopicBatch.Builder()
-    try read(messages, into: &builder, room: &room, isWrapped: false)
+    try read(messages, into: &builder, available: &available, isWrapped: false)
     return builder.finish()
   }
 
   private static func read(
-    _ messages: ByteBuffer, into builder: inout TopicBatch.Builder, room: inout Int, isWrapped: Bool
+    _ messages: ByteBuffer, into builder: inout TopicBatch.Builder, available: inout Int, isWrapped: Bool
   ) throws(TopicBatchError) {
     var rest = messages
     while rest.readableBytes > 0 {
@@ -43,15 +43,15 @@ package enum MessageSet {
         continue
       }
       let inner: ByteBuffer
-      do throws(PayloadError) { inner = try codec.decompress(value ?? ByteBuffer(), limit: room) } catch {
+      do throws(PayloadError) { inner = try codec.decompress(value ?? ByteBuffer(), limit: available) } catch {
         throw .compression(codec: codec, error)
       }
-      room -= inner.readableBytes
-      try read(inner, into: &builder, room: &room, isWrapped: true)
+      available -= inner.readableBytes
+      try read(inner, into: &builder, available: &available, isWrapped: true)
     }
   }
 
-  /// Without its headers, for which the format has no room.
+  /// Without its headers, for which the format has no space.
   package static func write(_ record: TopicRecord, at offset: Offset, to messages: inout ByteBuffer) {
     var message = ByteBuffer()
     message.writeMultipleIntegers(format, UInt8(0), record.timestamp.milliseconds)

@@ -212,11 +212,11 @@ extension TopicBatch {
 
   /// The same records, not compressed.
   ///
-  /// - Parameter room: how many bytes may still be decompressed.
-  package func decompressed(room: inout Int) throws(TopicBatchError) -> TopicBatch {
+  /// - Parameter available: how many bytes may still be decompressed.
+  package func decompressed(available: inout Int) throws(TopicBatchError) -> TopicBatch {
     guard codec != .none else { return self }
     var bytes = ByteBuffer(bytes: buffer.readableBytesView.prefix(TopicBatchLayout.payload))
-    room -= bytes.writeImmutableBuffer(try recordPayload(limit: room))
+    available -= bytes.writeImmutableBuffer(try recordPayload(limit: available))
     bytes.setInteger(attributes.subtracting(.codec).rawValue, at: TopicBatchLayout.attributes)
     Self.seal(&bytes)
     return TopicBatch(wellFormed: bytes)

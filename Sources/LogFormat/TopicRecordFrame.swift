@@ -112,7 +112,7 @@ struct TopicRecordReader {
       guard let byte = readByte() else { return nil }
       let bits = UInt64(byte & 0x7F)
       value |= bits &<< UInt64(7 * number)
-      // The tenth byte has room for one bit.
+      // The tenth byte has space for one bit.
       if byte & 0x80 == 0 { return number < Varint.maximumBytes - 1 || bits <= 1 ? value : nil }
     }
     return nil

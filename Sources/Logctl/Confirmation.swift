@@ -4,9 +4,9 @@ import Glibc
 struct Confirmation: Sendable {
   /// Nobody is there to be asked.
   struct Missing: Error, Equatable, CustomStringConvertible {
-    let deed: String
+    let operation: String
 
-    var description: String { "to \(self.deed) without being asked, add --yes" }
+    var description: String { "to \(self.operation) without being asked, add --yes" }
   }
 
   /// The answer was another one.
@@ -23,12 +23,12 @@ struct Confirmation: Sendable {
   }
 
   /// - Parameters:
-  ///   - deed: "delete topic orders".
+  ///   - operation: "delete topic orders".
   ///   - word: that is to be typed.
   /// - Throws: ``Missing`` or ``Refused``.
-  func ask(before deed: String, word: String) async throws {
-    guard self.isTerminal else { throw Missing(deed: deed) }
-    try self.write("Type \(word) to \(deed): ")
+  func ask(before operation: String, word: String) async throws {
+    guard self.isTerminal else { throw Missing(operation: operation) }
+    try self.write("Type \(word) to \(operation): ")
     let answer = try await self.read() ?? ""
     guard answer.trimmingSuffix(while: \.isWhitespace) == word else { throw Refused() }
   }

@@ -39,7 +39,7 @@ package struct Copier: Sendable {
   /// Copies records and offsets, and reports to the leader and to `show` every few seconds.
   ///
   /// - Parameter say: gets a line for each change of ACLs and quotas.
-  /// - Throws: a failure that waiting cannot mend, such as a password that is no longer valid.
+  /// - Throws: a failure that waiting cannot repair, such as a password that is no longer valid.
   package func run(
     show: @escaping @Sendable (Progress) -> Void, say: @escaping @Sendable (String) -> Void
   ) async throws {

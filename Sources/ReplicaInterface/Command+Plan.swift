@@ -153,7 +153,7 @@ extension Command {
     for case (_, .records) in changes.changes { try state.require(.consumerProtocol) }
     // A change adds less to the groups than its entry has.
     let reserved = context.unproposedEntries.reduce(0) { $0 + ($1.kind == .groupChanges ? $1.byteCount : 0) }
-    guard state.groups.hasRoom(for: changes, reserved: reserved) else { throw .notWritten(.groupsFull) }
+    guard state.groups.hasSpace(for: changes, reserved: reserved) else { throw .notWritten(.groupsFull) }
     let entry = RecordBatch.groupChanges(changes, timestamp: context.time)
     guard entry.byteCount <= context.maximumEntryBytes else { throw .notWritten(.groupsFull) }
     return Plan(entries: [entry], answerWhen: .committed)

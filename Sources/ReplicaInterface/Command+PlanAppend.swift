@@ -39,7 +39,7 @@ extension Command {
     try state.require(.offsetsInAppend)
     guard offsets.keys.allSatisfy(state.topics.isLive) else { throw .notWritten(.partitionDeleted) }
     let changes = GroupChanges([(group, .offsets(offsets))])
-    guard state.groups.hasRoom(for: changes) else { throw .notWritten(.groupsFull) }
+    guard state.groups.hasSpace(for: changes) else { throw .notWritten(.groupsFull) }
     return changes
   }
 

@@ -44,7 +44,7 @@ package struct ForceNewCluster: Sendable, Hashable {
     /// A leader may still be heard: none was for less than an election time-out.
     case leaderExpected
     case logMoved(last: LogIndex)
-    case noRoom
+    case noSpace
     /// Another order is being carried out.
     case inProgress
     /// The node stops.
@@ -73,7 +73,7 @@ package struct ForceNewCluster: Sendable, Hashable {
     if let leader = status.raft.role.leader { return .refused(.hasLeader(leader.id)) }
     guard let leaderless = status.leaderless, leaderless >= electionTimeout else { return .refused(.leaderExpected) }
     guard status.raft.lastIndex == lastIndex else { return .refused(.logMoved(last: status.raft.lastIndex)) }
-    guard status.raft.hasRoom else { return .refused(.noRoom) }
+    guard status.raft.hasSpace else { return .refused(.noSpace) }
     return .begin(outcome(commitIndex: status.raft.commitIndex))
   }
 

@@ -44,7 +44,7 @@ struct HTTPAnswer: Sendable {
 }
 
 extension String {
-  /// Room for a service's explanation, in a status that is read on one line.
+  /// Space for a service's explanation, in a status that is read on one line.
   private static let quotedCharacters = 300
 
   /// The words of another program, fit for an error of ours: short, and without control characters.

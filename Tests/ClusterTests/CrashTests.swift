@@ -93,7 +93,7 @@ import Testing
     #expect(last.output.contains(#""offset":\#(taken - 1)"#), "\(last.output)")
 
     try FileManager.default.removeItem(atPath: ballast)
-    // It looks for room once in an election time-out.
+    // It looks for space once in an election time-out.
     let answer = try await eventually("the disk has room again") { () -> String? in
       let answer = try await post(url, body)
       return answer.hasSuffix("507") ? nil : answer

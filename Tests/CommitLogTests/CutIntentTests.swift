@@ -248,7 +248,7 @@ struct CutIntentTests {
     }
     #expect(dumped == 5)
     let outcome = try LogRepair(directory: directory.path).run(discardingDamage: stage == .zeroed)
-    #expect(outcome.mended == verified.findings && outcome.damage == nil && outcome.cutTo == nil)
+    #expect(outcome.repaired == verified.findings && outcome.damage == nil && outcome.cutTo == nil)
     #expect(try verify(directory).findings.isEmpty)
     let log = try Log(directory: directory.path, configuration: small)
     #expect(log.recovery.finishedCut == nil && log.flushedEnd.nextIndex == LogIndex(6))
@@ -266,7 +266,7 @@ struct CutIntentTests {
     #expect(try LogRepair(directory: directory.path).run(discardingDamage: false).damage == finding)
     #expect(try Files.read(directory.path + "/cut") == bytes)
     let outcome = try LogRepair(directory: directory.path).run(discardingDamage: true)
-    #expect(outcome.damage == nil && outcome.mended.count == 1)
+    #expect(outcome.damage == nil && outcome.repaired.count == 1)
     #expect(try Files.read(directory.path + "/damaged-1/cut") == bytes)
     #expect(try Log(directory: directory.path, configuration: small).values().count == sample.count)
   }

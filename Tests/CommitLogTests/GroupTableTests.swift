@@ -41,13 +41,13 @@ import Testing
     #expect(table == GroupTable())
   }
 
-  @Test func `There is a bound, and deleting makes room`() throws {
+  @Test func `There is a bound, and deleting makes space`() throws {
     var table = GroupTable()
     let large = GroupChange.generation(ByteBuffer(repeating: 1, count: StateLimits.version2.groupBytes / 2))
     try apply([("a", large)], to: &table)
-    #expect(!table.hasRoom(for: GroupChanges([("b", large)])) && table.hasRoom(for: GroupChanges([("a", large)])))
+    #expect(!table.hasSpace(for: GroupChanges([("b", large)])) && table.hasSpace(for: GroupChanges([("a", large)])))
     let small = GroupChanges([("b", .offsets([:]))])
-    #expect(table.hasRoom(for: small) && !table.hasRoom(for: small, reserved: StateLimits.version2.groupBytes))
+    #expect(table.hasSpace(for: small) && !table.hasSpace(for: small, reserved: StateLimits.version2.groupBytes))
     try apply([("b", large)], to: &table)
     #expect(table.groups["b"] == nil)
     try apply([("a", .delete), ("b", large)], to: &table)

@@ -58,11 +58,11 @@ struct InspectionTests {
     #expect(batches == 40)
     #expect(ends.count > 3 && ends.last == 40)
     let outcome = try LogRepair(directory: directory.path).run(discardingDamage: true)
-    #expect(outcome.mended.isEmpty && outcome.damage == nil && outcome.cutTo == nil)
+    #expect(outcome.repaired.isEmpty && outcome.damage == nil && outcome.cutTo == nil)
   }
 
   @Test("indexes and checkpoints are mended without loss")
-  func mend() throws {
+  func repair() throws {
     let directory = try makeLog()
     let indexes = try Files.names(directory.path, ".index")
     let before = try indexes.map { try Files.read($0) }
@@ -75,7 +75,7 @@ struct InspectionTests {
     #expect(
       findings.map(\.position.rawValue) == [0, UInt64(Index.headerBytes + 8), UInt64(StoreHeader.bytes)])
     let outcome = try LogRepair(directory: directory.path).run(discardingDamage: false)
-    #expect(outcome.mended == findings && outcome.damage == nil)
+    #expect(outcome.repaired == findings && outcome.damage == nil)
     #expect(try verify(directory).isEmpty)
     #expect(try Files.names(directory.path, ".index").map { try Files.read($0) } == before)
     #expect(try offsets(directory).count == 40)

@@ -102,11 +102,11 @@ import Testing
     #expect(try plan([(unlimited, 900)]) { $0.retention.maximumBytes = 1 } == "")
   }
 
-  @Test func `A merge waits for room, and for those who want the entries`() throws {
+  @Test func `A merge waits for space, and for those who want the entries`() throws {
     let topics = [(Self.forever, UInt64(100)), (Self.brief, 800)]
-    #expect(try plan(topics) { $0.roomBytes = 250 }.hasSuffix("merge 1..<21"))
+    #expect(try plan(topics) { $0.spaceBytes = 250 }.hasSuffix("merge 1..<21"))
     #expect(try plan(topics) { $0.wantedFrom = LogIndex(15) }.hasSuffix("merge 1..<11"))
-    #expect(try plan([(Self.brief, 900)]) { $0.roomBytes = 0 } == "starts t1:40, needed 41")
+    #expect(try plan([(Self.brief, 900)]) { $0.spaceBytes = 0 } == "starts t1:40, needed 41")
   }
 
   @Test func `The less disk space is free, the less a merge has to gain`() throws {
@@ -135,7 +135,7 @@ import Testing
     let aging = try survey([(TopicSettings(retentionMilliseconds: 5 * Self.day), 900)])
     let pause = try #require(MergePlanner(aging, Self.limits, now: time(5.39)).plan.pause)
     var limits = Self.limits
-    limits.roomBytes = 0
+    limits.spaceBytes = 0
     #expect([5.38, 5.395, 5.401].map { pause.holds(under: limits, now: time($0)) } == [false, true, false])
     let waiting = MergePlanner(try survey([(Self.compacted(), 900)]), limits, now: time(4.5)).plan
     #expect(waiting.entries.isEmpty && waiting.pause == nil)

@@ -96,7 +96,7 @@ struct ResetTests {
     #expect(try findings(of: directory).first?.kind == .damage)
     // The segments are all there: what the note was is kept, and the log goes on.
     let outcome = try LogRepair(directory: directory.path).run(discardingDamage: true)
-    #expect(outcome.mended.count == 1)
+    #expect(outcome.repaired.count == 1)
     let repaired = try Log(directory: directory.path, configuration: small)
     #expect(repaired.acceptedEnd.nextOffset == Offset(30))
     try repaired.close()

@@ -231,7 +231,7 @@ import Testing
     try world.ask(.end(producer, commits: true))
   }
 
-  @Test func `A commit whose offsets have no room is refused, not done by half`() throws {
+  @Test func `A commit whose offsets have no space is refused, not done by half`() throws {
     let producer = try world.start()
     try world.write("x", to: Self.first, by: producer)
     try world.ask(.move(producer, group: "g", [Self.first: .init(offset: 1)]))
@@ -241,7 +241,7 @@ import Testing
     try world.ask(.end(producer, commits: false))
   }
 
-  @Test func `Idle names make room for new ones after five minutes`() throws {
+  @Test func `Idle names make space for new ones after five minutes`() throws {
     let long = String(repeating: "n", count: 32_700)
     for number in 0..<128 { try world.start("\(number)\(long)") }
     #expect(throws: TransactionRefusal.full) { try world.start(long) }

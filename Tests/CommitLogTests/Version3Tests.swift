@@ -119,7 +119,7 @@ import Testing
     }
     groups.apply(commit(1, of: "g"), at: Self.start)
     groups.limit = 1
-    #expect(groups.hasRoom(for: commit(2, of: "g")) && !groups.hasRoom(for: commit(2, of: "h")))
+    #expect(groups.hasSpace(for: commit(2, of: "g")) && !groups.hasSpace(for: commit(2, of: "h")))
     groups.apply(commit(2, of: "g"), at: Self.start)
     #expect(groups.groups["g"]?.offsets[Self.partition]?.offset == 2)
   }

@@ -94,7 +94,7 @@ struct ClusterViewTests {
       try answer(report("a", members, state: .leader, leader: "a")),
       try answer(
         report("b", [], leader: "a") {
-          $0.hasRoom = false
+          $0.hasSpace = false
           $0.problem = "its log refuses writes: no space left to write /data/1.store"
         }),
       try answer(report("c", [], leader: "a")),
@@ -218,7 +218,7 @@ struct ClusterViewTests {
     ]
     let view = ClusterView([
       try answer(report("a", members, state: .leader, leader: "a") { $0.transferTarget = "b" }),
-      try answer(report("b", members) { $0.hasRoom = false }), try answer(report("c", members)),
+      try answer(report("b", members) { $0.hasSpace = false }), try answer(report("c", members)),
       try answer(report("d", incarnation: "2", [], clusterID: nil)),
       try answer(report("z", [], clusterID: "beta"), at: "e:8400"),
       try answer(report("f", members) { $0.address = "f.example.com:8400" }, at: "f:8400"), try silence("g"),

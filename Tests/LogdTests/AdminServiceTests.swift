@@ -35,7 +35,7 @@ import Testing
       #expect([report.firstIndex, report.lastIndex, report.flushedIndex, report.commitIndex] == [1, 5000, 5000, 5000])
       #expect(report.lastTerm == 3)
       #expect(report.startOffset == 0 && report.endOffset == 5000)
-      #expect(report.configurationIndex == 7 && report.isConfigurationCommitted && report.hasRoom)
+      #expect(report.configurationIndex == 7 && report.isConfigurationCommitted && report.hasSpace)
       #expect(report.members.map(\.identity.name) == ["a", "b", "c"])
       #expect(report.members.map(\.role) == [.voter, .voter, .learner])
       #expect(report.members.map(\.isLeader) == [true, false, false])

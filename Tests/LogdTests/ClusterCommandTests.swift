@@ -137,7 +137,7 @@ import Testing
     try await FakeCluster.with { cluster in
       let members = try await cluster.start(leader: "a", voters: ["b"], learners: ["c"])
       cluster.update { $0.lags = ["c": 2000] }
-      cluster.update { $0.nodesWithoutRoom = ["b"] }
+      cluster.update { $0.nodesWithoutSpace = ["b"] }
       let stranger = try await cluster.start("x")
       let view = try await ClusterStatusCommand.view(
         seeds: [members[1].seed, stranger.seed], timeout: Self.patience, connectionTimeout: Self.patience)

@@ -29,7 +29,7 @@ struct DirectoryTests {
   @Test("the directory's name is taken where nobody chose one, and one that was chosen must be it")
   func names() throws {
     func name(_ configured: String, isGiven: Bool, known: String?) throws -> String {
-      try NodeNaming.name(configured: configured, isGiven: isGiven, known: known, directory: "/data")
+      try NodeNameResolver.name(configured: configured, isGiven: isGiven, known: known, directory: "/data")
     }
     #expect(try name("host", isGiven: false, known: nil) == "host")
     #expect(try name("n1", isGiven: true, known: nil) == "n1")
@@ -54,9 +54,9 @@ struct DirectoryTests {
     }
     let own = LogIncarnation(high: 0, low: 1)
     let older = configuration([("a", 1), ("b", 2)])
-    #expect(NodeNaming.name(of: own, in: [older]) == "a")
-    #expect(NodeNaming.name(of: own, in: [configuration([("b", 2)]), older]) == "a")
-    #expect(NodeNaming.name(of: own, in: [configuration([("a", 3)])]) == nil)
-    #expect(NodeNaming.name(of: own, in: []) == nil)
+    #expect(NodeNameResolver.name(of: own, in: [older]) == "a")
+    #expect(NodeNameResolver.name(of: own, in: [configuration([("b", 2)]), older]) == "a")
+    #expect(NodeNameResolver.name(of: own, in: [configuration([("a", 3)])]) == nil)
+    #expect(NodeNameResolver.name(of: own, in: []) == nil)
   }
 }

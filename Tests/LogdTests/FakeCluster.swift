@@ -29,7 +29,7 @@ final class FakeCluster: Sendable {
     /// The refusals for the next changes, one for each; nil lets one pass.
     var refusals: [ChangeRefusal?] = []
     var changes: [MembershipChange] = []
-    var nodesWithoutRoom: Set<String> = []
+    var nodesWithoutSpace: Set<String> = []
   }
 
   static let lastIndex: UInt64 = 5000
@@ -127,7 +127,7 @@ final class FakeNode: ClusterControl {
     return .make(
       peer, address: address, configuration: remembers ?? (isMember ? state.configuration : nil),
       leader: isMember ? state.leader : nil, term: state.term, isCommitted: state.isCommitted, lags: state.lags,
-      absent: state.absent, hasRoom: !state.nodesWithoutRoom.contains(peer.id.name))
+      absent: state.absent, hasSpace: !state.nodesWithoutSpace.contains(peer.id.name))
   }
 
   func reported(_ addresses: [Peer: String]) {}
@@ -227,7 +227,7 @@ extension NodeStatus {
   static func make(
     _ peer: Peer, address: String, configuration: Raft.Configuration?, leader: Peer?, term: Term = Term(3),
     isCommitted: Bool = true, hasCommittedInTerm: Bool = true, transferTarget: Peer? = nil,
-    lags: [String: UInt64] = [:], absent: Set<String> = [], hasRoom: Bool = true
+    lags: [String: UInt64] = [:], absent: Set<String> = [], hasSpace: Bool = true
   ) -> NodeStatus {
     let last = configuration == nil ? 0 : FakeCluster.lastIndex
     func position(_ peer: Peer) -> LogIndex { LogIndex(last - min(last, lags[peer.id.name] ?? 0)) }
@@ -240,7 +240,7 @@ extension NodeStatus {
         commitIndex: position(peer),
         startIndex: LogIndex(1), configuration: configuration.map { .init(index: LogIndex(7), configuration: $0) },
         isConfigurationCommitted: isCommitted, hasCommittedInTerm: hasCommittedInTerm, uncommittedBytes: 0,
-        transferTarget: transferTarget, hasRoom: hasRoom,
+        transferTarget: transferTarget, hasSpace: hasSpace,
         followers: others.map { other in
           Raft.Status.Follower(
             peer: other, match: position(other), next: position(other).advanced(by: 1), inflightBytes: 0,

@@ -32,11 +32,11 @@ import Testing
 
   private static func status(
     cluster: String? = "alpha", leader: Peer? = nil, leaderless: Duration? = .seconds(2), isCommitted: Bool = true,
-    hasRoom: Bool = true
+    hasSpace: Bool = true
   ) -> NodeStatus {
     var status = NodeStatus.make(
       peer, address: "a:1", configuration: cluster.map { configuration($0) }, leader: leader, isCommitted: isCommitted,
-      hasRoom: hasRoom)
+      hasSpace: hasSpace)
     status.leaderless = leaderless
     return status
   }
@@ -67,7 +67,7 @@ import Testing
       testDescription: "something came since", status: status(),
       order: ForceNewCluster(abandoned: "alpha", clusterID: "beta", lastIndex: LogIndex(4999)),
       step: .refused(.logMoved(last: LogIndex(5000)))),
-    Example(testDescription: "full", status: status(hasRoom: false), step: .refused(.noRoom)),
+    Example(testDescription: "full", status: status(hasSpace: false), step: .refused(.noSpace)),
     Example(
       testDescription: "done before", status: status(cluster: "beta", leader: peer, leaderless: nil),
       step: .done(outcome)),
@@ -96,7 +96,7 @@ import Testing
       (.leads, .hasLeader, "which is alive"), (.hasLeader(NodeID("b")), .hasLeader, "hears a leader, b"),
       (.leaderExpected, .hasLeader, "try again in a moment"),
       (.logMoved(last: LogIndex(7)), .logMoved, "ends at index 7, not at 5000"),
-      (.noRoom, .noSpace, "free some space"), (.inProgress, .changeInProgress, "already starting cluster beta"),
+      (.noSpace, .noSpace, "free some space"), (.inProgress, .changeInProgress, "already starting cluster beta"),
       (.stopping, .changeInProgress, "starting or stopping"),
       (.unfinished(outcome), .lostLeadership, "beta then starts by itself"),
     ] as [(ForceNewCluster.Refusal, AdminReason, String)])

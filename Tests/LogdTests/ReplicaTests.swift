@@ -125,7 +125,7 @@ import Testing
         }
       }
       #expect(try outcomes[4].get() == 4)
-      // Once it is on the disk there is room again.
+      // Once it is on the disk there is space again.
       #expect(try await append([batch], to: replica)[0].get() == 5)
     }
   }

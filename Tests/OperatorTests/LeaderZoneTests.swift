@@ -60,7 +60,7 @@ import Testing
       if fault == "behind" { report.members[2].progress?.lag = 5000 }
       if fault == "refusing" { report.members[2].progress?.refusesEntries = true }
       guard report.identity.name == "log-2" else { return }
-      if fault == "full" { report.hasRoom = false }
+      if fault == "full" { report.hasSpace = false }
       if fault == "damaged" { report.problem = "a segment is damaged" }
     }
     #expect(try await OperatorUnderTest(cluster, members: members).settle())

@@ -46,8 +46,8 @@ import Testing
     #expect(cluster[.progLog, "log"]?.status["plan"]?.array?.count == 1)
 
     cluster.apply(spec: ["replicas": 3])
-    let mended = OperatorUnderTest(cluster)
-    #expect(try await mended.settle())
+    let repaired = OperatorUnderTest(cluster)
+    #expect(try await repaired.settle())
     #expect(cluster.condition("Degraded").status == "False")
   }
 

@@ -35,10 +35,10 @@ struct ProducerQueueTests {
     return sent
   }
 
-  private func failure(_ kind: CallFailure.Kind, doubt: Bool = false, reason: LogReason? = nil) -> CallFailure {
+  private func failure(_ kind: CallFailure.Kind, uncertainty: Bool = false, reason: LogReason? = nil) -> CallFailure {
     CallFailure(
       kind: kind,
-      error: .server(.init(code: "X", message: "no", reason: reason?.rawValue, metadata: [:])), leavesDoubt: doubt)
+      error: .server(.init(code: "X", message: "no", reason: reason?.rawValue, metadata: [:])), leavesOutcomeUnknown: uncertainty)
   }
 
   private func results(_ completions: [ProducerQueue.Completion]) -> [String] {
@@ -102,13 +102,13 @@ struct ProducerQueueTests {
   }
 
   @Test("the buffer takes so many bytes, and one record at least")
-  func room() {
+  func space() {
     var queue = self.queue { $0.bufferBytes = 130 }
-    #expect(queue.hasRoom(for: 5_000))
+    #expect(queue.hasSpace(for: 5_000))
     _ = queue.add([1], at: self.now)
-    #expect(queue.hasRoom(for: 1) && !queue.hasRoom(for: 2))
+    #expect(queue.hasSpace(for: 1) && !queue.hasSpace(for: 2))
     _ = queue.add([2], at: self.now)
-    #expect(!queue.hasRoom(for: 0))
+    #expect(!queue.hasSpace(for: 0))
   }
 
   @Test(
@@ -116,11 +116,11 @@ struct ProducerQueueTests {
     arguments: [
       (CallFailure.Kind.away, true), (.silent, true), (.notLeader(hint: nil), false), (.busy, false), (.final, true),
     ])
-  func resends(kind: CallFailure.Kind, doubt: Bool) {
+  func resends(kind: CallFailure.Kind, uncertainty: Bool) {
     var queue = self.queue(records: 6)
     _ = self.sent(&queue)
     _ = queue.acknowledge(offset: 0)
-    let (after, completions) = queue.streamEnded(self.failure(kind, doubt: doubt))
+    let (after, completions) = queue.streamEnded(self.failure(kind, uncertainty: uncertainty))
     #expect(after == .goOn(afterPause: true) && completions.isEmpty)
     #expect(self.sent(&queue) == ["0/2:2,3", "0/4:4,5"])
   }
@@ -142,7 +142,7 @@ struct ProducerQueueTests {
     let refusal = CallFailure(
       kind: .final,
       error: .server(.init(code: "X", message: "no", reason: "BATCH_TOO_LARGE", metadata: ["maximum": "258"])),
-      leavesDoubt: false)
+      leavesOutcomeUnknown: false)
     let (after, completions) = queue.streamEnded(refusal)
     #expect(after == .goOn(afterPause: false) && completions.isEmpty)
     #expect(self.sent(&queue) == ["0/0:0,1", "0/2:2,3", "0/4:4,5", "0/6:6,7"])
@@ -183,7 +183,7 @@ struct ProducerQueueTests {
     var queue = self.queue(records: 4)
     _ = self.sent(&queue)
     // The outcome of these batches is unknown.
-    _ = queue.streamEnded(self.failure(.away, doubt: true))
+    _ = queue.streamEnded(self.failure(.away, uncertainty: true))
     for number in 4..<7 { _ = queue.add([UInt8(number)], at: self.now) }
     _ = queue.next(at: self.now)
     let (after, completions) = queue.streamEnded(self.failure(kind, reason: reason))
@@ -203,7 +203,7 @@ struct ProducerQueueTests {
     #expect(queue.expire(at: self.now + .seconds(9)).isEmpty)
     #expect(self.results(queue.expire(at: self.now + .seconds(10))) == ["0:late"])
     #expect(self.sent(&queue, at: self.now + .seconds(5)) == ["0/0:8"])
-    _ = queue.streamEnded(self.failure(.away, doubt: true))
+    _ = queue.streamEnded(self.failure(.away, uncertainty: true))
     _ = queue.add([9], at: self.now + .seconds(20))
     #expect(self.results(queue.expire(at: self.now + .seconds(15))) == ["1:doubt of 1", "2:timedOut 1+1"])
   }

@@ -66,7 +66,7 @@ struct ProgLogClientTests {
   }
 
   @Test("records that nobody answers for are in doubt when the time is over")
-  func doubtfulRecords() async throws {
+  func uncertainRecords() async throws {
     var log: FakeLog
     repeat {
       // Another log each time: what was sent at the last moment may still come to the one before.

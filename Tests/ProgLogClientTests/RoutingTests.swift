@@ -176,8 +176,8 @@ struct ScheduleTests {
       attemptTimeout: .seconds(3), start: self.now)
   }
 
-  private func failure(_ kind: CallFailure.Kind, leavesDoubt: Bool = false) -> CallFailure {
-    CallFailure(kind: kind, error: .unavailable(address: "a:1", cause: "gone"), leavesDoubt: leavesDoubt)
+  private func failure(_ kind: CallFailure.Kind, leavesOutcomeUnknown: Bool = false) -> CallFailure {
+    CallFailure(kind: kind, error: .unavailable(address: "a:1", cause: "gone"), leavesOutcomeUnknown: leavesOutcomeUnknown)
   }
 
   @Test("a call is tried again while its failures pass and its time lasts")
@@ -230,10 +230,10 @@ struct ScheduleTests {
   func doubtAndProgress() {
     var attempts = self.attempts()
     _ = attempts.pause(after: self.failure(.away), canGoOn: false, at: self.now)
-    #expect(!attempts.isInDoubt)
-    _ = attempts.pause(after: self.failure(.away, leavesDoubt: true), canGoOn: false, at: self.now)
+    #expect(!attempts.isUncertain)
+    _ = attempts.pause(after: self.failure(.away, leavesOutcomeUnknown: true), canGoOn: false, at: self.now)
     _ = attempts.pause(after: self.failure(.busy), canGoOn: false, at: self.now)
-    #expect(attempts.isInDoubt)
+    #expect(attempts.isUncertain)
     attempts.madeProgress(at: self.now + .seconds(9))
     #expect(attempts.end == self.now + .seconds(19))
     #expect(

@@ -42,10 +42,10 @@ struct TopicQueueTests {
     return sent
   }
 
-  private func failure(_ kind: CallFailure.Kind, doubt: Bool = false, reason: LogReason? = nil) -> CallFailure {
+  private func failure(_ kind: CallFailure.Kind, uncertainty: Bool = false, reason: LogReason? = nil) -> CallFailure {
     CallFailure(
       kind: kind,
-      error: .server(.init(code: "X", message: "no", reason: reason?.rawValue, metadata: [:])), leavesDoubt: doubt)
+      error: .server(.init(code: "X", message: "no", reason: reason?.rawValue, metadata: [:])), leavesOutcomeUnknown: uncertainty)
   }
 
   private func results(_ completions: [BatchCompletion]) -> [String] {
@@ -111,7 +111,7 @@ struct TopicQueueTests {
   @Test("the sequence goes on at 0 after 2^31 - 1, and the numbers are Kafka's")
   func numbers() {
     let place = TopicPartition(topic: "a", partition: 0)
-    let producer = TopicAppending(
+    let producer = TopicAppendRequest(
       [TopicRecord(value: nil)], to: place, by: ProducerIdentity(id: 7, epoch: 3), sequence: 1 << 31 + 5
     ).request.producer
     #expect(producer.sequence == 5 && producer.id == 7 && producer.epoch == 3)
@@ -147,7 +147,7 @@ struct TopicQueueTests {
     var queue = self.queue()
     self.add("a/0:1", "b/0:2", to: &queue)
     _ = self.sent(&queue)
-    #expect(queue.streamEnded(self.failure(.away, doubt: true)).0 == .goOn(afterPause: true))
+    #expect(queue.streamEnded(self.failure(.away, uncertainty: true)).0 == .goOn(afterPause: true))
     #expect(self.sent(&queue) == ["a/0 0/0:1", "b/0 0/0:2"])
     #expect(self.results(queue.streamEnded(self.failure(.final, reason: reason)).1) == ["refused"])
     #expect(queue.failure == nil)
@@ -159,7 +159,7 @@ struct TopicQueueTests {
     var queue = self.queue()
     self.add("a/0:1,2", "a/1:3", to: &queue)
     _ = self.sent(&queue)
-    _ = queue.streamEnded(self.failure(.away, doubt: true))
+    _ = queue.streamEnded(self.failure(.away, uncertainty: true))
     self.add("a/2:4,5,6", to: &queue)
     _ = queue.nextToSend(at: self.now)
     let (after, completions) = queue.streamEnded(self.failure(.final))
@@ -186,14 +186,14 @@ struct TopicQueueTests {
   }
 
   @Test("the buffer is bounded for all partitions together, with keys and headers")
-  func room() {
+  func space() {
     var queue = self.queue { $0.bufferBytes = 200 }
     let record = TopicRecord(key: [1, 2], value: [3], headers: [.init(name: "ab", value: [4])])
     #expect(record.byteCount == 22)
     _ = queue.add(record, to: "a", .partition(0), at: self.now)
-    #expect(queue.bufferedBytes == 86 && queue.hasRoom(for: 50) && !queue.hasRoom(for: 51))
+    #expect(queue.bufferedBytes == 86 && queue.hasSpace(for: 50) && !queue.hasSpace(for: 51))
     _ = queue.add(record, to: "b", .partition(0), at: self.now)
-    #expect(!queue.hasRoom(for: 0))
+    #expect(!queue.hasSpace(for: 0))
   }
 
   @Test("a producer that is closed ends when all partitions are done")

@@ -411,8 +411,8 @@ struct KnownBugsTests {
   }
 
   @Test("21: a disk full of records is never emptied, nor read to the end")
-  func idleWithoutRoom() {
-    expectFound(.idleWithoutRoom) { settings in
+  func idleWithoutSpace() {
+    expectFound(.idleWithoutSpace) { settings in
       var cluster = TestCluster(voters: ["a", "b", "c"], settings: settings)
       cluster.elect("a")
       for name in ["a", "b", "c"] { cluster.nodes[name]?.isFullOfRecords = true }

@@ -62,7 +62,7 @@ struct RefusalTests {
     var cluster = TestCluster(voters: ["a", "b", "c"])
     cluster.nodes["b"]?.isDiskSlow = true
     cluster.elect("a")
-    // The new term comes to the disk, and with that the entry is acknowledged as received. Then there is no more room.
+    // The new term comes to the disk, and with that the entry is acknowledged as received. Then there is no more space.
     cluster.nodes["b"]?.isDiskFull = true
     while let write = cluster.nodes["b"]?.writes.first?.write {
       cluster.finishWrite(of: "b")

@@ -25,7 +25,7 @@ struct StorageTests {
     cluster.finishWrites(of: "b")
     cluster.nodes["b"]?.isDiskFull = false
     cluster.nodes["b"]?.isDiskSlow = false
-    cluster.step("b", .roomReturned)
+    cluster.step("b", .spaceReturned)
     cluster.say(
       .append(term: 3, after: .at(2, 2), [.entry(3, term: 3), .entry(4, term: 3)]), from: "c", to: "b")
     #expect(cluster.nodes["b"]?.disk.batches.map(\.term) == [Term(1), Term(2), Term(3), Term(3)])
@@ -44,7 +44,7 @@ struct StorageTests {
     cluster.refuseWrites(of: "b")
     cluster.nodes["b"]?.isDiskSlow = false
     cluster.finishWrites(of: "b")
-    cluster.step("b", .roomReturned)
+    cluster.step("b", .spaceReturned)
     cluster.clearTranscript()
     cluster.say(.append(term: 2, after: .at(1, 1), [both[0]]), from: "a", to: "b")
     #expect(cluster.transcript.last == "b: →a accepted term 2 matched 2 flushed 2")
@@ -85,7 +85,7 @@ struct StorageTests {
   }
 
   @Test("a lone voter without room for records leads, is read to the end, refuses records and commits retention")
-  func loneVoterWithoutRoom() {
+  func loneVoterWithoutSpace() {
     var cluster = TestCluster(voters: ["a"])
     cluster.elect("a")
     cluster.nodes["a"]?.isFullOfRecords = true
@@ -95,7 +95,7 @@ struct StorageTests {
     cluster.read(at: "a")
     #expect(cluster.answers(of: "a").last == "read 2 at 3")
     cluster.propose("two", at: "a")
-    #expect(cluster.answers(of: "a").last == "request 3 refused: noRoom")
+    #expect(cluster.answers(of: "a").last == "request 3 refused: noSpace")
     let retention = RecordBatch.retention(from: Offset(0), timestamp: Timestamp(microseconds: 0))
     cluster.step("a", .propose([retention], cluster.makeRequest()))
     #expect(cluster.commit(of: "a") == 4)
@@ -108,7 +108,7 @@ struct StorageTests {
 
   @Test(
     "of three full disks, one leads whose log a quorum can follow; with room, a follower takes over and takes records")
-  func threeWithoutRoom() {
+  func threeWithoutSpace() {
     var cluster = TestCluster(voters: ["a", "b", "c"])
     cluster.elect("c")
     cluster.nodes["a"]?.isFullOfRecords = true
@@ -151,7 +151,7 @@ struct StorageTests {
     cluster.run(for: .seconds(1))
     cluster.restart("a")
     cluster.run(for: .seconds(30))
-    // One of the three led, and then handed over to a node that has room.
+    // One of the three led, and then handed over to a node that has space.
     #expect(names.map { cluster.values(of: $0) } == names.map { _ in ["one"] })
     let leader = names.first { cluster.role(of: $0) == .leader } ?? "nobody"
     #expect(["a", "b"].contains(leader))
@@ -244,7 +244,7 @@ struct StorageTests {
     cluster.finishWrites(of: "b")
     cluster.nodes["b"]?.isDiskFull = false
     cluster.nodes["b"]?.isDiskSlow = false
-    cluster.step("b", .roomReturned)
+    cluster.step("b", .spaceReturned)
     cluster.clearTranscript()
     cluster.say(.append(term: 2, after: .at(1, 1), [entry], commit: 2), from: "a", to: "b")
     #expect(cluster.transcript.contains("b: members a b c d at 2 committed"))

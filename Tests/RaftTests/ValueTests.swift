@@ -216,8 +216,8 @@ struct ValueTests {
     accept(3, 3)
     #expect(progress.inflightBytes == 0 && progress.lossAt == nil)
     // Stale, and more than there is.
-    let isNews = progress.rejected(previous: LogIndex(2), possibleMatch: LogIndex(1))
-    #expect(!isNews)
+    let isChanged = progress.rejected(previous: LogIndex(2), possibleMatch: LogIndex(1))
+    #expect(!isChanged)
     accept(99, 99)
     #expect(progress.match == LogIndex(3))
   }

@@ -92,7 +92,7 @@ struct ClusterSimulationTests {
     arguments: [
       PlantedBug.voteForgottenOnStepDown, .voteAnsweredBeforeDurable, .acknowledgedBeforeFlush, .nonVoterCounts,
       .leaderCountsUnflushed, .stalePreVoteCounts, .earlierTermCommittedByCounting, .staleVoteInRaisedTerm,
-      .idleWithoutRoom,
+      .idleWithoutSpace,
     ])
   func plantedBug(_ bug: PlantedBug) throws { find(bug.rawValue, [bug]) }
 

@@ -17,10 +17,10 @@ package final class SmallDisk: Sendable {
 
   private var ballast: String { "\(path)/ballast" }
 
-  /// How often the room is looked at again when somebody else took some of it meanwhile.
+  /// How often the space is looked at again when somebody else took some of it meanwhile.
   private static let maximumAttempts = 100
 
-  /// Takes all room but so many bytes.
+  /// Takes all space but so many bytes.
   package func fill(leaving bytes: Int) throws {
     let file = open(ballast, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
     guard file >= 0 else { throw Self.error("open") }

@@ -27,7 +27,7 @@ package struct ValidCertificates: Sendable, Hashable {
   package var count: Int { rules.count + patterns.count }
 
   /// Why the identity's certificate is not accepted; nil if it is. Nodes and administrators are always accepted, so that
-  /// a mistake in the file neither splits the cluster nor locks out the person who is to mend it.
+  /// a mistake in the file neither splits the cluster nor locks out the person who is to repair it.
   func refusal(of identity: Identity) -> String? {
     guard identity.profile == .client, let start = identity.certifiedFrom, count > 0 else { return nil }
     let subject = identity.subject.text

@@ -4,7 +4,7 @@ import ReplicaInterface
 /// When each user or client has paid for what it took under a quota. Clients choose their IDs, so the number of buckets is bounded.
 struct QuotaBuckets {
   struct Bucket: Hashable {
-    /// nil: shared by all for which there is no room.
+    /// nil: shared by all for which there is no space.
     fileprivate var scope: UsageScope?
     fileprivate var direction: UsageMeter.Direction
   }

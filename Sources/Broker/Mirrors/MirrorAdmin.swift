@@ -119,8 +119,8 @@ package final class MirrorAdmin: Sendable {
       if let refusal { return completion(.failure(refusal)) }
       guard validatesOnly else {
         let present = log.topics?.topic(named: name)
-        let isNews = present?.partitions.count != partitions || present?.settings != settings
-        let operation = isNews ? "mirror topic \(name) with \(partitions) partitions from \(source.address)" : nil
+        let isChanged = present?.partitions.count != partitions || present?.settings != settings
+        let operation = isChanged ? "mirror topic \(name) with \(partitions) partitions from \(source.address)" : nil
         return submit(request, of: source.mirror, auditing: operation, for: caller, completion)
       }
       guard let mirrors, let topics = log.topics else {

@@ -142,7 +142,7 @@ package final class AccessAdmin: Sendable {
   ) {
     let changes = AccessChanges(quotas.map { .quota($0, $1, $2) })
     change(.quotas, for: caller, completion) { table throws(AccessRefusal) in
-      if onlyChecks, !table.hasRoom(for: changes) { throw .full }
+      if onlyChecks, !table.hasSpace(for: changes) { throw .full }
       return (onlyChecks ? [] : changes.changes, ())
     }
   }

@@ -2,7 +2,7 @@ import Glibc
 package import LogFormat
 import NIOCore
 
-/// Mends the files of a log that no process has open.
+/// Repairs the files of a log that no process has open.
 ///
 /// Without loss: indexes and checkpoints, which follow from the batches, are made anew, and a cut that was under way is
 /// finished. With it, when asked: the log is cut at the first damage, and what is cut off is kept aside. A replica of a cluster
@@ -31,7 +31,7 @@ package struct LogRepair {
 
   package struct Outcome: Sendable {
     /// The problems that were repaired and the interrupted changes that were finished.
-    package fileprivate(set) var mended: [LogFinding] = []
+    package fileprivate(set) var repaired: [LogFinding] = []
     /// Where the log was cut, or would have to be.
     package fileprivate(set) var damage: LogFinding?
     /// The log ends here now: records from its offset on are gone.
@@ -51,7 +51,7 @@ package struct LogRepair {
     if let damage = inspector.noteDamage.first, discardingDamage {
       let finding = try discardNote(damage)
       var outcome = try LogRepair(again: self).run(discardingDamage: true)
-      outcome.mended.insert(finding, at: 0)
+      outcome.repaired.insert(finding, at: 0)
       return outcome
     }
     var outcome = Outcome()
@@ -61,10 +61,10 @@ package struct LogRepair {
       guard reports.last?.isDamaged != true else { return }
       reports.append(report)
     }
-    outcome.mended = reports.flatMap(\.findings).filter { $0.kind == .repairable }
+    outcome.repaired = reports.flatMap(\.findings).filter { $0.kind == .repairable }
     // The lowest place: two findings in one segment need not come in order.
     outcome.damage = reports.last?.findings.filter { $0.kind == .damage }.min { $0.position < $1.position }
-    for finding in outcome.mended { try mend(finding, in: reports) }
+    for finding in outcome.repaired { try repair(finding, in: reports) }
     if let damage = outcome.damage {
       guard discardingDamage else { return outcome }
       // The loss is accepted, so the node must not wait to get the entries back.
@@ -77,7 +77,7 @@ package struct LogRepair {
       }
     } else if let intent = inspector.pendingCut {
       try intent.redo(in: directory)
-      outcome.mended += reports.flatMap(\.findings).filter { $0.file == directory.path(of: CutIntent.name) }
+      outcome.repaired += reports.flatMap(\.findings).filter { $0.file == directory.path(of: CutIntent.name) }
     }
     return outcome
   }
@@ -95,7 +95,7 @@ package struct LogRepair {
       kind: damage.kind, file: damage.file, position: damage.position, what: damage.what + "; it was moved to \(aside)")
   }
 
-  private func mend(_ finding: LogFinding, in reports: [SegmentReport]) throws(LogError) {
+  private func repair(_ finding: LogFinding, in reports: [SegmentReport]) throws(LogError) {
     let name = String(finding.file.split(separator: "/").last ?? "")
     if let base = Store.baseIndex(ofName: name, suffix: Index.suffix) {
       let store = try Store.open(in: directory, base: base, incarnation: inspector.metadata.incarnation)

@@ -95,7 +95,7 @@ extension Log {
     guard let key else { return files.store.scan(to: segment.readableEnd) }
     let (cursor, indexIsWrong) = try files.cursor(before: key, to: segment.readableEnd)
     if indexIsWrong, knownDamage(of: segment) == nil {
-      // The read itself needs no index; when there is no room for a new one, the next read tries again.
+      // The read itself needs no index; when there is no space for a new one, the next read tries again.
       do throws(LogError) { try segment.rebuildIndex() } catch { noteDamage(error) }
     }
     return cursor

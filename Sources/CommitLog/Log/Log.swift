@@ -236,7 +236,7 @@ package final class Log: Sendable {
     }
   }
 
-  /// Notes up to where the log is committed, for a start on a disk that is full still. Needs no room.
+  /// Notes up to where the log is committed, for a start on a disk that is full still. Needs no space.
   package func noteCommitted(_ index: LogIndex) {
     writer.withLock { $0.noteCommitted(index) }
   }
@@ -255,7 +255,7 @@ package final class Log: Sendable {
       let limit = RemovalLimit(offset: min(offset, state.flushed.nextOffset), index: last)
       try removeSealed(before: limit, &state)
       if state.flushed == state.accepted, limit.isReached(by: state.flushed) {
-        // The others first: on a full disk they make room for the next one.
+        // The others first: on a full disk they make space for the next one.
         try state.drawingOnReserve { (state) throws(LogError) in try state.sealLastSegment() }
         try removeSealed(before: limit, &state)
       }
@@ -363,7 +363,7 @@ package final class Log: Sendable {
   }
 
   /// Whether the disk takes that many bytes more, and what the log keeps in reserve: tried with a file that is removed again.
-  package func hasRoom(for bytes: Int) -> Bool {
+  package func hasSpace(for bytes: Int) -> Bool {
     // Removed when the log is opened, should the process end in between.
     let name = "room" + Directory.temporarySuffix
     defer { do throws(LogError) { try directory.remove(name) } catch {} }

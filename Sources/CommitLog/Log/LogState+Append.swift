@@ -100,7 +100,7 @@ extension LogState {
     var end: FilePosition
   }
 
-  /// The longest prefix that the last segment has room for.
+  /// The longest prefix that the last segment has space for.
   private func fitting(_ batches: ArraySlice<RecordBatch>) -> Run {
     let limit = largestStore - UInt64(SyncMark.bytes)
     let freeEntries = active.index.freeEntries
@@ -351,7 +351,7 @@ extension LogState {
     do throws(LogError) {
       try active.store.file.write([active.store.mark(at: end)], at: end.rawValue)
       end = next
-      // A log that was opened and got no batch since has no room reserved behind its last one.
+      // A log that was opened and got no batch since has no space reserved behind its last one.
       allocated = max(allocated, next)
       owesMark = false
     } catch {}

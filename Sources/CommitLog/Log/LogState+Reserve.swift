@@ -8,7 +8,7 @@ import LogFormat
 /// The file holds nothing but a ``CommitNote``, which may be missing. So it has no order with anything: whatever a crash leaves of it
 /// is filled up again.
 extension LogState {
-  /// With the suffix of a file that is being made, so that a version that knows no reserve removes it and has its room.
+  /// With the suffix of a file that is being made, so that a version that knows no reserve removes it and has its space.
   static let reserveName = "reserve" + Directory.temporarySuffix
   /// The reserve is released in this many parts. One is enough for most writes, and the rest stays reserved if another
   /// process fills the disk.
@@ -33,7 +33,7 @@ extension LogState {
     return note?.index
   }
 
-  /// Notes up to where the log is committed, where there is room for that whatever else there is. That it fails is no failure of the log.
+  /// Notes up to where the log is committed, where there is space for that whatever else there is. That it fails is no failure of the log.
   func noteCommitted(_ index: LogIndex) {
     guard failure == nil, reservedBytes >= CommitNote.bytes else { return }
     do throws(LogError) {
@@ -49,14 +49,14 @@ extension LogState {
     do throws(LogError) {
       try file.allocate(from: UInt64(reservedBytes), to: UInt64(configuration.reserveBytes))
     } catch {
-      // Some systems keep what there was room for.
+      // Some systems keep what there was space for.
       try file.truncate(to: UInt64(reservedBytes))
       throw error
     }
     reservedBytes = configuration.reserveBytes
   }
 
-  /// Makes a change that leaves the log as it was when the disk is full, and has it tried again with room from the reserve.
+  /// Makes a change that leaves the log as it was when the disk is full, and has it tried again with space from the reserve.
   mutating func drawingOnReserve<Result>(
     _ change: (inout LogState) throws(LogError) -> Result
   ) throws(LogError) -> Result {

@@ -115,7 +115,7 @@ package final class FileKeeper: Sendable {
     }
   }
 
-  /// Lets go of what the manifest has replaced although files are lacking: when there is no room for both, or when what is lacking
+  /// Lets go of what the manifest has replaced although files are lacking: when there is no space for both, or when what is lacking
   /// cannot be had and must not keep all else from going.
   package func removeObsolete(by committed: DerivedState) throws(LogError) {
     guard state.withLock({ $0.tidied }) != committed.manifest.revision else { return }

@@ -9,7 +9,7 @@ package struct MergePlanner {
     package var retention: RetentionPolicy
     package var segmentBytes: UInt64
     /// The number of bytes that a merge may write, set by the fullest disk in the quorum with the most free space.
-    package var roomBytes = UInt64.max
+    package var spaceBytes = UInt64.max
     /// The pressure on that same disk.
     package var pressure = DiskSpace.Pressure.ample
     /// A follower or the archive still wants the entries from here on.
@@ -51,14 +51,14 @@ package struct MergePlanner {
     package func holds(under limits: Limits, now: Timestamp) -> Bool {
       var limits = limits
       // No merge waits for space, so it does not matter how much there is.
-      limits.roomBytes = self.limits.roomBytes
+      limits.spaceBytes = self.limits.spaceBytes
       return limits == self.limits && period.contains(now)
     }
   }
 
   /// The times of segments from a clock that was ahead change without an entry.
   private static let longestPause = Duration.seconds(3600)
-  /// Bytes are written again once a quarter of them can go. With the room of one merge, that keeps a disk within one and a half
+  /// Bytes are written again once a quarter of them can go. With the space of one merge, that keeps a disk within one and a half
   /// times what is alive.
   private static let wasteShare: UInt64 = 4
   /// When disk space is low, once a sixteenth can go. When producers are refused, whatever can go is worth it.
@@ -177,7 +177,7 @@ package struct MergePlanner {
     job.entries = first..<first
     add(segmentsToTier, to: &job) { index in
       written += tallies[.segment(index)]?.live ?? 0
-      waitsForSpace = written > limits.roomBytes
+      waitsForSpace = written > limits.spaceBytes
       return !waitsForSpace
     }
     guard !job.entries.isEmpty else { return [] }
@@ -362,7 +362,7 @@ package struct MergePlanner {
         tally.needsErasing || tally.mustReturn
           || (tally.live < file.recordBytes && tally.live * Self.liveShareOfStored <= file.recordBytes)
       else { continue }
-      guard needed + file.file.bytes + tally.live <= limits.roomBytes else {
+      guard needed + file.file.bytes + tally.live <= limits.spaceBytes else {
         waitsForSpace = true
         continue
       }
@@ -379,7 +379,7 @@ package struct MergePlanner {
       let taken = sources.compactMap { tallies[$0] }
       let bytes = taken.reduce(0) { $0 + $1.live }
       guard bytes == 0 || written < limit else { return false }
-      guard bytes == 0 || written + bytes <= limits.roomBytes else {
+      guard bytes == 0 || written + bytes <= limits.spaceBytes else {
         waitsForSpace = true
         return false
       }

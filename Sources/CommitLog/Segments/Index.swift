@@ -27,7 +27,7 @@ final class Index: Sendable {
     headerBytes + entries * IndexEntry.bytes
   }
 
-  /// Makes an index with these entries and room up to `maximumBytes`. A limit that is no multiple of an entry is rounded down.
+  /// Makes an index with these entries and space up to `maximumBytes`. A limit that is no multiple of an entry is rounded down.
   static func create(
     in directory: Directory, header: StoreHeader, entries: [IndexEntry], maximumBytes: Int
   ) throws(LogError) -> Index {
@@ -49,7 +49,7 @@ final class Index: Sendable {
     }
   }
 
-  /// The same where a full disk must not stand in the way: without room for the file the index is kept in memory, and made anew
+  /// The same where a full disk must not stand in the way: without space for the file the index is kept in memory, and made anew
   /// when it is missed.
   static func createOrHold(
     in directory: Directory, header: StoreHeader, entries: [IndexEntry], maximumBytes: Int
@@ -116,7 +116,7 @@ final class Index: Sendable {
 
   /// Entries that it still takes.
   var freeEntries: Int { state.withLock { $0.capacity - $0.count } }
-  /// False when there is no room.
+  /// False when there is no space.
   func append(_ entry: IndexEntry) -> Bool {
     state.withLock { mapping in
       guard mapping.count < mapping.capacity else { return false }
@@ -162,7 +162,7 @@ final class Index: Sendable {
     }
   }
 
-  /// Gives back the room that was not used. The file is not synced: a page that gets lost is noticed and made anew.
+  /// Gives back the space that was not used. The file is not synced: a page that gets lost is noticed and made anew.
   func seal() throws(LogError) {
     let used = state.withLock { mapping in
       mapping.capacity = mapping.count

@@ -101,7 +101,7 @@ final class PartitionIndex: Sendable {
     }
   }
 
-  /// Writes the file, when there is room for it: without, it is made anew when it is missed. Nothing to sync, for the same reason.
+  /// Writes the file, when there is space for it: without, it is made anew when it is missed. Nothing to sync, for the same reason.
   func seal(in directory: Directory, header: StoreHeader) throws(LogError) {
     sortIn()
     let locations = content.withLock { content -> BatchLocations? in

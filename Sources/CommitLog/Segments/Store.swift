@@ -202,7 +202,7 @@ final class Store: Sendable {
 
   /// The classification of invalid bytes after the last good batch of a log.
   enum Tail {
-    /// Zeros: room not yet used.
+    /// Zeros: space not yet used.
     case unused
     /// A crash has interrupted a write, or the last write was damaged and its mark lost.
     case torn(bytes: UInt64)

@@ -222,7 +222,7 @@ final class MappedFile: MemoryMap {
   }
 }
 
-/// Memory of its own, for an index on a disk that has no room for it.
+/// Memory of its own, for an index on a disk that has no space for it.
 final class AnonymousMemory: MemoryMap {
   // As in MappedFile: the address is fixed, and who shares the memory decides who stores to it when.
   nonisolated(unsafe) let bytes: UnsafeMutableRawBufferPointer

@@ -7,7 +7,7 @@ package enum LogError: Error, Hashable, Sendable {
   case invalidConfiguration(String)
   /// A system call failed.
   case io(operation: String, file: String, errno: Int32)
-  /// The disk or the quota is full. The log is as it was before; it may be tried again when there is room.
+  /// The disk or the quota is full. The log is as it was before; it may be tried again when there is space.
   case noSpace(file: String)
   /// fsync or fdatasync failed: the kernel may have dropped the pages and marked them clean (the PostgreSQL fsync bug
   /// of 2018), so nothing of this log can be trusted until it is opened anew. End the process.

@@ -125,8 +125,8 @@ package final class LogWriter: Sendable {
     try enqueue(.clusterHasBegun, bytes: 0)
   }
 
-  /// Asks whether the disk has room for that many bytes; ``LogWriterEvent/probed(hasRoom:)`` answers.
-  package func submitRoomProbe(bytes: Int) throws(LogWriterError) {
+  /// Asks whether the disk has space for that many bytes; ``LogWriterEvent/probed(hasSpace:)`` answers.
+  package func submitSpaceProbe(bytes: Int) throws(LogWriterError) {
     try enqueue(.probeSpace(bytes: bytes), bytes: 0)
   }
 
@@ -242,7 +242,7 @@ package final class LogWriter: Sendable {
       if isNoted { onEvent(.clusterBeginning) }
     case .clusterHasBegun:
       try noteCluster({ (log) throws(LogError) in try log.clusterHasBegun() }, or: { .clusterBegunRefused($0) })
-    case .probeSpace(let bytes): onEvent(.probed(hasRoom: log.hasRoom(for: bytes)))
+    case .probeSpace(let bytes): onEvent(.probed(hasSpace: log.hasSpace(for: bytes)))
     }
   }
 

@@ -63,7 +63,7 @@ package enum LogWriterEvent: Sendable {
   case clusterBeginningRefused(LogError)
   /// That the cluster has begun could not be noted; it has, all the same.
   case clusterBegunRefused(LogError)
-  case probed(hasRoom: Bool)
+  case probed(hasSpace: Bool)
   /// A write was refused, and all that waited behind it was dropped. The log ends here and goes on after ``LogWriter/resume()``.
   case refused(end: LogEnd, LogError)
   /// The log is of no use any more: end the process.

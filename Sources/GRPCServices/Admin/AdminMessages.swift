@@ -152,7 +152,7 @@ extension Proglog_Admin_V1_GetStatusResponse {
     configurationIsCommitted = status.raft.isConfigurationCommitted
     transferTarget = status.raft.transferTarget?.id.name ?? ""
     uncommittedBytes = UInt64(status.raft.uncommittedBytes)
-    hasRoom_p = status.raft.hasRoom
+    hasRoom_p = status.raft.hasSpace
     version = BuildVersion.current
     problem = status.problem ?? ""
     settings = status.settings.values

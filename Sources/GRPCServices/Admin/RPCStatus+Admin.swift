@@ -103,7 +103,7 @@ extension RPCStatus {
           "this node's log ends at index \(last), not at \(order.lastIndex): it has changed since you looked; look "
             + "again, and compare it with the other remaining nodes",
           [AdminMetadata.lastIndex: "\(last)"])
-      case .noRoom:
+      case .noSpace:
         .admin(
           .resourceExhausted, .noSpace,
           "the disk accepts no writes, and nothing was changed; free some space, and try again")

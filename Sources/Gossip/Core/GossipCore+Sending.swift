@@ -2,10 +2,10 @@ import Glibc
 
 /// Outgoing packets: messages with piggybacked broadcasts (SWIM §4.1), and broadcasts alone.
 extension GossipCore {
-  /// Sends a message, and with it what news there is room for.
+  /// Sends a message, and with it what news there is space for.
   mutating func send(_ message: MemberlistMessage, and second: MemberlistMessage? = nil, to receiver: GossipDestination)
   {
-    var packet = Packet(room: settings.maximumPacketBytes - settings.packetOverheadBytes)
+    var packet = Packet(available: settings.maximumPacketBytes - settings.packetOverheadBytes)
     packet.start(with: message, bytes: MessageBytes.count(of: message))
     if let second { packet.start(with: second, bytes: MessageBytes.count(of: second)) }
     addNews(to: &packet)
@@ -48,7 +48,7 @@ extension GossipCore {
       }
     }
     for receiver in receivers {
-      var packet = Packet(room: settings.maximumPacketBytes - settings.packetOverheadBytes)
+      var packet = Packet(available: settings.maximumPacketBytes - settings.packetOverheadBytes)
       addNews(to: &packet)
       if packet.messages.isEmpty { return }
       actions.append(.send(packet.messages, to: receiver.destination))

@@ -103,28 +103,28 @@ extension GossipRefusal: CustomStringConvertible {
 /// Messages that are put together until they fill a UDP packet.
 struct Packet: Sendable {
   private(set) var messages: [MemberlistMessage] = []
-  private(set) var room: Int
+  private(set) var available: Int
 
   /// A compound message counts its parts in a byte.
   private static let maximumMessages = 255
   /// The size of each part's length field in a compound message.
   private static let bytesOfLength = 2
 
-  init(room: Int) {
-    self.room = room
+  init(available: Int) {
+    self.available = available
   }
 
-  /// Whether there was room.
+  /// Whether there was space.
   mutating func add(_ message: MemberlistMessage, bytes: Int) -> Bool {
-    guard bytes + Self.bytesOfLength <= room, messages.count < Self.maximumMessages else { return false }
+    guard bytes + Self.bytesOfLength <= available, messages.count < Self.maximumMessages else { return false }
     messages.append(message)
-    room -= bytes + Self.bytesOfLength
+    available -= bytes + Self.bytesOfLength
     return true
   }
 
   /// Adds a message that must be sent, without checking that it fits.
   mutating func start(with message: MemberlistMessage, bytes: Int) {
     messages.append(message)
-    room -= bytes + Self.bytesOfLength
+    available -= bytes + Self.bytesOfLength
   }
 }

@@ -56,7 +56,7 @@ package struct GossipSettings: Sendable {
   /// The most bytes that the shell adds around messages: checksum 5, encryption 1 + 12 + 16, compound 2.
   package var packetOverheadBytes = 36
   package var maximumMembers = 1024
-  /// All that a DNS name has, and two of them in a message leave room in a packet. Serf's own bound, 128, is only for agents
+  /// All that a DNS name has, and two of them in a message leave space in a packet. Serf's own bound, 128, is only for agents
   /// that are set to check names.
   package var maximumNameBytes = WireLimits.nameBytes
   /// memberlist's own bound.

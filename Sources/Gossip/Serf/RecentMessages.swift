@@ -23,7 +23,7 @@ struct RecentMessages<Message: Equatable & Sendable>: Sendable {
   }
 
   enum Novelty: Hashable {
-    case new, known, old, noRoom
+    case new, known, old, noSpace
   }
 
   mutating func hear(_ message: Message, bytes size: Int, time: LamportTime, clock: LamportTime) -> Novelty {
@@ -33,7 +33,7 @@ struct RecentMessages<Message: Equatable & Sendable>: Sendable {
     let size = size + Self.overhead
     if var slot = slots[index], slot.time == time {
       if slot.messages.contains(message) { return .known }
-      guard slot.messages.count < Self.messagesOfOneTime else { return .noRoom }
+      guard slot.messages.count < Self.messagesOfOneTime else { return .noSpace }
       slot.messages.append(message)
       slot.bytes += size
       slots[index] = slot
@@ -88,7 +88,7 @@ struct RecentIntents: Sendable {
 
   subscript(name: MemberName) -> Intent? { intents[name] }
 
-  /// Whether that is news, and to be passed on; nil when there is no room for it.
+  /// Whether that is news, and to be passed on; nil when there is no space for it.
   mutating func hear(_ kind: Kind, of name: MemberName, time: LamportTime, at now: GossipInstant) -> Bool? {
     if let known = intents[name] {
       guard time > known.time else { return false }

@@ -48,7 +48,7 @@ extension SerfLayer {
     switch novelty {
     case .new: return true
     case .known, .old: counters.repeated += 1
-    case .noRoom: counters.overflows += 1
+    case .noSpace: counters.overflows += 1
     }
     return false
   }

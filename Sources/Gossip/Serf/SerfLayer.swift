@@ -61,7 +61,7 @@ struct SerfLayer: Sendable {
     }
     put(member)
     report(.joined, member)
-    makeRoom()
+    makeSpace()
   }
 
   mutating func updated(_ record: MemberRecord) {
@@ -105,7 +105,7 @@ struct SerfLayer: Sendable {
   }
 
   /// Those that are gone give way to those that are there, who are fewer than the bound in memberlist's table.
-  private mutating func makeRoom() {
+  private mutating func makeSpace() {
     while members.count > settings.maximumMembers {
       let gone = members.values.filter(\.isGone)
       guard let oldest = gone.min(by: { ($0.goneSince ?? now, $0.name) < ($1.goneSince ?? now, $1.name) }) else {

@@ -7,7 +7,7 @@ extension GossipHub {
 
   // MARK: Bytes
 
-  /// - Returns: whether there was room.
+  /// - Returns: whether there was space.
   func charge(_ bytes: Int) -> Bool {
     guard streamBytes + bytes <= configuration.limits.allStreamBytes else { return false }
     streamBytes += bytes

@@ -116,7 +116,7 @@ final class GossipStream: ChannelInboundHandler {
 
   // MARK: Saying something
 
-  /// Closes where there is no room for it.
+  /// Closes where there is no space for it.
   func write(_ message: StreamMessage, thenCloses: Bool) {
     let bytes = hub.security.seal(stream: MemberlistCodec.encode(stream: message))
     guard let channel, !isClosed, hub.charge(bytes.count) else { return close() }

@@ -40,7 +40,7 @@ struct MessagePackReader {
     guard remaining >= width else { throw error(.incomplete(missing: width - remaining)) }
     var number: Number = 0
     for _ in 0..<width {
-      // Shifted as bits: an 8-bit number has no room to be multiplied by 256.
+      // Shifted as bits: an 8-bit number has no space to be multiplied by 256.
       number = (width == 1 ? 0 : number << 8) | Number(truncatingIfNeeded: bytes[position])
       position += 1
     }

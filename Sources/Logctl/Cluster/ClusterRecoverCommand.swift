@@ -64,7 +64,7 @@ struct ClusterRecoverCommand: AsyncParsableCommand {
     lackingFiles: UInt32 = 0
   ) -> [String] {
     let name = before.identity.name
-    let doubtful =
+    let uncertain =
       before.endOffset < after.endOffset
       ? "; those from offset \(before.endOffset) on may never have been acknowledged" : ""
     // The other nodes' directories may hold the last copies, so the usual advice would destroy records.
@@ -75,7 +75,7 @@ struct ClusterRecoverCommand: AsyncParsableCommand {
         + "lacks into its data directory, from theirs or from a backup, until 'logctl log status' shows none lacking"
     return [
       "cluster \(recovered.clusterID) has begun with \(name) alone; cluster \(abandoned) is given up",
-      "kept: all that \(name) had, offsets \(after.startOffset) up to but not \(after.endOffset)\(doubtful)",
+      "kept: all that \(name) had, offsets \(after.startOffset) up to but not \(after.endOffset)\(uncertain)",
       "lost: what the others acknowledged beyond that (entries after index \(recovered.lastIndex)), if there was any",
       "next: \(next)",
     ]

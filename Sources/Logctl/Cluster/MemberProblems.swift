@@ -14,7 +14,7 @@ struct MemberProblems {
   private var own: NodeReport? { self.answers.compactMap(\.known).first { $0.identity == self.member.identity } }
 
   var list: [String] {
-    [self.absence, self.silence, self.lag, self.moved, self.room, self.leading, self.following].compactMap { $0 }
+    [self.absence, self.silence, self.lag, self.moved, self.diskSpace, self.leading, self.following].compactMap { $0 }
   }
 
   /// It does not answer here, or another node does in its place.
@@ -66,19 +66,19 @@ struct MemberProblems {
 
   /// No other member reports on the leader.
   private var leading: String? {
-    guard let own, own.state == .leader, own.hasRoom, let problem = own.problem else { return nil }
+    guard let own, own.state == .leader, own.hasSpace, let problem = own.problem else { return nil }
     return "\(self.name) leads, but \(problem)"
   }
 
   /// A member may keep up with the leader, or have none, and still know of a problem.
   private var following: String? {
-    guard let own, own.state != .leader, own.hasRoom, let problem = own.problem, self.lag?.contains(problem) != true
+    guard let own, own.state != .leader, own.hasSpace, let problem = own.problem, self.lag?.contains(problem) != true
     else { return nil }
     return "\(self.name): \(problem)"
   }
 
-  private var room: String? {
-    guard let own, !own.hasRoom else { return nil }
+  private var diskSpace: String? {
+    guard let own, !own.hasSpace else { return nil }
     // Said already.
     guard self.member.progress?.refusesEntries != true else { return nil }
     return "\(self.name) has no room: \(own.problem ?? "its disk is full, or refuses to be written")"

@@ -2,7 +2,7 @@ import ArgumentParser
 import CommitLog
 import LogFormat
 
-/// Mends a log that no server has open.
+/// Repairs a log that no server has open.
 struct LogRepairCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "repair",
@@ -31,7 +31,7 @@ struct LogRepairCommand: ParsableCommand {
     try withLogErrors {
       let outcome = try LogRepair(directory: directory).run(discardingDamage: discardFromDamage)
       var output = Output(isLive: true)
-      for finding in outcome.mended { try output.write(line: "mended \(finding)") }
+      for finding in outcome.repaired { try output.write(line: "mended \(finding)") }
       if let damage = outcome.damage { try output.write(line: "\(damage.kind.label): \(damage)") }
       if let end = outcome.cutTo {
         let rest = outcome.keptAside.map { "the rest is in \($0)" } ?? "the rest is lost"
@@ -43,7 +43,7 @@ struct LogRepairCommand: ParsableCommand {
             Nothing was cut. In a cluster, remove the directory and let the server fetch the log from its peers; \
             without another copy, --discard-from-damage keeps what is before the damage.
             """)
-      } else if outcome.mended.isEmpty {
+      } else if outcome.repaired.isEmpty {
         try output.write(line: "nothing to repair")
       }
       try output.flush()

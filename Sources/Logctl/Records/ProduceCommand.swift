@@ -207,7 +207,7 @@ struct ProduceCommand: AsyncParsableCommand {
       }
       for (place, record) in records.enumerated() {
         let acknowledgement = record.acknowledgement
-        // Not gathered beyond a batch: an offset that is not printed when this process is killed is a record in doubt.
+        // Not gathered beyond a batch: an offset that is not printed when this process is killed is a record with an unknown outcome.
         if place > 0, !acknowledgement.isOfSameBatch(as: records[place - 1].acknowledgement) { try flush() }
         let offset: UInt64
         do {

@@ -84,8 +84,8 @@ struct TopicsTrimCommand: AsyncParsableCommand {
       }
       if !self.dryRun, !starts.isEmpty {
         let count = cuts.reduce(0) { $0 + $1.deleted }
-        let deed = "delete \(count) of the \(topic.recordCount.counting("record")) of topic \(topic.name)"
-        if !self.yes { try await Confirmation().ask(before: deed, word: topic.name) }
+        let operation = "delete \(count) of the \(topic.recordCount.counting("record")) of topic \(topic.name)"
+        if !self.yes { try await Confirmation().ask(before: operation, word: topic.name) }
         _ = try await leader { try await $0.deleteRecords(of: topic, before: starts, at: $1) }
       }
       let rows = cuts.map { ["\($0.partition)", "\($0.earliest)", "\($0.deleted)"] }

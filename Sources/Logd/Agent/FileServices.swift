@@ -27,7 +27,7 @@ struct ArchiveService: Service {
   func run() async throws {
     let threads = NIOThreadPool(numberOfThreads: Self.threadCount)
     threads.start()
-    let archiving = Archiving(files: files, threads: threads) { body in
+    let archiving = ArchiveDriver(files: files, threads: threads) { body in
       try await S3Store.with(location, environment: S3Location.processEnvironment) { try await body($0) }
     }
     await archiving.run { try? await gracefulShutdown() }

@@ -283,8 +283,8 @@ struct NodeService: Service {
 extension NodeService {
   /// Returns the node's name as stored in the log, or the configured name if the log has none.
   private func findName(in log: Log) throws -> String {
-    let name = try NodeNaming.name(
-      configured: configuration.nodeName, isGiven: configuration.isNodeNameGiven, known: NodeNaming.name(in: log),
+    let name = try NodeNameResolver.name(
+      configured: configuration.nodeName, isGiven: configuration.isNodeNameGiven, known: NodeNameResolver.name(in: log),
       directory: configuration.dataDirectory)
     if name != configuration.nodeName {
       logger.notice(

@@ -31,7 +31,7 @@ struct MirrorSpec: Sendable, Hashable {
 
   /// In bytes: the limit of a mirror's name, and of a label's value.
   private static let longestName = 63
-  /// In bytes: room for some hundred names with `|` between them.
+  /// In bytes: space for some hundred names with `|` between them.
   private static let longestPattern = 8192
 
   init(of resource: KubernetesObject) throws(InvalidSpec) {

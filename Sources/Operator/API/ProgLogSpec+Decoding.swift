@@ -107,7 +107,7 @@ extension ProgLogSpec {
 extension ProgLogSpec.LogSettings {
   /// logd's default of `max-store-bytes`.
   fileprivate static let defaultStoreBytes: Int64 = 64 << 20
-  /// Room that logd wants beside the largest record of a store.
+  /// Space that logd wants beside the largest record of a store.
   private static let recordOverheadBytes: Int64 = 1024
 
   init(_ reader: SpecReader) throws(InvalidSpec) {

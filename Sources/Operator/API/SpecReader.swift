@@ -168,7 +168,7 @@ extension SpecReader {
 extension SpecReader {
   /// As many as the longest list of labels that anybody wants; Kubernetes itself bounds only their bytes.
   private static let mostEntries = 64
-  /// Half a percent of what Kubernetes lets all annotations of an object have together, with room for a cloud's JSON.
+  /// Half a percent of what Kubernetes lets all annotations of an object have together, with space for a cloud's JSON.
   private static let longestAnnotation = 8192
 
   /// Labels that the operator does not need for itself.

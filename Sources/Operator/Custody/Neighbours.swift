@@ -38,7 +38,7 @@ final class Neighbours: Sendable {
   }
 
   /// Whether this is said of a log for the first time.
-  func isNews(_ text: String, of log: ObjectKey) -> Bool {
+  func isChanged(_ text: String, of log: ObjectKey) -> Bool {
     state.withLock { $0.told.updateValue(text, forKey: log) != text }
   }
 

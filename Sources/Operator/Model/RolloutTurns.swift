@@ -6,7 +6,7 @@ struct TemplateChange: Sendable, Hashable {
   var template: String
   /// Whether a person has changed the ProgLog since it was last looked at: the template may follow from that.
   var isSpecNew = false
-  /// Whether a server has been down for longer than pods take to come up: the new template may mend it.
+  /// Whether a server has been down for longer than pods take to come up: the new template may repair it.
   var isRecovery = false
 }
 

@@ -4,16 +4,16 @@ import KubernetesClient
 extension Planner {
   /// All such steps in their order, of which the first alone may be taken, and none while something that was begun is not
   /// done: a server that comes up, a change of members, a hand-over.
-  func disruptions(_ situation: Situation, isTemplateSettled: Bool, canMend: Bool = true) -> [Step] {
+  func disruptions(_ situation: Situation, isTemplateSettled: Bool, canRepair: Bool = true) -> [Step] {
     guard situation.statefulSet != nil, !situation.spec.isHibernated else { return [] }
     let membership = membership(situation)
-    let mends = canMend ? mends(situation) : []
+    let repairs = canRepair ? repairs(situation) : []
     let rolls = isTemplateSettled ? rolls(situation) : []
     let replacement = isTemplateSettled ? replacement(situation) : []
     let goingOrComing = goingOrComing(situation)
     var blocker: String?
     var result: [Step] = []
-    for step in mends + membership + replacement {
+    for step in repairs + membership + replacement {
       result.append(heldBack(step, by: blocker))
       // A restart waits for another restart; members may change while a new server's pod starts.
       if case .restart = step.action, let other = goingOrComing.leaving {
@@ -46,7 +46,7 @@ extension Planner {
 
   /// The first pod that is on its way out, and the first that is not ready for whatever reason.
   ///
-  /// A pod of an older template whose server serves is neither, though something that runs beside it fails: a better template is what mends
+  /// A pod of an older template whose server serves is neither, though something that runs beside it fails: a better template is what repairs
   /// that.
   private func goingOrComing(_ situation: Situation) -> (leaving: String?, any: String?) {
     let pods = situation.ordinals.map { ($0, situation.pod($0)) }

@@ -96,6 +96,6 @@ extension Situation {
     let name = podName(ordinal)
     guard let member = cluster.member(name), let report = cluster.reports[name] else { return false }
     return member.role == .voter && cluster.isCaughtUp(member) && member.progress?.refusesEntries != true
-      && report.hasRoom && report.problem == nil && deletedClaim(ordinal) == nil
+      && report.hasSpace && report.problem == nil && deletedClaim(ordinal) == nil
   }
 }

@@ -29,12 +29,12 @@ extension Planner {
     }
   }
 
-  /// Pods that are down and that being made anew would mend, whether or not a quorum is left: those of an older template, which
+  /// Pods that are down and that being made anew would repair, whether or not a quorum is left: those of an older template, which
   /// a newer one must reach (kubernetes#67250), and those without a claim. What answers is not down, ready or not: it may be
   /// a voter that waits for its leader.
   ///
   /// Before them those that get another claim, which the cluster can do without.
-  func mends(_ situation: Situation) -> [Step] {
+  func repairs(_ situation: Situation) -> [Step] {
     let ordinals = situation.ordinals
     let renewed = situation.wanted.filter(situation.isFreeForNewClaim).compactMap { situation.pod($0) }
     let stale = ordinals.filter { situation.deletedClaim($0) == nil }.compactMap { situation.pod($0) }.filter { pod in
@@ -45,12 +45,12 @@ extension Planner {
     }
       + stale.compactMap { pod in
         let why = hasNoClaim(pod, situation) ? "its claim is gone, and no new one is made" : staleness(pod, situation)
-        return why.map { mend(pod, $0, situation) }
+        return why.map { repair(pod, $0, situation) }
       }
   }
 
   /// Its probe and our own call may both fail while its server runs: the one for want of a leader, the other on its way.
-  private func mend(_ pod: KubernetesObject, _ why: String, _ situation: Situation) -> Step {
+  private func repair(_ pod: KubernetesObject, _ why: String, _ situation: Situation) -> Step {
     let cluster = situation.cluster
     // A server that a lagging cache shows as down may be up again and about to be elected.
     var step = restart(pod, .notReady, asSeen: true, because: "it is not serving, and \(why)")

@@ -60,7 +60,7 @@ extension Planner {
   }
 
   /// Whether a status says anything that the one before did not: what changes with every record is no news.
-  static func isNews(_ status: JSONValue, after previous: JSONValue) -> Bool {
+  static func isChanged(_ status: JSONValue, after previous: JSONValue) -> Bool {
     withoutVolatile(status) != withoutVolatile(previous)
   }
 

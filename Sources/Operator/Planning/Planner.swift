@@ -53,7 +53,7 @@ struct Planner: Sendable {
     let unsettled = steps.filter { $0.object.type == .statefulSet }
     let isTemplateSettled = unsettled.isEmpty
     // A template that is refused is not waited for: what is down gets the one before.
-    let canMend = unsettled.allSatisfy { situation.observation.refusals[$0.action] != nil }
+    let canRepair = unsettled.allSatisfy { situation.observation.refusals[$0.action] != nil }
     steps += storage(situation, isTemplateSettled: isTemplateSettled)
     if let statefulSet = situation.statefulSet, !isSeen(statefulSet), isTemplateSettled {
       steps.append(
@@ -61,7 +61,7 @@ struct Planner: Sendable {
           .templatePending, ObjectReference(type: .statefulSet, name: statefulSet.name),
           because: "its controller has not yet seen generation \(statefulSet.generation)"))
     }
-    steps += disruptions(situation, isTemplateSettled: isTemplateSettled, canMend: canMend)
+    steps += disruptions(situation, isTemplateSettled: isTemplateSettled, canRepair: canRepair)
     return steps + claimsAtRisk(situation) + surplusClaims(situation) + unready(situation)
   }
 

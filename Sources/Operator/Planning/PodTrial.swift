@@ -21,7 +21,7 @@ enum PodTrial {
   }
 
   /// Why no such pod would be made, in the words of the API server; nil when it would, or when the answer does not tell.
-  /// - Parameter old: the pod that would make room for it.
+  /// - Parameter old: the pod that would make space for it.
   static func refusal(_ error: KubernetesError, replacing old: KubernetesObject?) -> String? {
     guard case .status(let status) = error else { return nil }
     switch status.code {
@@ -55,14 +55,14 @@ private struct QuotaExcess {
     (self.requested, self.used, self.limited) = (requested, used, limited)
   }
 
-  /// Whether there is room once a pod is gone.
+  /// Whether there is space once a pod is gone.
   func ends(without pod: KubernetesObject?) -> Bool {
     guard let pod else { return false }
     return requested.allSatisfy { resource, amount in
       guard let used = used[resource], let limit = limited[resource], let freed = Self.usage(of: resource, pod),
-        let needed = used + amount, let room = limit + freed
+        let needed = used + amount, let available = limit + freed
       else { return false }
-      return needed <= room
+      return needed <= available
     }
   }
 

@@ -60,10 +60,10 @@ struct Journal: Sendable {
       let (first, names) = (steps[0], Self.names(of: steps))
       let held = steps.count == 1 ? first.title : "\(first.verb) \(names)"
       let line = Self.line(first.isWaiting ? "waiting for \(names)" : "held back: \(held)", first)
-      let isNews =
+      let isChanged =
         wait.told.map { $0.line != line && time - $0.time >= Self.quietSeconds }
         ?? (time - wait.since >= Self.shortestWait)
-      guard isNews else { return nil }
+      guard isChanged else { return nil }
       wait.told = (line, time)
       return line
     }

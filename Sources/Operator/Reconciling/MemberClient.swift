@@ -112,7 +112,7 @@ struct AdminMemberClient: MemberClient {
     } catch let error as MemberError {
       throw error
     } catch let error as AdminError {
-      throw MemberError(description: error.description, mayPass: error.mayPass || error.isInDoubt)
+      throw MemberError(description: error.description, mayPass: error.mayPass || error.isUncertain)
     } catch {
       throw MemberError(description: "\(error)", mayPass: true)
     }
@@ -141,7 +141,7 @@ struct AdminMemberClient: MemberClient {
 
 extension AdminError {
   /// Whether it was done is not known; the next look tells.
-  fileprivate var isInDoubt: Bool { if case .outcomeUnknown = self { true } else { false } }
+  fileprivate var isUncertain: Bool { if case .outcomeUnknown = self { true } else { false } }
 }
 
 /// The servers, for an operator that may change them only while it leads; see `LeaderAPI`.

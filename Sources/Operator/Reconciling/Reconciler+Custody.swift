@@ -59,7 +59,7 @@ extension Reconciler {
     metrics.forget(key)
     observer.refusals.forget(key)
     // Without the seconds of a Lease that is read again and again.
-    guard neighbours.isNews("\(holder)", of: key) else { return }
+    guard neighbours.isChanged("\(holder)", of: key) else { return }
     var message = "the operator with the Lease \(holder) serves this log, so this one leaves it alone; \(why)"
     if let installation, isElected {
       message += """

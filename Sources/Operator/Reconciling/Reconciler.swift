@@ -102,11 +102,11 @@ struct Reconciler: Sendable {
     if turn == .granted, !steps.contains(where: { $0.isExecutable && $0.object.type == .statefulSet }) {
       rollouts.decline(resource.key)
     }
-    let isDoubtful = steps.contains(where: \.needsConfirmation)
+    let hasUnknownOutcome = steps.contains(where: \.needsConfirmation)
     let ordinal = assessment.valid.flatMap { planner.podToTry(steps, $0.situation) }
-    guard isDoubtful || ordinal != nil else { return (assessment, steps) }
+    guard hasUnknownOutcome || ordinal != nil else { return (assessment, steps) }
     var observation = assessment.observation
-    if isDoubtful { try await observer.confirm(&observation) }
+    if hasUnknownOutcome { try await observer.confirm(&observation) }
     if let ordinal { observation.podRefusal = try await observer.tryPod(ordinal, observation) }
     let confirmed = planner.assess(observation)
     return (confirmed, planner.plan(confirmed))
@@ -389,7 +389,7 @@ extension Reconciler {
   func write(
     _ status: JSONValue, of resource: KubernetesObject, _ steps: [Step], logger: Logger
   ) async throws(KubernetesError) {
-    guard Planner.isNews(status, after: resource.status) else { return }
+    guard Planner.isChanged(status, after: resource.status) else { return }
     // A person may have given it to another operator since the pass began.
     let holder = view.object(.progLog, resource.key).flatMap { Installation(serving: $0) }
     guard holder == Installation(serving: resource) else { return }

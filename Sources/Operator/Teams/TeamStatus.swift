@@ -84,8 +84,8 @@ enum TeamStatus {
     let ends: JSONValue = .array(topic.partitions.map { .integer(Int64(clamping: $0.offsets.upperBound)) })
     let records = topic.partitions.reduce(0) { $0 + $1.offsets.count }
     let bytes = topic.partitions.reduce(UInt64(0)) { $0 &+ $1.appendedBytes }
-    let isNews = status["endOffsets"] != ends || status["records"]?.integer != Int64(records)
-    guard !isSame || isNews && time - measured >= measuringInterval else { return }
+    let isChanged = status["endOffsets"] != ends || status["records"]?.integer != Int64(records)
+    guard !isSame || isChanged && time - measured >= measuringInterval else { return }
     status["endOffsets"] = ends
     status["records"] = .integer(Int64(records))
     status["appendedBytes"] = .integer(Int64(clamping: bytes))

@@ -124,7 +124,7 @@ extension AdminError {
     }
   }
 
-  /// Statuses that a transport makes up itself, or that a server may send when the deed is done.
+  /// Statuses that a transport makes up itself, or that a server may send when the operation is done.
   private static let openCodes: Set = ["CANCELLED", "UNKNOWN", "ABORTED", "INTERNAL", "DATA_LOSS"]
 
   private init(_ error: RPCError, _ info: ErrorDetails.ErrorInfo, address: String) {

@@ -123,7 +123,7 @@ package struct NodeReport: Sendable, Hashable {
   package var transferTarget: String?
   package var uncommittedBytes: UInt64 = 0
   /// Whether its log takes entries.
-  package var hasRoom = true
+  package var hasSpace = true
   package var version = ""
   /// Why it does not take or get what the leader has, in a sentence.
   package var problem: String?
@@ -240,7 +240,7 @@ extension NodeReport {
     self.isConfigurationCommitted = status.configurationIsCommitted
     self.transferTarget = status.transferTarget.nonEmpty
     self.uncommittedBytes = status.uncommittedBytes
-    self.hasRoom = status.hasRoom_p
+    self.hasSpace = status.hasRoom_p
     self.version = status.version
     self.problem = status.problem.nonEmpty
     self.restorableUntil = status.archive.restorableUntil == 0 ? nil : status.archive.restorableUntil

@@ -17,7 +17,7 @@ struct CallAttempts: Sendable {
   /// Followed one after the other.
   private var hints = 0
   /// Whether an attempt may have appended something.
-  private(set) var isInDoubt = false
+  private(set) var isUncertain = false
 
   /// - Parameters:
   ///   - timeout: for all attempts.
@@ -57,7 +57,7 @@ struct CallAttempts: Sendable {
   mutating func pause(
     after failure: CallFailure, canGoOn: Bool, at now: Instant, random: Double = .random(in: 0..<1)
   ) -> Duration? {
-    self.isInDoubt = self.isInDoubt || failure.leavesDoubt
+    self.isUncertain = self.isUncertain || failure.leavesOutcomeUnknown
     guard failure.mayPass else { return nil }
     if failure.kind == .silent { self.silences += 1 }
     if canGoOn, self.hints < Self.maximumHints, now < self.end {

@@ -22,7 +22,7 @@ struct CallFailure: Error, Sendable, Hashable {
   let kind: Kind
   let error: ProgLogError
   /// Whether what was to be appended may be in the log, or get there.
-  let leavesDoubt: Bool
+  let leavesOutcomeUnknown: Bool
 }
 
 /// `ErrorInfo.reason` of the log's API.
@@ -63,7 +63,7 @@ extension CallFailure {
       thrown, address: address.description, tls: tls, wasOpened: wasOpened, requested: requested, timeout: timeout)
     let reason = (thrown as? RPCError).flatMap { ProgLogError.info(of: $0) }?.reason
     let kind = Self.kind(of: error, reason: reason)
-    self.init(kind: kind, error: error, leavesDoubt: wasOpened && Self.leavesDoubt(error, kind, reason: reason))
+    self.init(kind: kind, error: error, leavesOutcomeUnknown: wasOpened && Self.leavesOutcomeUnknown(error, kind, reason: reason))
   }
 
   private static func kind(of error: ProgLogError, reason: String?) -> Kind {
@@ -90,7 +90,7 @@ extension CallFailure {
 
   /// A refusal means that nothing is in the log, nor will be, except those of statuses that a transport makes up itself, or
   /// that a server may send after the append (docs/api.md).
-  private static func leavesDoubt(_ error: ProgLogError, _ kind: Kind, reason: String?) -> Bool {
+  private static func leavesOutcomeUnknown(_ error: ProgLogError, _ kind: Kind, reason: String?) -> Bool {
     switch error {
     case .unavailable:
       let known: [LogReason] = [.noLeader, .producersUnknown, .shuttingDown, .tokenUnverified]
@@ -110,7 +110,7 @@ extension CallFailure {
   }
 
   /// The same failure as one of that server alone: another one, or this one later, may do better.
-  var passing: CallFailure { CallFailure(kind: .away, error: self.error, leavesDoubt: self.leavesDoubt) }
+  var passing: CallFailure { CallFailure(kind: .away, error: self.error, leavesOutcomeUnknown: self.leavesOutcomeUnknown) }
 
   /// Whether the same call may fare better later, or elsewhere.
   var mayPass: Bool {

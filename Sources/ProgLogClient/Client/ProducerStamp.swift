@@ -33,7 +33,7 @@ struct ProducerIdentity: Sendable, Hashable {
 }
 
 /// A request that appends records to the log, and their count.
-struct Appending: Sendable {
+struct LogAppendRequest: Sendable {
   private(set) var request = Log_V1_ProduceRequest()
   let records: Int
 

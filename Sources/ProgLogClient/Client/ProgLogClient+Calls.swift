@@ -23,7 +23,7 @@ extension ProgLogClient {
       do {
         node = try await self.cluster.node(for: route, since: attempts.start, until: attempts.end)
       } catch let error as ProgLogError {
-        throw attempts.isInDoubt ? (last?.error ?? error).ofAppend(records: records) : error
+        throw attempts.isUncertain ? (last?.error ?? error).ofAppend(records: records) : error
       }
       let time = attempts.timeLeft(at: .now)
       var options = self.streamOptions
@@ -38,11 +38,11 @@ extension ProgLogClient {
         }
       } catch let failure as CallFailure {
         let canGoOn = self.cluster.failed(node, failure.kind)
-        if failure.leavesDoubt, !isRepeatable { throw failure.error.ofAppend(records: records) }
+        if failure.leavesOutcomeUnknown, !isRepeatable { throw failure.error.ofAppend(records: records) }
         last = failure
         guard let pause = attempts.pause(after: failure, canGoOn: canGoOn, at: .now) else {
           let error = self.lastError(failure)
-          throw attempts.isInDoubt && records > 0 ? error.ofAppend(records: records) : error
+          throw attempts.isUncertain && records > 0 ? error.ofAppend(records: records) : error
         }
         try await Task.sleep(for: pause)
       }

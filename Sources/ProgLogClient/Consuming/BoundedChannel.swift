@@ -8,7 +8,7 @@ package final class BoundedChannel<Element: Sendable>: Sendable {
     /// The total size of `elements`.
     var bytes = 0
     var end: Result<Void, any Error>?
-    /// Waiting for room.
+    /// Waiting for space.
     var senders: [UInt64: CheckedContinuation<Void, Never>] = [:]
     var nextSender: UInt64 = 0
     var receiver: CheckedContinuation<Void, Never>?
@@ -48,11 +48,11 @@ package final class BoundedChannel<Element: Sendable>: Sendable {
       receiver?.resume()
       if isSent { return }
       try Task.checkCancellation()
-      await self.waitForRoom()
+      await self.waitForSpace()
     }
   }
 
-  private func waitForRoom() async {
+  private func waitForSpace() async {
     let number = self.state.withLock { state in
       state.nextSender += 1
       return state.nextSender

@@ -31,7 +31,7 @@ struct BatchQueue<Value: Batchable>: Sendable {
   private static var batchOverheadBytes: Int { 128 }
 
   /// Whether a batch that is to be sent may be in the log already.
-  enum Doubt: Comparable {
+  enum Uncertainty: Comparable {
     case none
     /// The stream ended with the refusal of another queue's batch. Servers go no further then, or the batch would be
     /// there.
@@ -53,7 +53,7 @@ struct BatchQueue<Value: Batchable>: Sendable {
     let began: Instant
     /// The sequence number of its first record; `nil`: not sent yet.
     var sequence: UInt64?
-    var doubt = Doubt.none
+    var uncertainty = Uncertainty.none
   }
 
   enum Next: Sendable, Hashable {
@@ -96,7 +96,7 @@ struct BatchQueue<Value: Batchable>: Sendable {
 
   // MARK: Taking records
 
-  func hasRoom(for bytes: Int) -> Bool {
+  func hasSpace(for bytes: Int) -> Bool {
     self.bufferedBytes == 0 || self.bufferedBytes + bytes + Self.recordOverheadBytes <= self.configuration.bufferBytes
   }
 
@@ -203,16 +203,16 @@ struct BatchQueue<Value: Batchable>: Sendable {
       self.mark(sent, .real)
       return (.goOn(afterPause: failure != nil || sent > 0), [])
     }
-    let isFinal = failure.kind == .final && !failure.leavesDoubt
+    let isFinal = failure.kind == .final && !failure.leavesOutcomeUnknown
     switch failure.kind {
-    case .sequenceGap where sent > 0 && head.doubt < .real:
+    case .sequenceGap where sent > 0 && head.uncertainty < .real:
       // Those before it are acknowledged, so the servers have forgotten this producer.
       self.renumber(from: 0, as: self.identity.next)
       return (.goOn(afterPause: false), [])
     case .final where failure.reason == .producerFenced: return (.failed, self.fail(.fenced))
     case .sequenceGap where sent > 0: return (.failed, self.fail(.sequenceLost))
     case .final where failure.reason == .sequenceTooOld,
-      .final where isFinal && head.doubt == .real && !failure.isOfMissingPartition:
+      .final where isFinal && head.uncertainty == .real && !failure.isOfMissingPartition:
       self.mark(min(sent, 1), .real)
       return (.failed, self.fail(.sequenceLost))
     case .final where failure.reason == .batchTooLarge && head.values.count > 1:
@@ -229,20 +229,20 @@ struct BatchQueue<Value: Batchable>: Sendable {
     case .notLeader, .away, .silent, .busy, .final, .sequenceGap:
       // A batch is appended once, however often it is sent with the same sequence number. When the oldest was refused,
       // no later one can have been appended, unless the oldest was in the log already.
-      self.mark(sent, failure.leavesDoubt ? .real : head.doubt)
+      self.mark(sent, failure.leavesOutcomeUnknown ? .real : head.uncertainty)
       return (.goOn(afterPause: true), [])
     }
   }
 
   /// Takes in that a stream has ended with the failure of a batch that is in another queue.
   ///
-  /// - Parameter doubt: whether the batches of this one that were sent may be in the log.
-  mutating func streamEndedElsewhere(_ error: ProgLogError?, _ doubt: Doubt) {
+  /// - Parameter uncertainty: whether the batches of this one that were sent may be in the log.
+  mutating func streamEndedElsewhere(_ error: ProgLogError?, _ uncertainty: Uncertainty) {
     self.lastError = error ?? self.lastError
     let sent = self.inFlight.count
     self.waiting = self.inFlight + self.waiting
     self.inFlight = []
-    self.mark(sent, doubt)
+    self.mark(sent, uncertainty)
   }
 
   /// Cuts what is too large for the server into parts that are not, and makes no larger batches from now on.
@@ -264,9 +264,9 @@ struct BatchQueue<Value: Batchable>: Sendable {
     return parts
   }
 
-  private mutating func mark(_ count: Int, _ doubt: Doubt) {
+  private mutating func mark(_ count: Int, _ uncertainty: Uncertainty) {
     for place in self.waiting.indices.prefix(count) {
-      self.waiting[place].doubt = max(self.waiting[place].doubt, doubt)
+      self.waiting[place].uncertainty = max(self.waiting[place].uncertainty, uncertainty)
     }
   }
 
@@ -282,7 +282,7 @@ struct BatchQueue<Value: Batchable>: Sendable {
     var completions: [Completion] = []
     if let open, open.began + self.configuration.deliveryTimeout <= now { self.closeBatch() }
     while let head = self.waiting.first, head.began + self.configuration.deliveryTimeout <= now {
-      if head.doubt > .none { return completions + self.fail(.timedOut) }
+      if head.uncertainty > .none { return completions + self.fail(.timedOut) }
       self.waiting.removeFirst()
       if let sequence = head.sequence { self.renumber(from: sequence, as: self.identity) }
       completions.append(self.complete(head, .failure(self.lateness)))
@@ -302,38 +302,38 @@ struct BatchQueue<Value: Batchable>: Sendable {
   }
 
   /// Records that are not acknowledged: whether they may be in the log already, or were not sent.
-  var left: (inDoubt: Int, notSent: Int) {
+  var left: (unconfirmed: Int, notSent: Int) {
     let left = self.inFlight + self.waiting + (self.open.map { [$0] } ?? [])
     let all = left.reduce(0) { $0 + $1.values.count }
-    let doubtful = left.reduce(0) { $0 + ($1.doubt > .none ? $1.values.count : 0) }
-    return (doubtful, all - doubtful)
+    let uncertain = left.reduce(0) { $0 + ($1.uncertainty > .none ? $1.values.count : 0) }
+    return (uncertain, all - uncertain)
   }
 
   /// Ends the producer.
   private mutating func fail(_ reason: ProgLogError.ProducerFailure.Reason) -> [Completion] {
-    let (doubtful, notSent) = self.left
+    let (uncertain, notSent) = self.left
     let cause = self.lastError?.cause ?? "no server was found"
     let failure = ProgLogError.producerFailed(
-      .init(reason: reason, recordsInDoubt: doubtful, recordsNotSent: notSent, cause: cause))
-    return self.end(with: failure, doubt: .outcomeUnknown(records: doubtful, cause: cause))
+      .init(reason: reason, recordsInDoubt: uncertain, recordsNotSent: notSent, cause: cause))
+    return self.end(with: failure, uncertainty: .outcomeUnknown(records: uncertain, cause: cause))
   }
 
   /// Ends it because the client ends, unless it has come to its end.
   mutating func abort() -> [Completion] {
     guard self.failure == nil, !self.isDone else { return [] }
     self.streamEndedElsewhere(nil, .real)
-    return self.end(with: .closed, doubt: .ofClosedClient(records: self.left.inDoubt))
+    return self.end(with: .closed, uncertainty: .ofClosedClient(records: self.left.unconfirmed))
   }
 
   /// Gives up all that is left.
   ///
-  /// - Parameter doubt: what records fail with that may be in the log.
-  mutating func end(with failure: ProgLogError, doubt: ProgLogError) -> [Completion] {
+  /// - Parameter uncertainty: what records fail with that may be in the log.
+  mutating func end(with failure: ProgLogError, uncertainty: ProgLogError) -> [Completion] {
     let left = self.waiting + (self.open.map { [$0] } ?? [])
     self.failure = failure
     self.waiting = []
     self.open = nil
-    return left.map { self.complete($0, .failure($0.doubt > .none ? doubt : failure)) }
+    return left.map { self.complete($0, .failure($0.uncertainty > .none ? uncertainty : failure)) }
   }
 }
 

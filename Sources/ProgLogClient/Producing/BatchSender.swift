@@ -44,7 +44,7 @@ protocol SendingQueue: Sendable {
   var inFlightCount: Int { get }
   /// Until when the oldest record is to be acknowledged.
   var deadline: Instant? { get }
-  func hasRoom(for bytes: Int) -> Bool
+  func hasSpace(for bytes: Int) -> Bool
 
   /// Sends what is being filled without waiting for more.
   ///
@@ -86,7 +86,7 @@ final class BatchSender<Queue: SendingQueue>: Sendable {
     var outcomes: [Queue.BatchID: BatchOutcome] = [:]
     /// Each covers a batch from its first record to its last answer.
     var spans: [Queue.BatchID: CallSpan] = [:]
-    /// Waiting for room, the first to come first.
+    /// Waiting for space, the first to come first.
     var senders: Deque<(number: UInt64, continuation: CheckedContinuation<Void, Never>)> = []
     var nextSender: UInt64 = 0
   }
@@ -121,7 +121,7 @@ final class BatchSender<Queue: SendingQueue>: Sendable {
       let attempt = try self.state.withLock { state throws -> (Acknowledgement, wakes: Bool)? in
         if let failure = state.queue.failure { throw failure }
         if state.queue.isClosing { throw ProgLogError.closed }
-        guard state.queue.hasRoom(for: bytes) else { return nil }
+        guard state.queue.hasSpace(for: bytes) else { return nil }
         let (batch, index, wakes) = add(&state.queue)
         let outcome = state.outcomes[batch] ?? BatchOutcome()
         state.outcomes[batch] = outcome
@@ -139,16 +139,16 @@ final class BatchSender<Queue: SendingQueue>: Sendable {
         self.passOn()
         throw CancellationError()
       }
-      await self.waitForRoom(bytes)
+      await self.waitForSpace(bytes)
     }
   }
 
-  /// Lets the next one look for room, for this one may have been woken and does not take it.
+  /// Lets the next one look for space, for this one may have been woken and does not take it.
   private func passOn() {
     self.state.withLock { $0.senders.popFirst() }?.continuation.resume()
   }
 
-  private func waitForRoom(_ bytes: Int) async {
+  private func waitForSpace(_ bytes: Int) async {
     let number = self.state.withLock { state in
       state.nextSender += 1
       return state.nextSender
@@ -157,7 +157,7 @@ final class BatchSender<Queue: SendingQueue>: Sendable {
       await withCheckedContinuation { continuation in
         let isNeedless = self.state.withLock { state in
           let isOver = state.queue.failure != nil || state.queue.isClosing || Task.isCancelled
-          if isOver || state.queue.hasRoom(for: bytes) { return true }
+          if isOver || state.queue.hasSpace(for: bytes) { return true }
           state.senders.append((number, continuation))
           return false
         }
@@ -322,7 +322,7 @@ final class BatchSender<Queue: SendingQueue>: Sendable {
     return after
   }
 
-  /// Tells those who wait what has become of their batches, and lets in who waits for room.
+  /// Tells those who wait what has become of their batches, and lets in who waits for space.
   private func settle<Failure>(_ step: (inout Queue) throws(Failure) -> [BatchCompletion]) throws(Failure) {
     let (outcomes, senders) = try self.state.withLock { state throws(Failure) in
       let completions = try step(&state.queue)

@@ -13,7 +13,7 @@ import ProgLogAPI
 /// The producer continues by itself when the leader changes or the connection breaks: unanswered records are sent again
 /// under the same number, so that the servers recognize them. If a batch is refused, for example because a record is
 /// too large, only its own records fail; later ones are still appended. If the servers' numbering no longer matches,
-/// the producer fails with ``ProgLogError/producerFailed(_:)``, which says how many records are in doubt.
+/// the producer fails with ``ProgLogError/producerFailed(_:)``, which says how many records have an unknown outcome.
 public final class Producer: Sendable {
   private let sender: BatchSender<ProducerQueue>
 
@@ -71,13 +71,13 @@ extension ProducerQueue: SendingQueue {
 
   mutating func take(_ answer: Log_V1_ProduceResponse) throws(ProgLogError) -> BatchCompletion? {
     guard let records = self.recordsDue else { throw .unaskedAnswer }
-    return self.acknowledge(offset: try Appending.offsets(in: answer, records: records).lowerBound)
+    return self.acknowledge(offset: try LogAppendRequest.offsets(in: answer, records: records).lowerBound)
   }
 
   static func request(
     for sending: (batch: Batch, producer: ProducerIdentity), _ span: CallSpan?
   ) -> Log_V1_ProduceRequest {
-    var appending = Appending(sending.batch.values, by: sending.producer, sequence: sending.batch.sequence ?? 0)
+    var appending = LogAppendRequest(sending.batch.values, by: sending.producer, sequence: sending.batch.sequence ?? 0)
     if let span { appending.tell(of: span) }
     return appending.request
   }

@@ -25,10 +25,10 @@ extension ProgLogClient {
 
   private func append(_ values: [[UInt8]]) async throws -> Range<UInt64> {
     try await self.numbered(values.count, in: nil) { producer, sequence in
-      let appending = Appending(values, by: producer, sequence: sequence)
+      let appending = LogAppendRequest(values, by: producer, sequence: sequence)
       return try await self.routed(.leader, appends: values.count) { node, options in
         let response = try await node.log.produce(appending.request, options: options)
-        return try Appending.offsets(in: response, records: values.count)
+        return try LogAppendRequest.offsets(in: response, records: values.count)
       }
     }
   }

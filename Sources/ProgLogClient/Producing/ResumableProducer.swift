@@ -33,11 +33,11 @@ package struct ResumableProducer: Sendable {
   /// - Returns: their offsets; `nil` for several that the servers take only in smaller batches.
   /// - Throws: the errors of every call.
   package func append(_ values: [[UInt8]], sequence: UInt64) async throws -> Range<UInt64>? {
-    let appending = Appending(values, by: self.identity, sequence: sequence)
+    let appending = LogAppendRequest(values, by: self.identity, sequence: sequence)
     do {
       return try await self.client.routed(.leader, appends: values.count) { node, options in
         let response = try await node.log.produce(appending.request, options: options)
-        return try Appending.offsets(in: response, records: values.count)
+        return try LogAppendRequest.offsets(in: response, records: values.count)
       }
     } catch ProgLogError.server(let error) where error.reason == LogReason.batchTooLarge.rawValue && values.count > 1 {
       return nil

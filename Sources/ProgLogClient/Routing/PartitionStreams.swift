@@ -5,7 +5,7 @@ import Synchronization
 /// A server takes 256 streams on a connection, and whatever comes after them waits until another one ends. And what a
 /// server sends before its reader wants it is kept in memory, for each stream by itself.
 final class PartitionStreams: Sendable {
-  /// Leaves room for the short calls by which each of them begins.
+  /// Leaves space for the short calls by which each of them begins.
   private static let streamsOfConnection = 200
 
   private let state = Mutex((free: [Int](), count: 0))

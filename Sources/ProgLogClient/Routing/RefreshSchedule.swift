@@ -20,7 +20,7 @@ struct RefreshSchedule: Sendable {
     self.interval = interval
   }
 
-  /// Something went wrong that an answer may mend.
+  /// Something went wrong that an answer may repair.
   mutating func want() {
     self.isWanted = true
   }

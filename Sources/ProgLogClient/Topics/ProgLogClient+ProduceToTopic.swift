@@ -42,12 +42,12 @@ extension ProgLogClient {
     precondition(!records.isEmpty, "a batch has at least one record")
     let place = TopicPartition(topic: topic, partition: partition)
     return try await self.numbered(records.count, in: place) { producer, sequence in
-      let appending = TopicAppending(records, to: place, by: producer, sequence: sequence)
+      let appending = TopicAppendRequest(records, to: place, by: producer, sequence: sequence)
       return try await self.routed(.leader, appends: records.count) { node, options in
         let response = try await ProgLogError.explainingMissingTopics {
           try await node.topics.produce(appending.request, options: options)
         }
-        return try TopicAppending.offsets(in: response, records: records.count, partition: partition)
+        return try TopicAppendRequest.offsets(in: response, records: records.count, partition: partition)
       }
     }
   }

@@ -111,7 +111,7 @@ struct TopicQueue: Sendable {
 }
 
 extension TopicQueue: SendingQueue {
-  func hasRoom(for bytes: Int) -> Bool {
+  func hasSpace(for bytes: Int) -> Bool {
     self.bufferedBytes == 0
       || self.bufferedBytes + bytes + BatchQueue<TopicRecord>.recordOverheadBytes <= self.configuration.bufferBytes
   }
@@ -154,7 +154,7 @@ extension TopicQueue: SendingQueue {
   mutating func take(_ answer: Log_V2_ProduceResponse) throws(ProgLogError) -> BatchCompletion? {
     guard let number = self.sent.first, let records = self.lanes[number].queue.recordsDue else { throw .unaskedAnswer }
     let partition = self.lanes[number].place.partition
-    let offsets = try TopicAppending.offsets(in: answer, records: records, partition: partition)
+    let offsets = try TopicAppendRequest.offsets(in: answer, records: records, partition: partition)
     self.sent.removeFirst()
     let completion = self.lanes[number].queue.acknowledge(offset: offsets.lowerBound)
     self.bufferedBytes -= completion?.bytes ?? 0
@@ -170,7 +170,7 @@ extension TopicQueue: SendingQueue {
     // Whoever is refused before the first batch has left is told so by the lane whose turn it is.
     let head = sent.first ?? self.ready.first { self.lanes[$0].queue.hasWork }
     for number in self.ready where number != head {
-      self.lanes[number].queue.streamEndedElsewhere(failure?.error, Self.doubt(behind: failure))
+      self.lanes[number].queue.streamEndedElsewhere(failure?.error, Self.uncertainty(behind: failure))
     }
     guard let head else { return (.goOn(afterPause: failure != nil), []) }
     let (after, completions) = self.lanes[head].queue.streamEnded(failure)
@@ -178,8 +178,8 @@ extension TopicQueue: SendingQueue {
   }
 
   /// Whether batches may be in the log that were sent behind the one that failed.
-  private static func doubt(behind failure: CallFailure?) -> BatchQueue<TopicRecord>.Doubt {
-    guard let failure, !failure.leavesDoubt else { return .real }
+  private static func uncertainty(behind failure: CallFailure?) -> BatchQueue<TopicRecord>.Uncertainty {
+    guard let failure, !failure.leavesOutcomeUnknown else { return .real }
     return switch failure.kind {
     case .busy, .sequenceGap, .final: .slight
     // Nobody there appends.
@@ -201,8 +201,8 @@ extension TopicQueue: SendingQueue {
     for number in self.sent { self.makeReady(number) }
     self.sent = []
     for number in self.ready { self.lanes[number].queue.streamEndedElsewhere(nil, .real) }
-    let doubtful = self.ready.reduce(0) { $0 + self.lanes[$1].queue.left.inDoubt }
-    return self.end(with: .closed, doubt: .ofClosedClient(records: doubtful))
+    let uncertain = self.ready.reduce(0) { $0 + self.lanes[$1].queue.left.unconfirmed }
+    return self.end(with: .closed, uncertainty: .ofClosedClient(records: uncertain))
   }
 
   /// Takes in what became of a lane's batches. If the lane has failed, so do the others.
@@ -211,23 +211,23 @@ extension TopicQueue: SendingQueue {
     guard case .producerFailed(let failure) = self.lanes[number].queue.failure else { return completions }
     let others = self.ready.filter { $0 != number }.map { self.lanes[$0].queue.left }
     let total = ProgLogError.ProducerFailure(
-      reason: failure.reason, recordsInDoubt: others.reduce(failure.recordsInDoubt) { $0 + $1.inDoubt },
+      reason: failure.reason, recordsInDoubt: others.reduce(failure.recordsInDoubt) { $0 + $1.unconfirmed },
       recordsNotSent: others.reduce(failure.recordsNotSent) { $0 + $1.notSent }, cause: failure.cause)
-    let doubt = ProgLogError.outcomeUnknown(records: total.recordsInDoubt, cause: failure.cause)
+    let uncertainty = ProgLogError.outcomeUnknown(records: total.recordsInDoubt, cause: failure.cause)
     // The lane knew only of its own records.
     let own = completions.map { completion in
       switch completion.result {
       case .failure(.producerFailed): completion.with(.failure(.producerFailed(total)))
-      case .failure(.outcomeUnknown): completion.with(.failure(doubt))
+      case .failure(.outcomeUnknown): completion.with(.failure(uncertainty))
       default: completion
       }
     }
-    return own + self.end(with: .producerFailed(total), doubt: doubt)
+    return own + self.end(with: .producerFailed(total), uncertainty: uncertainty)
   }
 
-  private mutating func end(with failure: ProgLogError, doubt: ProgLogError) -> [BatchCompletion] {
+  private mutating func end(with failure: ProgLogError, uncertainty: ProgLogError) -> [BatchCompletion] {
     self.failure = failure
-    let completions = self.ready.flatMap { self.lanes[$0].queue.end(with: failure, doubt: doubt) }
+    let completions = self.ready.flatMap { self.lanes[$0].queue.end(with: failure, uncertainty: uncertainty) }
     self.bufferedBytes -= completions.reduce(0) { $0 + $1.bytes }
     return completions
   }
@@ -242,7 +242,7 @@ extension TopicQueue: SendingQueue {
   }
 
   static func request(for sending: Sending, _ span: CallSpan?) -> Log_V2_ProduceRequest {
-    var appending = TopicAppending(
+    var appending = TopicAppendRequest(
       sending.batch.values, to: sending.place, by: sending.producer, sequence: sending.batch.sequence ?? 0)
     span?.tell(with: &appending.request)
     return appending.request
@@ -271,7 +271,7 @@ extension BatchCompletion {
 }
 
 /// A request that appends records to one partition.
-struct TopicAppending: Sendable {
+struct TopicAppendRequest: Sendable {
   var request = Log_V2_ProduceRequest()
 
   init(_ records: [TopicRecord], to place: TopicPartition, by producer: ProducerIdentity, sequence: UInt64) {

@@ -48,7 +48,7 @@ package final class RPCCall {
 
   package func send(_ message: ByteBuffer) { stream.send(message) }
 
-  /// Sends the message that `write` appends to a buffer which already has room for the prefix: no copy is made.
+  /// Sends the message that `write` appends to a buffer which already has space for the prefix: no copy is made.
   /// `capacity` is the expected size in bytes.
   package func send(capacity: Int, _ write: (inout ByteBuffer) -> Void) { stream.send(capacity: capacity, write) }
 

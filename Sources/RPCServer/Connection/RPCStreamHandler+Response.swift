@@ -31,11 +31,11 @@ extension RPCStreamHandler {
     {
       wireBytes = writeCompressed(message)
     } else if message.readableBytes < Self.copyLimit {
-      makeRoom(bytes: MessageFramer.prefixBytes + message.readableBytes)
+      makeSpace(bytes: MessageFramer.prefixBytes + message.readableBytes)
       pendingData.writeMessagePrefix(isCompressed: false, length: message.readableBytes)
       pendingData.writeImmutableBuffer(message)
     } else {
-      makeRoom(bytes: MessageFramer.prefixBytes)
+      makeSpace(bytes: MessageFramer.prefixBytes)
       pendingData.writeMessagePrefix(isCompressed: false, length: message.readableBytes)
       writePendingData()
       write(.data(.init(data: .byteBuffer(message))))
@@ -50,7 +50,7 @@ extension RPCStreamHandler {
       return send(message)
     }
     guard beginMessage() else { return }
-    makeRoom(bytes: MessageFramer.prefixBytes + capacity)
+    makeSpace(bytes: MessageFramer.prefixBytes + capacity)
     let start = pendingData.writerIndex
     pendingData.writeMessagePrefix(isCompressed: false, length: 0)
     write(&pendingData)
@@ -139,7 +139,7 @@ extension RPCStreamHandler {
 
   /// Returns the bytes that it takes on the wire.
   private func writeCompressed(_ message: ByteBuffer) -> Int {
-    makeRoom(bytes: MessageFramer.prefixBytes + message.readableBytes / 2)
+    makeSpace(bytes: MessageFramer.prefixBytes + message.readableBytes / 2)
     let start = pendingData.writerIndex
     pendingData.writeMessagePrefix(isCompressed: true, length: 0)
     Gzip.compress(message, into: &pendingData)
@@ -149,7 +149,7 @@ extension RPCStreamHandler {
   }
 
   /// Lets go of what is pending if `bytes` more would not fit the same frame.
-  private func makeRoom(bytes: Int) {
+  private func makeSpace(bytes: Int) {
     if pendingData.readableBytes > 0, pendingData.readableBytes + bytes > Self.sharedFrameBytes { writePendingData() }
     if pendingData.readableBytes == 0 { pendingData = ByteBufferAllocator().buffer(capacity: bytes) }
   }

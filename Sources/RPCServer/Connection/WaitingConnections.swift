@@ -1,6 +1,6 @@
 import NIOCore
 
-/// Accepted connections that have not said yet what they speak, a bounded number. Where there is no room for one more the oldest gives
+/// Accepted connections that have not said yet what they speak, a bounded number. Where there is no space for one more the oldest gives
 /// way: whoever has something to say does so within a round trip, and a crowd of silent ones must not keep it out.
 struct WaitingConnections {
   private var channels: [UInt64: any Channel] = [:]

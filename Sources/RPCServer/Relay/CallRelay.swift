@@ -12,7 +12,7 @@ final class CallRelay: Sendable {
     case opened
     case message(ByteBuffer)
     case end
-    /// The client has room for so many more bytes.
+    /// The client has space for so many more bytes.
     case credit(Int)
     case draining
     case cancelled(RPCCancellation)

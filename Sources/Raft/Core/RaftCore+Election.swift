@@ -203,11 +203,11 @@ extension RaftCore {
     }
     if has(.voteForgottenOnStepDown) { vote = nil }
     if leader != newLeader { refuseForwardedReads() }
-    let isNews = role != .follower || leader != newLeader || reportedRole.term != newTerm
+    let isChanged = role != .follower || leader != newLeader || reportedRole.term != newTerm
     role = .follower
     leader = newLeader
     following.begin(matched: min(commitIndex, log.lastIndex))
-    if isNews { resetElectionTimer() }
+    if isChanged { resetElectionTimer() }
   }
 
   private mutating func becomeLeader() {

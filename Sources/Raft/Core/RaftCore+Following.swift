@@ -1,7 +1,7 @@
 import LogFormat
 
 /// A follower's knowledge of its leader.
-struct Following: Hashable, Sendable {
+struct FollowerState: Hashable, Sendable {
   /// Up to here this log is known to be the leader's. What is beyond may be another's.
   var matched = LogIndex(0)
   /// When the leader last spoke.
@@ -18,7 +18,7 @@ struct Following: Hashable, Sendable {
   var blocksElection = false
 
   mutating func begin(matched: LogIndex) {
-    self = Following(matched: matched)
+    self = FollowerState(matched: matched)
   }
 }
 

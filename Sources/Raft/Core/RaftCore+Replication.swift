@@ -13,7 +13,7 @@ extension RaftCore {
   private func proposalRefusal(_ batches: [RecordBatch]) -> ProposalRefusal? {
     guard let leadership else { return .notLeader(hint: leader) }
     if let transfer, !has(.transferAcceptsProposals) { return .transferring(to: transfer.target) }
-    if space != .available, batches.contains(where: { $0.kind == .records }) { return .noRoom }
+    if space != .available, batches.contains(where: { $0.kind == .records }) { return .noSpace }
     let bytes = batches.reduce(0) { $0 + $1.byteCount }
     // Each term would add as much as may wait, until this disk is full, too.
     if wasNotFollowed, batches.contains(where: { $0.kind == .records }) {

@@ -30,7 +30,7 @@ package struct Status: Hashable, Sendable {
   package var hasCommittedInTerm: Bool
   package var uncommittedBytes: Int
   package var transferTarget: Peer?
-  package var hasRoom: Bool
+  package var hasSpace: Bool
   /// How far the log had come before the disk lost its end; nil: nothing is known to be missing.
   package var lostThrough: LogIndex?
   /// The node has lost power, and no leader has confirmed since that its log has all that it acknowledged.
@@ -56,7 +56,7 @@ extension RaftCore {
       configuration: configurations.newest,
       isConfigurationCommitted: configurations.newest.map { $0.index <= commitIndex } ?? false,
       hasCommittedInTerm: hasCommittedInTerm, uncommittedBytes: leadership?.uncommittedBytes ?? 0,
-      transferTarget: transfer?.target, hasRoom: space == .available, lostThrough: lostThrough?.index,
+      transferTarget: transfer?.target, hasSpace: space == .available, lostThrough: lostThrough?.index,
       isTailUnverified: unverifiedTail != nil, awaitedMembers: delayingMembers,
       skippedMembers: skippedMembers.filter { configurations.newest?.configuration[$0] != nil },
       followers: leadership?.followers.map { follower in

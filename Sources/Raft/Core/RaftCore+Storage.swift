@@ -76,7 +76,7 @@ extension RaftCore {
     following.matched = min(following.matched, log.lastIndex)
     // Term and vote were among the writes that are void.
     submittedHardState = durability.hardState
-    let isFirstRefusal = space == .available && !has(.idleWithoutRoom)
+    let isFirstRefusal = space == .available && !has(.idleWithoutSpace)
     let nextProbe = now.instant + settings.electionTimeout
     space = isFirstRefusal ? .reserved(nextProbe: nextProbe) : .missing(nextProbe: nextProbe)
     if role != .follower { becomeFollower(term: term, leader: nil) }
@@ -93,7 +93,7 @@ extension RaftCore {
     offerLeadership()
   }
 
-  mutating func roomReturned() {
+  mutating func spaceReturned() {
     guard space != .available else { return }
     let isBehind = !space.takesEntries
     space = .available

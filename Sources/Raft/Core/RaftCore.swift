@@ -30,7 +30,7 @@ package struct RaftCore: Sendable {
 
   var role = RoleSummary.Role.follower
   var leader: Peer?
-  var following = Following()
+  var following = FollowerState()
   var ballot = Ballot()
   var leadership: Leadership?
   var transfer: Transfer?
@@ -145,7 +145,7 @@ package struct RaftCore: Sendable {
       forceNewCluster(clusterID, address: address, request)
     case .written(let write): written(write)
     case .refused(let end): storageRefused(endingAt: end)
-    case .roomReturned: roomReturned()
+    case .spaceReturned: spaceReturned()
     case .fetched(let fetch, let batches): fetched(fetch, batches)
     case .snapshotFetched(let fetch, let snapshot): snapshotFetched(fetch, snapshot)
     case .startMoved(let start): log.moveStart(to: start)

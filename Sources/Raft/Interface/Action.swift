@@ -29,7 +29,7 @@ package enum Action: Sendable {
   case roleChanged(RoleSummary)
   /// nil: this node knows of no cluster any more, for the entry that told it was cut off.
   case configurationChanged(ConfigurationHistory.Entry?, isCommitted: Bool)
-  /// Find out whether the log has space again, and say so by ``Event/roomReturned``.
+  /// Find out whether the log has space again, and say so by ``Event/spaceReturned``.
   case probeStorage
   /// The disk has lost entries that were on it. Until ``lossEnded`` this node does not lead, and votes only for a node that has them.
   case entriesLost(after: LogIndex, through: LogIndex)
@@ -73,7 +73,7 @@ package enum ProposalRefusal: Error, Hashable, Sendable {
   /// More is proposed, and not committed or not on this disk, than this node may hold.
   case overloaded(uncommittedBytes: Int)
   /// This node leads for what is there already: its log has no space for records.
-  case noRoom
+  case noSpace
 }
 
 /// Why a member, the leader or the cluster stays as it is.

@@ -43,7 +43,7 @@ package enum Event: Sendable {
   /// will be carried out.
   case refused(end: LogEnd)
   /// The log may have space again.
-  case roomReturned
+  case spaceReturned
   /// Batches that were asked for, in order from the asked index on; none when they could not be read now.
   case fetched(FetchID, [RecordBatch])
   case snapshotFetched(FetchID, Snapshot?)

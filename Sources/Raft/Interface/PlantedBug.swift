@@ -47,7 +47,7 @@ package enum PlantedBug: String, CaseIterable, Sendable {
   /// A leader that nobody answers leads on (thesis §6.2).
   case noCheckQuorum
   /// A node whose disk is full of records neither leads nor takes what would empty it.
-  case idleWithoutRoom
+  case idleWithoutSpace
   /// A node whose disk has lost acknowledged entries votes by what is left.
   case lossIgnored
   /// A leader never sends again what a follower has acknowledged once.

@@ -48,7 +48,7 @@ package struct MessageCodec: Sendable {
     for batch in message.batches { buffer.writeImmutableBuffer(batch.buffer) }
   }
 
-  /// Room for the head of any message but a snapshot, in bytes.
+  /// Space for the head of any message but a snapshot, in bytes.
   private static let headCapacity = 64
 
   private static func writeHead(of message: Message, to buffer: inout ByteBuffer) {

@@ -4,7 +4,7 @@ package import LogFormat
 ///
 /// It follows from the entries alone, so it is replaced in one step, is as durable as the log, and is the same on every replica.
 package struct Manifest: Hashable, Sendable {
-  /// 25 bytes each in every checkpoint. With files of the usual size this is room for 16 TiB.
+  /// 25 bytes each in every checkpoint. With files of the usual size this is space for 16 TiB.
   package static let maximumFiles = 65_536
 
   /// In the order in which they were made.

@@ -226,7 +226,7 @@ package struct MergeLeader: Sendable {
   private func limits(_ observation: Observation, _ space: DiskSpace, at now: NIODeadline) -> MergePlanner.Limits {
     var limits = MergePlanner.Limits(retention: settings.retention, segmentBytes: settings.segmentBytes)
     if let schedule = settings.erasure { limits.undeleteWindow = schedule.undeleteWindow }
-    limits.roomBytes = cautiousUntil > now ? 0 : space.mergeBytes
+    limits.spaceBytes = cautiousUntil > now ? 0 : space.mergeBytes
     limits.pressure = PlantedNodeFault.fullDiskFreesNothing.isPlanted ? .ample : space.pressure
     if space.canHoldSegments, let first = observation.wantedFrom.min() { limits.wantedFrom = first }
     (limits.isHeld, limits.erasure) = (observation.retention?.isHeld == true, erasure?.target)

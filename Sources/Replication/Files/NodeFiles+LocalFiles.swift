@@ -104,7 +104,7 @@ extension NodeFiles: LocalFiles {
     guard cluster == status.clusterID else { return replica.eventLoop.makeFailedFuture(LocalFilesError.wrongCluster) }
     let merged = replica.mergeNote(note)
     return environment.runBlocking { [self] in
-      // `NoteSharing` tries again, and logs why it fails.
+      // `NoteExchanger` tries again, and logs why it fails.
       let isStored = (try? noteFile.store(merged)) != nil
       return NoteReceipt(
         incarnation: status.peer.incarnation.hexadecimal, note: merged, isStored: isStored,

@@ -26,9 +26,9 @@ package final class NodeFiles: Sendable {
   let environment: any FileEnvironment
   let members: any MemberFiles
   let logger: Logger
-  /// A human-readable description of the current work of ``MergeWorker`` or ``SegmentRepairing``.
+  /// A human-readable description of the current work of ``MergeWorker`` or ``SegmentRepairer``.
   let activity = Mutex("")
-  /// Set while ``Archiving`` runs.
+  /// Set while ``ArchiveDriver`` runs.
   let remoteFiles = Mutex<RemoteFiles?>(nil)
   /// Set while this node leads and has chosen its folder.
   let archiver = Mutex<Archiver?>(nil)
@@ -89,7 +89,7 @@ package final class NodeFiles: Sendable {
 
   private var fileSystem: (free: UInt64, all: UInt64) { environment.volume ?? (0, 0) }
 
-  func lacksSpace(_ status: NodeStatus) -> Bool { !status.raft.hasRoom || space.pressure == .short }
+  func lacksSpace(_ status: NodeStatus) -> Bool { !status.raft.hasSpace || space.pressure == .short }
 
   func runBlocking<Value: Sendable>(_ work: @escaping @Sendable () throws -> Value) async throws -> Value {
     try Task.checkCancellation()
@@ -115,7 +115,7 @@ package final class NodeFiles: Sendable {
     try? await runBlocking { try MergeReplay.removeLeftovers(beside: self.log) }
     await withTaskGroup { tasks in
       tasks.addTask {
-        var reporting = RemoteReporting(files: self)
+        var reporting = RemoteReporter(files: self)
         await reporting.run()
       }
       tasks.addTask {
@@ -123,19 +123,19 @@ package final class NodeFiles: Sendable {
         await self.repeating("keep the merged files") { try await worker.applyManifest() }
       }
       tasks.addTask {
-        var leading = MergeLeading(files: self)
+        var leading = MergeDriver(files: self)
         await self.repeating("plan retention and merges") { try await leading.advanceMerges() }
       }
       tasks.addTask {
-        var repairing = SegmentRepairing(files: self)
+        var repairing = SegmentRepairer(files: self)
         await self.repeating("repair a segment") { try await repairing.repairSegments() }
       }
       tasks.addTask {
-        var scrubbing = Scrubbing(files: self)
+        var scrubbing = DiskScrubber(files: self)
         await self.repeating("scrub the files") { try await scrubbing.scrubAfterInterval() }
       }
       tasks.addTask {
-        var sharing = NoteSharing(files: self)
+        var sharing = NoteExchanger(files: self)
         await self.repeating("share the hold on retention") { try await sharing.share() }
       }
       await stop()

@@ -130,7 +130,7 @@ final class Readers {
     }
   }
 
-  func topicsAdvanced(_ news: ReadableTopics.News) {
+  func topicsAdvanced(_ news: ReadableTopics.VisibleChange) {
     if case .topics = news { waiters = waiters.filter { !$0.value.isEmpty } }
     guard waiterCount > 0 else { return }
     switch news {

@@ -32,7 +32,7 @@ extension Replica {
     case .roleChanged(let summary): roleChanged(to: summary)
     case .configurationChanged(let entry, let isCommitted): configurationChanged(to: entry, isCommitted: isCommitted)
     case .probeStorage:
-      storage.submit { (writer) throws(LogWriterError) in try writer.submitRoomProbe(bytes: Self.spaceProbeBytes) }
+      storage.submit { (writer) throws(LogWriterError) in try writer.submitSpaceProbe(bytes: Self.spaceProbeBytes) }
     case .entriesLost(let last, let lost):
       metrics.losses.increment()
       logger.error(

@@ -17,7 +17,7 @@ extension Replica: ClusterControl {
     status.problem =
       loss(status.raft) ?? problem ?? producerRefusal?.description ?? state.files.damage ?? state.files.lack
     if status.problem == nil { status.problem = powerLoss(status.raft) }
-    if state.files.space.shortage != nil { status.raft.hasRoom = false }
+    if state.files.space.shortage != nil { status.raft.hasSpace = false }
     status.archive = state.isLeader ? state.files.archive : nil
     status.remote = state.files.remote
     status.retention = retentionStatus

@@ -157,7 +157,7 @@ extension Replica {
     return status
   }
 
-  /// Replaces the hold, on a leader that ``NodeStatus/knowsHold``. ``NoteSharing`` stores it and tells the others.
+  /// Replaces the hold, on a leader that ``NodeStatus/knowsHold``. ``NoteExchanger`` stores it and tells the others.
   @discardableResult
   func changeHold(to new: RetentionHold.State, until: Int64) -> RetentionHold {
     let hold = RetentionHold(

@@ -49,7 +49,7 @@ extension Replica {
     state.affiliation.newCluster = nil
     state.affiliation.notedID = newCluster.abandoned
     state.peers.transport?.identity.clusterID = clusterID
-    newCluster.completion?(.failure(.noRoom))
+    newCluster.completion?(.failure(.noSpace))
   }
 
   /// The second step, and again where it was refused: by a disk that was full, most likely.

@@ -41,7 +41,7 @@ extension Replica {
 
   private func recordProgress() {
     var status = state.core.status
-    if state.files.space.shortage != nil { status.hasRoom = false }
+    if state.files.space.shortage != nil { status.hasSpace = false }
     state.reports.progress.record(
       status, applied: appliedIndex.rawValue, missing: state.readers.missing ?? 0)
   }

@@ -188,7 +188,7 @@ extension Replica {
       case .notLeader(let leader): .notLeader(leader.map(state.hint))
       case .transferring(let target): .transferring(to: state.hint(target))
       case .overloaded(let bytes): .overloaded(queuedBytes: bytes)
-      case .noRoom: .refused(state.disk.refusal ?? .noSpace(file: log.path))
+      case .noSpace: .refused(state.disk.refusal ?? .noSpace(file: log.path))
       }
     guard state.proposals.refused(request, error) else { return }
     if case .overloaded = error { state.reports.refusals.overload.refused() }

@@ -94,6 +94,6 @@ extension Replica {
   private func spaceReturned() {
     logger.notice("the log has disk space again")
     state.disk.refusal = nil
-    step(.roomReturned)
+    step(.spaceReturned)
   }
 }

@@ -96,7 +96,7 @@ final class ReadableTopics {
   }
 
   /// A change that has become visible to readers.
-  enum News: Equatable {
+  enum VisibleChange: Equatable {
     case none
     /// Records of these partitions.
     case records([PartitionNumber])
@@ -104,7 +104,7 @@ final class ReadableTopics {
     case topics
   }
 
-  func moved(readable end: LogEnd) -> News {
+  func moved(readable end: LogEnd) -> VisibleChange {
     let wasKnown = isKnown
     readable = max(readable, end.lastIndex)
     let news = settle()
@@ -112,7 +112,7 @@ final class ReadableTopics {
   }
 
   @discardableResult
-  private func settle() -> News {
+  private func settle() -> VisibleChange {
     guard isKnown else { return .none }
     var partitions: [PartitionNumber] = []
     var isChanged = false

@@ -95,5 +95,5 @@ final class StateViews {
   func notLocated() { readable.notLocated() }
 
   /// Applies the entries before ``end`` to the committed view.
-  func applyReadable() -> ReadableTopics.News { committed.moved(readable: readable.end) }
+  func applyReadable() -> ReadableTopics.VisibleChange { committed.moved(readable: readable.end) }
 }

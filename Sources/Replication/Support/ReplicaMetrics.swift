@@ -75,7 +75,7 @@ struct ProgressMetrics {
   private let commitIndex = Gauge(label: "proglog_raft_commit_index")
   private let appliedIndex = Gauge(label: "proglog_raft_applied_index")
   private let uncommittedBytes = Gauge(label: "proglog_raft_uncommitted_bytes")
-  private let hasRoom = Gauge(label: "proglog_raft_has_room")
+  private let hasSpace = Gauge(label: "proglog_raft_has_room")
   private let voters = Gauge(label: "proglog_raft_voters")
   private let learners = Gauge(label: "proglog_raft_learners")
   private let missingEntries = Gauge(label: "proglog_raft_missing_entries")
@@ -111,7 +111,7 @@ struct ProgressMetrics {
     commitIndex.record(status.commitIndex.rawValue)
     appliedIndex.record(applied)
     uncommittedBytes.record(status.uncommittedBytes)
-    hasRoom.record(status.hasRoom ? 1 : 0)
+    hasSpace.record(status.hasSpace ? 1 : 0)
     let members = status.configuration?.configuration.members ?? []
     voters.record(members.count { $0.role == .voter })
     learners.record(members.count { $0.role == .learner })

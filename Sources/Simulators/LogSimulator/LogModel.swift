@@ -29,9 +29,9 @@ package struct LogModel: Sendable {
   package private(set) var start: LogEnd
   private var removalLimit: Offset
   package private(set) var clusterID: String?
-  private var clusterIDInDoubt: String?
+  private var unconfirmedClusterID: String?
   package private(set) var vote = ByteBuffer()
-  private var voteInDoubt: ByteBuffer?
+  private var unconfirmedVote: ByteBuffer?
   /// Once an opening succeeded, the log is there for good, under this name.
   package private(set) var incarnation: LogIncarnation?
   private var change: Change?
@@ -56,8 +56,8 @@ package struct LogModel: Sendable {
     precondition(self.change == nil, "a change begins while another is in doubt")
     self.change = change
     if case .remove(let offset) = change { removalLimit = max(removalLimit, min(offset, flushedEnd.nextOffset)) }
-    if case .setClusterID(let id) = change { clusterIDInDoubt = id }
-    if case .saveVote(let vote) = change { voteInDoubt = vote }
+    if case .setClusterID(let id) = change { unconfirmedClusterID = id }
+    if case .saveVote(let vote) = change { unconfirmedVote = vote }
   }
 
   /// It was done: the call returned.
@@ -70,11 +70,11 @@ package struct LogModel: Sendable {
       flushedCount = count
     case .setClusterID(let id):
       clusterID = id
-      clusterIDInDoubt = nil
+      unconfirmedClusterID = nil
     case .reset(let history): reset(behind: history)
     case .saveVote(let saved):
       vote = saved
-      voteInDoubt = nil
+      unconfirmedVote = nil
     case .remove, nil: break
     }
     change = nil
@@ -163,10 +163,10 @@ package struct LogModel: Sendable {
       return
         "it starts at \(found), but started at \(start), and was told to remove what is before offset \(removalLimit)"
     }
-    guard metadata.clusterID == clusterID || metadata.clusterID == clusterIDInDoubt else {
+    guard metadata.clusterID == clusterID || metadata.clusterID == unconfirmedClusterID else {
       return "it belongs to cluster \(metadata.clusterID ?? "none") and not to \(clusterID ?? "none")"
     }
-    guard log.vote == vote || log.vote == voteInDoubt else {
+    guard log.vote == vote || log.vote == unconfirmedVote else {
       return "its vote is \(log.vote) and not \(vote)"
     }
     guard incarnation == nil || incarnation == metadata.incarnation else { return "it was begun anew" }
@@ -174,9 +174,9 @@ package struct LogModel: Sendable {
     removalLimit = found.nextOffset
     incarnation = metadata.incarnation
     clusterID = metadata.clusterID
-    clusterIDInDoubt = nil
+    unconfirmedClusterID = nil
     vote = log.vote
-    voteInDoubt = nil
+    unconfirmedVote = nil
     change = nil
     hasLostPower = false
     // Opening makes durable what it finds.

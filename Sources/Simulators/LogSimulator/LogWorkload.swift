@@ -154,7 +154,7 @@ struct LogWorkload {
     statistics.kills += 1
   }
 
-  /// Plans an error, or a disk with little room, for some time to come.
+  /// Plans an error, or a disk with little space, for some time to come.
   mutating func planFault(withinSteps steps: Int) {
     let step = disk.step + Int.random(in: 1...steps, using: &random)
     switch Int.random(in: 0..<4, using: &random) {

@@ -68,7 +68,7 @@ extension MergeSimulation {
       return true
     }
     var limits = limits
-    if isHindered { limits.roomBytes = oneOf(.max, .max, .max, 1000, 0) }
+    if isHindered { limits.spaceBytes = oneOf(.max, .max, .max, 1000, 0) }
     if isHindered, below(2) == 0, let archiver { limits.wantedFrom = archiver.wantedFrom }
     try survey.update(replicas[leader].log, model.state, end: replicas[leader].log.flushedEnd, now: now)
     let plan = MergePlanner(survey, limits, now: now).plan

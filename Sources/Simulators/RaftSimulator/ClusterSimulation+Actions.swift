@@ -39,7 +39,7 @@ extension ClusterSimulation {
     case .configurationChanged(let entry, let isCommitted): configurationChanged(to: entry, isCommitted, on: node)
     case .probeStorage:
       coverage.hit(.probedStorage)
-      if hasRoomAgain(node) { answerLater(.event(.roomReturned), node) }
+      if hasSpaceAgain(node) { answerLater(.event(.spaceReturned), node) }
     case .entriesLost: try lossFound(on: node)
     case .lossEnded: coverage.hit(.lossEnded)
     case .tailVerified:
@@ -197,7 +197,7 @@ extension ClusterSimulation {
 
   private func becomesLeader(_ node: SimulatedNode) throws(Violation) {
     coverage.hit(.election)
-    if node.lacksRoom { coverage.hit(.ledWithoutRoom) }
+    if node.lacksSpace { coverage.hit(.ledWithoutSpace) }
     node.leadsSince = now
     // One that begins a cluster has nobody to vote for it, nor anybody to disagree.
     let isBeginning = oracle.committedIndex == 0 && node.configuration?.configuration.members.count == 1

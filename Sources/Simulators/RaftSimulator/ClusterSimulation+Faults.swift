@@ -40,7 +40,7 @@ extension ClusterSimulation {
       node.disk.full += 1
       let isSlow = dice.chance(perMille: 400)
       if isSlow { node.disk.slow += 1 }
-      // A node that has used it up takes nothing until there is room for records, which small disks may not have again for long.
+      // A node that has used it up takes nothing until there is space for records, which small disks may not have again for long.
       let hasReserve = dice.chance(perMille: 700) || plan.smallDisks != nil
       if !hasReserve { node.disk.fullToTheLast += 1 }
       apply(.fullDisk(slot: node.slot, isSlow: isSlow, hasReserve: hasReserve), of: fault)
@@ -104,8 +104,8 @@ extension ClusterSimulation {
       if !hasReserve { nodes[slot].disk.fullToTheLast -= 1 }
     case .laggard(let slot, let cuts):
       for node in nodes where node.slot != slot { try removeFront(of: node, through: node.applied) }
-      for (sender, receiver) in cuts { network.mend(from: sender, to: receiver) }
-    case .cuts(let cuts): for (sender, receiver) in cuts { network.mend(from: sender, to: receiver) }
+      for (sender, receiver) in cuts { network.repair(from: sender, to: receiver) }
+    case .cuts(let cuts): for (sender, receiver) in cuts { network.repair(from: sender, to: receiver) }
     case .lossBurst: network.lossBursts -= 1
     case .rashness: rashness -= 1
     }

@@ -84,11 +84,11 @@ extension ClusterSimulation {
 
   /// Time is up.
   func judgeProgress() throws(Violation) {
-    guard waitsForRoom || waitsForLostEntries else {
+    guard waitsForSpace || waitsForLostEntries else {
       throw Violation(.liveness, missing() ?? "everything is well, too late")
     }
     note("== only disk space, or a voter that is down, could help")
-    coverage.hit(waitsForRoom ? .progressExcusedByFullDisk : .progressExcusedByLostEntries)
+    coverage.hit(waitsForSpace ? .progressExcusedByFullDisk : .progressExcusedByLostEntries)
     phase = .done
   }
 
@@ -96,12 +96,12 @@ extension ClusterSimulation {
   /// and the other half has more of the log, nothing can be committed, not even a removal, until somebody frees space.
   /// The same holds if one voter is gone for good, or down until the end. The configuration in force counts, committed
   /// or not.
-  private var waitsForRoom: Bool {
+  private var waitsForSpace: Bool {
     (nodes.map(\.configuration) + [oracle.configuration]).compactMap(\.?.configuration.voters).contains { voters in
       let isOneShort =
         voters.count.isMultiple(of: 2) || hasDeadVoters
         || voters.contains { !nodes[SimulatedNode.slot(of: $0.id)].isRunning }
-      return isOneShort && nodes.contains { $0.lacksRoom && voters.contains($0.peer) }
+      return isOneShort && nodes.contains { $0.lacksSpace && voters.contains($0.peer) }
     }
   }
 

@@ -51,12 +51,12 @@ extension ClusterSimulation {
     return byLength.first?.storage.end.nextIndex
   }
 
-  var hasUnmendedLoss: Bool { nodes.contains { $0.loss?.isMended == false } }
+  var hasUnmendedLoss: Bool { nodes.contains { $0.loss?.isRepaired == false } }
 
   /// After each write.
-  func noteMending(of node: SimulatedNode) {
+  func noteRepair(of node: SimulatedNode) {
     guard let loss = node.loss, node.storage.end.lastEntry >= loss.before.end.lastEntry else { return }
-    node.loss?.isMended = true
+    node.loss?.isRepaired = true
   }
 
   /// The window that docs/operations.md states: a silent loss is safe only if no election counts on the node before it has caught up,
@@ -65,7 +65,7 @@ extension ClusterSimulation {
     guard case .voteRequest = message else { return false }
     return nodes.contains { node in
       guard let loss = node.loss, let unsafeFrom = loss.unsafeFrom else { return false }
-      return unsafeFrom <= now && !loss.isMended
+      return unsafeFrom <= now && !loss.isRepaired
     }
   }
 
@@ -76,14 +76,14 @@ extension ClusterSimulation {
 
   /// A voter that has no space for what it has lost neither follows a log that has those entries nor votes for one that lacks them.
   /// So it is as good as down.
-  func lacksRoomForLostEntries(in configuration: Configuration) -> Bool {
-    nodes.contains { configuration.isVoter($0.peer) && $0.lacksRoom && $0.loss?.isMended == false }
+  func lacksSpaceForLostEntries(in configuration: Configuration) -> Bool {
+    nodes.contains { configuration.isVoter($0.peer) && $0.lacksSpace && $0.loss?.isRepaired == false }
   }
 
   /// The node with the loss may be unable to vote for any other. Then those others must be a quorum by themselves.
   var waitsForLostEntries: Bool {
     guard !nodes.contains(where: \.isLeader) else { return false }
-    let damaged = nodes.filter { $0.loss?.isMended == false || $0.core?.status.lostThrough != nil }.map(\.peer)
+    let damaged = nodes.filter { $0.loss?.isRepaired == false || $0.core?.status.lostThrough != nil }.map(\.peer)
     return (nodes.map(\.configuration) + [oracle.configuration]).compactMap(\.?.configuration).contains { members in
       damaged.contains(where: members.isVoter)
         && !members.hasQuorum { voter in

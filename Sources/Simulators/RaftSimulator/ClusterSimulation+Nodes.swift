@@ -29,7 +29,7 @@ extension ClusterSimulation {
     let writes = Array(node.disk.waiting)
     let (whole, hasPart) = node.storage.crash(during: writes, keeping: diskDice.next())
     if plan.crashesLosePower { node.storage.isTailUnverified = true }
-    noteMending(of: node)
+    noteRepair(of: node)
     if whole < writes.count { coverage.hit(.lostWrites) }
     if hasPart { coverage.hit(.tornAppend) }
     note("\(node.id) crashes: of \(writes.count) writes \(whole) are there\(hasPart ? ", one in part" : "")")
@@ -85,7 +85,7 @@ extension ClusterSimulation {
     guard let actions = node.core?.step(event, at: node.clock.moment(at: now)) else { return }
     if isNoting { note(event, actions, on: node) }
     if case .refused = event { dropRefused(on: node) }
-    if case .roomReturned = event { node.lacksRoom = false }
+    if case .spaceReturned = event { node.lacksSpace = false }
     mixIntoFingerprint(now.nanoseconds ^ UInt64(node.slot) << 56 ^ UInt64(actions.count) << 48)
     for action in actions { try carryOut(action, on: node) }
     try checkConfigurationInForce(on: node)
@@ -128,7 +128,7 @@ extension ClusterSimulation {
     try checkLeaderIsHeard(node)
   }
 
-  /// Check-quorum (thesis §6.2), with room for clocks that drift.
+  /// Check-quorum (thesis §6.2), with space for clocks that drift.
   private func checkLeaderIsHeard(_ node: SimulatedNode) throws(Violation) {
     let bound = 3 * settings.electionTimeout.nanoseconds
     guard node.isLeader, node.leadsSince + bound < now, let configuration = node.configuration?.configuration,
@@ -159,7 +159,7 @@ extension ClusterSimulation {
     guard node.disk.hung == 0 else { return }
     var last: WriteID?
     for write in node.disk.takeUnderWay() {
-      if case .append(let batches, _) = write, !hasRoom(for: batches, on: node) {
+      if case .append(let batches, _) = write, !hasSpace(for: batches, on: node) {
         coverage.hit(.refusedWrite)
         if node.isLeader { coverage.hit(.leaderRefusedWrite) }
         note("\(node.id)'s disk is full")
@@ -170,7 +170,7 @@ extension ClusterSimulation {
         return heap.push(.input(slot: node.slot, run: node.run, .refused(node.storage.end)), at: time)
       }
       node.storage.carryOut(write)
-      noteMending(of: node)
+      noteRepair(of: node)
       if case .save(let state, _) = write { try oracle.voted(state, by: node.peer) }
       last = write.id
     }
@@ -179,19 +179,19 @@ extension ClusterSimulation {
     try apply(on: node)
   }
 
-  private func hasRoom(for batches: [RecordBatch], on node: SimulatedNode) -> Bool {
+  private func hasSpace(for batches: [RecordBatch], on node: SimulatedNode) -> Bool {
     guard batches.contains(where: { $0.kind == .records }) else { return node.disk.fullToTheLast == 0 }
     guard node.disk.full == 0 else { return false }
-    return hasRoom(for: batches.reduce(0) { $0 + $1.byteCount }, on: node)
+    return hasSpace(for: batches.reduce(0) { $0 + $1.byteCount }, on: node)
   }
 
-  private func hasRoom(for bytes: Int, on node: SimulatedNode) -> Bool {
+  private func hasSpace(for bytes: Int, on node: SimulatedNode) -> Bool {
     plan.smallDisks.map { node.storage.byteCount + bytes <= $0.capacities[node.slot] } ?? true
   }
 
   /// For records.
-  func hasRoomAgain(_ node: SimulatedNode) -> Bool {
-    node.disk.full == 0 && hasRoom(for: SmallDisks.returningBytes, on: node)
+  func hasSpaceAgain(_ node: SimulatedNode) -> Bool {
+    node.disk.full == 0 && hasSpace(for: SmallDisks.returningBytes, on: node)
   }
 
   /// The core has cut from its log what the disk did not take.
@@ -205,7 +205,7 @@ extension ClusterSimulation {
 
   private func takeRefusal(endingAt end: LogEnd, on node: SimulatedNode) throws(Violation) {
     node.disk.resume()
-    node.lacksRoom = true
+    node.lacksSpace = true
     try step(node, .refused(end: end))
   }
 }
@@ -236,7 +236,7 @@ extension Event {
     case .written(let write): "write \(write.number) is on disk"
     case .refused(let end): "writes refused, the log ends before \(end.nextIndex)"
     case .stopping: "it is about to stop"
-    case .roomReturned: "there is room again"
+    case .spaceReturned: "there is room again"
     case .fetched(let fetch, let batches): "fetched \(fetch.number): \(batches.count) batches"
     case .snapshotFetched(let fetch, let snapshot): "fetched \(fetch.number): start \(snapshot != nil)"
     case .startMoved(let start): "the log starts at \(start.nextIndex)"

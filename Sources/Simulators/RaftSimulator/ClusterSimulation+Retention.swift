@@ -11,11 +11,11 @@ extension ClusterSimulation {
     heap.push(.retention(slot: node.slot), at: now + .milliseconds(200) + dice.below(.milliseconds(400)))
     try checkReads(disks)
     guard node.isResponsive else { return }
-    // Not a little with each look: the entry that says so takes room as well.
+    // Not a little with each look: the entry that says so takes space as well.
     let isMuch = node.storage.byteCount > 2 * disks.keptBytes
     let due = isDue(disks) && isMuch ? node.storage.start(keeping: disks.keptBytes) : node.retainedFrom
-    if node.lacksRoom { node.storage.committed = LogIndex(node.applied) }
-    let start = node.lacksRoom ? max(due, node.retainedFrom) : node.retainedFrom
+    if node.lacksSpace { node.storage.committed = LogIndex(node.applied) }
+    let start = node.lacksSpace ? max(due, node.retainedFrom) : node.retainedFrom
     try removeFront(of: node, through: min(node.storage.lastIndex(before: start).rawValue, node.applied))
     guard node.isLeader, due > node.retainedFrom else { return }
     let time = node.clock.moment(at: now).time
@@ -36,7 +36,7 @@ extension ClusterSimulation {
     // With an even number of voters, all but the longest log may lack the entries before the next one, and half of the
     // voters is no quorum. The same holds for a membership change that only the longest log has.
     if newest.configuration.voters.count.isMultiple(of: 2) || hasDeadVoters
-      || oracle.highestConfiguration > newest.index.rawValue || lacksRoomForLostEntries(in: newest.configuration)
+      || oracle.highestConfiguration > newest.index.rawValue || lacksSpaceForLostEntries(in: newest.configuration)
     {
       readableSince = now
     }

@@ -78,7 +78,7 @@ extension ClusterSimulation {
     case .notLeader: return replyNotLeader(to: asked.request, node)
     case .transferring: coverage.hit(.refusedDuringTransfer)
     case .overloaded: coverage.hit(.overloaded)
-    case .noRoom: coverage.hit(.refusedWithoutRoom)
+    case .noSpace: coverage.hit(.refusedWithoutSpace)
     }
     reply(to: asked.request, .tryLater)
   }

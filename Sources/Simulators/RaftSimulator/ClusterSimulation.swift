@@ -10,7 +10,7 @@ package import SimulatorCore
 /// progress within a bound of time; in some runs once more with a minority down.
 package final class ClusterSimulation {
   /// A scheduled event.
-  enum Happening {
+  enum ScheduledEvent {
     case message(Message, from: Peer, to: Peer, connection: UInt32)
     case disconnected(slot: Int, run: UInt32, peer: Peer)
     case timer(slot: Int, run: UInt32)
@@ -42,7 +42,7 @@ package final class ClusterSimulation {
   let settings: Settings
   let transcript: Transcript?
   var now = VirtualTime.zero
-  var heap = EventHeap<Happening>()
+  var heap = EventHeap<ScheduledEvent>()
   var nodes: [SimulatedNode] = []
   var network: SimulatedNetwork
   var oracle = Oracle()
@@ -156,7 +156,7 @@ package final class ClusterSimulation {
     }
   }
 
-  private func happen(_ happening: Happening) throws(Violation) {
+  private func happen(_ happening: ScheduledEvent) throws(Violation) {
     switch happening {
     case .message(let message, let sender, let receiver, let connection):
       try arrive(message, from: sender, to: receiver, connection)

@@ -44,7 +44,7 @@ struct ClusterCommand: AsyncParsableCommand {
       throw ExitCode.failure
     }
     print("FAILED: \(failure.text)")
-    print(try await Shrinking(failure, extent: extent).run())
+    print(try await SeedShrinker(failure, extent: extent).run())
     throw ExitCode.failure
   }
 

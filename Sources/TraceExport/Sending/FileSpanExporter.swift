@@ -26,12 +26,12 @@ final class FileSpanExporter: SpanExporter {
 
   func export(_ spans: [FinishedSpan]) async throws(ExportFailure) {
     let line = OTLPWriter.write(.json, spans, of: resource) + [UInt8(ascii: "\n")]
-    let hasRoom = written.withLock { written in
+    let hasSpace = written.withLock { written in
       guard written + line.count <= maximumBytes else { return false }
       written += line.count
       return true
     }
-    guard hasRoom else {
+    guard hasSpace else {
       throw ExportFailure(
         description: "the file has reached its limit of \(maximumBytes >> 20) MiB; move it away and restart",
         mayPass: false)

@@ -1,7 +1,7 @@
 import Foundation
 import TestSupport
 
-/// Rounds on one cluster: load, something goes wrong, and is mended; then all replicas are compared with what was
+/// Rounds on one cluster: load, something goes wrong, and is repaired; then all replicas are compared with what was
 /// acknowledged.
 final class FaultRun {
   /// How long nothing was acknowledged after the leader was lost, by what happened to it.
@@ -26,7 +26,7 @@ final class FaultRun {
   }
 
   /// - Parameters:
-  ///   - cause: does what is to go wrong, and returns how to mend it, and when the leader was lost, if it was.
+  ///   - cause: does what is to go wrong, and returns how to repair it, and when the leader was lost, if it was.
   func round(_ name: String, _ cause: () async throws -> Fault) async throws {
     let history = directory.file("history-\(histories.count)")
     histories.append(history)
@@ -40,7 +40,7 @@ final class FaultRun {
       silences[name, default: []].append(silence)
       line += "nothing acknowledged for \(silence.milliseconds) ms, "
     }
-    try await fault.mend()
+    try await fault.repair()
     try await load.acknowledges(more: Self.recordsOfPhase)
     let totals = try await load.stop()
     guard totals.failedCalls == 0 else {
@@ -71,7 +71,7 @@ final class FaultRun {
 struct Fault {
   /// When the leader was lost, by CLOCK_MONOTONIC; nil: it was not.
   var leaderLostAt: UInt64?
-  var mend: () async throws -> Void
+  var repair: () async throws -> Void
 }
 
 extension Duration {

@@ -37,7 +37,7 @@ extension ReplicationTests {
     /// Holds what a cluster takes in all rounds.
     private static let diskBytes = 256 << 20
     /// The disk space left on a full disk, in bytes.
-    private static let roomLeft = 128 << 10
+    private static let spaceLeft = 128 << 10
 
     @Test("whatever happens to a node, nothing acknowledged is lost or doubled", .timeLimit(.minutes(180)))
     func faults() async throws {
@@ -119,7 +119,7 @@ extension ReplicationTests {
     private func wipe(_ node: ClusterNode, _ cluster: LogdCluster) async throws -> Fault {
       var fault = try await kill(node, cluster)
       try FileManager.default.removeItem(atPath: node.dataDirectory)
-      fault.mend = {
+      fault.repair = {
         try await cluster.restart(node)
         try await cluster.awaitJoined(node)
       }
@@ -159,7 +159,7 @@ extension ReplicationTests {
       }
       let (refused, returned) = (node.count("the log refuses writes"), node.count("the log has disk space again"))
       // The load takes the rest.
-      try disk.fill(leaving: Self.roomLeft)
+      try disk.fill(leaving: Self.spaceLeft)
       try await eventually("the disk is full") { node.count("the log refuses writes") > refused ? true : nil }
       let moment = monotonicNanoseconds()
       if leads { _ = try await world.cluster.leader(among: world.cluster.others(than: node)) }

@@ -80,7 +80,7 @@ private let ballast = (0..<300).map { "kept \($0) \(String(repeating: "x", count
         try disks[cluster.number(of: full)].fill(leaving: 0)
         try await eventually("it is full") { () -> Void? in
           try await logctl("produce --quiet --max-batch-bytes 30000", at: addresses, input: ballast)
-          return try await cluster.status(of: full).hasRoom ? nil : ()
+          return try await cluster.status(of: full).hasSpace ? nil : ()
         }
         for time in ["3d", "2d", "1d"] { try await logctl("cluster hold --for \(time)", at: addresses) }
         #expect(try await cluster.status(of: full).startOffset == 0)

@@ -32,15 +32,15 @@ struct DisseminationTests {
     for (name, bytes) in [("small", 10), ("large", 60), ("middle", 40)] {
       queue.add(.alive(.of(name, 1)), bytes: bytes, about: MemberName(name))
     }
-    #expect(taken(from: &queue, room: 104) == ["large", "middle"])
-    #expect(taken(from: &queue, room: 80) == ["small", "large"])
-    #expect(taken(from: &queue, room: 30) == ["small"])
-    #expect(taken(from: &queue, room: 200) == ["middle", "large", "small"])
-    #expect(taken(from: &queue, room: 200) == ["middle", "large", "small"])
+    #expect(taken(from: &queue, available: 104) == ["large", "middle"])
+    #expect(taken(from: &queue, available: 80) == ["small", "large"])
+    #expect(taken(from: &queue, available: 30) == ["small"])
+    #expect(taken(from: &queue, available: 200) == ["middle", "large", "small"])
+    #expect(taken(from: &queue, available: 200) == ["middle", "large", "small"])
   }
 
-  private func taken(from queue: inout BroadcastQueue, room: Int) -> [String] {
-    var packet = Packet(room: room)
+  private func taken(from queue: inout BroadcastQueue, available: Int) -> [String] {
+    var packet = Packet(available: available)
     queue.take(into: &packet, limit: 100)
     return packet.messages.compactMap { if case .alive(let alive) = $0 { alive.member.text } else { nil } }
   }
@@ -49,11 +49,11 @@ struct DisseminationTests {
   func bytes() {
     var queue = BroadcastQueue(maximumBytes: 100)
     queue.add(.alive(.of("old", 1)), bytes: 50, about: "old")
-    _ = taken(from: &queue, room: 60)
+    _ = taken(from: &queue, available: 60)
     queue.add(.alive(.of("new", 1)), bytes: 40, about: "new")
     queue.add(.alive(.of("newer", 1)), bytes: 40, about: "newer")
     #expect(queue.bytes == 80 && queue.dropped == 1)
-    #expect(taken(from: &queue, room: 1000) == ["newer", "new"])
+    #expect(taken(from: &queue, available: 1000) == ["newer", "new"])
     queue.add(.alive(.of("huge", 1)), bytes: 101, about: "huge")
     #expect(queue.isEmpty && queue.bytes == 0)
   }

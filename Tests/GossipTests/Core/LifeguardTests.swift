@@ -77,9 +77,9 @@ struct LifeguardTests {
   func confirmations() {
     var timer = SuspicionTimer(
       by: "a", wanted: 2, minimum: .seconds(4), maximum: .seconds(24), at: GossipInstant(nanoseconds: 0))
-    var isNews: [Bool] = []
-    for accuser in ["a", "b", "b", "c", "d"] { isNews.append(timer.confirm(by: MemberName(accuser))) }
-    #expect(isNews == [false, true, false, true, false])
+    var isChanged: [Bool] = []
+    for accuser in ["a", "b", "b", "c", "d"] { isChanged.append(timer.confirm(by: MemberName(accuser))) }
+    #expect(isChanged == [false, true, false, true, false])
     #expect(timer.timeout == .seconds(4))
   }
 

@@ -195,8 +195,8 @@ import Testing
     _ = decide(try observeMerge([.failed(""), .failed(""), .failed("")]))
     let observation = try observe(after: [Self.begin, .abandon])
     let (during, afterwards) = (try request(observation, after: 59), try request(observation, after: 60))
-    #expect(during.limits.roomBytes == 0)
-    #expect(afterwards.limits.roomBytes == 99 * Self.mebibyte)
+    #expect(during.limits.spaceBytes == 0)
+    #expect(afterwards.limits.spaceBytes == 99 * Self.mebibyte)
   }
 
   @Test("nothing is decided before the hold is known, and a hold abandons the merge under way")

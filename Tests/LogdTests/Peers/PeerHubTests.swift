@@ -306,7 +306,7 @@ struct PeerHubTests {
           try await b.eventLoop.submit { b.peers.ungreeted.count }.get() == count ? true : nil
         }
       }
-      // The oldest silent one makes room for a member.
+      // The oldest silent one makes space for a member.
       let fourth = try await RawPeer.connect(to: b)
       try await fourth.greet(PeerSamples.hello())
       #expect(try await fourth.answer().refusal == nil)

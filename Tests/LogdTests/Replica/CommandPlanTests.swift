@@ -101,7 +101,7 @@ import Testing
   private var status: NodeStatus {
     let members = Raft.Configuration(clusterID: "c", members: [Member(peer: Self.peer, address: "a:1", role: .voter)])
     var status = NodeStatus.make(
-      Self.peer, address: "a:1", configuration: members, leader: Self.peer, isCommitted: true, hasRoom: true)
+      Self.peer, address: "a:1", configuration: members, leader: Self.peer, isCommitted: true, hasSpace: true)
     status.supportedVersion = .newest
     return status
   }

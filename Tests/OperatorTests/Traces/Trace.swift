@@ -7,7 +7,7 @@ import ProgLogClient
 struct Trace {
   /// Seconds in which things go wrong.
   static let troubled = 70
-  /// Passes in which nine servers can be exchanged, one after the other, with room to spare.
+  /// Passes in which nine servers can be exchanged, one after the other, with space to spare.
   static let healed = 150
 
   let seed: UInt64

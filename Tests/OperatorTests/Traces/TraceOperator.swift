@@ -194,15 +194,15 @@ struct TraceOperator {
     var observation = observe(resource, world)
     mistake?.mislead(&observation)
     guard let (steps, situation) = plan(observation) else { return nil }
-    let isDoubtful = steps.contains(where: \.needsConfirmation)
+    let hasUnknownOutcome = steps.contains(where: \.needsConfirmation)
     let ordinal = planner.podToTry(steps, situation)
-    guard isDoubtful || ordinal != nil else { return (steps, situation) }
+    guard hasUnknownOutcome || ordinal != nil else { return (steps, situation) }
     // `Reconciler` fetches these again before it stops a server.
-    for (name, claim) in world.objects[.persistentVolumeClaim] ?? [:] where isDoubtful {
+    for (name, claim) in world.objects[.persistentVolumeClaim] ?? [:] where hasUnknownOutcome {
       observation[.persistentVolumeClaim, name] = claim
     }
-    for pod in world.pods where isDoubtful && observation[.pod, pod.name] == nil { observation[.pod, pod.name] = pod }
-    if isDoubtful { observation[.statefulSet, TraceWorld.name] = world.statefulSet }
+    for pod in world.pods where hasUnknownOutcome && observation[.pod, pod.name] == nil { observation[.pod, pod.name] = pod }
+    if hasUnknownOutcome { observation[.statefulSet, TraceWorld.name] = world.statefulSet }
     if observation.statefulSet.flatMap(TraceWorld.image)?.hasSuffix("refused") == true { observation.podRefusal = "no" }
     mistake?.mislead(&observation)
     return plan(observation)
@@ -222,7 +222,7 @@ struct TraceOperator {
     if status["recovery"] != resource.status["recovery"], status["recovery"]?.object != nil, world.hasWorkingQuorum {
       world.violate("a token for losing records is offered while a quorum works")
     }
-    guard Planner.isNews(status, after: resource.status) else { return }
+    guard Planner.isChanged(status, after: resource.status) else { return }
     if let faults, faults.has(.lostRequests), world.chance(faults.percent) { return }
     world.edit(.progLog, TraceWorld.name) { $0["status"] = status }
     view.expectations.wrote(world.progLog, as: .progLog)

@@ -69,7 +69,7 @@ struct TraceTeams {
 // MARK: - What people do
 
 extension TraceWorld {
-  private enum Deed: CaseIterable {
+  private enum Operation: CaseIterable {
     case apply, applyToRetain, delete, deleteAnother, move, pause, rename, grant, keep, deleteByHand, restore, user
     case undelete, undeleteAs, purge, addPartition, setRetention, mirror
   }
@@ -86,15 +86,15 @@ extension TraceWorld {
   mutating func runTeams() {
     guard var teams else { return }
     if time % 5 == 0, !teams.topics.isEmpty { teams.backups.append(teams.topics) }
-    if teams.chance(45) { perform(teams.pick(Deed.allCases), &teams) }
+    if teams.chance(45) { perform(teams.pick(Operation.allCases), &teams) }
     self.teams = teams
     noteClaims()
   }
 
-  private mutating func perform(_ deed: Deed, _ teams: inout TraceTeams) {
+  private mutating func perform(_ operation: Operation, _ teams: inout TraceTeams) {
     let (key, name) = (teams.pick(TraceTeams.keys), teams.pick(TraceTeams.names))
-    tell("teams: \(deed) \(key) \(name)")
-    switch deed {
+    tell("teams: \(operation) \(key) \(name)")
+    switch operation {
     case .apply: applyTopic(key, whenDeleted: "Delete")
     case .applyToRetain: applyTopic(key, whenDeleted: "Retain")
     case .delete, .deleteAnother: remove(.progLogTopic, "\(key)")
@@ -109,7 +109,7 @@ extension TraceWorld {
       edit(.progLog, Self.name) { $0["metadata"]?["annotations"] = annotations }
     case .deleteByHand: teams.delete(name, byOperator: false)
     case .undelete, .undeleteAs:
-      guard let last = teams.deleted.last, case let name = deed == .undelete ? last.name : name,
+      guard let last = teams.deleted.last, case let name = operation == .undelete ? last.name : name,
         teams.topics[name] == nil
       else { return }
       teams.topics[name] = teams.deleted.removeLast().topic

@@ -15,7 +15,7 @@ struct TestCluster {
     var isDiskSlow = false
     /// Appends are refused; what is smaller fits.
     var isDiskFull = false
-    /// Appends of records are refused; all else has room that the log keeps for it.
+    /// Appends of records are refused; all else has space that the log keeps for it.
     var isFullOfRecords = false
     /// The batches that were asked for from the log are handed over when the test says so.
     var fetches: [Action] = []
@@ -125,7 +125,7 @@ struct TestCluster {
     if !node.isDiskSlow { finishWrites(of: name) }
     if !node.isFetchSlow { finishFetches(of: name) }
     let isProbed = actions.contains { if case .probeStorage = $0 { true } else { false } }
-    if isProbed, !node.isDiskFull, !node.isFullOfRecords { step(name, .roomReturned) }
+    if isProbed, !node.isDiskFull, !node.isFullOfRecords { step(name, .spaceReturned) }
   }
 
   /// Completes a node's pending log reads.

@@ -27,8 +27,8 @@ struct ProduceDecoder {
     var batch: TopicBatch
     let contents: (records: TopicRecords, byteCount: Int)
     do throws(TopicBatchError) {
-      batch = try hasMessageSets ? MessageSet.batch(of: bytes, room: &remaining) : TopicBatch(decoding: &bytes)
-      if rules.needsDecompression { batch = try batch.decompressed(room: &remaining) }
+      batch = try hasMessageSets ? MessageSet.batch(of: bytes, available: &remaining) : TopicBatch(decoding: &bytes)
+      if rules.needsDecompression { batch = try batch.decompressed(available: &remaining) }
       contents = try batch.validateRecords(limit: remaining)
     } catch {
       // A failure does not say how much was decompressed before it.

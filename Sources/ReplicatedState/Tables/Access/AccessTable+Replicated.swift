@@ -36,7 +36,7 @@ extension AccessChanges: TableChange, TableCommand {
     guard entry.byteCount <= maximumEntryBytes else {
       throw .entryTooLarge(changes: changes.count, maximumBytes: maximumEntryBytes)
     }
-    guard state.access.hasRoom(for: self) else { throw .full }
+    guard state.access.hasSpace(for: self) else { throw .full }
     return [entry]
   }
 }

@@ -58,18 +58,18 @@ package struct AccessTable: Hashable, Sendable {
   }
 
   /// Whether every change fits. Changes that free no less than they add always do, if they free it first.
-  package func hasRoom(for changes: AccessChanges) -> Bool {
+  package func hasSpace(for changes: AccessChanges) -> Bool {
     if changes.changes.reduce(byteCount, { $0 + $1.encodedBytes }) <= Self.maximumBytes { return true }
     var copy = self
     return changes.changes.allSatisfy { copy.apply($0) }
   }
 
   package mutating func apply(_ changes: AccessChanges) {
-    // The leader has checked for room; a change that has none is skipped, which keeps checkpoints within their bound.
+    // The leader has checked for space; a change that has none is skipped, which keeps checkpoints within their bound.
     for change in changes.changes { _ = apply(change) }
   }
 
-  /// - Returns: whether there was room.
+  /// - Returns: whether there was space.
   mutating func apply(_ change: AccessChange) -> Bool {
     let before = stored(inPlaceOf: change)
     let bytes = byteCount - (before?.encodedBytes ?? 0) + (change.isRemoval ? 0 : change.encodedBytes)

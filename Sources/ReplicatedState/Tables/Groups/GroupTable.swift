@@ -30,7 +30,7 @@ package struct GroupTable: Hashable, Sendable {
   /// Whether the limit allows what changes of different groups add.
   ///
   /// - Parameter reserved: bytes that changes which are not applied yet may add.
-  package func hasRoom(for changes: GroupChanges, reserved: Int = 0) -> Bool {
+  package func hasSpace(for changes: GroupChanges, reserved: Int = 0) -> Bool {
     let added = changes.changes.reduce(0) { $0 + max(0, growth(by: $1.change, of: $1.name)) }
     return added == 0 || byteCount + reserved + added <= limit
   }

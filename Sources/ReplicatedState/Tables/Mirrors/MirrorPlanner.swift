@@ -80,7 +80,7 @@ package struct MirrorPlanner {
         offset: Int64(offset.rawValue), leaderEpoch: CommittedOffset.copiedEpoch, metadata: wanted.metadata)
     }
     let changes = GroupChanges(groups.sorted { $0.key < $1.key }.map { ($0, .offsets($1)) })
-    guard state.groups.hasRoom(for: changes) else {
+    guard state.groups.hasSpace(for: changes) else {
       throw .invalid("the table of groups is full: narrow --groups, or raise 'logctl cluster limits --group-bytes'")
     }
     return groups.isEmpty ? [] : [.groups(changes)]

@@ -9,7 +9,7 @@ package struct TopicPartition: Hashable, Sendable {
   package internal(set) var nextOffset = Offset(0)
   /// The total size of all batches ever appended: the difference between two checkpoints was appended between them.
   package internal(set) var bytes: UInt64 = 0
-  // The last one, so that there is room behind it: a row of the table has 32 bytes in memory too.
+  // The last one, so that there is space behind it: a row of the table has 32 bytes in memory too.
   package let number: PartitionNumber
 
   init(_ number: PartitionNumber) {

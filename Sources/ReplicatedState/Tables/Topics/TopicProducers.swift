@@ -138,7 +138,7 @@ extension TopicProducers {
     case tooOld(next: Int32)
     /// Batches before it are missing: on their way, or refused.
     case gap(expected: Int32)
-    /// There is no room for another pair of producer and partition, until one is silent for long enough.
+    /// There is no space for another pair of producer and partition, until one is silent for long enough.
     case full(limit: Int, retryAfter: Duration)
   }
 

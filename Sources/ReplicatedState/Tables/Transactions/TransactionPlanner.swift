@@ -100,7 +100,7 @@ package struct TransactionPlanner {
       let session = try table.session(name, of: producer)
       if session.phase == (commits ? .committed : .aborted) { return ([], producer) }
       guard session.phase == .open else { throw .notOpen }
-      guard !commits || state.groups.hasRoom(for: session.groupChanges) else { throw .full }
+      guard !commits || state.groups.hasSpace(for: session.groupChanges) else { throw .full }
       return ([end(session, TransactionMarker(producer: producer, commits: commits))], producer)
     case .openAndMove(let producer, let group, let offsets):
       if table.session(named: name)?.outcome(for: producer) == .aborted { throw .timedOut }
@@ -138,7 +138,7 @@ package struct TransactionPlanner {
       guard !commits else { throw .notOpen }
       return ([entry(.advance(name: name, next, previous: producer, committed: false))], next)
     }
-    guard !commits || state.groups.hasRoom(for: session.groupChanges) else { throw .full }
+    guard !commits || state.groups.hasSpace(for: session.groupChanges) else { throw .full }
     return ([end(session, TransactionMarker(producer: next, commits: commits))], next)
   }
 

@@ -44,7 +44,7 @@ final class BitRot {
     else { return }
     let path = "\(Node.directory)/\(name)"
     guard let content = node.disk.content(of: path), let last = content.lastIndex(where: { $0 != 0 }) else { return }
-    // A node does not start with a damaged header or checkpoint in its last segment, which only an administrator can mend.
+    // A node does not start with a damaged header or checkpoint in its last segment, which only an administrator can repair.
     let first = isMerged ? 0 : Self.firstBatch(in: content)
     guard first <= last else { return }
     flip(in: first...last, of: name, content, at: node)

@@ -35,7 +35,7 @@ final class FileServices: @unchecked Sendable {  // Its tasks run on the schedul
       TierChecker(cluster: cluster).deletes($0)
       onDelete($0)
     }
-    let archiving = Archiving(files: files, threads: nil) { try await $0(connection) }
+    let archiving = ArchiveDriver(files: files, threads: nil) { try await $0(connection) }
     run(on: server, until: .beforeLogCloses) { await archiving.run(until: $0) }
   }
 

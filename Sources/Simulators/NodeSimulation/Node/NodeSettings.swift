@@ -51,7 +51,7 @@ struct NodeSettings {
     versions = [.two, .raised, .raised, .three, .three, .three, .three, .three][dice.below(8)]
     checksAccess = versions != .two && dice.below(4) == 0
     hasBitRot = dice.below(2) == 0
-    // Such a file is part of a checkpoint, whose damage only an administrator can mend.
+    // Such a file is part of a checkpoint, whose damage only an administrator can repair.
     if !hasBitRot, dice.below(2) == 0 { log.maximumInlineTableBytes = 0 }
     guard dice.below(5) == 0 || isTiered else { return }
     if versions == .two { versions = .three }

@@ -77,7 +77,7 @@ final class LastingFault {
     }
     return cluster.nodes.allSatisfy { node in
       guard let server = node.server, !server.isStopping, case let status = server.status else { return false }
-      return !status.isTailUnverified && status.lostThrough == nil && status.hasRoom && status.hasFollowed(leader)
+      return !status.isTailUnverified && status.lostThrough == nil && status.hasSpace && status.hasFollowed(leader)
         && server.log.merged.lacking.isEmpty
     }
   }

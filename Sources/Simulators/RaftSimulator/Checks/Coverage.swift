@@ -9,7 +9,7 @@ package enum CoveragePoint: Int, CaseIterable, Sendable {
   case bootstrap, election, preVoteRefused, voteRefused, checkQuorumStepDown, truncation, rejection, hintSkips,
     staleTerm
   case snapshotSent, snapshotInstalled, fetch, emptyFetch, refusedWrite, probedStorage, leaderRefusedWrite,
-    refusedWithoutRoom, ledWithoutRoom
+    refusedWithoutSpace, ledWithoutSpace
   case configurationReverted, learnerAdded, promoted, demoted, removed, leaderRemovedItself, changeRefused
   case changeInProgressRefused, notCaughtUpRefused, noQuorumRefused
   case transferAsked, transferDone, transferTimedOut, refusedDuringTransfer, overloaded, notLeader

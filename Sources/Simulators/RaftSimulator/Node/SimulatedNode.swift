@@ -33,7 +33,7 @@ final class SimulatedNode {
     var before: any ReplicaStorage
     /// From then on an election that counts on the node is not safe; nil: the disk tells of the loss.
     var unsafeFrom: VirtualTime?
-    var isMended = false
+    var isRepaired = false
   }
 
   struct WaitingProposal {
@@ -81,8 +81,8 @@ final class SimulatedNode {
   var hasTruncated = false
   /// The last time that its disk lost entries.
   var loss: Loss?
-  /// Its log refused a write and has not had room since.
-  var lacksRoom = false
+  /// Its log refused a write and has not had space since.
+  var lacksSpace = false
   /// The start offset that the cluster has agreed on: records before it are not kept.
   var retainedFrom = Offset(0)
   /// The node's term when its disk was last idle.
@@ -118,7 +118,7 @@ final class SimulatedNode {
     configuration = restored.configurations.newest
     verified = restored.start.nextIndex.rawValue - 1
     applied = verified
-    lacksRoom = false
+    lacksSpace = false
     retainedFrom = restored.start.nextOffset
     appliedState = storage.stateAtStart
     heard = heard.map { _ in now }

@@ -59,7 +59,7 @@ package struct ClusterPlan: Sendable {
     smallDisks = SmallDisks(seed: seed, slots: slots)
     bootstraps = dice.chance(perMille: 200)
     var settings = Self.drawSettings(&dice)
-    // A log that has room again has it for what a leader sends at once; and no disk is full of what is not committed.
+    // A log that has space again has it for what a leader sends at once; and no disk is full of what is not committed.
     if let smallDisks {
       settings.maximumMessageBytes = min(settings.maximumMessageBytes, SmallDisks.returningBytes)
       settings.maximumUncommittedBytes = min(settings.maximumUncommittedBytes, smallDisks.keptBytes / 4)

@@ -45,7 +45,7 @@ struct SimulatedNetwork {
   func connection(from sender: Int, to receiver: Int) -> UInt32 { connections[sender * slots + receiver] }
 
   mutating func cut(from sender: Int, to receiver: Int) { cuts[sender * slots + receiver] += 1 }
-  mutating func mend(from sender: Int, to receiver: Int) {
+  mutating func repair(from sender: Int, to receiver: Int) {
     precondition(isCut(from: sender, to: receiver), "\(sender) to \(receiver) is mended and was not cut")
     cuts[sender * slots + receiver] -= 1
   }

@@ -2,7 +2,7 @@ import SimulatorCore
 
 /// Disks that clients fill, and that nothing but retention empties.
 struct SmallDisks: Sendable {
-  /// Bytes of batches that each has room for. Entries without records have room besides, which a log keeps for them.
+  /// Bytes of batches that each has space for. Entries without records have space besides, which a log keeps for them.
   let capacities: [Int]
   /// The number of bytes that retention keeps.
   let keptBytes: Int

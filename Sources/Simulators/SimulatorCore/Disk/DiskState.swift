@@ -74,7 +74,7 @@ struct DiskState: Sendable {
       faultsMet.append((fault, operation.kind))
       try meet(fault, at: operation)
     }
-    try checkRoom(for: operation)
+    try checkSpace(for: operation)
     if recordsMoments, let part = part(of: operation) {
       var middle = image
       middle.apply(part)
@@ -134,21 +134,21 @@ struct DiskState: Sendable {
   }
 
   private mutating func refusal(of operation: DiskOperation) -> LogError {
-    // As pwritev and fallocate do: what had room stays.
+    // As pwritev and fallocate do: what had space stays.
     if Bool.random(using: &random), let part = part(of: operation) { apply(part) }
     return .noSpace(file: operation.path)
   }
 
-  private mutating func checkRoom(for operation: DiskOperation) throws(LogError) {
+  private mutating func checkSpace(for operation: DiskOperation) throws(LogError) {
     guard let capacityBytes, let (file, end) = operation.growth else { return }
     let used = image.usedBytes(open: Set(handles.values))
     let present = DiskImage.blocks(image.files[file].bytes.count)
     // A crash can bring back more blocks than the capacity, and overwriting needs no new ones.
     guard DiskImage.blocks(end) <= present || used - present + DiskImage.blocks(end) <= capacityBytes else {
       faultsMet.append((.noSpace, operation.kind))
-      let room = present + max(0, capacityBytes - used)
-      if case .write(let path, _, let content, let position) = operation, position < room {
-        let fitting = Array(content.prefix(room - position))
+      let available = present + max(0, capacityBytes - used)
+      if case .write(let path, _, let content, let position) = operation, position < available {
+        let fitting = Array(content.prefix(available - position))
         apply(.write(path: path, file: file, content: fitting, position: position))
       }
       throw .noSpace(file: operation.path)

@@ -36,7 +36,7 @@ package final class SimulatedDisk: FileSystem {
     state.withLock { $0.faults[step] = fault }
   }
 
-  /// Bytes that the disk has room for, in blocks of 4096; nil for no limit.
+  /// Bytes that the disk has space for, in blocks of 4096; nil for no limit.
   package var capacityBytes: Int? {
     get { state.withLock { $0.capacityBytes } }
     set { state.withLock { $0.capacityBytes = newValue } }
@@ -47,7 +47,7 @@ package final class SimulatedDisk: FileSystem {
   /// Steps so far.
   package var step: Int { state.withLock { $0.step } }
   package var isStopped: Bool { state.withLock { $0.isStopped } }
-  /// Planned faults, and refusals for want of room, that came to pass.
+  /// Planned faults, and refusals for want of space, that came to pass.
   package var faultsMet: [(fault: DiskFault, at: DiskOperation.Kind)] { state.withLock { $0.faultsMet } }
 
   /// Keeps the disk as it is in the middle of each step and after it, for ``takeMoments()``.

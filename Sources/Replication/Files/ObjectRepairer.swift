@@ -10,7 +10,7 @@ import ReplicatedState
 
 /// On a leader: uploads the stored files again whose objects are faulty, from its own disk, another member's, or the archive's
 /// entries.
-struct ObjectRepairing {
+struct ObjectRepairer {
   private static let askTimeout = Duration.seconds(3)
   /// One search confirms no more suspicions, which take two requests each.
   private static let suspectsInSearch = 256

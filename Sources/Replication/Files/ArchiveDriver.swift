@@ -11,7 +11,7 @@ import ReplicatedState
 import Synchronization
 
 /// The shell of ``Archiver`` and ``ArchiveHealth``, for as long as this node leads. It also opens the store for stored files.
-package final class Archiving: Sendable {
+package final class ArchiveDriver: Sendable {
   /// Calls `body` with a store, which may be closed afterwards.
   package typealias StoreFactory = @Sendable (_ body: (any ObjectStore) async throws -> Void) async throws -> Void
 
@@ -75,14 +75,14 @@ package final class Archiving: Sendable {
       await withTaskGroup { [files] tasks in
         tasks.addTask { await files.replica.remote.run(with: verifier.remote) }
         tasks.addTask {
-          var checking = ObjectChecking(verifier)
+          var checking = ObjectChecker(verifier)
           await files.repeating("check stored files") { try await checking.checkAfterInterval() }
         }
         tasks.addTask {
-          var scrubbing = ObjectScrubbing(verifier)
+          var scrubbing = ObjectScrubber(verifier)
           await files.repeating("scrub stored files") { try await scrubbing.scrubAfterInterval() }
         }
-        let evicting = Evicting(verifier)
+        let evicting = Evictor(verifier)
         await files.repeating("evict stored files") { try await evicting.evictOldest() }
       }
     }
@@ -195,10 +195,10 @@ package final class Archiving: Sendable {
     else { return }
     await withTaskGroup { [files] tasks in
       tasks.addTask {
-        var repairing = ObjectRepairing(verifier, archiver: archiver, url: url)
+        var repairing = ObjectRepairer(verifier, archiver: archiver, url: url)
         await files.repeating("repair stored files") { try await repairing.repairObjects() }
       }
-      var storing = Storing(verifier, archiver: archiver, url: url)
+      var storing = TierUploader(verifier, archiver: archiver, url: url)
       await files.repeating("store files") { try await reporting(.tiering) { try await storing.storeFiles() } }
     }
   }

@@ -5,9 +5,9 @@ import NIOCore
 import ReplicaInterface
 import ReplicatedState
 
-/// On a leader: reads every byte in object storage, as slowly and as often as ``Scrubbing`` reads the disk. The sooner damage is
+/// On a leader: reads every byte in object storage, as slowly and as often as ``DiskScrubber`` reads the disk. The sooner damage is
 /// found, the likelier the archive still has the entries to repair it.
-struct ObjectScrubbing {
+struct ObjectScrubber {
   private let files: NodeFiles
   private let verifier: ObjectVerifier
   private var nextPass: NIODeadline
@@ -30,7 +30,7 @@ struct ObjectScrubbing {
     while let file = rest.first {
       guard try await files.replica.fileView()?.leads == true else { return }
       do { try await verifier.verify(file, isPaced: true) } catch is ObjectFault {
-        // The finding is noted, and ``ObjectRepairing`` takes it up.
+        // The finding is noted, and ``ObjectRepairer`` takes it up.
       }
       rest.removeFirst()
     }

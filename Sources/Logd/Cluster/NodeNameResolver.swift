@@ -5,7 +5,7 @@ import ReplicatedState
 
 /// Determines a node's name. The data directory decides: a member is identified by name and incarnation, so under
 /// another name the node would not be a member.
-enum NodeNaming {
+enum NodeNameResolver {
   /// - Parameters:
   ///   - configured: what the settings say.
   ///   - isGiven: false: nobody chose it, it is only the host's name, which is another one in each container.

@@ -4,7 +4,7 @@ import TestSupport
 
 /// Makes a failing seed smaller: without one group of faults, clients or late events after the other, as long as the same check
 /// fails (Zeller and Hildebrandt's ddmin, 2002, in the simplest form).
-struct Shrinking {
+struct SeedShrinker {
   private let failure: WorkerReport.Failure
   private var extent: ClusterExtent
   private var runs = 0

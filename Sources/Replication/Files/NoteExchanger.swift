@@ -9,7 +9,7 @@ import ReplicaInterface
 import ReplicatedState
 
 /// Keeps the members' ``RetentionNote``s alike, ends a hold when the disks need the space, and reports holds and overdue erasure.
-struct NoteSharing {
+struct NoteExchanger {
   private static let askTimeout = Duration.seconds(3)
   /// Between rounds while a member that is there has not answered.
   private static let retryInterval = TimeAmount.seconds(1)
@@ -63,7 +63,7 @@ struct NoteSharing {
   private mutating func exchange(_ status: NodeStatus, _ members: Raft.Configuration, isStored: Bool) async throws {
     let (term, note, active) = (status.raft.role.term, status.retention.note, status.raft.followers.filter(\.isActive))
     let trigger = Trigger(
-      term: term, voters: members.voters, active: active.map(\.peer), note: note, hasSpace: status.raft.hasRoom)
+      term: term, voters: members.voters, active: active.map(\.peer), note: note, hasSpace: status.raft.hasSpace)
     guard trigger != lastTrigger || nextRound <= files.now else { return }
     (lastTrigger, nextRound) = (trigger, files.now + Self.retryInterval)
     var answers = await ask(trigger.active, note, of: members.clusterID, status)

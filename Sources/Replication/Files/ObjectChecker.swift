@@ -5,7 +5,7 @@ import ReplicaInterface
 import ReplicatedState
 
 /// On every member: finds out whether known faults are over, and whether it can still read objects at all.
-struct ObjectChecking {
+struct ObjectChecker {
   /// One round looks at no more findings, which take two requests each while they last.
   private static let findingsInRound = 64
   /// A sample has these besides the oldest file, which a lifecycle rule would reach first.

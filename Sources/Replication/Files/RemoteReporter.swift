@@ -8,7 +8,7 @@ import ReplicatedState
 
 /// Keeps a node's ``RemoteStatus``, its metrics and its file of findings current. It asks the store nothing, so a store that hangs
 /// does not stop it.
-struct RemoteReporting {
+struct RemoteReporter {
   private static let interval = Duration.seconds(1)
   /// Each line of the log reads an index. When a whole bucket is lost, the status counts the other objects.
   private static let loggedAtOnce = 64

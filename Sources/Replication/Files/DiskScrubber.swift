@@ -7,7 +7,7 @@ import ReplicaInterface
 import ReplicatedState
 
 /// Reads all segments and merged files, slowly and again and again, so that damage is repaired before a second copy has some too.
-struct Scrubbing {
+struct DiskScrubber {
   private let files: NodeFiles
   private var nextPass: NIODeadline
   private let read = Counter(label: "proglog_scrub_read_bytes_total")

@@ -8,7 +8,7 @@ import ReplicaInterface
 import ReplicatedState
 
 /// The shell of ``MergeLeader``: asks the members what they have, runs the planner, and commits what was decided.
-struct MergeLeading {
+struct MergeDriver {
   private static let askTimeout = Duration.seconds(3)
 
   private let files: NodeFiles
@@ -49,7 +49,7 @@ struct MergeLeading {
     return MergeLeader.Trigger(
       term: status.raft.role.term, configuration: status.raft.configuration?.index,
       manifestRevision: view.committed.state.manifest.revision, segmentCount: files.log.segmentCount,
-      lastMerge: lastMerge, hasSpace: status.raft.hasRoom, knowsHold: status.knowsHold,
+      lastMerge: lastMerge, hasSpace: status.raft.hasSpace, knowsHold: status.knowsHold,
       isHeld: status.retention.isHeld, erasureRequest: status.retention.requestedIndex)
   }
 

@@ -6,7 +6,7 @@ import ReplicaInterface
 import ReplicatedState
 
 /// On a leader: uploads the files that are to leave the disks, copies borrowed ones, and commits where they are.
-struct Storing {
+struct TierUploader {
   /// One entry names no more, so that eviction follows soon.
   private static let filesAtOnce = 4
   /// A file that has failed waits this long, so that it holds up no other.
@@ -37,7 +37,7 @@ struct Storing {
       let (stored, failures) = try await archiver.store(Array(next.prefix(Self.filesAtOnce)), in: folder)
       for (file, error) in failures {
         failed[file] = (error, files.now + Self.retryPause)
-        // The lender's object may be to blame, and then ``ObjectRepairing`` can help.
+        // The lender's object may be to blame, and then ``ObjectRepairer`` can help.
         if error is ObjectFault, state.manifest.stored[file] != nil { try? await verifier.verify(file) }
       }
       for file in stored {

@@ -9,7 +9,7 @@ import ReplicatedState
 /// The shell of ``TierPolicy`` on every member: removes its copies of stored files.
 ///
 /// No member knows whether its copy is the last one. So each verifies the whole object first, with its own credentials.
-struct Evicting {
+struct Evictor {
   private let files: NodeFiles
   private let verifier: ObjectVerifier
   private let evicted = Counter(label: "proglog_evicted_bytes_total")

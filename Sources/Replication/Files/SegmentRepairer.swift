@@ -8,7 +8,7 @@ import ReplicaInterface
 import Synchronization
 
 /// The shell of ``SegmentRepair`` on every member: reports damage, hands leadership over, and asks the others for what is missing.
-struct SegmentRepairing {
+struct SegmentRepairer {
   /// For one part; a member may replay a segment for it.
   private static let readTimeout = Duration.seconds(30)
   private static let askTimeout = Duration.seconds(3)
