@@ -1,3 +1,4 @@
+import CommitLog
 package import LogFormat
 import NIOCore
 import NIOPosix

@@ -1,3 +1,4 @@
+import Basics
 import CommitLog
 package import LogFormat
 import ReplicatedState

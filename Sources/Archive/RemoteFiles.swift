@@ -1,3 +1,4 @@
+import Basics
 package import CommitLog
 import LogFormat
 package import NIOCore

@@ -1,3 +1,4 @@
+import Basics
 package import CommitLog
 package import LogFormat
 import NIOCore

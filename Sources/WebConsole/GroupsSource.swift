@@ -1,3 +1,4 @@
+import Basics
 import HTTPTypes
 import ProgLogAPI
 import ProgLogClient
@@ -112,7 +113,7 @@ struct GroupsSource: Sendable {
   private func findAges(_ partitions: inout [Detail.Partition]) async throws {
     let behind = partitions.enumerated().filter { $1.lag > 0 }.sorted { $0.element.lag > $1.element.lag }
       .prefix(Self.maximumAges)
-    let times = try await behind.concurrentMap { _, entry in
+    let times = try await behind.map(width: RecordSearch.width) { _, entry in
       // The fewest bytes that still ask for a record. Markers and aborted records may come before it.
       try await self.client.fetch(
         topic: entry.topic, partition: UInt32(entry.partition), offsets: entry.latest - entry.lag..<entry.latest,

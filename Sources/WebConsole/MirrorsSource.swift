@@ -1,3 +1,4 @@
+import Basics
 import HTTPTypes
 import LogFormat
 import MirrorMessages
@@ -17,7 +18,7 @@ struct MirrorsSource: Sendable {
 
   /// Those with a topic that is not promoted yet.
   func list() async throws -> [MirrorSummary] {
-    try await Set(self.topics.list().compactMap(\.mirror)).sorted().map(Question.init).concurrentMap(self.detail)
+    try await Set(self.topics.list().compactMap(\.mirror)).sorted().map(Question.init).map(width: RecordSearch.width, self.detail)
   }
 
   @Sendable func detail(_ question: Question) async throws -> MirrorSummary {

@@ -1,3 +1,4 @@
+import Basics
 import CommitLog
 import FoundationEssentials
 import HTTPTypes
@@ -116,7 +117,7 @@ struct TopicsSource: Sendable {
     let admin = AdminClient(
       timeout: ClusterMonitor.timeout, connectionTimeout: ClusterMonitor.timeout, security: self.leader.security)
     let servers = try await self.client.servers()
-    let counts = try await servers.concurrentMap { server in
+    let counts = try await servers.map(width: RecordSearch.width) { server in
       try await admin.topics([topic], withUsage: true, at: NodeAddress(parsing: server.address)).first?.traffic
     }
     var sent: [String: Detail.Sent] = [:]
@@ -131,7 +132,7 @@ struct TopicsSource: Sendable {
   @Sendable func offsets(_ question: OffsetsQuestion) async throws -> [Offsets] {
     let ranges = try await self.client.offsets(topic: question.topic)
     let time = question.time.map { Date(timeIntervalSince1970: Double($0) / 1_000) }
-    return try await Array(ranges.enumerated()).concurrentMap { partition, range in
+    return try await Array(ranges.enumerated()).map(width: RecordSearch.width) { partition, range in
       var offsets = Offsets(earliest: range.lowerBound, latest: range.upperBound)
       guard let time else { return offsets }
       let found = try await self.client.offset(at: time, topic: question.topic, partition: partition)

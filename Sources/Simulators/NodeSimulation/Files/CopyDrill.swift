@@ -1,6 +1,7 @@
 import Archive
 import CommitLog
 import LogFormat
+import MergeSimulator
 import NIOCore
 import ReplicaInterface
 import ReplicatedState

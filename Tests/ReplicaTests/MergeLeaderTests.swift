@@ -1,0 +1,258 @@
+import NIOCore
+import Raft
+import Testing
+
+@testable import CommitLog
+@testable import LogFormat
+@testable import ReplicaInterface
+@testable import ReplicatedState
+@testable import Replication
+
+@Suite("The leader's decisions about merges") struct MergeLeaderTests {
+  private static let mebibyte: UInt64 = 1 << 20
+  private static let start = NIODeadline.uptimeNanoseconds(1_000_000_000)
+  private static let time = Timestamp(milliseconds: 1_800_000_000_000)
+  /// The first one leads.
+  private static let peers = ["a", "b", "c"].map { Peer(id: NodeID($0), incarnation: LogIncarnation(high: 1, low: 1)) }
+  private static let point = LogIndex(3)
+  private static let file = MergedFile(point: point, number: 0, retentionClass: .cluster, bytes: 100, checksum: 1)
+  private static let begin = MergeChange.begin(
+    MergeJob(
+      entries: TopicTable().neededFrom..<point, appendTimes: time...time, now: time, fileBytes: 1, maximumKeys: 1))
+
+  private var leader = MergeLeader(
+    MergeLeader.Settings(retention: RetentionPolicy(), interval: .seconds(60), segmentBytes: mebibyte, erasure: nil))
+
+  /// A cluster with a topic whose three members have ample space; 8 MiB are required.
+  private func observe(after changes: [MergeChange] = []) throws -> MergeLeader.Observation {
+    let create = TopicChange.create(
+      id: TopicID(high: 1, low: 1), name: try TopicName("t"), partitions: 1, settings: TopicSettings())
+    let entries =
+      [RecordBatch(clusterVersion: .topics), .topicChange(create, timestamp: Self.time)]
+      + changes.map { .mergeChange($0, timestamp: Self.time) }
+    var state = DerivedState()
+    for (index, entry) in zip(UInt64(1)..., entries) {
+      state.apply(entry.stamped(index: LogIndex(index), term: Term(1), baseOffset: Offset(0), appendTime: Self.time))
+    }
+    let end = LogEnd(nextIndex: LogIndex(UInt64(entries.count + 1)), nextOffset: Offset(0), lastTerm: Term(1))
+    var report = MemberReport(
+      incarnation: "", time: Self.time, freeBytes: 100 * Self.mebibyte, diskBytes: 100 * Self.mebibyte)
+    report.files.completeAt = state.manifest.generation
+    var observation = MergeLeader.Observation(
+      committed: CommittedState(state, end: end),
+      members: Raft.Configuration(
+        clusterID: "c", members: Self.peers.map { Member(peer: $0, address: "", role: .voter) }),
+      reports: Dictionary(uniqueKeysWithValues: Self.peers.map { ($0, report) }))
+    observation.retention = RetentionStatus()
+    return observation
+  }
+
+  /// - Parameter outcomes: of the members; nil: it is still merging.
+  private func observeMerge(_ outcomes: [FileReport.Outcome?]) throws -> MergeLeader.Observation {
+    var observation = try observe(after: [Self.begin])
+    for case (let peer, let outcome?) in zip(Self.peers, outcomes) {
+      observation.reports[peer]?.files.point = Self.point
+      observation.reports[peer]?.files.outcome = outcome
+    }
+    if outcomes[0] != nil { observation.lastMerge = Self.point }
+    return observation
+  }
+
+  /// Leaves out the reports that come with every round.
+  private func summary(_ actions: [MergeLeader.Action]) -> [String] {
+    actions.compactMap { action in
+      switch action {
+      case .setSpace(let space):
+        space.flatMap { $0.pressure == .short ? "short at \($0.freeBytes / Self.mebibyte)" : nil }
+      case .handOver(let peer): "hand over to \(peer.id.name)"
+      case .conclude(let change): change == .abandon ? "abandon" : "finish"
+      case .reportDisagreement: "disagreement"
+      case .plan: "plan"
+      case .commit(let entries): entries.isEmpty ? nil : "commit \(entries.count)"
+      case .reportErasure: nil
+      }
+    }
+  }
+
+  private mutating func decide(_ observation: MergeLeader.Observation, after seconds: Int64 = 0) -> [String] {
+    let actions = leader.decide(observation, at: Self.start + .seconds(seconds))
+    return summary(actions)
+  }
+
+  private mutating func request(
+    _ observation: MergeLeader.Observation, after seconds: Int64 = 0
+  ) throws -> MergeLeader.PlanRequest {
+    let requests = leader.decide(observation, at: Self.start + .seconds(seconds)).compactMap { action in
+      if case .plan(let request) = action { request } else { nil }
+    }
+    return try #require(requests.first)
+  }
+
+  private mutating func planNothing(_ observation: MergeLeader.Observation) throws {
+    let request = try request(observation)
+    let plan = MergePlanner(request.survey, request.limits, now: request.time).plan
+    try #require(plan.pause != nil)
+    _ = leader.planned(plan, request.survey, for: request, at: Self.start)
+  }
+
+  @Test(
+    "space is what a quorum has at least",
+    arguments: [
+      ([100, 100, 1], ["plan"], .ample), ([100, 10, 1], ["plan"], .low),
+      ([100, 7, 1], ["short at 7", "plan"], .short),
+      ([100, nil, 1], ["short at 1", "plan"], .short), ([100, nil, nil], [], nil),
+    ] as [([UInt64?], [String], DiskSpace.Pressure?)])
+  mutating func space(free: [UInt64?], expected: [String], pressure: DiskSpace.Pressure?) throws {
+    var observation = try observe()
+    for (peer, free) in zip(Self.peers, free) {
+      if let free {
+        observation.reports[peer]?.freeBytes = free * Self.mebibyte
+      } else {
+        observation.reports[peer] = nil
+      }
+    }
+    let actions = decide(observation)
+    #expect(actions == expected)
+    guard let pressure else { return }
+    let limits = try request(observation).limits
+    #expect(limits.pressure == pressure)
+  }
+
+  @Test(
+    "one wrong clock decides nothing", arguments: [([0, 0, 9999], 0), ([-9999, 5, 7], 5), ([9999, 1, -9999], 1)])
+  mutating func time(errors: [Int], expected: Int) throws {
+    var observation = try observe()
+    for (peer, error) in zip(Self.peers, errors) {
+      observation.reports[peer]?.time = Self.time.advanced(by: .seconds(error))
+    }
+    let time = try request(observation).time
+    #expect(time == Self.time.advanced(by: .seconds(expected)))
+  }
+
+  @Test(
+    "segments wait for the slowest reader only while there is space",
+    arguments: [(100, 2), (7, UInt64.max)] as [(UInt64, UInt64)])
+  mutating func waiting(free: UInt64, wantedFrom: UInt64) throws {
+    var observation = try observe()
+    observation.wantedFrom = [LogIndex(3), LogIndex(2)]
+    for peer in Self.peers { observation.reports[peer]?.freeBytes = free * Self.mebibyte }
+    let limits = try request(observation).limits
+    #expect(limits.wantedFrom == LogIndex(wantedFrom))
+  }
+
+  @Test(
+    "a leader that lacks files hands over to a member that has all, if there is one",
+    arguments: [([true, true], "hand over to b"), ([false, true], "hand over to c"), ([false, false], "plan")])
+  mutating func handOver(copies: [Bool], expected: String) throws {
+    var observation = try observe(after: [Self.begin, .finish(point: Self.point, [Self.file])])
+    observation.lackingFiles = [Self.file]
+    for (peer, isCopy) in zip(Self.peers, [false] + copies) where !isCopy {
+      observation.reports[peer]?.files.completeAt = nil
+    }
+    let actions = decide(observation)
+    #expect(actions == [expected])
+  }
+
+  @Test(
+    "a gap before the segments is a reason to hand over only if files should fill it",
+    arguments: [(3, "hand over to b"), (4, "plan")] as [(UInt64, String)])
+  mutating func gap(start: UInt64, expected: String) throws {
+    var observation = try observe(after: [Self.begin, .finish(point: Self.point, [Self.file])])
+    observation.startAfterGap = LogIndex(start)
+    observation.reports[Self.peers[0]]?.files.completeAt = nil
+    let actions = decide(observation)
+    #expect(actions == [expected])
+  }
+
+  @Test(
+    "a merge ends when a quorum agrees and slow members have had their time",
+    arguments: [
+      ([.made([]), .made([]), .made([])], ["finish"], ["finish"]),
+      ([.made([]), .made([]), .failed("")], ["finish"], ["finish"]),
+      ([.made([]), .made([]), nil], [], ["finish"]),
+      ([nil, .made([]), .made([])], [], []),
+      ([.made([]), .failed(""), nil], [], []),
+      ([.made([]), .made([file]), .failed("")], ["disagreement", "abandon"], ["disagreement", "abandon"]),
+    ] as [([FileReport.Outcome?], [String], [String])])
+  mutating func verdict(outcomes: [FileReport.Outcome?], atOnce: [String], later: [String]) throws {
+    let observation = try observeMerge(outcomes)
+    let actions = [decide(observation), decide(observation, after: 9), decide(observation, after: 10)]
+    #expect(actions == [atOnce, atOnce, later])
+  }
+
+  @Test("a member that accepts no entries holds up no merge, and its space does not count")
+  mutating func refusingMember() throws {
+    var (merging, idle) = (try observeMerge([.made([]), .failed(""), nil]), try observe())
+    (merging.refusing, idle.refusing) = ([Self.peers[2]], [Self.peers[2]])
+    idle.reports[Self.peers[1]]?.freeBytes = 7 * Self.mebibyte
+    let actions = [decide(merging), decide(idle)]
+    #expect(actions == [["disagreement", "abandon"], ["short at 7", "plan"]])
+  }
+
+  @Test("after an abandoned merge nothing is written for one interval")
+  mutating func caution() throws {
+    _ = decide(try observeMerge([.failed(""), .failed(""), .failed("")]))
+    let observation = try observe(after: [Self.begin, .abandon])
+    let (during, afterwards) = (try request(observation, after: 59), try request(observation, after: 60))
+    #expect(during.limits.spaceBytes == 0)
+    #expect(afterwards.limits.spaceBytes == 99 * Self.mebibyte)
+  }
+
+  @Test("nothing is decided before the hold is known, and a hold abandons the merge under way")
+  mutating func hold() throws {
+    var (merging, idle) = (try observeMerge([.made([]), .made([]), .made([])]), try observe())
+    (merging.retention, idle.retention) = (nil, nil)
+    let unknown = decide(merging) + decide(idle)
+    #expect(unknown.isEmpty)
+    var held = RetentionStatus()
+    held.isHeld = true
+    (merging.retention, idle.retention) = (held, held)
+    let (actions, limits) = (decide(merging), try request(idle).limits)
+    #expect(actions == ["abandon"])
+    #expect(limits.isHeld)
+  }
+
+  @Test("a merge of stored files waits for the leader's upload, and for no other member")
+  mutating func rewrite() throws {
+    var observation = try observeMerge([.made([Self.file]), .failed(""), .failed("")])
+    observation.rewrite = FileKeeper.Rewrite(point: Self.point, files: [Self.file])
+    let waiting = decide(observation, after: 60)
+    observation.rewrite?.folder = RemoteFolder(url: "s3://b", name: "c")
+    let uploaded = decide(observation, after: 60)
+    #expect(waiting.isEmpty && uploaded == ["commit 2"])
+  }
+
+  @Test("a leader without an archive hands over to a member that has one")
+  mutating func withoutArchive() throws {
+    var observation = try observe(after: [Self.begin, .finish(point: Self.point, [Self.file])])
+    observation.lacksArchive = true
+    for peer in Self.peers.prefix(2) { observation.reports[peer]?.files.completeAt = nil }
+    let actions = decide(observation)
+    #expect(actions == ["hand over to c"])
+  }
+
+  @Test("an empty plan is not made again until the log changes or the node has stepped down")
+  mutating func idling() throws {
+    let observation = try observe()
+    try planNothing(observation)
+    let (same, changed) = (decide(observation, after: 60), decide(try observe(after: [.endSegment]), after: 60))
+    #expect(same.isEmpty)
+    #expect(changed == ["plan"])
+    let hasReported = [leader.stepDown(), leader.stepDown()]
+    #expect(hasReported == [true, false])
+    let again = decide(observation)
+    #expect(again == ["plan"])
+  }
+
+  @Test(
+    "the next round comes soon while a member is missing or space is short",
+    arguments: [(3, 100, 60), (2, 100, 1), (3, 7, 1)] as [(Int, UInt64, Int64)])
+  mutating func nextRound(answering: Int, free: UInt64, seconds: Int64) throws {
+    var observation = try observe()
+    for peer in Self.peers { observation.reports[peer]?.freeBytes = free * Self.mebibyte }
+    for peer in Self.peers.dropFirst(answering) { observation.reports[peer] = nil }
+    try planNothing(observation)
+    let next = leader.nextRound
+    #expect(next == Self.start + .seconds(seconds))
+  }
+}
