@@ -29,6 +29,15 @@ package struct Rights: Sendable {
     var isEmpty: Bool { added.isEmpty && removed.isEmpty && quotas.isEmpty }
   }
 
+  /// How far a move has come.
+  struct Stage {
+    var closed: [String] = []
+    /// Their ACLs are no longer followed, because the source may close them to its clients.
+    var promoted: [String] = []
+    /// This cluster's ACLs, which matter only after a promotion.
+    var here: Set<ACL> = []
+  }
+
   var acls: Set<ACL> = []
   var quotas = Quotas()
   /// Those of a source that cannot be stored here, each with the reason.
@@ -57,20 +66,39 @@ package struct Rights: Sendable {
     }
   }
 
+  /// Those of a source's ACLs that leave the promoted topics alone.
+  ///
+  /// A denial that covers a promoted topic is narrowed to the remaining topics, and to the names that the other ACLs allow.
+  func followed(at stage: Stage) -> Rights {
+    let shared = acls.filter { $0.isAbout(anyOf: stage.promoted) }
+    let rest = acls.subtracting(shared)
+    let narrowed = shared.subtracting(stage.here).filter { $0.permission == .deny && $0.isBroad }.flatMap { denial in
+      denial.literals(for: stage.closed) + rest.filter(denial.restricts).map { denial.on($0.name, $0.patternType) }
+    }
+    return Rights(acls: rest.union(narrowed))
+  }
+
   /// The changes that follow a source, which has these rights now.
   ///
   /// Only what was seen at the source is ever removed, because the cluster may have rights of its own.
-  /// - Parameters:
-  ///   - before: the source's rights when they were last copied.
-  ///   - promoted: topics whose ACLs are no longer followed, because the source may close them to its clients.
-  func changes(since before: Rights, promoted: [String] = []) -> Changes {
-    func followed(_ acls: Set<ACL>, first: ACL.Permission) -> [ACL] {
-      let acls = acls.filter { !$0.isAbout(anyOf: promoted) }.sorted()
+  /// - Parameter before: the source's rights as they were last followed.
+  func changes(since before: Rights, at stage: Stage = Stage()) -> Changes {
+    func ordered(_ acls: Set<ACL>, first: ACL.Permission) -> [ACL] {
+      let acls = acls.sorted()
       return acls.filter { $0.permission == first } + acls.filter { $0.permission != first }
     }
-    var changes = Changes(
-      added: followed(acls.subtracting(before.acls), first: .deny),
-      removed: followed(before.acls.subtracting(acls), first: .allow))
+    let wanted = followed(at: stage).acls
+    var added = wanted.subtracting(before.acls)
+    var removed = before.acls.subtracting(wanted).filter { !$0.isAbout(anyOf: stage.promoted) }
+    if !stage.promoted.isEmpty {
+      // A denial that the start has left out comes with the first topic or permission that needs it.
+      let missing = wanted.subtracting(stage.here).subtracting(added).filter { $0.permission == .deny }
+      added.formUnion(missing.filter { $0.isAbout(anyOf: stage.closed) || added.contains(where: $0.restricts) })
+      // A revoked permission that stays for the sake of a promoted topic keeps its exceptions.
+      let kept = stage.here.subtracting(acls).filter { $0.isBroad && $0.isAbout(anyOf: stage.promoted) }
+      removed = removed.filter { !kept.contains(where: $0.restricts) }
+    }
+    var changes = Changes(added: ordered(added, first: .deny), removed: ordered(removed, first: .allow))
     for quota in Set(quotas.keys).union(before.quotas.keys) where quotas[quota] != before.quotas[quota] {
       changes.quotas.updateValue(quotas[quota], forKey: quota)
     }
@@ -80,17 +108,23 @@ package struct Rights: Sendable {
   /// The ACLs that a copier adds when it starts.
   ///
   /// After a promotion, one that is missing here may have been revoked here. So only those of the remaining topics are added.
-  func firstChanges(closed: [String], promoted: [String]) -> Changes {
-    let wanted = promoted.isEmpty ? acls : acls.filter { $0.isAbout(anyOf: closed) }
-    return Rights(acls: wanted).changes(since: Rights(), promoted: promoted)
+  func firstChanges(at stage: Stage) -> Changes {
+    let skipped: Set<ACL> =
+      stage.promoted.isEmpty ? [] : followed(at: stage).acls.filter { !$0.isAbout(anyOf: stage.closed) }
+    return Rights(acls: acls).changes(since: Rights(acls: skipped), at: stage)
   }
 
   /// How the rights here differ from these, which are the source's, as far as clients of the topics are concerned.
   func differences(from here: Rights, for topics: [String]) -> [String] {
     let principals = Set(acls.map(\.principal))
-    let missing = acls.subtracting(here.acls).filter { $0.resourceType != .topic || $0.isAbout(anyOf: topics) }
-    let surplus = here.acls.subtracting(acls).filter {
-      $0.resourceType == .topic ? $0.isAbout(anyOf: topics) : principals.contains($0.principal)
+    let absent = acls.subtracting(here.acls).filter { $0.resourceType != .topic || $0.isAbout(anyOf: topics) }
+    // For these topics, a narrowed denial is as good as the whole.
+    let denials = acls.filter { $0.permission == .deny && $0.resourceType == .topic && $0.isBroad }
+    let missing = absent.filter { !denials.contains($0) || !here.acls.isSuperset(of: $0.literals(for: topics)) }
+    let surplus = here.acls.subtracting(acls).filter { acl in
+      guard acl.resourceType == .topic else { return principals.contains(acl.principal) }
+      return acl.isAbout(anyOf: topics)
+        && !denials.contains { $0.includes(acl) && $0.on(acl.name, acl.patternType) == acl }
     }
     return missing.sorted().map { "the ACL '\($0)' is only at the source" }
       + surplus.sorted().map { "the ACL '\($0)' is only here" }
@@ -109,5 +143,36 @@ extension ACL {
 
   fileprivate func isAbout(anyOf topics: [String]) -> Bool {
     resourceType == .topic && topics.contains { covers(ExactText($0)) }
+  }
+
+  private var isWildcard: Bool { patternType == .literal && name == Self.wildcard }
+
+  /// Whether it covers more than one name.
+  fileprivate var isBroad: Bool { patternType == .prefixed || isWildcard }
+
+  /// Whether it covers every name that `other` covers.
+  fileprivate func includes(_ other: ACL) -> Bool {
+    isWildcard || !other.isWildcard && (isBroad || !other.isBroad) && covers(other.name)
+  }
+
+  /// Whether this is a denial that may take away some of what `other` allows, whatever their hosts and operations.
+  fileprivate func restricts(_ other: ACL) -> Bool {
+    guard permission == .deny, other.permission == .allow, resourceType == other.resourceType else { return false }
+    return (principal == other.principal || principal == Self.everybody || other.principal == Self.everybody)
+      && (includes(other) || other.includes(self))
+  }
+
+  private static let everybody = ExactText(userPrefix + wildcard.text)
+
+  /// A literal copy for each of the topics that it covers.
+  fileprivate func literals(for topics: [String]) -> [ACL] {
+    topics.map { ExactText($0) }.filter(covers).map { on($0, .literal) }
+  }
+
+  fileprivate func on(_ name: ExactText, _ patternType: PatternType) -> ACL {
+    var copy = self
+    copy.name = name
+    copy.patternType = patternType
+    return copy
   }
 }

@@ -23,44 +23,48 @@ actor RightsSync {
     let now = link.options.clock()
     guard link.options.copiesACLs, lastTime.map({ $0.advanced(by: Self.interval) <= now }) ?? true else { return [] }
     lastTime = now
-    var (lines, problems) = ([String](), [String]())
-    for part in ["ACLs", "quotas"] {
-      do {
-        let view = try await link.target.view(withOffsets: false)
-        let closed = view.topics.filter { !$0.isPromoted }.map(\.name)
-        let promoted = view.topics.filter(\.isPromoted).map(\.name) + link.progress.deletedTopics(seeing: view)
-        guard promoted.isEmpty || !closed.isEmpty else {
-          tell(["ACLs and quotas are not copied, because all topics are promoted"])
-          // If another topic arrives, the source's changes until then are not made up for.
-          copied = (nil, nil)
-          break
-        }
-        lines +=
-          try await part == "ACLs"
-          ? syncACLs(closed: closed, promoted: promoted) : syncQuotas(hasPromoted: !promoted.isEmpty)
-      } catch {
-        try Task.checkCancellation()
-        problems.append("the \(part) are not copied: \(error)")
-      }
+    problems = []
+    guard let view = try await attempt("ACLs and quotas", { try await link.target.view(withOffsets: false) }) else {
+      return []
     }
-    self.problems = problems
-    return lines
+    let closed = view.topics.filter { !$0.isPromoted }.map(\.name)
+    let promoted = view.topics.filter(\.isPromoted).map(\.name) + link.progress.deletedTopics(seeing: view)
+    guard promoted.isEmpty || !closed.isEmpty else {
+      tell(["ACLs and quotas are not copied, because all topics are promoted"])
+      // If another topic arrives, the source's changes until then are not made up for.
+      copied = (nil, nil)
+      return []
+    }
+    let acls = try await attempt("ACLs") { try await syncACLs(closed: closed, promoted: promoted) }
+    let quotas = try await attempt("quotas") { try await syncQuotas(hasPromoted: !promoted.isEmpty) }
+    return (acls ?? []) + (quotas ?? [])
+  }
+
+  /// - Returns: nil after a failure, which is kept as a problem.
+  private func attempt<Value: Sendable>(_ subject: String, _ body: () async throws -> Value) async throws -> Value? {
+    do { return try await body() } catch {
+      try Task.checkCancellation()
+      problems.append("the \(subject) are not copied: \(error)")
+      return nil
+    }
   }
 
   private func syncACLs(closed: [String], promoted: [String]) async throws -> [String] {
     let source = Rights(source: try await link.source.acls(), [])
     tell(source.omitted)
+    var stage = Rights.Stage(closed: closed, promoted: promoted)
+    if !promoted.isEmpty { stage.here = try await link.target.acls() ?? copied.acls ?? [] }
     guard let before = copied.acls else {
-      let changes = source.firstChanges(closed: closed, promoted: promoted)
+      let changes = source.firstChanges(at: stage)
       try await link.target.change(changes)
       let differences = source.differences(from: Rights(acls: try await link.target.acls() ?? []), for: closed)
       tell(differences.map { "\($0): unless that is intended, use 'logctl acl add' or 'logctl acl remove'" })
-      copied.acls = source.acls
+      copied.acls = source.followed(at: stage).acls
       return ["copied \(changes.added.count) ACL\(changes.added.count == 1 ? "" : "s")"]
     }
-    let changes = source.changes(since: Rights(acls: before), promoted: promoted)
+    let changes = source.changes(since: Rights(acls: before), at: stage)
     if !changes.isEmpty { try await link.target.change(changes) }
-    copied.acls = source.acls
+    copied.acls = source.followed(at: stage).acls
     return changes.added.map { "added the ACL '\($0)'" } + changes.removed.map { "removed the ACL '\($0)'" }
   }
 

@@ -161,6 +161,73 @@ import Testing
     #expect(try await promote(world.link(copiesACLs: true)).contains("is only at the source"))
   }
 
+  /// Promotes `orders` and leaves `orders-eu` closed.
+  /// - Returns: a copier's round, from the source's ACLs to those here.
+  private func promoteInPart() async throws -> ([ACL]) async throws -> Set<ACL> {
+    _ = try await promote()
+    await add("orders-eu", id: 2)
+    try await copy(world.link())
+    let sync = RightsSync(world.link(copiesACLs: true))
+    return { acls in
+      await world.perform { $0.sourceACLs = acls }
+      world.clock.advance(by: 60_000)
+      _ = try await sync.sync()
+      return await world.rights.acls
+    }
+  }
+
+  private static func deny(_ name: String, _ pattern: ACL.PatternType = .literal) -> ACL {
+    ACL(.deny, principal: "User:fay", .read, on: .topic, name, pattern)
+  }
+
+  private static func allow(_ name: String, _ pattern: ACL.PatternType = .literal) -> ACL {
+    ACL(.allow, principal: "User:*", .read, on: .topic, name, pattern)
+  }
+
+  @Test(arguments: [deny("ord", .prefixed), deny("*")], [false, true])
+  func `A denial that covers a promoted topic still protects the others`(denial: ACL, isRunning: Bool) async throws {
+    let next = try await promoteInPart()
+    let open = Self.allow("orders-eu")
+    if isRunning { #expect(try await next([]) == []) }
+    #expect(try await next([open, denial]) == [open, Self.deny("orders-eu")])
+    #expect(try await next([open]) == [open])
+    _ = try await next([open, denial])
+    await add("orders-us", id: 3)
+    try await copy(world.link())
+    let all: Set = [open, Self.deny("orders-eu"), Self.deny("orders-us")]
+    #expect(try await next([open, denial]) == all)
+    #expect(try await promote(world.link(copiesACLs: true)).hasSuffix("are those of the source"))
+    #expect(try await next([]) == all)
+  }
+
+  @Test func `A permission brings its denials, also for names that are not copied`() async throws {
+    let next = try await promoteInPart()
+    let open = Self.allow("orders-", .prefixed)
+    let source = [open, Self.deny("ord", .prefixed), Self.deny("orders-secret"), Self.deny("pay")]
+    let first: Set = [open, Self.deny("orders-", .prefixed), Self.deny("orders-eu"), Self.deny("orders-secret")]
+    #expect(try await next(source) == first)
+    #expect(try await next(source + [Self.allow("pay")]) == first.union([Self.allow("pay"), Self.deny("pay")]))
+    #expect(try await promote(world.link(copiesACLs: true)).hasSuffix("are those of the source"))
+  }
+
+  @Test func `A permission that stays for a promoted topic keeps its exceptions`() async throws {
+    let next = try await promoteInPart()
+    let both = [Self.allow("*"), Self.deny("orders-eu")]
+    await world.perform { $0.rights.acls = Set(both) }
+    #expect(try await next(both) == Set(both))
+    #expect(try await next([]) == Set(both))
+    #expect(try await promote(world.link(copiesACLs: true)).contains("is only here"))
+  }
+
+  @Test func `A denial that is here as a whole is not narrowed, and one that is missing for a topic is named`() {
+    let source = Rights(acls: [Self.deny("*")])
+    #expect(source.firstChanges(at: .init(closed: ["a"], promoted: ["b"], here: source.acls)).isEmpty)
+    #expect(
+      source.differences(from: Rights(acls: [Self.deny("a")]), for: ["a", "b"]) == [
+        "the ACL '\(Self.deny("*"))' is only at the source"
+      ])
+  }
+
   @Test(arguments: [("sales", true), ("orders-old", false)])
   func `A renamed topic keeps the denial of its prefix`(name: String, needsOwnACL: Bool) async throws {
     let denial = ACL(.deny, principal: "User:fay", .read, on: .topic, "ord", .prefixed)
