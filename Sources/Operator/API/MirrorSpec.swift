@@ -66,11 +66,6 @@ struct MirrorSpec: Sendable, Hashable {
     }
   }
 
-  /// Whether the copier would copy a topic of the source to this name.
-  func selects(_ topic: String) -> Bool {
-    renames.values.contains(topic) || renames[topic] == nil && (try? Regex(topics).wholeMatch(in: topic)) != nil
-  }
-
   private static func isServer(_ text: String) -> Bool {
     HostPort(text) != nil && !text.contains { $0 == "," || $0.isWhitespace }
   }

@@ -43,9 +43,9 @@ struct MirrorHealth: Error, Hashable {
     }
   }
 
-  /// Whether a ProgLogMirror selects the topic, and its copier has not shown yet that the source lacks it.
-  static func mayYetCreate(_ topic: String, _ mirror: KubernetesObject) -> Bool {
-    guard !mirror.isBeingDeleted, (try? MirrorSpec(of: mirror))?.selects(topic) == true else { return false }
+  /// Whether a ProgLogMirror's copier has yet to show which of the selected topics the source lacks.
+  static func mayYetCreateTopics(_ mirror: KubernetesObject) -> Bool {
+    guard !mirror.isBeingDeleted else { return false }
     guard mirror.status["observedGeneration"]?.integer == mirror.generation else { return true }
     let topics = mirror.status["topics"]?.integer ?? 0
     if topics > 0, mirror.status["promotedTopics"]?.integer == topics { return false }

@@ -107,10 +107,11 @@ struct TopicPlan {
       let topics = Dictionary(list.map { ($0.name, $0) }) { one, _ in one }
       let claims = Self.claims(requests, topics)
       let present = Set(requests.map(\.key))
+      let mirrors = input.mirrors.map(MirrorSelection.init)
       for request in requests {
         let verdict: Verdict
         do throws(TeamRefusal) {
-          verdict = try Self.verdict(on: request, topics, claims, present: present, input)
+          verdict = try Self.verdict(on: request, topics, claims, present: present, mirrors, input)
         } catch { verdict = .refused(error) }
         verdicts[request.key] = verdict
         if Self.hasLostTopic(request, topics, input) { losses.insert(request.key) }
@@ -180,7 +181,7 @@ struct TopicPlan {
 
   private static func verdict(
     on request: Request, _ topics: [String: TopicDescription], _ claims: [String: ObjectKey], present: Set<ObjectKey>,
-    _ input: Input
+    _ mirrors: [MirrorSelection], _ input: Input
   ) throws(TeamRefusal) -> Verdict {
     let spec = try request.spec.get()
     if let other = claims[spec.topic], other != request.key {
@@ -195,7 +196,7 @@ struct TopicPlan {
     let isPaused = request.resource.isPaused
     func making(_ change: Change) -> Verdict { isPaused ? .held(change) : .changing(change) }
     guard let topic = topics[spec.topic] else {
-      try checkCreation(of: spec.topic, for: request.resource, input)
+      try checkCreation(of: spec.topic, for: request.resource, mirrors, input)
       return making(.create(spec, owner: owner))
     }
     if let mirror = topic.mirror {
@@ -246,8 +247,9 @@ struct TopicPlan {
   }
 
   /// An empty topic must not take the name of one that can come back, or that a mirror is about to bring.
-  private static func checkCreation(of name: String, for resource: KubernetesObject, _ input: Input) throws(TeamRefusal)
-  {
+  private static func checkCreation(
+    of name: String, for resource: KubernetesObject, _ mirrors: [MirrorSelection], _ input: Input
+  ) throws(TeamRefusal) {
     if TeamStatus.describes(topic: name, resource),
       let topic = input.deleted.first(where: { $0.id == resource.status["id"]?.string })
     {
@@ -258,7 +260,7 @@ struct TopicPlan {
           + "\(id)\(topic.name == name ? "" : " --as \(name)")'. After that time, or after 'logctl topics delete \(id) --purge', an "
           + "empty one is created")
     }
-    if let mirror = input.mirrors.first(where: { MirrorHealth.mayYetCreate(name, $0) }) {
+    if let mirror = mirrors.first(where: { $0.mayYetCreate(name) })?.mirror {
       throw TeamRefusal(
         .awaitingMirror,
         "ProgLogMirror \(mirror.name) selects topic '\(name)': it is created once that mirror is Ready and has not found it at its source"

@@ -76,7 +76,7 @@ import Testing
     let mirror = KubernetesObject([
       "metadata": ["name": "shop", "generation": 1], "spec": MirrorLab.spec, "status": status,
     ])
-    #expect(MirrorHealth.mayYetCreate(topic, mirror) == waits)
+    #expect(MirrorSelection(mirror).mayYetCreate(topic) == waits)
   }
 
   @Test("people's texts reach the copier as they are")
