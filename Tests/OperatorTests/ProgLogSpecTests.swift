@@ -311,6 +311,7 @@ import Testing
     "what is no quantity is none",
     // The last three fit 64 bits without a sign only.
     arguments: [
+      "1.2.3", "1..2", "1\u{301}", "1\u{301}Gi",
       "", "m", "1.", ".5", "1e3x", "-1", "1gi", "99999999999999Pi", "0.0001", "10Pi", "10000000000000000", "15000T",
     ])
   func notQuantities(text: String) { #expect(Quantity(text) == nil) }

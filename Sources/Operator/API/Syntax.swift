@@ -132,14 +132,17 @@ struct Quantity: Sendable, Hashable, Comparable {
 
   /// Nil for what is no quantity, is negative, finer than a thousandth, or above 9 Pi or so.
   init?(_ text: String) {
-    let digits = text.prefix { $0.isASCII && ($0.isNumber || $0 == ".") }
-    let parts = digits.split(separator: ".", omittingEmptySubsequences: false)
-    guard (1...2).contains(parts.count), parts.allSatisfy({ !$0.isEmpty }),
-      let scale = Self.scales[text.dropFirst(digits.count)]
+    func isDigit(_ byte: UInt8) -> Bool { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(byte) }
+    let whole = text.utf8.prefix(while: isDigit)
+    let rest = text.utf8[whole.endIndex...]
+    let hasPoint = rest.first == UInt8(ascii: ".")
+    let fraction = rest.dropFirst(hasPoint ? 1 : 0).prefix(while: isDigit)
+    guard !whole.isEmpty, hasPoint != fraction.isEmpty, let scale = Self.scales[String(text[fraction.endIndex...])]
     else { return nil }
     // 1.5Gi = 15 × 2^30 × 1000 / 10: multiply first, and insist on no remainder.
-    let fraction = parts.count == 2 ? parts[1] : ""
-    guard fraction.count <= 9, let number = Int64(parts[0] + fraction) else { return nil }
+    guard fraction.count <= 9, let number = Int64(String(Substring(whole)) + String(Substring(fraction))) else {
+      return nil
+    }
     let divisor = fraction.reduce(Int64(1)) { product, _ in product * 10 }
     let (high, low) = number.multipliedFullWidth(by: scale)
     guard high >= 0, high < divisor else { return nil }
@@ -163,7 +166,7 @@ struct Quantity: Sendable, Hashable, Comparable {
   static func < (left: Quantity, right: Quantity) -> Bool { left.thousandths < right.thousandths }
 
   /// In thousandths, by suffix.
-  private static let scales: [Substring: Int64] = [
+  private static let scales: [String: Int64] = [
     "m": 1, "": 1000, "k": 1_000_000, "M": 1_000_000_000, "G": 1_000_000_000_000, "T": 1_000_000_000_000_000,
     "P": 1_000_000_000_000_000_000, "Ki": 1000 << 10, "Mi": 1000 << 20, "Gi": 1000 << 30, "Ti": 1000 << 40,
     "Pi": 1000 << 50,

@@ -32,12 +32,13 @@ struct Observation: Sendable, Hashable {
 
   /// In the ProgLog's namespace. What somebody gives its labels in another one is none of it.
   func all(_ type: ResourceType) -> [KubernetesObject] {
-    objects.filter { $0.key.type == type && $0.key.namespace == nil }.values.sorted { $0.name < $1.name }
+    objects.compactMap { $0.type == type && $0.namespace == nil ? (name: $1.name, object: $1) : nil }
+      .sorted { $0.name < $1.name }.map(\.object)
   }
 
   /// The resources of one type that teams have created for the log, in any namespace, oldest first.
   func ofTeams(_ type: ResourceType) -> [KubernetesObject] {
-    objects.filter { $0.key.type == type }.values.sorted(by: KubernetesObject.isOlder)
+    objects.compactMap { $0.type == type ? $1 : nil }.sorted(by: KubernetesObject.isOlder)
   }
 
   var statefulSet: KubernetesObject? { self[.statefulSet, Names.statefulSet(resource.name)] }

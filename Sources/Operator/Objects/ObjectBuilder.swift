@@ -2,7 +2,7 @@ import KubernetesClient
 
 /// Makes the objects that a ProgLog asks for; one extension per object. Pure: the same resource
 /// and inputs give the same objects.
-struct ObjectBuilder {
+struct ObjectBuilder: Equatable {
   let identity: Identity
   var spec: ProgLogSpec
   let defaults: OperatorDefaults
@@ -51,7 +51,7 @@ struct ObjectBuilder {
 
 extension ObjectBuilder {
   /// The inputs to the objects besides the spec: observations, and the planner's conclusions from them.
-  struct Inputs {
+  struct Inputs: Equatable {
     var capabilities = Capabilities()
     /// The TLS mode that the servers run with, which may lag behind the spec.
     var tlsMode = ProgLogSpec.TLS.Mode.disabled
@@ -91,7 +91,13 @@ extension ObjectBuilder {
     var isTemplateKept = false
     /// The settings for a server that is recreated while the template is kept: an older image may not know the newest
     /// settings.
-    var settingsInForce: (text: String, version: String?)?
+    var settingsInForce: Settings?
+  }
+
+  /// The servers' configuration file, and the version of the settings in it.
+  struct Settings: Equatable {
+    var text: String
+    var version: String?
   }
 }
 

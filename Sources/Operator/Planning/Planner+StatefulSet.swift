@@ -4,9 +4,9 @@ import ProgLogClient
 /// The StatefulSet: its template, and how many pods it has.
 extension Planner {
   /// The step that makes the StatefulSet what it should be.
-  func statefulSet(_ situation: Situation) -> [Step] {
+  func statefulSet(_ situation: Situation, desired: DesiredObject? = nil) -> [Step] {
     let (count, reason, because) = replicas(situation)
-    let desired = situation.builder.statefulSet(existing: situation.statefulSet, replicas: count)
+    let desired = desired ?? situation.builder.statefulSet(existing: situation.statefulSet, replicas: count)
     guard var step = apply(desired, situation.observation) else { return [] }
     if let current = situation.currentReplicas, current != count, case .change = step.action {
       step.reason = reason

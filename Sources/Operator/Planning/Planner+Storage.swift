@@ -12,7 +12,7 @@ extension Planner {
         return nil
       }
       let replacement = whyReplaced(claim, ordinal, situation)
-      let desired = builder.claim(of: claim, isReplaced: replacement != nil)
+      var desired: DesiredObject { builder.claim(of: claim, isReplaced: replacement != nil) }
       let reference = ObjectReference(type: .persistentVolumeClaim, name: name)
       if (replacement != nil) != claim.isToBeReplaced {
         return Step(

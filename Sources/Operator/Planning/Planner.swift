@@ -48,8 +48,10 @@ struct Planner: Sendable {
   }
 
   /// Volumes, the StatefulSet, members and restarts: all that can cost a log its records.
-  func servers(_ situation: Situation) -> [Step] {
-    var steps = volumeTrial(situation) + claimsWithoutClass(situation) + claims(situation) + statefulSet(situation)
+  /// - Parameter desired: the StatefulSet as it should be, if the caller has built it already.
+  func servers(_ situation: Situation, desired: DesiredObject? = nil) -> [Step] {
+    var steps = volumeTrial(situation) + claimsWithoutClass(situation) + claims(situation)
+    steps += statefulSet(situation, desired: desired)
     let unsettled = steps.filter { $0.object.type == .statefulSet }
     let isTemplateSettled = unsettled.isEmpty
     // A template that is refused is not waited for: what is down gets the one before.
@@ -75,9 +77,13 @@ struct Planner: Sendable {
 
   /// - Throws: `InvalidSpec`.
   func situation(_ observation: Observation) throws(InvalidSpec) -> Situation {
+    try situation(observation, spec: ProgLogSpec(of: observation.resource))
+  }
+
+  /// - Parameter spec: that of the observed ProgLog.
+  func situation(_ observation: Observation, spec: ProgLogSpec) throws(InvalidSpec) -> Situation {
     let cluster = ClusterState(observation.answers)
-    var builder = ObjectBuilder(
-      identity: observation.identity, spec: try ProgLogSpec(of: observation.resource), defaults: defaults)
+    var builder = ObjectBuilder(identity: observation.identity, spec: spec, defaults: defaults)
     try Self.checkRemoteRecords(builder.spec, status: observation.resource.status)
     builder.inputs.capabilities = observation.capabilities
     builder.inputs.tlsMode = Self.tlsMode(builder.spec, observation)
@@ -116,11 +122,11 @@ struct Planner: Sendable {
     return Situation(builder: builder, observation: observation, cluster: cluster, accessFault: access.fault)
   }
 
-  private static func settingsInForce(_ name: String, _ observation: Observation) -> (text: String, version: String?)? {
+  private static func settingsInForce(_ name: String, _ observation: Observation) -> ObjectBuilder.Settings? {
     guard let configMap = observation[.configMap, Names.configMap(name)],
       let text = configMap.content[path: "data", Names.configurationFile]?.string
     else { return nil }
-    return (text, configMap.annotations[Names.settingsVersionAnnotation])
+    return ObjectBuilder.Settings(text: text, version: configMap.annotations[Names.settingsVersionAnnotation])
   }
 
   /// The rules of the ConfigMap that the spec names. As long as they are not there or cannot be used, those in force stay.

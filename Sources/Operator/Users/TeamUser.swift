@@ -61,7 +61,7 @@ extension TopicRule {
 }
 
 /// The ProgLogUsers that name a log: whom it lets in, and why not the others.
-struct TeamUsers {
+struct TeamUsers: Equatable {
   private(set) var accepted: [TeamUser] = []
   private(set) var refused: [ObjectKey: TeamRefusal] = [:]
 

@@ -15,6 +15,8 @@ struct TraceOperator {
   private(set) var isServing = true
   private var sighting: LeaseSighting?
   private let refusals = Refusals()
+  private let readSpec = TraceSpecReader()
+  private let build = TraceMemo<StatefulSetInputs, DesiredObject>(\.desired)
   /// Which moment each cache shows, and what version of its objects.
   private var shown: [ResourceType: (moment: Int64, version: Int64)] = [:]
   /// The steps that the last pass left to do.
@@ -209,8 +211,11 @@ struct TraceOperator {
   }
 
   private func plan(_ observation: Observation) -> ([Step], Situation)? {
-    guard let situation = try? planner.situation(observation) else { return nil }
-    let steps = planner.heldBackByRefusals(planner.servers(situation), observation)
+    guard let spec = readSpec(observation.resource), let situation = try? planner.situation(observation, spec: spec)
+    else { return nil }
+    let inputs = StatefulSetInputs(
+      replicas: planner.replicas(situation).count, existing: situation.statefulSet, builder: situation.builder)
+    let steps = planner.heldBackByRefusals(planner.servers(situation, desired: build(inputs)), observation)
     return (observation.resource.isPaused ? [] : mistake?.spoil(steps, situation) ?? steps, situation)
   }
 

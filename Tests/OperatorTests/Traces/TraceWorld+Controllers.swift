@@ -30,7 +30,7 @@ extension TraceWorld {
 
   private mutating func runStatefulSet(_ set: KubernetesObject) {
     let template = set.spec["template"] ?? [:]
-    let revision = "\(set.name)-\(Fingerprint(template).text.prefix(10))"
+    let revision = "\(set.name)-\(templateHash(template))"
     let replicas = Int(set.spec["replicas"]?.integer ?? 0)
     put(
       .statefulSet, set.name,
@@ -51,8 +51,8 @@ extension TraceWorld {
 
   private mutating func make(_ ordinal: Int, of set: KubernetesObject, _ template: JSONValue, _ revision: String) {
     let name = Names.pod(set.name, ordinal)
-    let owner: JSONValue = [["kind": "StatefulSet", "uid": .string(set.uid), "controller": true]]
     guard self[.pod, name] == nil else { return }
+    let owner: JSONValue = [["kind": "StatefulSet", "uid": .string(set.uid), "controller": true]]
     let claim = Names.claim(set.name, ordinal)
     if self[.persistentVolumeClaim, claim] == nil, let first = set.spec["volumeClaimTemplates"]?.array?.first {
       let pending = first.setting("status", ["phase": "Pending"])
@@ -99,7 +99,7 @@ extension TraceWorld {
   /// Updates a running pod's status as its kubelet would.
   private mutating func report(_ pod: KubernetesObject, isUp: Bool, isReady: Bool) {
     guard pod.status["phase"]?.string == "Running" else { return }
-    let state: JSONValue = isUp ? ["running": [:]] : ["waiting": ["reason": "CrashLoopBackOff"]]
+    var state: JSONValue { isUp ? ["running": [:]] : ["waiting": ["reason": "CrashLoopBackOff"]] }
     let wasUp = pod.status["containerStatuses"].map { $0.array?.first?[path: "state", "running"] != nil }
     if wasUp != isUp { edit(.pod, pod.name) { $0["status"]?["containerStatuses"] = [["state": state]] } }
     guard isReady != pod.isReady || pod.condition("Ready") == nil else { return }

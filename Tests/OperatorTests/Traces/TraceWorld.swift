@@ -98,6 +98,8 @@ struct TraceWorld {
   var violations: [String] = []
   var transcript: [String] = []
   let isVerbose: Bool
+  let templateHash = TraceMemo { (template: JSONValue) in String(Fingerprint(template).text.prefix(10)) }
+  private let readSpec = TraceSpecReader()
 
   init(seed: UInt64, isVerbose: Bool = false) {
     random = SeededGenerator(seed: seed)
@@ -130,8 +132,8 @@ struct TraceWorld {
 
   var progLog: KubernetesObject { self[.progLog, Self.name] ?? KubernetesObject([:]) }
   var statefulSet: KubernetesObject? { self[.statefulSet, Self.name] }
-  var pods: [KubernetesObject] { (objects[.pod] ?? [:]).values.sorted { $0.name < $1.name } }
-  var spec: ProgLogSpec { (try? ProgLogSpec(of: progLog)) ?? ProgLogSpec() }
+  var pods: [KubernetesObject] { (objects[.pod] ?? [:]).sorted { $0.key < $1.key }.map(\.value) }
+  var spec: ProgLogSpec { readSpec(progLog) ?? ProgLogSpec() }
 
   /// - Parameter name: `NAMESPACE/NAME` for the resources of teams.
   @discardableResult
