@@ -82,11 +82,17 @@ let serverTargets: [Target.Dependency] = [
 
 /// The modules that the harnesses of each folder of Fuzzing/ decode with.
 let fuzzers: [(folder: String, dependencies: [Target.Dependency])] = [
-  ("CommitLog", ["CommitLog", "Compression", "RecordCompression", nioCore]),
-  ("Archive", ["Archive", "CommitLog", nioCore]),
+  ("CommitLog", ["CommitLog", "Compression", "LogFormat", "RecordCompression", "ReplicatedState", nioCore]),
+  ("Archive", ["Archive", "LogFormat", "ReplicatedState", "S3", nioCore]),
   ("KafkaProtocol", ["KafkaProtocol", nioCore]),
   ("RPCServer", ["Compression", "RPCServer", nioCore, nioEmbedded, nioHTTP2, nioHPACK, logging]),
-  ("Logd", ["Basics", "CommitLog", "Raft", "ProgLogAPI", "Telemetry", nioCore, swiftProtobuf] + serverTargets),
+  (
+    "Logd",
+    [
+      "Basics", "GroupProtocols", "KafkaProtocol", "LogFormat", "ProgLogAPI", "Raft", "ReplicatedState", "Telemetry",
+      nioCore, swiftProtobuf,
+    ] + serverTargets
+  ),
   ("KubernetesClient", ["KubernetesClient", nioCore]),
   ("Clients", ["KafkaClient", "ProgLogClient", "Logctl", "ProgLogAPI", grpcCore, swiftProtobuf]),
   ("Operator", ["Operator", "KubernetesClient", nioCore]),
@@ -110,11 +116,10 @@ let fuzzTargets: [Target] =
       .testTarget(
         name: "FuzzCorpusTests",
         dependencies: [
-          "FuzzSupport", "Archive", "Basics", "Compression", "RecordCompression", "CommitLog", "KafkaProtocol", "Raft",
-          "RPCServer",
-          "ProgLogAPI", "KafkaClient", "KubernetesClient", "ProgLogClient", "Logctl", "Operator", "Gossip",
-          "Certificates",
-          "Authorization", asn1, x509, nioCore, nioEmbedded, nioHTTP2, nioHPACK, logging, swiftProtobuf, grpcCore,
+          "Archive", "Authorization", "Basics", "Certificates", "CommitLog", "Compression", "FuzzSupport", "Gossip",
+          "GroupProtocols", "KafkaClient", "KafkaProtocol", "KubernetesClient", "LogFormat", "Logctl", "Operator",
+          "ProgLogAPI", "ProgLogClient", "RPCServer", "Raft", "RecordCompression", "ReplicatedState", "S3", "Telemetry",
+          asn1, x509, nioCore, nioEmbedded, nioHTTP2, nioHPACK, logging, swiftProtobuf, grpcCore,
         ] + serverTargets, path: "Fuzzing",
         exclude: ["Corpus", "Driver", "Support"] + fuzzers.map { "\($0.folder)/Fuzzer.swift" },
         swiftSettings: swiftSettings)
@@ -213,14 +218,29 @@ let allTargets: [Target] =
     .target(name: "CCommitLog"),
     // Subscriptions by pattern are in RE2's syntax, and Swift's own Regex backtracks.
     .target(name: "CRE2", linkerSettings: [.linkedLibrary("re2")]),
+    .target(name: "PlantedFaults", swiftSettings: swiftSettings),
     .target(
-      name: "CommitLog", dependencies: ["CCommitLog", "Compression", "RecordCompression", nioCore, collections],
+      name: "LogFormat", dependencies: ["CCommitLog", "Compression", "RecordCompression", nioCore],
+      swiftSettings: swiftSettings),
+    .target(
+      name: "ReplicatedState", dependencies: ["LogFormat", "PlantedFaults", nioCore], swiftSettings: swiftSettings),
+    .target(
+      name: "CommitLog",
+      dependencies: ["CCommitLog", "LogFormat", "PlantedFaults", "ReplicatedState", nioCore, collections],
       swiftSettings: swiftSettings),
     // Backups in object storage, and the way back from them.
     .target(
       name: "Archive",
-      dependencies: ["Basics", "CommitLog", "Raft", asyncHTTPClient, crypto, nioCore, nioHTTP1, nioPosix, nioSSL],
+      dependencies: [
+        "Basics", "CommitLog", "LogFormat", "PlantedFaults", "Raft", "ReplicatedState", nioCore, nioPosix,
+      ],
       swiftSettings: swiftSettings),
+    .target(
+      name: "S3",
+      dependencies: [
+        "Archive", "Basics", "LogFormat", "ReplicatedState", nioCore, nioPosix, nioHTTP1, nioSSL, crypto,
+        asyncHTTPClient,
+      ], swiftSettings: swiftSettings),
     .target(name: "KafkaProtocol", dependencies: [nioCore], swiftSettings: swiftSettings),
     // Reads from a Kafka cluster, for mirrors.
     .target(
@@ -230,7 +250,7 @@ let allTargets: [Target] =
       ],
       swiftSettings: swiftSettings),
     .target(
-      name: "Raft", dependencies: ["Basics", "CommitLog", nioCore, collections],
+      name: "Raft", dependencies: ["Basics", "LogFormat", nioCore, collections],
       swiftSettings: swiftSettings + plantedBugs),
     .target(
       name: "ProgLogAPI", dependencies: [swiftProtobuf, grpcCore, grpcProtobuf], swiftSettings: generatedSettings),
@@ -282,21 +302,29 @@ let allTargets: [Target] =
       swiftSettings: swiftSettings),
     // A replica's interfaces to the layers above it and to its machine.
     .target(
-      name: "ReplicaInterface", dependencies: ["CommitLog", "ConfigFiles", "Raft", "Telemetry", nioCore],
+      name: "ReplicaInterface",
+      dependencies: [
+        "CommitLog", "ConfigFiles", "LogFormat", "PlantedFaults", "Raft", "ReplicatedState", "Telemetry", nioCore,
+      ],
       swiftSettings: swiftSettings),
     // The replica, and its work on files; no sockets, protobuf or settings.
     .target(
       name: "Replication",
       dependencies: [
-        "Archive", "Basics", "CommitLog", "Raft", "ReplicaInterface", "Telemetry", nioCore, nioPosix, collections,
-        logging, metrics, tracing,
+        "Archive", "Basics", "CommitLog", "LogFormat", "PlantedFaults", "Raft", "ReplicaInterface", "ReplicatedState",
+        "Telemetry", nioCore, nioPosix, collections, logging, metrics, tracing,
       ], swiftSettings: swiftSettings + plantedBugs),
+    .target(
+      name: "GroupProtocols",
+      dependencies: ["KafkaProtocol", "LogFormat", "PlantedFaults", "ReplicatedState", nioCore],
+      swiftSettings: swiftSettings),
     // Every rule that does not depend on the protocol.
     .target(
       name: "Broker",
       dependencies: [
-        "Authorization", "Basics", "CRE2", "Certificates", "CommitLog", "ConfigFiles", "KafkaProtocol", "Raft",
-        "ReplicaInterface", "Telemetry", nioCore, logging, metrics, tracing, yams,
+        "Authorization", "Basics", "CRE2", "Certificates", "CommitLog", "ConfigFiles", "GroupProtocols",
+        "KafkaProtocol", "LogFormat", "PlantedFaults", "Raft", "ReplicaInterface", "ReplicatedState", "Telemetry",
+        nioCore, logging, metrics, tracing, yams,
       ], swiftSettings: swiftSettings),
     // Code shared by a node's ports: TLS, and frames behind a length.
     .target(
@@ -306,41 +334,42 @@ let allTargets: [Target] =
     .target(
       name: "Peers",
       dependencies: [
-        "Basics", "Certificates", "CommitLog", "Raft", "ReplicaInterface", "Transport", nioCore, nioPosix, logging,
-        metrics,
+        "Basics", "Certificates", "CommitLog", "LogFormat", "Raft", "ReplicaInterface", "ReplicatedState", "Transport",
+        nioCore, nioPosix, logging, metrics,
       ], swiftSettings: swiftSettings),
     // Copies topics from a Kafka cluster with their offsets; no sockets of its own.
     .target(
-      name: "Mirror", dependencies: ["CommitLog", "KafkaClient", "KafkaProtocol", nioCore], swiftSettings: swiftSettings
+      name: "Mirror",
+      dependencies: [
+        "CommitLog", "KafkaClient", "KafkaProtocol", "LogFormat", "PlantedFaults", "ReplicatedState", nioCore,
+      ], swiftSettings: swiftSettings
     ),
     // The values of mirrors as gRPC's messages, for the server and for the copier.
     .target(
-      name: "MirrorMessages", dependencies: ["CommitLog", "ProgLogAPI", nioCore, swiftProtobuf],
+      name: "MirrorMessages", dependencies: ["LogFormat", "ProgLogAPI", "ReplicatedState", nioCore, swiftProtobuf],
       swiftSettings: swiftSettings),
     // The three servers of protocols. They decode, call the broker and encode.
     .target(
       name: "KafkaServer",
       dependencies: [
         "Authorization", "Basics", "BearerTokens", "Broker", "Certificates", "CommitLog", "ConfigFiles",
-        "KafkaProtocol", "Raft",
-        "RecordCompression", "ReplicaInterface", "Telemetry", "Transport", nioCore, nioPosix, crypto, cryptoExtras,
+        "GroupProtocols", "KafkaProtocol", "LogFormat", "PlantedFaults", "Raft", "RecordCompression",
+        "ReplicaInterface", "ReplicatedState", "Telemetry", "Transport", nioCore, nioPosix, crypto, cryptoExtras,
         collections, logging, metrics, tracing, serviceLifecycle, yams,
       ], swiftSettings: swiftSettings),
     .target(
       name: "GRPCServices",
       dependencies: [
-        "Archive", "Authorization", "Basics", "BearerTokens", "Broker", "CommitLog", "ConfigFiles", "MirrorMessages",
-        "ProgLogAPI", "ProgLogClient",
-        "RPCServer", "Raft", "ReplicaInterface", "Telemetry", "Transport", nioCore, swiftProtobuf, logging, metrics,
-        tracing,
+        "Archive", "Authorization", "Basics", "BearerTokens", "Broker", "CommitLog", "ConfigFiles", "GroupProtocols",
+        "LogFormat", "MirrorMessages", "ProgLogAPI", "ProgLogClient", "RPCServer", "Raft", "ReplicaInterface",
+        "ReplicatedState", "Telemetry", "Transport", nioCore, swiftProtobuf, logging, metrics, tracing,
       ], swiftSettings: swiftSettings),
     .target(
       name: "HTTPAPI",
       dependencies: [
-        "Authorization", "Basics", "BearerTokens", "Broker", "Certificates", "CommitLog", "Compression",
-        "ReplicaInterface",
-        "Telemetry",
-        "Transport", nioCore, logging, tracing, serviceLifecycle, hummingbird,
+        "Authorization", "Basics", "BearerTokens", "Broker", "Certificates", "CommitLog", "Compression", "LogFormat",
+        "ReplicaInterface", "ReplicatedState", "Telemetry", "Transport", nioCore, logging, tracing, serviceLifecycle,
+        hummingbird,
       ], resources: [.embedInCode("openapi.yaml")], swiftSettings: swiftSettings),
     .target(
       name: "Schemas",
@@ -351,19 +380,18 @@ let allTargets: [Target] =
     .target(
       name: "Logd",
       dependencies: [
-        "Archive", "Authorization", "Basics", "BearerTokens", "Broker", "Certificates", "CMalloc", "CommitLog",
-        "ConfigFiles", "GRPCServices",
-        "Gossip", "HTTPAPI", "KafkaServer", "Peers", "ProgLogAPI", "ProgLogClient", "RPCServer", "Raft",
-        "ReplicaInterface", "Replication", "Telemetry", "TraceExport", "Transport", nioCore, nioPosix, swiftProtobuf,
-        argumentParser, logging, metrics, tracing, serviceLifecycle, unixSignals, hummingbird, yams, asyncHTTPClient,
-        nioHTTP1, nioSSL,
+        "Archive", "Authorization", "Basics", "BearerTokens", "Broker", "CMalloc", "Certificates", "CommitLog",
+        "ConfigFiles", "GRPCServices", "Gossip", "HTTPAPI", "KafkaServer", "LogFormat", "Peers", "ProgLogAPI",
+        "ProgLogClient", "RPCServer", "Raft", "ReplicaInterface", "ReplicatedState", "Replication", "S3", "Telemetry",
+        "TraceExport", "Transport", nioCore, nioPosix, swiftProtobuf, argumentParser, logging, metrics, tracing,
+        serviceLifecycle, unixSignals, hummingbird, yams, asyncHTTPClient, nioHTTP1, nioSSL,
       ], swiftSettings: swiftSettings),
     // The page of `logctl console`, and the answers to its calls.
     .target(
       name: "WebConsole",
       dependencies: [
-        "Archive", "CommitLog", "MirrorMessages", "ProgLogAPI", "ProgLogClient", "Schemas", nioCore, logging,
-        hummingbird,
+        "Archive", "Basics", "CommitLog", "LogFormat", "MirrorMessages", "ProgLogAPI", "ProgLogClient",
+        "ReplicatedState", "S3", "Schemas", nioCore, logging, hummingbird,
       ],
       // Sources/WebConsole/PageFiles.swift serves them.
       resources: [
@@ -375,10 +403,9 @@ let allTargets: [Target] =
     .target(
       name: "Logctl",
       dependencies: [
-        "Archive", "CommitLog", "KafkaClient", "KubernetesClient", "Mirror", "MirrorMessages", "ProgLogAPI",
-        "ProgLogClient", "Certificates", "Authorization",
-        "KafkaProtocol", "Schemas", "Telemetry",
-        "TraceExport", "Basics", nioCore, argumentParser, logging, tracing, yams, "WebConsole",
+        "Archive", "Authorization", "Basics", "Certificates", "CommitLog", "KafkaClient", "KafkaProtocol",
+        "KubernetesClient", "LogFormat", "Mirror", "MirrorMessages", "ProgLogAPI", "ProgLogClient", "ReplicatedState",
+        "S3", "Schemas", "Telemetry", "TraceExport", "WebConsole", nioCore, argumentParser, logging, tracing, yams,
       ], swiftSettings: swiftSettings),
     .target(
       name: "Operator",
@@ -394,7 +421,8 @@ let allTargets: [Target] =
     .executableTarget(
       name: "Benchmarks",
       dependencies: [
-        "CAllocationCounter", "CommitLog", "Authorization", "TestSupport", nioCore, nioPosix, unixSignals,
+        "Authorization", "CAllocationCounter", "CommitLog", "LogFormat", "ReplicatedState", "TestSupport", nioCore,
+        nioPosix, unixSignals,
       ],
       path: "Benchmarks", exclude: ["Python", "CAllocationCounter", "EchoServer", "Go", "KafkaLoad", "README.md"],
       swiftSettings: swiftSettings
@@ -406,36 +434,60 @@ let allTargets: [Target] =
       swiftSettings: swiftSettings),
     // The world in one process, drawn from a seed: a disk that fails as planned, and what runs on it.
     .target(
-      name: "Simulation",
-      dependencies: ["Archive", "Basics", "CommitLog", "Raft", "Gossip", "TestSupport", nioCore, collections],
+      name: "SimulatorCore", dependencies: ["CommitLog", "LogFormat", "ReplicatedState", "TestSupport", nioCore],
+      path: "Sources/Simulators/SimulatorCore", swiftSettings: swiftSettings + plantedBugs),
+    .target(
+      name: "LogSimulator",
+      dependencies: ["CommitLog", "LogFormat", "ReplicatedState", "SimulatorCore", "TestSupport", nioCore],
+      path: "Sources/Simulators/LogSimulator", swiftSettings: swiftSettings + plantedBugs),
+    .target(
+      name: "MergeSimulator",
+      dependencies: [
+        "Archive", "CommitLog", "LogFormat", "PlantedFaults", "ReplicatedState", "SimulatorCore", "TestSupport",
+        nioCore,
+      ], path: "Sources/Simulators/MergeSimulator", swiftSettings: swiftSettings + plantedBugs),
+    .target(
+      name: "RaftSimulator",
+      dependencies: [
+        "Basics", "CommitLog", "LogFormat", "Raft", "ReplicatedState", "SimulatorCore", nioCore, collections,
+      ], path: "Sources/Simulators/RaftSimulator", swiftSettings: swiftSettings + plantedBugs),
+    .target(
+      name: "GossipSimulator", dependencies: ["Gossip", "SimulatorCore"], path: "Sources/Simulators/GossipSimulator",
       swiftSettings: swiftSettings + plantedBugs),
     // The code of whole nodes in that world, with Kafka's clients.
     .target(
       name: "NodeSimulation",
       dependencies: [
-        "Archive", "Authorization", "Basics", "Broker", "Certificates", "CommitLog", "KafkaProtocol", "KafkaServer",
-        "Raft", "ReplicaInterface", "Replication", "Simulation", "TestSupport", nioCore, collections, logging,
-      ], swiftSettings: swiftSettings + plantedBugs),
+        "Archive", "Authorization", "Basics", "Broker", "Certificates", "CommitLog", "GroupProtocols", "KafkaProtocol",
+        "KafkaServer", "LogFormat", "MergeSimulator", "PlantedFaults", "Raft", "RaftSimulator", "ReplicaInterface",
+        "ReplicatedState", "Replication", "SimulatorCore", "TestSupport", nioCore, collections, logging,
+      ], path: "Sources/Simulators/NodeSimulation", swiftSettings: swiftSettings + plantedBugs),
     .executableTarget(
       name: "Simulate",
-      dependencies: ["NodeSimulation", "Simulation", "CommitLog", "Raft", "Gossip", "TestSupport", argumentParser],
+      dependencies: [
+        "Gossip", "GossipSimulator", "LogFormat", "LogSimulator", "MergeSimulator", "NodeSimulation", "PlantedFaults",
+        "Raft", "RaftSimulator", "SimulatorCore", "TestSupport", argumentParser,
+      ], path: "Sources/Simulators/Simulate",
       swiftSettings: swiftSettings + plantedBugs),
     // Shared test helpers: processes, directories, seeds.
     .target(name: "TestSupport", path: "Tests/TestSupport", swiftSettings: swiftSettings),
     .testTarget(
-      name: "RaftTests", dependencies: ["Basics", "Raft", "CommitLog", "TestSupport", nioCore], exclude: ["Golden"],
+      name: "RaftTests", dependencies: ["Basics", "LogFormat", "Raft", "TestSupport", nioCore], exclude: ["Golden"],
       swiftSettings: swiftSettings),
     .testTarget(
       name: "CompressionTests", dependencies: ["Compression", "CRecordCodecs", "RecordCompression", nioCore],
       swiftSettings: swiftSettings),
     .testTarget(
       name: "CommitLogTests",
-      dependencies: ["CCommitLog", "CommitLog", "Compression", "RecordCompression", "TestSupport", nioCore],
+      dependencies: [
+        "CCommitLog", "CommitLog", "Compression", "LogFormat", "PlantedFaults", "RecordCompression", "ReplicatedState",
+        "TestSupport", nioCore,
+      ],
       swiftSettings: swiftSettings),
     .testTarget(
       name: "GossipTests",
       dependencies: [
-        "Basics", "Gossip", "Simulation", "TestSupport", nioCore, nioPosix, nioEmbedded, logging, crypto,
+        "Basics", "Gossip", "GossipSimulator", "TestSupport", nioCore, nioPosix, nioEmbedded, logging, crypto,
         metricsTestKit,
       ], swiftSettings: swiftSettings + plantedBugs),
     .testTarget(
@@ -443,7 +495,10 @@ let allTargets: [Target] =
       dependencies: ["Basics", "Certificates", "TestSupport", nioCore, nioPosix, nioSSL, nioTLS, crypto, x509, asn1],
       swiftSettings: swiftSettings),
     .testTarget(
-      name: "ArchiveTests", dependencies: ["Archive", "CommitLog", "TestSupport", nioCore, nioHTTP1, nioPosix],
+      name: "ArchiveTests",
+      dependencies: [
+        "Archive", "CommitLog", "LogFormat", "ReplicatedState", "S3", "TestSupport", nioCore, nioHTTP1, nioPosix,
+      ],
       exclude: ["Golden"],
       swiftSettings: swiftSettings),
     .testTarget(
@@ -453,8 +508,8 @@ let allTargets: [Target] =
     .testTarget(
       name: "MirrorTests",
       dependencies: [
-        "CommitLog", "Compression", "KafkaClient", "KafkaProtocol", "Mirror", "ReplicaInterface", "TestSupport",
-        nioCore,
+        "Compression", "KafkaClient", "KafkaProtocol", "LogFormat", "Mirror", "PlantedFaults", "ReplicaInterface",
+        "ReplicatedState", "TestSupport", nioCore,
       ],
       swiftSettings: swiftSettings),
     .testTarget(name: "BasicsTests", dependencies: ["Basics", "TestSupport"], swiftSettings: swiftSettings),
@@ -462,18 +517,23 @@ let allTargets: [Target] =
       name: "AuthorizationTests", dependencies: ["Authorization", "Basics", "TestSupport"], swiftSettings: swiftSettings
     ),
     .testTarget(
-      name: "SimulationTests", dependencies: ["Simulation", "Raft", "CommitLog", nioCore], swiftSettings: swiftSettings),
+      name: "SimulationTests",
+      dependencies: [
+        "CommitLog", "LogFormat", "LogSimulator", "MergeSimulator", "PlantedFaults", "Raft", "RaftSimulator",
+        "ReplicatedState", "SimulatorCore", "TestSupport", nioCore,
+      ], swiftSettings: swiftSettings),
     .testTarget(
       name: "NodeSimulationTests",
       dependencies: [
-        "CommitLog", "NodeSimulation", "Raft", "ReplicaInterface", "Replication", "Simulation", "TestSupport", nioCore,
+        "CommitLog", "LogFormat", "NodeSimulation", "PlantedFaults", "Raft", "ReplicaInterface", "ReplicatedState",
+        "Replication", "SimulatorCore", "TestSupport", nioCore,
       ],
       swiftSettings: swiftSettings),
     .testTarget(
       name: "RPCServerTests",
       dependencies: [
-        "RPCServer", "ProgLogAPI", "TestSupport", nioCore, nioPosix, nioEmbedded, nioHTTP1, nioHTTP2, nioHPACK, nioTLS,
-        nioSSL, grpcCore, grpcTransport, swiftProtobuf, logging, tracing,
+        "Compression", "ProgLogAPI", "RPCServer", "TestSupport", nioCore, nioPosix, nioEmbedded, nioHTTP1, nioHTTP2,
+        nioHPACK, nioTLS, nioSSL, grpcCore, grpcTransport, swiftProtobuf, logging, tracing,
       ], exclude: ["Go", "Python"], swiftSettings: swiftSettings),
     .testTarget(
       name: "TelemetryTests",
@@ -496,12 +556,48 @@ let allTargets: [Target] =
       ],
       swiftSettings: swiftSettings),
     .testTarget(
+      name: "BearerTokensTests",
+      dependencies: ["Authorization", "BearerTokens", "TestSupport", nioCore, nioPosix, crypto, cryptoExtras, logging],
+      swiftSettings: swiftSettings),
+    .testTarget(
+      name: "TransportTests",
+      dependencies: [
+        "Basics", "CommitLog", "LogFormat", "ReplicatedState", "TestSupport", "Transport", nioCore, nioPosix,
+        nioEmbedded, logging,
+      ], swiftSettings: swiftSettings),
+    .testTarget(
+      name: "ReplicaTests",
+      dependencies: [
+        "CommitLog", "LogFormat", "Raft", "ReplicaInterface", "ReplicatedState", "Replication", "Telemetry", nioCore,
+        nioPosix, logging, tracing,
+      ], swiftSettings: swiftSettings),
+    .testTarget(
+      name: "GroupProtocolsTests",
+      dependencies: ["GroupProtocols", "KafkaProtocol", "LogFormat", "ReplicatedState", nioCore],
+      swiftSettings: swiftSettings),
+    .testTarget(
+      name: "BrokerTests",
+      dependencies: [
+        "Authorization", "Broker", "CommitLog", "ConfigFiles", "GroupProtocols", "KafkaProtocol", "LogFormat", "Raft",
+        "ReplicaInterface", "ReplicatedState", "TestSupport", nioCore,
+      ], swiftSettings: swiftSettings),
+    .testTarget(
+      name: "KafkaServerTests",
+      dependencies: [
+        "Authorization", "Basics", "BearerTokens", "ConfigFiles", "KafkaProtocol", "KafkaServer", "LogFormat",
+        "ReplicaInterface", "ReplicatedState", "TestSupport", nioCore,
+      ], swiftSettings: swiftSettings),
+    .testTarget(
+      name: "HTTPAPITests",
+      dependencies: ["Broker", "HTTPAPI", "LogFormat", "ReplicaInterface", "ReplicatedState", nioCore, nioEmbedded],
+      swiftSettings: swiftSettings),
+    .testTarget(
       name: "LogdTests",
       dependencies: [
-        "Authorization", "Basics", "Certificates", "Logctl", "CommitLog", "Gossip", "KafkaProtocol", "Raft",
-        "ProgLogAPI", "ProgLogClient", "RPCServer", "Telemetry", "TestSupport", nioCore, nioPosix, nioEmbedded,
-        swiftProtobuf,
-        grpcCore, grpcTransport, logging, tracing, serviceLifecycle, crypto, cryptoExtras,
+        "Authorization", "Basics", "Certificates", "CommitLog", "Gossip", "GroupProtocols", "KafkaProtocol",
+        "LogFormat", "Logctl", "ProgLogAPI", "ProgLogClient", "RPCServer", "Raft", "ReplicatedState", "Telemetry",
+        "TestSupport", nioCore, nioPosix, nioEmbedded, swiftProtobuf, grpcCore, grpcTransport, logging, tracing,
+        serviceLifecycle, crypto, cryptoExtras,
       ] + serverTargets, exclude: ["Peers/Golden"],
       swiftSettings: swiftSettings),
     .testTarget(
@@ -510,8 +606,8 @@ let allTargets: [Target] =
     .testTarget(
       name: "LogctlTests",
       dependencies: [
-        "CommitLog", "KubernetesClient", "Logctl", "ProgLogAPI", "ProgLogClient", "Certificates", "Authorization",
-        "Basics", "TestSupport", nioCore, grpcCore, argumentParser,
+        "Authorization", "Basics", "Certificates", "CommitLog", "KubernetesClient", "LogFormat", "Logctl", "ProgLogAPI",
+        "ProgLogClient", "TestSupport", nioCore, grpcCore, argumentParser,
       ],
       swiftSettings: swiftSettings),
     .testTarget(
@@ -524,7 +620,7 @@ let allTargets: [Target] =
     // Real processes on loopback.
     .testTarget(
       name: "ClusterTests",
-      dependencies: ["Archive", "Logd", "Logctl", "ProgLogAPI", "ProgLogClient", "TestSupport", nioCore],
+      dependencies: ["Archive", "Logctl", "Logd", "ProgLogAPI", "ProgLogClient", "S3", "TestSupport", nioCore],
       exclude: ["Go", "Golden", "KafkaPrograms", "Python"], swiftSettings: swiftSettings),
     // A real API server, real pods; run by `make test` with a cluster.
     .testTarget(

@@ -15,7 +15,7 @@ first_clusters="$clusters/(?!KafkaTests)[A-K]"
 second_clusters="$clusters/[^A-K]"
 files='^ArchiveTests'
 # Half of what speaks over sockets: all of it at once would keep each other waiting for longer than a client waits.
-servers='^(RPCServerTests|KubernetesClientTests|LogdTests)'
+servers='^(RPCServerTests|KubernetesClientTests|(Logd|BearerTokens|Transport|Replica|GroupProtocols|Broker|KafkaServer|HTTPAPI)Tests)'
 # Even these are over 600. Begun together on a slow machine, they keep a test from its first connection for 25 seconds.
 dozens_at_a_time=(--experimental-maximum-parallelization-width "$((24 * $(nproc)))")
 # They wait out real time-outs of a few seconds, and expect a server's answer within them.

@@ -5,7 +5,7 @@ import SimulatorCore
 
 /// Damage that was injected into a store.
 struct SegmentDamage {
-  /// Whether the log may refuse to open with it, as docs/operations.md states.
+  /// Whether the log may refuse to open with it, as docs/storage-design.md states.
   var canStopStart: Bool
 }
 

@@ -1,4 +1,5 @@
 import Raft
+import RaftSimulator
 import Synchronization
 
 /// One bug, planted in the core of every node of many seeds.
