@@ -1,3 +1,4 @@
+import CommitLog
 import FoundationEssentials
 import GRPCCore
 import GRPCNIOTransportHTTP2Posix

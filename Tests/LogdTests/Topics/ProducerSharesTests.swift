@@ -1,4 +1,5 @@
 import LogFormat
+import ReplicatedState
 import Testing
 
 @testable import Broker

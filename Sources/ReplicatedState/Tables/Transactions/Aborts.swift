@@ -5,9 +5,12 @@ package struct Aborts: Hashable, Sendable {
   /// Aborts whose markers lie before this offset are forgotten.
   var horizon: Offset
   /// From the first record through the marker, in order, by producer.
-  package var ranges: [Int64: [Range<Offset>]] = [:]
+  package var ranges: [Int64: [Range<Offset>]]
 
-  package init(horizon: Offset = Offset(0)) { self.horizon = horizon }
+  package init(horizon: Offset = Offset(0), ranges: [Int64: [Range<Offset>]] = [:]) {
+    self.horizon = horizon
+    self.ranges = ranges
+  }
 
   var count: Int { ranges.values.reduce(0) { $0 + $1.count } }
 

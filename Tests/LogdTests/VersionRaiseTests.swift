@@ -1,3 +1,4 @@
+import CommitLog
 import LogFormat
 import ReplicatedState
 import Testing
