@@ -15,7 +15,9 @@ extension TopicAdminService {
         if let unconfirmed { throw RPCStatus(unconfirmed) }
         let name = try permittedName(request.name, to: [.seeTopicSettings], call)
         let settings =
-          try broker.catalog.lookUp(request.name)?.settings ?? topic(named: name, for: call.caller).settings
+          if let found = broker.catalog.lookUp(request.name) { found.settings } else {
+            try topic(named: name, for: call.caller).settings
+          }
         let entries = broker.configs(of: settings, in: retention).sorted { $0.name < $1.name }
         return .with { $0.settings = entries.map(message) }
       }
