@@ -91,6 +91,7 @@ let fuzzers: [(folder: String, dependencies: [Target.Dependency])] = [
   ("Clients", ["KafkaClient", "ProgLogClient", "Logctl", "ProgLogAPI", grpcCore, swiftProtobuf]),
   ("Operator", ["Operator", "KubernetesClient", nioCore]),
   ("Gossip", ["Gossip"]),
+  ("Schemas", ["Schemas", swiftProtobuf]),
   ("Certificates", ["Certificates", asn1, x509]),
   ("Authorization", ["Authorization"]),
 ]
@@ -113,7 +114,7 @@ let fuzzTargets: [Target] =
           "FuzzSupport", "Archive", "Basics", "Compression", "RecordCompression", "CommitLog", "KafkaProtocol", "Raft",
           "RPCServer",
           "ProgLogAPI", "KafkaClient", "KubernetesClient", "ProgLogClient", "Logctl", "Operator", "Gossip",
-          "Certificates",
+          "Certificates", "Schemas",
           "Authorization", asn1, x509, nioCore, nioEmbedded, nioHTTP2, nioHPACK, logging, swiftProtobuf, grpcCore,
         ] + serverTargets, path: "Fuzzing",
         exclude: ["Corpus", "Driver", "Support"] + fuzzers.map { "\($0.folder)/Fuzzer.swift" },
@@ -447,6 +448,7 @@ let allTargets: [Target] =
         nioCore,
       ],
       swiftSettings: swiftSettings),
+    .testTarget(name: "SchemasTests", dependencies: ["Schemas", "TestSupport"], swiftSettings: swiftSettings),
     .testTarget(name: "BasicsTests", dependencies: ["Basics", "TestSupport"], swiftSettings: swiftSettings),
     .testTarget(
       name: "AuthorizationTests", dependencies: ["Authorization", "Basics", "TestSupport"], swiftSettings: swiftSettings

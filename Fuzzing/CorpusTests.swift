@@ -8,6 +8,7 @@ import Testing
   private static let targets =
     commitLogTargets + rpcServerTargets + logdTargets + kubernetesClientTargets + clientTargets + operatorTargets
     + gossipTargets + certificatesTargets + authorizationTargets + kafkaProtocolTargets + archiveTargets
+    + schemasTargets
   private static let corpus = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "Corpus")
 
   private static func files(of target: String) -> [URL] {
