@@ -2,7 +2,7 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help deps dev build package run stop check test test-kind test-install test-release test-long test-package test-upgrade test-openapi crash cluster-faults kafka-faults disk-faults greedy-test mirror-test tier-test test-monitoring scale simulate fuzz sanitize bench proto manifests format lint image build-docker kube-up kube-down clean
+.PHONY: help deps dev build package run stop check test test-kind test-install test-release test-long test-package test-upgrade test-openapi test-schemas crash cluster-faults kafka-faults disk-faults greedy-test mirror-test tier-test test-monitoring scale simulate fuzz sanitize bench proto manifests format lint image build-docker kube-up kube-down clean
 
 # The parts of `make test`, in order.
 PARTS ?= unit scripts kube
@@ -59,6 +59,11 @@ test-upgrade: ## Test the way from an earlier release of the servers, FROM=COMMI
 test-openapi: deps ## Run schemathesis against the HTTP API and its OpenAPI file; SEED=N (default 1); EXAMPLES=N (default 100)
 	hack/quick build --product proglog
 	.venv/bin/python3 -B Tests/ClusterTests/Python/http_openapi.py .build/quick/release/{logd,logctl} $(or $(SEED),1) $(or $(EXAMPLES),100)
+
+test-schemas: deps ## Compare logctl's Avro, Protobuf and JSON with Confluent's serializers; KARAPACE, CONFLUENT_JARS: docs/schema-formats.md; SEED=N
+	hack/quick build --product proglog
+	.venv/bin/python3 -m pip install --quiet -r hack/requirements-schemas.txt
+	.venv/bin/python3 -B Tests/ClusterTests/Python/schema_comparison.py .build/quick/release/{logd,logctl} $(or $(SEED),1) $(or $(ROUNDS),5)
 
 crash: ## Kill a server under load, ROUNDS times (default 200), and look for lost records
 	PROGLOG_CRASH_ROUNDS=$(or $(ROUNDS),200) hack/quick test --filter ClusterTests.CrashTests
