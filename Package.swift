@@ -96,7 +96,8 @@ let fuzzers: [(folder: String, dependencies: [Target.Dependency])] = [
   ("KubernetesClient", ["KubernetesClient", nioCore]),
   ("Clients", ["KafkaClient", "ProgLogClient", "Logctl", "ProgLogAPI", grpcCore, swiftProtobuf]),
   ("Operator", ["Operator", "KubernetesClient", nioCore]),
-  ("Gossip", ["Compression", "Gossip"]),
+  ("Gossip", ["Gossip"]),
+  ("Schemas", ["Schemas", swiftProtobuf]),
   ("Certificates", ["Certificates", asn1, x509]),
   ("Authorization", ["Authorization"]),
 ]
@@ -116,10 +117,11 @@ let fuzzTargets: [Target] =
       .testTarget(
         name: "FuzzCorpusTests",
         dependencies: [
-          "Archive", "Authorization", "Basics", "Certificates", "CommitLog", "Compression", "FuzzSupport", "Gossip",
-          "GroupProtocols", "KafkaClient", "KafkaProtocol", "KubernetesClient", "LogFormat", "Logctl", "Operator",
-          "ProgLogAPI", "ProgLogClient", "RPCServer", "Raft", "RecordCompression", "ReplicatedState", "S3", "Telemetry",
-          asn1, x509, nioCore, nioEmbedded, nioHTTP2, nioHPACK, logging, swiftProtobuf, grpcCore,
+          "FuzzSupport", "Archive", "Basics", "Compression", "RecordCompression", "CommitLog", "KafkaProtocol", "Raft",
+          "RPCServer",
+          "ProgLogAPI", "KafkaClient", "KubernetesClient", "ProgLogClient", "Logctl", "Operator", "Gossip",
+          "Certificates", "Schemas",
+          "Authorization", asn1, x509, nioCore, nioEmbedded, nioHTTP2, nioHPACK, logging, swiftProtobuf, grpcCore,
         ] + serverTargets, path: "Fuzzing",
         exclude: ["Corpus", "Driver", "Support"] + fuzzers.map { "\($0.folder)/Fuzzer.swift" },
         swiftSettings: swiftSettings)
@@ -512,6 +514,7 @@ let allTargets: [Target] =
         "ReplicatedState", "TestSupport", nioCore,
       ],
       swiftSettings: swiftSettings),
+    .testTarget(name: "SchemasTests", dependencies: ["Schemas", "TestSupport"], swiftSettings: swiftSettings),
     .testTarget(name: "BasicsTests", dependencies: ["Basics", "TestSupport"], swiftSettings: swiftSettings),
     .testTarget(
       name: "AuthorizationTests", dependencies: ["Authorization", "Basics", "TestSupport"], swiftSettings: swiftSettings

@@ -92,7 +92,7 @@ import Testing
     /// All in one turn.
     func join(
       _ group: String, members: [String] = [""], by user: String = "ann",
-      _ offers: [ByteBuffer] = [.subscription(["orders"])]
+      _ offers: [ByteBuffer] = [ConsumerProtocol.subscription(to: ["orders"])]
     ) async throws -> [JoinGroupRequest.Response] {
       let promises = members.map { _ in replica.eventLoop.makePromise(of: JoinGroupRequest.Response.self) }
       replica.eventLoop.execute {
