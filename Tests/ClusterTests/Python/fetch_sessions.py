@@ -22,7 +22,7 @@ ALLOW, DENY = 3, 2
 
 def setUpModule():
     rights_support.start()
-    for user in "ann", "bob":
+    for user in "ann", "bob", "eve":
         rights_support.issue(user)
 
 
@@ -231,7 +231,7 @@ class Sessions(unittest.TestCase):
             self.assertEqual(len(session.fetch(dict.fromkeys(range(partitions), 0))), partitions)
             return session
 
-        large, declined, small = fill("bob", 2000), fill("bob", 300), fill("ann", 300)
+        large, declined, small = fill("eve", 2000), fill("eve", 300), fill("ann", 300)
         self.assertEqual([bool(session.id) for session in (large, declined, small)], [True, False, True])
         self.assertEqual(large.fetch(), NOT_FOUND)
         self.assertEqual(small.fetch(dict.fromkeys(range(2300), 0)), NOT_FOUND)
