@@ -96,7 +96,7 @@ let fuzzers: [(folder: String, dependencies: [Target.Dependency])] = [
   ("KubernetesClient", ["KubernetesClient", nioCore]),
   ("Clients", ["KafkaClient", "ProgLogClient", "Logctl", "ProgLogAPI", grpcCore, swiftProtobuf]),
   ("Operator", ["Operator", "KubernetesClient", nioCore]),
-  ("Gossip", ["Gossip"]),
+  ("Gossip", ["Compression", "Gossip"]),
   ("Schemas", ["Schemas", swiftProtobuf]),
   ("Certificates", ["Certificates", asn1, x509]),
   ("Authorization", ["Authorization"]),
@@ -117,11 +117,10 @@ let fuzzTargets: [Target] =
       .testTarget(
         name: "FuzzCorpusTests",
         dependencies: [
-          "FuzzSupport", "Archive", "Basics", "Compression", "RecordCompression", "CommitLog", "KafkaProtocol", "Raft",
-          "RPCServer",
-          "ProgLogAPI", "KafkaClient", "KubernetesClient", "ProgLogClient", "Logctl", "Operator", "Gossip",
-          "Certificates", "Schemas",
-          "Authorization", asn1, x509, nioCore, nioEmbedded, nioHTTP2, nioHPACK, logging, swiftProtobuf, grpcCore,
+          "Archive", "Authorization", "Basics", "Certificates", "CommitLog", "Compression", "FuzzSupport", "Gossip",
+          "GroupProtocols", "KafkaClient", "KafkaProtocol", "KubernetesClient", "LogFormat", "Logctl", "Operator",
+          "ProgLogAPI", "ProgLogClient", "RPCServer", "Raft", "RecordCompression", "ReplicatedState", "S3", "Schemas",
+          "Telemetry", asn1, x509, nioCore, nioEmbedded, nioHTTP2, nioHPACK, logging, swiftProtobuf, grpcCore,
         ] + serverTargets, path: "Fuzzing",
         exclude: ["Corpus", "Driver", "Support"] + fuzzers.map { "\($0.folder)/Fuzzer.swift" },
         swiftSettings: swiftSettings)
@@ -565,8 +564,7 @@ let allTargets: [Target] =
     .testTarget(
       name: "TransportTests",
       dependencies: [
-        "Basics", "CommitLog", "LogFormat", "ReplicatedState", "TestSupport", "Transport", nioCore, nioPosix,
-        nioEmbedded, logging,
+        "Basics", "LogFormat", "ReplicatedState", "TestSupport", "Transport", nioCore, nioPosix, nioEmbedded, logging,
       ], swiftSettings: swiftSettings),
     .testTarget(
       name: "ReplicaTests",

@@ -41,7 +41,9 @@ extension AssignedGroup {
   }
 
   /// Whether the group is to return to the classic protocol, so that its members' own assignor decides again.
-  package var hasOnlyClassicMembers: Bool { !members.isEmpty && members.values.allSatisfy { $0.classicProtocol != nil } }
+  package var hasOnlyClassicMembers: Bool {
+    !members.isEmpty && members.values.allSatisfy { $0.classicProtocol != nil }
+  }
 
   /// The group that takes over if ``hasOnlyClassicMembers``.
   package func returningToClassicProtocol(now: NIODeadline) -> ConsumerGroup {
@@ -103,8 +105,9 @@ extension AssignedGroup {
     return .none
   }
 
-  package mutating func sync(_ request: SyncGroupRequest, _ topics: GroupTopics, now: NIODeadline) -> SyncGroupRequest.Response
-  {
+  package mutating func sync(
+    _ request: SyncGroupRequest, _ topics: GroupTopics, now: NIODeadline
+  ) -> SyncGroupRequest.Response {
     var response = SyncGroupRequest.Response()
     response.error = check(request.member, instance: request.instance, generation: request.generation, now: now)
     guard response.error == .none, let member = members[request.member] else { return response }
@@ -118,7 +121,9 @@ extension AssignedGroup {
     return response
   }
 
-  package mutating func heartbeat(_ request: HeartbeatRequest, _ topics: GroupTopics, now: NIODeadline) -> KafkaErrorCode {
+  package mutating func heartbeat(
+    _ request: HeartbeatRequest, _ topics: GroupTopics, now: NIODeadline
+  ) -> KafkaErrorCode {
     let (id, error) = (
       request.member, check(request.member, instance: request.instance, generation: request.generation, now: now)
     )

@@ -95,8 +95,9 @@ extension AssignedGroup {
   /// Whether a client may commit offsets in these partitions. One that is no member may while there are none.
   ///
   /// A member's epoch rises without its doing, so an earlier one will do for partitions that it has had since then (KIP-1251).
-  package func checkCommit(by claimed: GroupMember, in partitions: @autoclosure () -> Set<AssignedPartition>) -> KafkaErrorCode
-  {
+  package func checkCommit(
+    by claimed: GroupMember, in partitions: @autoclosure () -> Set<AssignedPartition>
+  ) -> KafkaErrorCode {
     if claimed.generation < 0, members.isEmpty { return .none }
     guard let member = members[claimed.id] else { return .unknownMemberID }
     guard claimed.generation != member.epoch || member.epoch < 0 else { return .none }

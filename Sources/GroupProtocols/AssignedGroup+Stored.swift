@@ -33,7 +33,8 @@ extension AssignedGroup {
   }
 
   /// The group as the log has it. Its members have all of their timeouts to find this coordinator.
-  package init(decoding generation: ByteBuffer, records: [String: ByteBuffer], now: NIODeadline) throws(MalformedFields) {
+  package init(decoding generation: ByteBuffer, records: [String: ByteBuffer], now: NIODeadline) throws(MalformedFields)
+  {
     self.init()
     var bytes = generation
     guard bytes.readInteger() == Self.version else {

@@ -18,7 +18,8 @@ struct MirrorsSource: Sendable {
 
   /// Those with a topic that is not promoted yet.
   func list() async throws -> [MirrorSummary] {
-    try await Set(self.topics.list().compactMap(\.mirror)).sorted().map(Question.init).map(width: RecordSearch.width, self.detail)
+    try await Set(self.topics.list().compactMap(\.mirror)).sorted().map(Question.init).map(
+      width: RecordSearch.width, self.detail)
   }
 
   @Sendable func detail(_ question: Question) async throws -> MirrorSummary {

@@ -179,7 +179,10 @@ actor World: KafkaReading, MirrorTarget {
     let (name, id) = (try TopicName(topic.name), TopicID(high: 1, low: index.rawValue))
     _ = try state.mirrors.changes(declaring: name, topic.partitions, settings, topic.source, id, in: state.topics)
     if !validatesOnly {
-      try submit(.table(MirrorTableCommand("old", .declare(name, partitions: topic.partitions, settings, topic.source, unusedID: id))))
+      try submit(
+        .table(
+          MirrorTableCommand("old", .declare(name, partitions: topic.partitions, settings, topic.source, unusedID: id)))
+      )
     }
   }
 

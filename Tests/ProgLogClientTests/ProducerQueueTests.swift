@@ -38,7 +38,8 @@ struct ProducerQueueTests {
   private func failure(_ kind: CallFailure.Kind, uncertainty: Bool = false, reason: LogReason? = nil) -> CallFailure {
     CallFailure(
       kind: kind,
-      error: .server(.init(code: "X", message: "no", reason: reason?.rawValue, metadata: [:])), leavesOutcomeUnknown: uncertainty)
+      error: .server(.init(code: "X", message: "no", reason: reason?.rawValue, metadata: [:])),
+      leavesOutcomeUnknown: uncertainty)
   }
 
   private func results(_ completions: [ProducerQueue.Completion]) -> [String] {

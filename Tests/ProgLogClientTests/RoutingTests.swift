@@ -177,7 +177,8 @@ struct ScheduleTests {
   }
 
   private func failure(_ kind: CallFailure.Kind, leavesOutcomeUnknown: Bool = false) -> CallFailure {
-    CallFailure(kind: kind, error: .unavailable(address: "a:1", cause: "gone"), leavesOutcomeUnknown: leavesOutcomeUnknown)
+    CallFailure(
+      kind: kind, error: .unavailable(address: "a:1", cause: "gone"), leavesOutcomeUnknown: leavesOutcomeUnknown)
   }
 
   @Test("a call is tried again while its failures pass and its time lasts")

@@ -45,7 +45,8 @@ struct TopicQueueTests {
   private func failure(_ kind: CallFailure.Kind, uncertainty: Bool = false, reason: LogReason? = nil) -> CallFailure {
     CallFailure(
       kind: kind,
-      error: .server(.init(code: "X", message: "no", reason: reason?.rawValue, metadata: [:])), leavesOutcomeUnknown: uncertainty)
+      error: .server(.init(code: "X", message: "no", reason: reason?.rawValue, metadata: [:])),
+      leavesOutcomeUnknown: uncertainty)
   }
 
   private func results(_ completions: [BatchCompletion]) -> [String] {

@@ -105,7 +105,9 @@ enum StoreFormat: UInt8, Comparable, Sendable {
   /// Those, entries of version 3, and a checkpoint in sections.
   case sections = 3
 
-  init(_ version: ClusterVersion) { self = version.has(.checkpointSections) ? .sections : version >= .topics ? .topics : .log }
+  init(_ version: ClusterVersion) {
+    self = version.has(.checkpointSections) ? .sections : version >= .topics ? .topics : .log
+  }
 
   static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
 }

@@ -10,7 +10,9 @@ extension AuthorizedOperations {
     guard broker.gate.allows(.seeReplicas, to: caller) else { return [] }
     var operations: [ACL.Operation] = [.describe, .describeConfigs, .idempotentWrite]
     // Before there are ACLs, users and quotas, nothing else can be done to the cluster over this protocol.
-    if broker.catalog.clusterVersion.has(.accessInLog) { operations += [.create, .alter, .alterConfigs, .clusterAction] }
+    if broker.catalog.clusterVersion.has(.accessInLog) {
+      operations += [.create, .alter, .alterConfigs, .clusterAction]
+    }
     return Self(broker.gate.authorized(operations, on: .cluster, ACL.clusterName, to: caller))
   }
 

@@ -63,7 +63,9 @@ extension CallFailure {
       thrown, address: address.description, tls: tls, wasOpened: wasOpened, requested: requested, timeout: timeout)
     let reason = (thrown as? RPCError).flatMap { ProgLogError.info(of: $0) }?.reason
     let kind = Self.kind(of: error, reason: reason)
-    self.init(kind: kind, error: error, leavesOutcomeUnknown: wasOpened && Self.leavesOutcomeUnknown(error, kind, reason: reason))
+    self.init(
+      kind: kind, error: error,
+      leavesOutcomeUnknown: wasOpened && Self.leavesOutcomeUnknown(error, kind, reason: reason))
   }
 
   private static func kind(of error: ProgLogError, reason: String?) -> Kind {
@@ -110,7 +112,9 @@ extension CallFailure {
   }
 
   /// The same failure as one of that server alone: another one, or this one later, may do better.
-  var passing: CallFailure { CallFailure(kind: .away, error: self.error, leavesOutcomeUnknown: self.leavesOutcomeUnknown) }
+  var passing: CallFailure {
+    CallFailure(kind: .away, error: self.error, leavesOutcomeUnknown: self.leavesOutcomeUnknown)
+  }
 
   /// Whether the same call may fare better later, or elsewhere.
   var mayPass: Bool {

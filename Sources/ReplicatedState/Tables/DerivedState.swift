@@ -52,7 +52,9 @@ package struct DerivedState: Hashable, Sendable {
   package subscript<Table: ReplicatedTable>(table: Table.Type) -> Table { self[keyPath: table.storage] }
 
   /// Why producers may not write to the partition; nil if they may.
-  package func refusal(toWrite partition: PartitionNumber) -> String? { mirrors.refusal(toWrite: partition, in: topics) }
+  package func refusal(toWrite partition: PartitionNumber) -> String? {
+    mirrors.refusal(toWrite: partition, in: topics)
+  }
 
   package mutating func apply(_ batch: RecordBatch) {
     maximumAppendTime = max(maximumAppendTime, batch.appendTime)

@@ -3,7 +3,8 @@ package import NIOCore
 
 extension Manifest {
   /// The files twice, as inputs too; and for each partition a start, a compaction and a mark.
-  package static let maximumEncodedBytes = 128 + 2 * 25 * maximumFiles + (13 + 20 + 20) * (TopicTable.maximumPartitions + 1)
+  package static let maximumEncodedBytes =
+    128 + 2 * 25 * maximumFiles + (13 + 20 + 20) * (TopicTable.maximumPartitions + 1)
   /// A number for each file, and space for a thousand folders. A cluster has one, and one more for each restore that it borrows from.
   static let maximumStoredBytes = 4 * maximumFiles + (1 << 20)
 

@@ -152,7 +152,10 @@ package struct MergeJob: Hashable, Sendable {
   /// Compaction stops in a partition once it has seen this many keys; a later merge goes on from there.
   package var maximumKeys: UInt32
 
-  package init(entries: Range<LogIndex>, appendTimes: ClosedRange<Timestamp>, files: [MergedFile] = [], compactions: [PartitionNumber: Compaction] = [:], now: Timestamp, fileBytes: UInt64, maximumKeys: UInt32) {
+  package init(
+    entries: Range<LogIndex>, appendTimes: ClosedRange<Timestamp>, files: [MergedFile] = [],
+    compactions: [PartitionNumber: Compaction] = [:], now: Timestamp, fileBytes: UInt64, maximumKeys: UInt32
+  ) {
     self.entries = entries
     self.appendTimes = appendTimes
     self.files = files

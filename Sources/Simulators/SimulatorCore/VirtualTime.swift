@@ -7,7 +7,9 @@ package struct VirtualTime: Hashable, Comparable, Sendable, CustomStringConverti
   package static let zero = VirtualTime(nanoseconds: 0)
 
   package static func < (left: Self, right: Self) -> Bool { left.nanoseconds < right.nanoseconds }
-  package static func + (time: Self, nanoseconds: UInt64) -> Self { VirtualTime(nanoseconds: time.nanoseconds + nanoseconds) }
+  package static func + (time: Self, nanoseconds: UInt64) -> Self {
+    VirtualTime(nanoseconds: time.nanoseconds + nanoseconds)
+  }
 
   /// Seconds and six digits: `12.345678`.
   package var description: String {

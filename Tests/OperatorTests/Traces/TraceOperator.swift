@@ -203,7 +203,9 @@ struct TraceOperator {
     for (name, claim) in world.objects[.persistentVolumeClaim] ?? [:] where hasUnknownOutcome {
       observation[.persistentVolumeClaim, name] = claim
     }
-    for pod in world.pods where hasUnknownOutcome && observation[.pod, pod.name] == nil { observation[.pod, pod.name] = pod }
+    for pod in world.pods where hasUnknownOutcome && observation[.pod, pod.name] == nil {
+      observation[.pod, pod.name] = pod
+    }
     if hasUnknownOutcome { observation[.statefulSet, TraceWorld.name] = world.statefulSet }
     if observation.statefulSet.flatMap(TraceWorld.image)?.hasSuffix("refused") == true { observation.podRefusal = "no" }
     mistake?.mislead(&observation)

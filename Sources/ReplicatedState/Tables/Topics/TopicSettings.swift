@@ -31,7 +31,9 @@ package struct TopicSettings: Hashable, Sendable {
   package var timestampBeforeMilliseconds: UInt64?
   package var timestampAfterMilliseconds: UInt64?
 
-  var feature: Feature? { !written.isEmpty || numbers.contains { $0.key.rawValue > Key.written.rawValue } ? .keptSettings : nil }
+  var feature: Feature? {
+    !written.isEmpty || numbers.contains { $0.key.rawValue > Key.written.rawValue } ? .keptSettings : nil
+  }
 
   /// All of Kafka's settings with usual values take 1.3 KiB.
   package static let maximumWrittenBytes = 2048

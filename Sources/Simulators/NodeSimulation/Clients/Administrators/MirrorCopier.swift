@@ -96,7 +96,8 @@ final class MirrorCopier {
       } completion: { [self] (result: Result<Answer, BrokerError>?) in
         switch result {
         case .success(let answer): next(answer)
-        case nil, .failure(.notWritten), .failure(.unconfirmed), .failure(.coordinator), .failure(.table(MirrorRefusal.outdated)),
+        case nil, .failure(.notWritten), .failure(.unconfirmed), .failure(.coordinator),
+          .failure(.table(MirrorRefusal.outdated)),
           .failure(.needs):
           client.lastEvent = "is told \(result.map { "\($0)" } ?? "nothing")"
           client.forgetLeader()
