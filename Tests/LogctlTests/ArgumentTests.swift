@@ -89,9 +89,9 @@ struct ArgumentTests {
       (["topics", "create", "a", "--retention-bytes", "99999999999TiB"], "'99999999999TiB' is out of range"),
       (["topics", "alter", "a"], "say what to change: --partitions, --cleanup, --retention-age or --retention-bytes"),
     ])
-  func refuses(arguments: [String], message: String) {
+  func refuses(arguments: [String], message: String) async {
     do {
-      _ = try LogctlCommand.parseAsRoot(arguments)
+      _ = try await LogctlCommand.asyncParseAsRoot(arguments)
       Issue.record("\(arguments) was taken")
     } catch {
       let text = LogctlCommand.fullMessage(for: error)
@@ -106,8 +106,8 @@ struct ArgumentTests {
       ([], .earliest), (["--from", "earliest"], .earliest), (["--from", "latest"], .latest),
       (["--from", "18446744073709551615"], .offset(.max)),
     ] as [([String], ConsumePosition)])
-  func from(arguments: [String], expected: ConsumePosition) throws {
-    let command = try #require(try LogctlCommand.parseAsRoot(["consume"] + arguments) as? ConsumeCommand)
+  func from(arguments: [String], expected: ConsumePosition) async throws {
+    let command = try #require(try await LogctlCommand.asyncParseAsRoot(["consume"] + arguments) as? ConsumeCommand)
     #expect(command.from == expected)
   }
 
@@ -148,9 +148,9 @@ struct ArgumentTests {
   }
 
   @Test("a consumer begins at a time, and stops after so many records", arguments: ["--limit", "--max-records", "-n"])
-  func fromTime(limit: String) throws {
+  func fromTime(limit: String) async throws {
     let arguments = ["consume", "--from-time", "-1h", limit, "7"]
-    let command = try #require(try LogctlCommand.parseAsRoot(arguments) as? ConsumeCommand)
+    let command = try #require(try await LogctlCommand.asyncParseAsRoot(arguments) as? ConsumeCommand)
     guard case .time(let date) = command.position else {
       Issue.record("\(command.position)")
       return
@@ -165,20 +165,21 @@ struct ArgumentTests {
       ("log-1.example.com:8400", nil, "log-1.example.com:8400"), ("log-1=[::1]:8400", "log-1", "[::1]:8400"),
       ("a=b=c:1", "a", "b=c:1"),
     ] as [(String, String?, String)])
-  func newcomer(argument: String, name: String?, address: String) throws {
+  func newcomer(argument: String, name: String?, address: String) async throws {
     let command = try #require(
-      try LogctlCommand.parseAsRoot(["cluster", "add", argument, "--voter", "--wait", "5"]) as? ClusterAddCommand)
+      try await LogctlCommand.asyncParseAsRoot(["cluster", "add", argument, "--voter", "--wait", "5"])
+        as? ClusterAddCommand)
     #expect(command.node.name == name)
     #expect(command.node.address.description == address)
     #expect(command.voter && command.waiting.wait == 5)
   }
 
   @Test("what is produced to a topic has its key and headers")
-  func topicRecords() throws {
+  func topicRecords() async throws {
     let arguments = [
       "produce", "--topic", "a", "--partition", "3", "--key", "k", "--header", "n=v=w", "--header", "m=",
     ]
-    let command = try #require(try LogctlCommand.parseAsRoot(arguments) as? ProduceCommand)
+    let command = try #require(try await LogctlCommand.asyncParseAsRoot(arguments) as? ProduceCommand)
     #expect(command.topic.topic == "a" && command.topic.partition == 3)
     #expect(
       try command.topic.record(InputRecord(bytes: [1]))
@@ -194,17 +195,18 @@ struct ArgumentTests {
       (["--retention-bytes", "10GiB"], .seconds(1), 10 << 30), (["--retention-bytes", "cluster"], .seconds(1), nil),
       (["--retention-bytes", "12"], .seconds(1), 12),
     ] as [([String], Duration?, UInt64?)])
-  func retention(arguments: [String], age: Duration?, bytes: UInt64?) throws {
+  func retention(arguments: [String], age: Duration?, bytes: UInt64?) async throws {
     let command = try #require(
-      try LogctlCommand.parseAsRoot(["topics", "alter", "a"] + arguments) as? TopicsAlterCommand)
+      try await LogctlCommand.asyncParseAsRoot(["topics", "alter", "a"] + arguments) as? TopicsAlterCommand)
     #expect(
       command.settings.retention.over(TopicRetention(age: .seconds(1), bytes: 7))
         == TopicRetention(age: age, bytes: bytes))
   }
 
   @Test("values may look like anything after --")
-  func terminator() throws {
-    let command = try #require(try LogctlCommand.parseAsRoot(["produce", "--", "--file", "-"]) as? ProduceCommand)
+  func terminator() async throws {
+    let command = try #require(
+      try await LogctlCommand.asyncParseAsRoot(["produce", "--", "--file", "-"]) as? ProduceCommand)
     #expect(command.values == ["--file", "-"])
   }
 }

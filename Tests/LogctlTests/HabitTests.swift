@@ -16,8 +16,8 @@ import Testing
       ("-o :end", ReadRange(until: .latest)), ("-o @1795273445", ReadRange(from: time)),
       ("-o s@1795273445000 -o e@2026-11-21T15:04:05Z", ReadRange(from: time, until: time)),
     ])
-  func `An offset is read as the other tools read it`(line: String, expected: ReadRange) throws {
-    #expect(try ConsumeCommand.parse(line.split(separator: " ").map(String.init)).range() == expected)
+  func `An offset is read as the other tools read it`(line: String, expected: ReadRange) async throws {
+    #expect(try await ConsumeCommand.asyncParse(line.split(separator: " ").map(String.init)).range() == expected)
   }
 
   @Test(

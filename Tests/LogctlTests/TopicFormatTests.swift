@@ -156,17 +156,18 @@ struct TopicFormatTests {
   @Test(
     "a line is split at its first separator, and printed as it was read",
     arguments: [(":", "k:a:b", "k"), (#"\t"#, "k\t", "k"), ("->", "a-b->c", "a-b"), (":", ":v", "")])
-  func keySeparator(separator: String, line: String, key: String) throws {
+  func keySeparator(separator: String, line: String, key: String) async throws {
     let arguments = ["--topic", "orders", "--key-separator", separator]
-    let record = try ProduceCommand.parse(arguments).topic.record(InputRecord(bytes: Array(line.utf8)))
+    let record = try await ProduceCommand.asyncParse(arguments).topic.record(InputRecord(bytes: Array(line.utf8)))
     #expect(record.key == Array(key.utf8))
-    let format = TopicRecordFormat(format: .text, columns: try ConsumeCommand.parse(arguments).printing.columns)
+    let format = TopicRecordFormat(
+      format: .text, columns: try await ConsumeCommand.asyncParse(arguments).printing.columns)
     #expect(try format.bytes(of: Self.consumed(record)) == Array("\(line)\n".utf8))
   }
 
   @Test("a line without the separator is named by its number")
   func missingSeparator() async throws {
-    let options = try ProduceCommand.parse(["--topic", "orders", "--key-separator", ":"]).topic
+    let options = try await ProduceCommand.asyncParse(["--topic", "orders", "--key-separator", ":"]).topic
     let error = await #expect(throws: KeySeparator.Missing.self) {
       for try await input in RecordInput.values(["a:1", "b:2", "c"]) { _ = try options.record(input) }
     }
@@ -179,8 +180,8 @@ struct TopicFormatTests {
       ([], true, true), ([], false, false), (["--format", "json"], true, false), (["--all"], false, true),
       (["--no-all"], true, false),
     ] as [([String], Bool, Bool)])
-  func showsAll(arguments: [String], onTerminal: Bool, expected: Bool) throws {
-    #expect(try TopicsListCommand.parse(arguments).showsAll(onTerminal: onTerminal) == expected)
+  func showsAll(arguments: [String], onTerminal: Bool, expected: Bool) async throws {
+    #expect(try await TopicsListCommand.asyncParse(arguments).showsAll(onTerminal: onTerminal) == expected)
   }
 
   @Test("a size that the server does not have is missing, and not 0")

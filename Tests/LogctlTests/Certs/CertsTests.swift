@@ -149,9 +149,9 @@ struct CertsTests {
       (["verify", "a", "--at", "soon"], "'soon' is not a valid time"),
       (["show", "--format", "xml"], "'text' and 'json'"),
     ])
-  func refuses(arguments: [String], message: String) {
+  func refuses(arguments: [String], message: String) async {
     do {
-      _ = try LogctlCommand.parseAsRoot(["certs"] + arguments)
+      _ = try await LogctlCommand.asyncParseAsRoot(["certs"] + arguments)
       Issue.record("\(arguments) was taken")
     } catch {
       let text = LogctlCommand.fullMessage(for: error)
