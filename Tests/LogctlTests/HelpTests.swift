@@ -50,6 +50,6 @@ import Testing
   func topicsFirst() {
     let lines = LogctlCommand.helpMessage(columns: Self.columns).split(separator: "\n")
     #expect(lines.drop { $0 != "Examples:" }.dropFirst().first?.hasPrefix("  logctl topics ") == true)
-    #expect(lines.drop { $0 != "SUBCOMMANDS:" }.dropFirst().first?.hasPrefix("  topics ") == true)
+    #expect(lines.drop { $0 != "SUBCOMMANDS:" }.dropFirst().first?.hasPrefix("  topics, topic ") == true)
   }
 }
