@@ -151,7 +151,7 @@ class Console(unittest.TestCase):
         logctl("topics", "create", "shop.orders", "--partitions", "4")
         logctl("topics", "create", "shop.retries")
         wanted = key, value, headers = LARGE.to_bytes(8), order(schema, LARGE, MARKUP), [("trace", b"at line\r\n" * 500), ("raw", b"\xff"), ("none", None)]
-        producer = kafka(confluent_kafka.Producer, queue_buffering_max_messages=0, compression_type="lz4", linger_ms=50)
+        producer = kafka(confluent_kafka.Producer, queue_buffering_max_messages=0, linger_ms=50, enable_idempotence=True)
         producer.produce("shop.orders", value, key, headers=headers)
         for number in range(1, RECORDS):
             producer.produce("shop.orders", order(schema, LARGE - number, "paid"), b"k%d" % number)
@@ -216,19 +216,19 @@ class Console(unittest.TestCase):
         with RegistryStub() as registry:
             registry.register("good", ORDER)
             registry.register("bad", {"type": MARKUP})
-            page = self.check_bytes_are_shown("unknown", registry.url, "schema.* 3")
+            page = self.check_bytes_are_shown("unknown", registry.url, "[Ss]chema 3")
             expect(page.locator(".records td.value").last).to_have_text('{"id":1,"note":"a"}')
             page.locator(".records tbody tr").nth(1).click()
             expect(page.locator("dialog .notice")).to_contain_text("<img src=x")
             self.assertEqual(page.locator("body img, body script").count(), 0)
             registry.status = 401
-            self.check_bytes_are_shown("refused", registry.url, "401.*--registry-")
+            self.check_bytes_are_shown("refused", registry.url, "401.*give a user and password")
 
     @long
     def test_a_registry_that_is_slow_or_away(self):
         with RegistryStub() as registry:
             registry.delay = 600
-            self.check_bytes_are_shown("slow", registry.url, f"{registry.url}.*within")
+            self.check_bytes_are_shown("slow", registry.url, f"{registry.url}.*did not answer in time")
         self.check_bytes_are_shown("away", registry.url, f"{registry.url}.*check")
 
     def test_access_is_listed_and_explained(self):
@@ -279,7 +279,7 @@ class Console(unittest.TestCase):
 
     def test_one_record_is_found_by_its_key(self):
         logctl("topics", "create", "haystack", "--partitions", "4")
-        producer = kafka(confluent_kafka.Producer, queue_buffering_max_messages=0, compression_type="lz4", linger_ms=50)
+        producer = kafka(confluent_kafka.Producer, queue_buffering_max_messages=0, compression_type="lz4", linger_ms=50, enable_idempotence=True)
         for number in range(RECORDS):
             producer.produce("haystack", b'{"id":9007199254740993,"number":%d,"note":"%s"}' % (number, b"x" * 70), b"key-%d" % number,
                              headers={"source": b"test"} if number == 7 else None)
