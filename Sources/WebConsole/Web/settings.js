@@ -18,7 +18,7 @@ export function settingsTable() {
   let showsAll = false;
   const list = table("Settings", [
     { title: "Name", value: (setting) => setting.name, cell: (name, setting) => [h("code", null, name), !setting.has_effect && [" ", badge("no effect")]] },
-    { title: "Value", value: (setting) => setting.value, cell: (value, setting) => [format.visible(value), " ", h("small", null, inWords(setting))] },
+    { title: "Value", value: (setting) => setting.value, cell: (value, setting) => [format.visible(value), " ", inWords(setting) && h("small", null, `(${inWords(setting)})`)] },
     { title: "Set by", value: (setting) => setting.source, cell: (source) => h(source === "topic" ? "b" : "small", null, source) },
     { title: "Note", isMinor: true, value: (setting) => setting.note ?? "", cell: (note) => h("small", null, note) },
   ], (setting) => setting.name);

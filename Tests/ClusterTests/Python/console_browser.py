@@ -201,13 +201,13 @@ class Console(unittest.TestCase):
         page = self.open(f"{admin}#/topics/many?text=1:")
         self.assertEqual([value for _, value, _ in contents(self.download(page, scope="all"))], [b"1:%d" % number for number in range(1, 600, 2)])
 
-    def check_bytes_are_shown(self, topic, url, message):
+    def check_bytes_are_shown(self, topic, url, message, *options):
         logctl("topics", "create", topic)
         producer = kafka(confluent_kafka.Producer)
         for schema in 1, 2, 3:
             producer.produce(topic, order(schema, 1, "a"))
         producer.flush(PATIENCE)
-        page = self.open(f"{start_console(self.addCleanup, 'admin', '--registry', url)}#/topics/{topic}")
+        page = self.open(f"{start_console(self.addCleanup, 'admin', '--registry', url, *options)}#/topics/{topic}")
         expect(page.locator(".records td.value").first).to_have_text("not decoded 00 00 00 00 03 02 02 61")
         expect(page.locator(".notice")).to_contain_text(re.compile(message))
         return page
@@ -228,7 +228,7 @@ class Console(unittest.TestCase):
     def test_a_registry_that_is_slow_or_away(self):
         with RegistryStub() as registry:
             registry.delay = 600
-            self.check_bytes_are_shown("slow", registry.url, f"{registry.url}.*did not answer in time")
+            self.check_bytes_are_shown("slow", registry.url, f"{registry.url}.*did not answer in time.*check", "--registry-timeout", "1")
         self.check_bytes_are_shown("away", registry.url, f"{registry.url}.*check")
 
     def test_access_is_listed_and_explained(self):
