@@ -151,7 +151,7 @@ class Console(unittest.TestCase):
         logctl("topics", "create", "shop.orders", "--partitions", "4")
         logctl("topics", "create", "shop.retries")
         wanted = key, value, headers = LARGE.to_bytes(8), order(schema, LARGE, MARKUP), [("trace", b"at line\r\n" * 500), ("raw", b"\xff"), ("none", None)]
-        producer = kafka(confluent_kafka.Producer, queue_buffering_max_messages=0, compression_type="lz4", linger_ms=50)
+        producer = kafka(confluent_kafka.Producer, queue_buffering_max_messages=0, linger_ms=50, enable_idempotence=True)
         producer.produce("shop.orders", value, key, headers=headers)
         for number in range(1, RECORDS):
             producer.produce("shop.orders", order(schema, LARGE - number, "paid"), b"k%d" % number)
@@ -201,13 +201,13 @@ class Console(unittest.TestCase):
         page = self.open(f"{admin}#/topics/many?text=1:")
         self.assertEqual([value for _, value, _ in contents(self.download(page, scope="all"))], [b"1:%d" % number for number in range(1, 600, 2)])
 
-    def check_bytes_are_shown(self, topic, url, message):
+    def check_bytes_are_shown(self, topic, url, message, *options):
         logctl("topics", "create", topic)
         producer = kafka(confluent_kafka.Producer)
         for schema in 1, 2, 3:
             producer.produce(topic, order(schema, 1, "a"))
         producer.flush(PATIENCE)
-        page = self.open(f"{start_console(self.addCleanup, 'admin', '--registry', url)}#/topics/{topic}")
+        page = self.open(f"{start_console(self.addCleanup, 'admin', '--registry', url, *options)}#/topics/{topic}")
         expect(page.locator(".records td.value").first).to_have_text("not decoded 00 00 00 00 03 02 02 61")
         expect(page.locator(".notice")).to_contain_text(re.compile(message))
         return page
@@ -216,19 +216,19 @@ class Console(unittest.TestCase):
         with RegistryStub() as registry:
             registry.register("good", ORDER)
             registry.register("bad", {"type": MARKUP})
-            page = self.check_bytes_are_shown("unknown", registry.url, "schema.* 3")
+            page = self.check_bytes_are_shown("unknown", registry.url, "[Ss]chema 3")
             expect(page.locator(".records td.value").last).to_have_text('{"id":1,"note":"a"}')
             page.locator(".records tbody tr").nth(1).click()
             expect(page.locator("dialog .notice")).to_contain_text("<img src=x")
             self.assertEqual(page.locator("body img, body script").count(), 0)
             registry.status = 401
-            self.check_bytes_are_shown("refused", registry.url, "401.*--registry-")
+            self.check_bytes_are_shown("refused", registry.url, "401.*give a user and password")
 
     @long
     def test_a_registry_that_is_slow_or_away(self):
         with RegistryStub() as registry:
             registry.delay = 600
-            self.check_bytes_are_shown("slow", registry.url, f"{registry.url}.*within")
+            self.check_bytes_are_shown("slow", registry.url, f"{registry.url}.*did not answer in time.*check", "--registry-timeout", "1")
         self.check_bytes_are_shown("away", registry.url, f"{registry.url}.*check")
 
     def test_access_is_listed_and_explained(self):
@@ -279,7 +279,7 @@ class Console(unittest.TestCase):
 
     def test_one_record_is_found_by_its_key(self):
         logctl("topics", "create", "haystack", "--partitions", "4")
-        producer = kafka(confluent_kafka.Producer, queue_buffering_max_messages=0, compression_type="lz4", linger_ms=50)
+        producer = kafka(confluent_kafka.Producer, queue_buffering_max_messages=0, compression_type="lz4", linger_ms=50, enable_idempotence=True)
         for number in range(RECORDS):
             producer.produce("haystack", b'{"id":9007199254740993,"number":%d,"note":"%s"}' % (number, b"x" * 70), b"key-%d" % number,
                              headers={"source": b"test"} if number == 7 else None)
