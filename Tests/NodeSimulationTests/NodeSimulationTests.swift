@@ -78,9 +78,12 @@ struct NodeSimulationTests {
 
   @Test("consumers in fetch sessions get what full requests promise")
   func fetchSessions() throws {
-    let seeds = (0..<UInt64(TestLength.isFull ? 50 : 2)).map { World.firstSeedWithFetchSessions + 2 * $0 }
-    let situations = try seeds.flatMap { try World.run(seed: $0).coverage.keys }
-    #expect(situations.contains("a fetch session leaves out a partition"))
+    var missing: Set = ["a fetch session leaves out a partition"]
+    let least: UInt64 = TestLength.isFull ? 50 : 1
+    for run in 0..<least + 20 where run < least || !missing.isEmpty {
+      missing.subtract(try World.run(seed: World.firstSeedWithFetchSessions + 10 + 2 * run).coverage.keys)
+    }
+    #expect(missing.isEmpty)
   }
 
   @Test("a leader that stays when its disk has stalled is found")
