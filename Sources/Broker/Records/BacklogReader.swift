@@ -1,5 +1,5 @@
-package import LogFormat
 import CoreMetrics
+package import LogFormat
 package import NIOCore
 import ReplicaInterface
 

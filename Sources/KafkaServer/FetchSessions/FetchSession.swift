@@ -1,6 +1,6 @@
 import Broker
-import LogFormat
 import KafkaProtocol
+import LogFormat
 import NIOCore
 import ReplicaInterface
 import ReplicatedState
