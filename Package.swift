@@ -21,6 +21,8 @@ let swiftSettings: [SwiftSetting] =
     .enableUpcomingFeature("MemberImportVisibility"),
     .enableUpcomingFeature("NonisolatedNonsendingByDefault"),
     .treatAllWarnings(as: .error),
+    // Lets debug builds plant faults for the tests to find.
+    .define("PLANTED_BUGS", .when(configuration: .debug)),
   ] + (buildsFuzzers ? [.unsafeFlags(["-sanitize=fuzzer,address"])] : [])
   + (buildsRelease ? [.unsafeFlags(["-Xfrontend", "-enforce-exclusivity=checked"])] : [])
 
@@ -37,9 +39,6 @@ let programTargets: [Target] = programs.map {
     name: $0.target, dependencies: $0.libraries + ["CEmptyICUData"], path: "Sources/Programs/\($0.target)",
     swiftSettings: swiftSettings)
 }
-
-/// Lets debug builds plant bugs in the Raft core and the server, for the tests to find; see PlantedBug.swift.
-let plantedBugs: [SwiftSetting] = [.define("PLANTED_BUGS", .when(configuration: .debug))]
 
 /// Generated code follows its generator's taste, not ours.
 let generatedSettings: [SwiftSetting] = [.swiftLanguageMode(.v6)]
@@ -252,7 +251,7 @@ let allTargets: [Target] =
       swiftSettings: swiftSettings),
     .target(
       name: "Raft", dependencies: ["Basics", "LogFormat", nioCore, collections],
-      swiftSettings: swiftSettings + plantedBugs),
+      swiftSettings: swiftSettings),
     .target(
       name: "ProgLogAPI", dependencies: [swiftProtobuf, grpcCore, grpcProtobuf], swiftSettings: generatedSettings),
     .target(
@@ -271,7 +270,7 @@ let allTargets: [Target] =
     .target(
       name: "Gossip",
       dependencies: ["Basics", "Compression", nioCore, nioPosix, crypto, collections, logging, metrics],
-      swiftSettings: swiftSettings + plantedBugs),
+      swiftSettings: swiftSettings),
     .target(
       name: "Certificates", dependencies: ["Basics", nioCore, nioSSL, nioTLS, crypto, x509, asn1],
       swiftSettings: swiftSettings),
@@ -314,7 +313,7 @@ let allTargets: [Target] =
       dependencies: [
         "Archive", "Basics", "CommitLog", "LogFormat", "PlantedFaults", "Raft", "ReplicaInterface", "ReplicatedState",
         "Telemetry", nioCore, nioPosix, collections, logging, metrics, tracing,
-      ], swiftSettings: swiftSettings + plantedBugs),
+      ], swiftSettings: swiftSettings),
     .target(
       name: "GroupProtocols",
       dependencies: ["KafkaProtocol", "LogFormat", "PlantedFaults", "ReplicatedState", nioCore],
@@ -436,25 +435,25 @@ let allTargets: [Target] =
     // The world in one process, drawn from a seed: a disk that fails as planned, and what runs on it.
     .target(
       name: "SimulatorCore", dependencies: ["CommitLog", "LogFormat", "ReplicatedState", "TestSupport", nioCore],
-      path: "Sources/Simulators/SimulatorCore", swiftSettings: swiftSettings + plantedBugs),
+      path: "Sources/Simulators/SimulatorCore", swiftSettings: swiftSettings),
     .target(
       name: "LogSimulator",
       dependencies: ["CommitLog", "LogFormat", "ReplicatedState", "SimulatorCore", "TestSupport", nioCore],
-      path: "Sources/Simulators/LogSimulator", swiftSettings: swiftSettings + plantedBugs),
+      path: "Sources/Simulators/LogSimulator", swiftSettings: swiftSettings),
     .target(
       name: "MergeSimulator",
       dependencies: [
         "Archive", "CommitLog", "LogFormat", "PlantedFaults", "ReplicatedState", "SimulatorCore", "TestSupport",
         nioCore,
-      ], path: "Sources/Simulators/MergeSimulator", swiftSettings: swiftSettings + plantedBugs),
+      ], path: "Sources/Simulators/MergeSimulator", swiftSettings: swiftSettings),
     .target(
       name: "RaftSimulator",
       dependencies: [
         "Basics", "CommitLog", "LogFormat", "Raft", "ReplicatedState", "SimulatorCore", nioCore, collections,
-      ], path: "Sources/Simulators/RaftSimulator", swiftSettings: swiftSettings + plantedBugs),
+      ], path: "Sources/Simulators/RaftSimulator", swiftSettings: swiftSettings),
     .target(
       name: "GossipSimulator", dependencies: ["Gossip", "SimulatorCore"], path: "Sources/Simulators/GossipSimulator",
-      swiftSettings: swiftSettings + plantedBugs),
+      swiftSettings: swiftSettings),
     // The code of whole nodes in that world, with Kafka's clients.
     .target(
       name: "NodeSimulation",
@@ -462,14 +461,14 @@ let allTargets: [Target] =
         "Archive", "Authorization", "Basics", "Broker", "Certificates", "CommitLog", "GroupProtocols", "KafkaProtocol",
         "KafkaServer", "LogFormat", "MergeSimulator", "PlantedFaults", "Raft", "RaftSimulator", "ReplicaInterface",
         "ReplicatedState", "Replication", "SimulatorCore", "TestSupport", nioCore, collections, logging,
-      ], path: "Sources/Simulators/NodeSimulation", swiftSettings: swiftSettings + plantedBugs),
+      ], path: "Sources/Simulators/NodeSimulation", swiftSettings: swiftSettings),
     .executableTarget(
       name: "Simulate",
       dependencies: [
         "Gossip", "GossipSimulator", "LogFormat", "LogSimulator", "MergeSimulator", "NodeSimulation", "PlantedFaults",
         "Raft", "RaftSimulator", "SimulatorCore", "TestSupport", argumentParser,
       ], path: "Sources/Simulators/Simulate",
-      swiftSettings: swiftSettings + plantedBugs),
+      swiftSettings: swiftSettings),
     // Shared test helpers: processes, directories, seeds.
     .target(name: "TestSupport", path: "Tests/TestSupport", swiftSettings: swiftSettings),
     .testTarget(
@@ -490,7 +489,7 @@ let allTargets: [Target] =
       dependencies: [
         "Basics", "Gossip", "GossipSimulator", "TestSupport", nioCore, nioPosix, nioEmbedded, logging, crypto,
         metricsTestKit,
-      ], swiftSettings: swiftSettings + plantedBugs),
+      ], swiftSettings: swiftSettings),
     .testTarget(
       name: "CertificatesTests",
       dependencies: ["Basics", "Certificates", "TestSupport", nioCore, nioPosix, nioSSL, nioTLS, crypto, x509, asn1],

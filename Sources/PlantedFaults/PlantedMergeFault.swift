@@ -27,7 +27,7 @@ package enum PlantedMergeFault: String, CaseIterable, Sendable {
   /// A batch that cannot be read is taken for the end of its partition.
   case damageReadsAsEnd
 
-  #if DEBUG
+  #if PLANTED_BUGS
   @TaskLocal package static var planted: PlantedMergeFault?
 
   package var isPlanted: Bool { Self.planted == self }

@@ -17,7 +17,7 @@ package enum PlantedMirrorFault: String, CaseIterable, Sendable {
   /// Records of an aborted transaction are copied.
   case abortIgnored
 
-  #if DEBUG
+  #if PLANTED_BUGS
   @TaskLocal package static var planted: PlantedMirrorFault?
 
   package var isPlanted: Bool { Self.planted == self }

@@ -37,7 +37,7 @@ package enum PlantedNodeFault: String, CaseIterable, Sendable {
   /// A node serves a compacted topic without asking the leader whether it has missed a compaction.
   case compactedReadsUnconfirmed
 
-  #if DEBUG
+  #if PLANTED_BUGS
   @TaskLocal package static var planted: PlantedNodeFault?
 
   package var isPlanted: Bool { Self.planted == self }

@@ -19,7 +19,7 @@ package enum PlantedTierFault: String, CaseIterable, Sendable {
   /// A file is evicted once the directory of its object can be read.
   case evictedUnverified
 
-  #if DEBUG
+  #if PLANTED_BUGS
   @TaskLocal package static var planted: PlantedTierFault?
 
   package var isPlanted: Bool { Self.planted == self }

@@ -1,6 +1,6 @@
-import ArgumentParser
 import Testing
 
+@testable import ArgumentParser
 @testable import Logctl
 
 @Suite struct HelpTests {
@@ -9,6 +9,11 @@ import Testing
 
   private func commands(below command: any ParsableCommand.Type) -> [any ParsableCommand.Type] {
     [command] + command.configuration.subcommands.flatMap(commands(below:))
+  }
+
+  @Test("no command has an option twice, or another mistake that ArgumentParser knows")
+  func declarations() throws {
+    for command in commands(below: LogctlCommand.self) { try command._validate(parent: nil) }
   }
 
   @Test("no example is broken in the middle")

@@ -246,7 +246,7 @@ final class IndexRebuilds: Sendable {
   }
 }
 
-#if DEBUG
+#if PLANTED_BUGS
 /// A mistake to plant: to take what an index says without a look at the store. The crash tests show that they would find it;
 /// release builds have no such thing.
 package enum IndexTrust {

@@ -36,7 +36,7 @@ final class OpenSegment: Sendable {
     let position = FilePosition(UInt64(entry.position))
     let cursor = StoreCursor(
       store, from: position, to: limit, expecting: nil, windowBytes: StoreCursor.searchWindow)
-    #if DEBUG
+    #if PLANTED_BUGS
     if IndexTrust.isBlind { return cursor }
     #endif
     guard position >= store.firstPosition, position < limit else { return nil }

@@ -38,7 +38,7 @@ package struct LogSimulation {
     seed: UInt64, options: Options = Options(), transcript: Transcript? = nil
   ) throws(SimulationFailure) -> SimulationStatistics {
     var simulation = LogSimulation(seed: seed, options: options, transcript: transcript)
-    #if DEBUG
+    #if PLANTED_BUGS
     let result = IndexTrust.$isBlind.withValue(options.defect == .trustsIndex) {
       () -> Result<Void, SimulationFailure> in
       do throws(SimulationFailure) { return .success(try simulation.run()) } catch { return .failure(error) }

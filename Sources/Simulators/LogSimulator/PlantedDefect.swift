@@ -7,7 +7,7 @@ import SimulatorCore
 package enum PlantedDefect: String, CaseIterable, Sendable {
   case acknowledgesBeforeSync = "acknowledges before the sync"
   case skipsDirectorySync = "skips the sync of the directory"
-  #if DEBUG
+  #if PLANTED_BUGS
   case trustsIndex = "trusts the index over the store"
   #endif
 

@@ -85,7 +85,7 @@ struct NodeCommand: AsyncParsableCommand {
   }
 
   private func run(seed: UInt64, transcript: Transcript? = nil) throws -> World.Outcome {
-    #if DEBUG
+    #if PLANTED_BUGS
     if let plantInRaft { return try World.run(seed: seed, plantingInRaft: plantInRaft, transcript: transcript) }
     if let plantInTiers { return try World.run(seed: seed, plantingInTiers: plantInTiers, transcript: transcript) }
     return try World.run(

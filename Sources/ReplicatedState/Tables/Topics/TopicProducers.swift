@@ -24,7 +24,7 @@ package struct TopicProducers: Hashable, Sendable {
 
   /// As many batches as a client of Kafka has in flight at most.
   package static let batchesKept = 5
-  #if DEBUG
+  #if PLANTED_BUGS
   /// Simulations set it, to reach the limit with a few producers.
   @TaskLocal package static var simulatedLimit: Int?
   #else

@@ -5,7 +5,7 @@ import RaftSimulator
 import ReplicatedState
 package import SimulatorCore
 
-#if DEBUG
+#if PLANTED_BUGS
 #else
 #endif
 #if PLANTED_BUGS
@@ -89,7 +89,7 @@ package final class World {
     throw Failure(seed: seed, check: found.check, what: found.what, time: found.time)
   }
 
-  #if DEBUG
+  #if PLANTED_BUGS
   /// - Parameter producerPairs: lowers the bound of the table of producers, so that a few clients fill it.
   package static func run(
     seed: UInt64, isTiered: Bool = false, planting fault: PlantedNodeFault?, producerPairs: Int? = nil,
