@@ -1,3 +1,4 @@
+import CommitLog
 package import LogFormat
 package import ReplicatedState
 

@@ -1,4 +1,5 @@
 import Broker
+import GroupProtocols
 import KafkaProtocol
 import LogFormat
 import NIOCore

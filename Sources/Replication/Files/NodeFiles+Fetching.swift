@@ -1,3 +1,4 @@
+import CommitLog
 import LogFormat
 import NIOCore
 import ReplicaInterface

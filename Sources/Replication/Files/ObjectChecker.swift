@@ -1,4 +1,5 @@
 import Archive
+import CommitLog
 import LogFormat
 import NIOCore
 import ReplicaInterface

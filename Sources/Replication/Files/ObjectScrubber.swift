@@ -1,4 +1,5 @@
 import Archive
+import CommitLog
 import CoreMetrics
 import LogFormat
 import NIOCore

@@ -1,3 +1,4 @@
+import CommitLog
 import CoreMetrics
 import LogFormat
 package import NIOCore

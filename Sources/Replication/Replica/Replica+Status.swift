@@ -1,3 +1,4 @@
+import CommitLog
 import LogFormat
 package import NIOCore
 import Raft

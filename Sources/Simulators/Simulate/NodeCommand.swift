@@ -58,7 +58,7 @@ struct NodeCommand: AsyncParsableCommand {
   func validate() throws {
     guard processes > 0 else { throw ValidationError("--processes must be at least 1") }
     guard producerPairs ?? 1 > 0 else { throw ValidationError("--producer-pairs must be at least 1") }
-    #if !DEBUG
+    #if !PLANTED_BUGS
     guard debugArguments.isEmpty else {
       throw ValidationError("--producer-pairs and the options that plant faults need a debug build: see hack/quick")
     }
