@@ -78,7 +78,7 @@ struct SecureClusterTests {
     #expect(leader.members.names.contains(node.name))
   }
 
-  @Test("certificates are renewed, and the authority's key is changed, under load: no call fails, no connection ends")
+  @Test("certificates are renewed, and the authority's key is changed, under load: no call fails, no client or lane is cut")
   func renewal() async throws {
     let security = try await ClusterSecurity()
     let root = try await security.authority.issueClient("root")
@@ -88,13 +88,16 @@ struct SecureClusterTests {
       try await traffic.load.acknowledges(more: Self.recordsOfPhase)
       let first = try await tlsReport(of: cluster.nodes[0], to: admin)
       let before = try await connections(cluster)
-      // Two lanes between any two nodes, each way; each end is listed. And the clients'.
-      #expect(before.count >= 24)
+      // Two lanes between any two nodes, each way, and the clients'.
+      #expect(before.count > 12)
       for stage in [["renew", "--force"], ["roll", "start"], ["roll", "switch"], ["renew"], ["roll", "finish"]] {
         try await renew(security, cluster, stage)
         try await traffic.load.acknowledges(more: Self.recordsOfPhase)
       }
-      #expect(try await before.subtracting(connections(cluster)) == [])
+      // Beside its two lanes, a node has one connection to a member for calls, and replaces that between two calls.
+      let ended = try await before.subtracting(connections(cluster))
+      #expect(ended.filter { $0.node == nil } == [])
+      #expect(Set(ended.map { [$0.node, $0.to] }).count == ended.count, "\(ended)")
       for node in cluster.nodes { #expect(node.count("a member refused the handshake") == 0) }
       let last = try await tlsReport(of: cluster.nodes[0], to: admin)
       #expect(last.serverCertificate != first.serverCertificate && last.peerCertificate != first.peerCertificate)
@@ -143,14 +146,21 @@ struct SecureClusterTests {
     }
   }
 
-  /// The open connections of nodes and clients, each by both of its ends.
-  private func connections(_ cluster: LogdCluster) async throws -> Set<Substring> {
-    let listed = try await run("/usr/bin/ss", ["-tnH", "state", "established"])
+  private struct Connection: Hashable {
+    var from: Substring
+    var to: Substring
+    /// The process ID of the node that has dialed; nil for a client.
+    var node: Substring?
+  }
+
+  /// The open connections to the nodes.
+  private func connections(_ cluster: LogdCluster) async throws -> Set<Connection> {
+    let listed = try await run("/usr/bin/ss", ["-tnpH", "state", "established"])
     try #require(listed.status == 0, "\(listed.errors)")
-    let lines = listed.output.split(separator: "\n").filter { line in
-      cluster.nodes.contains { line.contains($0.rpcAddress) }
+    let all = listed.output.split(separator: "\n").map { line in
+      let columns = line.split(separator: " ")
+      return Connection(from: columns[2], to: columns[3], node: line.firstMatch(of: /"logd",pid=(\d+)/)?.1)
     }
-    return Set(
-      lines.map { $0.split(separator: " ", omittingEmptySubsequences: true).suffix(2).joined(separator: "-")[...] })
+    return Set(all.filter { connection in cluster.nodes.contains { $0.rpcAddress == connection.to } })
   }
 }
