@@ -34,7 +34,8 @@ struct ProduceCommand: AsyncParsableCommand {
 
       With --registry, or with --value-as registry for the context's, each value is JSON, and is encoded by the latest \
       schema of the subject TOPIC-value. With --input json, value_json is encoded, by value_schema_id if that is there. A \
-      value that does not fit ends the command. No schema is registered.
+      value that does not fit ends the command. No schema is registered. Keys are encoded only with --key-as or \
+      another schema option for keys.
 
         logctl produce -t orders --registry http://localhost:8081 '{"id":7}'
         logctl produce -t orders --value-schema order.avsc --file orders.jsonl
@@ -160,7 +161,11 @@ struct ProduceCommand: AsyncParsableCommand {
   /// nil for the log.
   private func makeEncoder() async throws -> RecordEncoder? {
     guard let topic = self.topic.topic else { return nil }
-    return try await RecordEncoder(topic: topic, self.topic, self.schemas, self.subjects, self.connection)
+    var encoder = try await RecordEncoder(topic: topic, self.topic, self.schemas, self.subjects, self.connection)
+    // An empty argument or file is more likely a script's mistake, and must not pass for a success.
+    let isBlankTombstone = self.topic.tombstone && self.topic.key != nil
+    encoder.skipsBlankLines = encoder.encodesValues && self.readsInput && !self.whole && !isBlankTombstone
+    return encoder
   }
 
   private func sender(_ client: ProgLogClient, _ encoder: RecordEncoder?) -> Send {

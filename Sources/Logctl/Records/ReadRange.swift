@@ -16,7 +16,12 @@ struct ReadRange: Equatable {
   mutating func apply(offset text: String) throws(ValidationError) {
     if text.hasPrefix("e@") { return try self.end(at: Self.time(text.dropFirst(2))) }
     if text.hasPrefix("s@") { return try self.start(at: Self.time(text.dropFirst(2))) }
-    if text.hasPrefix("@") { return try self.start(at: Self.time(text.dropFirst())) }
+    if text.hasPrefix("@") {
+      do { return try self.start(at: Self.time(text.dropFirst())) } catch {
+        // Times have colons of their own, so rpk's @START:END cannot be split.
+        throw text.contains(":") ? ValidationError("\(error); for a range of times, add --until-time") : error
+      }
+    }
     let parts = text.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
     if parts[0].hasPrefix("-"), let count = UInt64(parts[0].dropFirst()) {
       try self.start(at: .latest)

@@ -26,6 +26,7 @@ struct RecordEncoder: Sendable {
   private var encoders: [SchemaName: PayloadEncoder] = [:]
   /// The parts whose unused JSON was mentioned.
   private var mentioned: Set<RecordPart> = []
+  var skipsBlankLines = false
 
   init(
     topic: String, _ options: TopicProduceOptions, _ schemas: SchemaOptions, _ subjects: SubjectOptions,
@@ -72,7 +73,7 @@ struct RecordEncoder: Sendable {
 
   /// nil for a blank line between JSON values.
   mutating func record(_ input: InputRecord) async throws -> TopicRecord? {
-    if self.encodesValues, input.bytes.allSatisfy(" \t\r".utf8.contains) { return nil }
+    if self.skipsBlankLines, input.bytes.allSatisfy(" \t\r".utf8.contains) { return nil }
     if self.sources.isEmpty, let record = try? self.options.record(input) { return record }
     let object = try self.object(in: input)
     var record = try self.options.record(Self.withoutDecodedFields(input, object))

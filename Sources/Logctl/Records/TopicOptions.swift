@@ -9,7 +9,7 @@ struct TopicOptions: ParsableArguments {
   var topic: String?
 
   @Option(
-    name: .shortAndLong,
+    name: [.customShort("p", allowingJoined: true), .long],
     help: ArgumentHelp("One partition of the topic, from 0. Default: all of them.", valueName: "number"))
   var partition: UInt32?
 
@@ -46,7 +46,7 @@ struct TopicPrintOptions: ParsableArguments {
   var printed: [Column] = []
 
   @Option(
-    name: [.customShort("K"), .long], parsing: .unconditional,
+    name: [.customShort("K", allowingJoined: true), .long], parsing: .unconditional,
     help: ArgumentHelp(
       "With --format text, print the key and this text before each value, as 'logctl produce --key-separator' reads them.",
       valueName: "text"),
@@ -92,7 +92,7 @@ struct TopicProduceOptions: ParsableArguments {
   var topic: String?
 
   @Option(
-    name: .shortAndLong,
+    name: [.customShort("p", allowingJoined: true), .long],
     help: ArgumentHelp(
       "The partition, from 0. Default: by the key; without one, each batch goes to the next partition.",
       valueName: "number"))
@@ -104,7 +104,7 @@ struct TopicProduceOptions: ParsableArguments {
   var key: String?
 
   @Option(
-    name: [.customShort("K"), .long], parsing: .unconditional,
+    name: [.customShort("K", allowingJoined: true), .long], parsing: .unconditional,
     help: ArgumentHelp(
       #"Split each line at the first occurrence of this text, into key and value. '\t' is a tab."#, valueName: "text"),
     transform: KeySeparator.init(argument:))
@@ -122,6 +122,9 @@ struct TopicProduceOptions: ParsableArguments {
       """)
   var input = Input.text
 
+  @Flag(name: [.customShort("Z"), .long], help: "Write an empty value as a tombstone, which deletes its key.")
+  var tombstone = false
+
   static func header(argument: String) throws(ValidationError) -> TopicRecord.Header {
     guard let equals = argument.firstIndex(of: "="), equals > argument.startIndex else {
       throw ValidationError("'\(argument)' is not a header: write NAME=VALUE")
@@ -138,6 +141,9 @@ struct TopicProduceOptions: ParsableArguments {
       ]
       if let (option, _) = given.first(where: \.1) { throw ValidationError("\(option) needs --topic") }
     }
+    if self.tombstone, self.key == nil, self.keySeparator == nil {
+      throw ValidationError(#"--tombstone needs --key or --key-separator; in JSON, write "value":null"#)
+    }
     if self.input == .json, self.key != nil || !self.headers.isEmpty {
       throw ValidationError("with --input json, keys and headers are in the input: leave out --key and --header")
     }
@@ -146,14 +152,16 @@ struct TopicProduceOptions: ParsableArguments {
     if self.input == .json { throw ValidationError("--key-separator is for --input text; in JSON, records have a key") }
   }
 
+  private func value(_ bytes: [UInt8]) -> [UInt8]? { self.tombstone && bytes.isEmpty ? nil : bytes }
+
   /// - Throws: ``InvalidRecordLine`` or ``KeySeparator/Missing``.
   func record(_ input: InputRecord) throws -> TopicRecord {
     switch (self.input, self.keySeparator) {
     case (.text, nil):
-      return TopicRecord(key: self.key.map { Array($0.utf8) }, value: input.bytes, headers: self.headers)
+      return TopicRecord(key: self.key.map { Array($0.utf8) }, value: self.value(input.bytes), headers: self.headers)
     case (.text, let separator?):
       let (key, value) = try separator.split(input.bytes, number: input.place.line)
-      return TopicRecord(key: key, value: value, headers: self.headers)
+      return TopicRecord(key: key, value: self.value(value), headers: self.headers)
     case (.json, _):
       do throws(InvalidRecordLine) {
         return try JSONTopicRecord.record(line: input.bytes, number: input.place.line)

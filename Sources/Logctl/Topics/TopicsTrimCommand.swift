@@ -80,11 +80,14 @@ struct TopicsTrimCommand: AsyncParsableCommand {
       let starts = Dictionary(uniqueKeysWithValues: cuts.filter { $0.deleted > 0 }.map { ($0.partition, $0.earliest) })
       for group in groups ?? []
       where group.offsets.contains(where: { $0.topic == topic.name && $0.offset < starts[Int($0.partition)] ?? 0 }) {
-        Console.complain("group \(group.name.debugDescription) has not read all of these records")
+        Console.complain(
+          "group \(group.name.debugDescription) has not read all of these records: afterwards, move it in each such "
+            + "partition with 'logctl groups reset GROUP -t \(topic.name) -p PARTITION --to earliest'")
       }
       if !self.dryRun, !starts.isEmpty {
         let count = cuts.reduce(0) { $0 + $1.deleted }
-        let operation = "delete \(count) of the \(topic.recordCount.counting("record")) of topic \(topic.name)"
+        let operation =
+          "delete \(count) of the \(topic.recordCount.counting("record")) of topic \(topic.name)"
         if !self.yes { try await Confirmation().ask(before: operation, word: topic.name) }
         _ = try await leader { try await $0.deleteRecords(of: topic, before: starts, at: $1) }
       }

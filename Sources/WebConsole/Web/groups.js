@@ -106,7 +106,7 @@ export function groupView({ known, path: [, name], signal }) {
     const rows = partitionRows(group);
     const byMember = Map.groupBy(group.assignments, (row) => row.member);
     return [
-      lost > 0 && notice("bad", `Retention has removed ${format.plural(lost, "record")} that this group had not read.`),
+      lost > 0 && notice("bad", `Retention or a trim has removed ${format.plural(lost, "record")} that this group had not read.`),
       group.notes.map((note) => notice("warn", note)),
       stats(
         ["Lag", h("span", { id: "lag" }, format.count(totalOf(group.partitions.map((row) => row.lag)))), "records"],

@@ -111,16 +111,19 @@ export function produceRecord(topic, known, source) {
         value.fields(typed, subjects),
         isFull && field("Headers",
           h("textarea", { name: "headers", rows: 2, spellcheck: "false", placeholder: "NAME=VALUE, one on each line" }, headers.map(headerLine).join("\n")),
-          source && "A key, value or header that you leave as it is keeps its bytes. The timestamp is new."),
+          source && "A key, value or header that you leave as it is keeps its bytes, and the same key stays in its partition. The timestamp is new."),
         suggestions("topics", topics.filter(({ mirror }) => !mirror).map(({ name }) => name)),
         suggestions("subjects", subjects),
       ];
     },
     async submit(values) {
       const target = values.topic ?? topic;
+      const newKey = key.read(values);
+      // Clients hash keys differently, and a record in another partition would neither replace nor delete the old one.
+      const hasSameKey = target === topic && source?.key && newKey.key === source.key.base64 && !newKey.keyEncoding;
       const { partition, offset } = await call("produce", {
-        topic: target, partition: values.partition ? Number(values.partition) : null,
-        ...key.read(values), ...value.read(values), headers: parseHeaders(values.headers ?? "", headers),
+        topic: target, partition: values.partition ? Number(values.partition) : hasSameKey ? source.partition : null,
+        ...newKey, ...value.read(values), headers: parseHeaders(values.headers ?? "", headers),
       });
       return notice("good", "Produced to ", link(["topics", target], `partition ${partition}, offset ${offset}`, { open: `${partition}-${offset}` }), ` of ${target}.`);
     },

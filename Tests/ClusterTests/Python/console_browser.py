@@ -195,6 +195,17 @@ class Console(unittest.TestCase):
         page.goto(f"{ann}#/topics/shop.retries?number=1&key=-2")
         expect(page.locator(".records td.key")).to_have_text(["-2"])
 
+    def test_a_key_that_is_produced_again_stays_in_its_partition(self):
+        logctl("topics", "create", "hashed", "--partitions", "6")
+        # librdkafka puts this key into partition 5, and murmur2 into 3.
+        logctl("produce", "--topic", "hashed", "--partition", "5", "--key", "alice", "here")
+        page = self.open(f"{start_console(self.addCleanup, 'admin', '--allow-changes')}#/topics/hashed?open=5-0")
+        page.get_by_role("button", name="Produce again").click()
+        form = page.locator("dialog form")
+        form.get_by_label("Write the value as").select_option("null")
+        form.get_by_role("button", name="Produce").click()
+        expect(form).to_contain_text("partition 5, offset 1")
+
     def test_a_download_has_more_than_the_list(self):
         logctl("topics", "create", "many")
         logctl("produce", "--topic", "many", lines="".join(f"{number % 2}:{number}\n" for number in range(600)))

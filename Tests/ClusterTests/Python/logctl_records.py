@@ -89,6 +89,14 @@ class Schemas(unittest.TestCase):
         self.assertEqual(attempt("consume --context shop -t shop -n 1 --format raw")[0], FRAMED)
         self.assertIn("line 2: the value cannot be encoded: id", refusal("produce --context shop -t shop --value-schema-id 1", b'\n{"id":"x"}'))
 
+    def test_an_empty_value_is_refused_or_a_tombstone(self):
+        registry = self.enterContext(RegistryStub())
+        registry.register("empty-value", ORDER)
+        topic("empty")
+        self.assertIn("the value cannot be encoded", refusal(f"produce -t empty -r {registry.url} --whole", b" "))
+        logctl(f"produce -t empty -r {registry.url} -Z -K: -p0", b'a:{"id":1}\n\na:\n')
+        self.assertEqual([record.get("value_json") or record["value"] for record in objects(f"consume -t empty -r {registry.url}")], [{"id": 1}, None])
+
     def test_printed_records_are_copied_exactly_or_edited(self):
         registry = self.enterContext(RegistryStub())
         registry.register("copy-value", ORDER)

@@ -195,7 +195,8 @@ class Examples(unittest.TestCase):
         self.assertEqual(ask("group", name="billing")["partitions"][0]["lag"], 2)
         self.assertIsInstance(ask("transactions"), list)
         refused = [
-            ask("records", topic="orders", spans=[dict(partition=0, start=0, end=3)], order="oldest", limit=1, filter={}, isWhole=False),
+            ask("records", topic="orders", spans=[dict(partition=0, start=0, end=3)], order="oldest", limit=1, filter={}, isWhole=False,
+                hasNumericKeys=False),
             ask("produce", topic="orders", headers=[], **RECORD), ask("create-topic", name="more", partitions=1, cleanup="delete"),
             ask("reset-group", group="billing", topic="orders", moves=[dict(partition=0, old=1, new=0)])]
         self.assertEqual(refused, [403] * 4)

@@ -78,7 +78,8 @@ struct SecureClusterTests {
     #expect(leader.members.names.contains(node.name))
   }
 
-  @Test("certificates are renewed, and the authority's key is changed, under load: no call fails, no client or lane is cut")
+  @Test(
+    "certificates are renewed, and the authority's key is changed, under load: no call fails, no client or lane is cut")
   func renewal() async throws {
     let security = try await ClusterSecurity()
     let root = try await security.authority.issueClient("root")
