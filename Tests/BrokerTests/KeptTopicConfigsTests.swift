@@ -4,7 +4,6 @@ import LogFormat
 import ReplicatedState
 import Testing
 
-
 @Suite struct KeptTopicConfigsTests {
   private func settings(_ configs: [String: String]) throws -> TopicSettings {
     var settings = TopicSettings()

@@ -4,7 +4,6 @@ import LogFormat
 import ReplicatedState
 import Testing
 
-
 @Suite struct TopicConfigsTests {
   private static let cluster = RetentionPolicy(maximumBytes: 4 << 20, maximumAge: .seconds(60))
 

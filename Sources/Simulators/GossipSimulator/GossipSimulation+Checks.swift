@@ -1,6 +1,5 @@
-import SimulatorCore
-
 internal import Gossip
+import SimulatorCore
 
 extension GossipSimulation {
   /// Checks what a step changed.

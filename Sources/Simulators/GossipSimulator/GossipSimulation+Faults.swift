@@ -1,6 +1,5 @@
-import SimulatorCore
-
 internal import Gossip
+import SimulatorCore
 
 /// The life cycle and faults of nodes.
 extension GossipSimulation {

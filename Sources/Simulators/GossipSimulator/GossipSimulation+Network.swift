@@ -1,6 +1,5 @@
-import SimulatorCore
-
 internal import Gossip
+import SimulatorCore
 
 /// The actions of a node's shell, and the network's effects on them.
 extension GossipSimulation {

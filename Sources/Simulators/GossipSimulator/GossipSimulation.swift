@@ -1,6 +1,5 @@
-package import SimulatorCore
-
 internal import Gossip
+package import SimulatorCore
 
 /// A cluster of cores of the gossip in one thread and in virtual time, all from one seed.
 ///

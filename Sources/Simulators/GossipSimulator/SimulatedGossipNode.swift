@@ -1,6 +1,5 @@
-import SimulatorCore
-
 internal import Gossip
+import SimulatorCore
 
 /// A node of the simulated cluster: the core, and the process around it that can be stopped, slow, or gone.
 struct SimulatedGossipNode {
