@@ -14,7 +14,7 @@ extension Reconciler {
       !observation.resource.isPaused
     else {
       // Nothing is deleted now, and afterwards people get their time again.
-      try await announce([], for: observation.resource, logger: logger)
+      try await announce(nil, for: observation.resource, logger: logger)
       return nil
     }
     for user in observation.ofTeams(.progLogUser) where !user.isBeingDeleted {

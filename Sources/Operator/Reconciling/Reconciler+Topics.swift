@@ -48,7 +48,7 @@ extension Reconciler {
     let plan: TopicPlan
     do throws(KubernetesError) { plan = try await confirmedPlan(&input) } catch {
       // The resource definition is missing, and took all resources with it.
-      if error.isNotFound { try await announce([], for: log, logger: logger) }
+      if error.isNotFound { try await announce(nil, for: log, logger: logger) }
       throw error
     }
     pendingDeletions[seenDeleted: log] = plan.seenDeleted
@@ -57,7 +57,7 @@ extension Reconciler {
       let present = try await observer.api.list(.progLog, namespace: log.namespace, labelSelector: nil)
       guard TopicPlan.isCurrent(log, among: present.items) else { return Self.foreignObjectInterval }
     }
-    try await announce(plan.pending, checkedFor: plan.checkedFor, for: log, logger: logger)
+    try await announce(plan, for: log, logger: logger)
     for deletion in plan.calledOff {
       let message = "topic '\(deletion.topic)' will not be deleted, because a ProgLogTopic names it again"
       await report(.normal, "TopicKept", message, of: deletion.resource, log, logger: logger)
@@ -81,14 +81,14 @@ extension Reconciler {
   }
 
   /// Writes the pending deletions into the log's status, and reports the new ones. Their time counts only once that has succeeded.
-  func announce(
-    _ deletions: [PendingDeletion], checkedFor: String? = nil, for log: KubernetesObject, logger: Logger
-  ) async throws(KubernetesError) {
+  /// - Parameter plan: nil calls all deletions off.
+  func announce(_ plan: TopicPlan?, for log: KubernetesObject, logger: Logger) async throws(KubernetesError) {
+    let deletions = plan?.pending ?? []
     // This pass may have written the rest of the status.
     guard let latest = observer.view.object(.progLog, log.key), latest.uid == log.uid,
       Installation(serving: latest) == Installation(serving: log)
     else { return pendingDeletions.forget(log.key) }
-    let status = TopicPlan.status(of: latest, pending: deletions, checkedFor: checkedFor)
+    let status = TopicPlan.status(of: latest, with: plan)
     try await write(status, of: latest, [], logger: logger)
     let known = Set(pendingDeletions[log])
     pendingDeletions[log] = deletions
@@ -184,7 +184,7 @@ extension Reconciler {
       let log = situation.observation.resource
       let isConcerned =
         !situation.observation.ofTeams(.progLogTopic).isEmpty || !pendingDeletions[log].isEmpty
-        || !pendingDeletions[seenDeleted: log].isEmpty
+        || !pendingDeletions[seenDeleted: log].isEmpty || TopicPlan.hasUncheckedMarks(log, clusterID: clusterID)
       // In this order, a topic that is deleted meanwhile is in one of the lists at least.
       let deleted =
         isConcerned && report.clusterVersion >= 3 ? try await observer.members.deletedTopics(at: leader) : []

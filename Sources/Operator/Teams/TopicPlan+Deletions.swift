@@ -31,9 +31,12 @@ struct PendingDeletion: Sendable, Hashable {
 ///
 /// That mark comes along when a log is restored or starts on another log's volumes, but it is meant for one log only. Such a log deletes nothing
 /// until each mark has been confirmed by a resource that names this log, or changed to `Retain`. Its status then records that, and all
-/// later marks are its own.
+/// later marks are its own. The marks of deleted topics cannot be seen, so the status lists those topics until they cannot come back.
 extension TopicPlan {
   static let checkedField = "topicOwnersCheckedFor"
+  static let uncheckedField = "uncheckedTopicIDs"
+  /// Each takes about 40 bytes of the ProgLog's status. With more deleted topics, the check waits until some have expired.
+  static let mostUnchecked = 1000
   static let pendingField = "pendingDeletions"
   /// Each takes up to 1.5 KiB of the ProgLog's status. Further deletions are announced when these are done.
   static let mostPending = 200
@@ -48,6 +51,21 @@ extension TopicPlan {
   /// Changes with the ProgLog object and with its cluster, so a status that was restored from a backup does not match.
   static func checkedValue(_ log: KubernetesObject, clusterID: String) -> String { "\(log.uid)/\(clusterID)" }
 
+  private static func areMarksOwn(_ log: KubernetesObject, clusterID: String) -> Bool {
+    // A cluster that this very ProgLog started has had no other log's topics.
+    clusterID == Planner.clusterID(of: Identity(log))
+      || log.status[checkedField]?.string == checkedValue(log, clusterID: clusterID)
+  }
+
+  private static func uncheckedIDs(of log: KubernetesObject) -> Set<String> {
+    Set(log.status[uncheckedField]?.array?.compactMap(\.string) ?? [])
+  }
+
+  /// Whether a topic, present or deleted, may have another log's mark.
+  static func hasUncheckedMarks(_ log: KubernetesObject, clusterID: String) -> Bool {
+    !areMarksOwn(log, clusterID: clusterID) || !uncheckedIDs(of: log).isEmpty
+  }
+
   /// Whether the ProgLog that the API server has is the one that a plan was made for, in all that decides a deletion.
   static func isCurrent(_ log: KubernetesObject, among present: [KubernetesObject]) -> Bool {
     present.contains {
@@ -55,11 +73,15 @@ extension TopicPlan {
     }
   }
 
-  /// The status of a log with these deletions.
-  static func status(of log: KubernetesObject, pending: [PendingDeletion], checkedFor: String? = nil) -> JSONValue {
+  /// The status of a log with the deletions of a plan. Without a plan, none is pending.
+  static func status(of log: KubernetesObject, with plan: TopicPlan?) -> JSONValue {
     var status = log.status
+    let pending = plan?.pending ?? []
     status[pendingField] = pending.isEmpty ? JSONValue?.none : JSONValue.array(pending.map { $0.status(of: log.key) })
-    if let checkedFor { status[checkedField] = .string(checkedFor) }
+    if let checkedFor = plan?.checkedFor { status[checkedField] = .string(checkedFor) }
+    if let ids = plan?.uncheckedIDs {
+      status[uncheckedField] = ids.isEmpty ? JSONValue?.none : JSONValue.array(ids.sorted().map(JSONValue.string))
+    }
     return status
   }
 
@@ -79,10 +101,8 @@ extension TopicPlan {
     _ topics: [TopicDescription], clusterID: String, _ requests: [Request], claims: [String: ObjectKey],
     _ grants: Grants, _ input: Input
   ) {
-    let checked = Self.checkedValue(input.log, clusterID: clusterID)
-    // A cluster that this very ProgLog started has had no other log's topics.
-    let areMarksOwn =
-      clusterID == Planner.clusterID(of: Identity(input.log)) || input.log.status[Self.checkedField]?.string == checked
+    let areMarksOwn = Self.areMarksOwn(input.log, clusterID: clusterID)
+    let unchecked = Self.uncheckedIDs(of: input.log)
     let resources = Dictionary(input.resources.map { ($0.key, $0) }) { one, _ in one }
     let unreadable = Set(requests.filter(\.isUnreadable).map(\.key))
     let announced = Dictionary(input.pending.map { ($0.id, $0) }) { one, _ in one }
@@ -92,10 +112,12 @@ extension TopicPlan {
     for topic in topics {
       guard let owner = topic.owner.flatMap(TopicOwner.init), owner.whenDeleted == .delete else { continue }
       let (key, claim) = (owner.resource, claims[topic.name])
-      let wasSeenDeleted = input.seenDeleted.contains(topic.id)
+      let deletion = announced[topic.id]
+      // Only undeleting gives a topic another name.
+      let isRenamed = deletion.map { $0.topic != topic.name } ?? false
+      let wasSeenDeleted = input.seenDeleted.contains(topic.id) || unchecked.contains(topic.id) || isRenamed
       if wasSeenDeleted { seenDeleted.insert(topic.id) }
       if !areMarksOwn || wasSeenDeleted, !isConfirmed([key.namespace], input) { continue }
-      let deletion = announced[topic.id]
       // The resource that wants the topic is about to mark it anew.
       if let claim, case .changing(.setOwner)? = verdicts[claim] {
         hasUnclaimedMarks = true
@@ -141,7 +163,12 @@ extension TopicPlan {
         }
       }
     }
-    if !areMarksOwn, !hasUnclaimedMarks, unconfirmed.isEmpty { checkedFor = checked }
+    if areMarksOwn {
+      uncheckedIDs = unchecked.intersection(seenDeleted)
+    } else if !hasUnclaimedMarks, unconfirmed.isEmpty, seenDeleted.count <= Self.mostUnchecked {
+      checkedFor = Self.checkedValue(input.log, clusterID: clusterID)
+      uncheckedIDs = seenDeleted
+    }
   }
 
   /// Why the present specs no longer ask for a topic to go with its resource, in a clause.

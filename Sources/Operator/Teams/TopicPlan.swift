@@ -87,6 +87,8 @@ struct TopicPlan {
   var unconfirmed: Set<String> = []
   /// A new value of `status.topicOwnersCheckedFor`.
   var checkedFor: String?
+  /// A new value of `status.uncheckedTopicIDs`.
+  var uncheckedIDs: Set<String>?
 
   /// How long a resource must have been gone until its topic goes too, if it is to. Until then it can be applied again, by whoever restores a
   /// backup or has deleted the resource definition by mistake. In seconds.

@@ -18,7 +18,7 @@ extension TraceOperator {
     guard let teams = world.teams else { return .unknown }
     var log = TraceTeams.log(situation.observation.resource)
     guard !log.isPaused else {
-      _ = announce([], checkedFor: nil, for: log, &world, faults)
+      _ = announce(nil, for: log, &world, faults)
       return .unknown
     }
     var topics = TopicPlan.Topics.unknown(TeamRefusal(.logNotReady, "no leader"))
@@ -56,7 +56,7 @@ extension TraceOperator {
     }
     pendingDeletions[seenDeleted: log] = plan.seenDeleted
     if plan.deletesTopics, !TopicPlan.isCurrent(log, among: [TraceTeams.log(world.progLog)]) { return .busy }
-    guard announce(plan.pending, checkedFor: plan.checkedFor, for: log, &world, faults) else { return .busy }
+    guard announce(plan, for: log, &world, faults) else { return .busy }
     for change in plan.changes {
       for call in mistake == .deletesUndeletedTopic ? [change] : change.calls {
         if isLost(&world, faults) { break }
@@ -70,17 +70,16 @@ extension TraceOperator {
 
   /// - Returns: false if the request was lost.
   private func announce(
-    _ deletions: [PendingDeletion], checkedFor: String?, for log: KubernetesObject, _ world: inout TraceWorld,
-    _ faults: TraceFaults?
+    _ plan: TopicPlan?, for log: KubernetesObject, _ world: inout TraceWorld, _ faults: TraceFaults?
   ) -> Bool {
     guard let latest = view.object(.progLog, log.key) else { return false }
-    let status = TopicPlan.status(of: latest, pending: deletions, checkedFor: checkedFor)
+    let status = TopicPlan.status(of: latest, with: plan)
     if status != latest.status {
       if isLost(&world, faults) { return false }
       world.edit(.progLog, TraceWorld.name) { $0["status"] = status }
       view.expectations.wrote(world.progLog, as: .progLog)
     }
-    pendingDeletions[log] = deletions
+    pendingDeletions[log] = plan?.pending ?? []
     return true
   }
 

@@ -25,7 +25,12 @@ import Testing
   @Test("whatever happens, the plan costs the log nothing, and comes to its end once all is well")
   func traces() { run(Self.number("PROGLOG_TRACE_SEEDS") ?? 40, from: Self.number("PROGLOG_TRACE_FIRST") ?? 0) }
 
-  @Test("the same with names of two digits")
+  /// In the first, it was deleted when the marks of a restored log were checked. In the others, it came back under another name
+  /// while its deletion was pending.
+  @Test("an undeleted topic stays", arguments: [37_255, 42_379, 68_842])
+  func undeleted(seed: UInt64) { run(1, from: seed) }
+
+  @Test("the plan also holds with names of two digits")
   func wide() { run(4, isWide: true) }
 
   /// Those that show most often among twelve servers.

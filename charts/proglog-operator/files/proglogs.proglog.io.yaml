@@ -1589,6 +1589,13 @@ spec:
                     The UID and cluster ID of a log that began with another log's topics, once none of them is marked for deletion by that
                     other log any more.
                   type: string
+                uncheckedTopicIDs:
+                  description: >-
+                    The topics that were deleted when topicOwnersCheckedFor was set, for as long as they can be undeleted. One that comes
+                    back is kept, because its mark for deletion may be the other log's.
+                  type: array
+                  items:
+                    type: string
                 heldUntil:
                   description: >-
                     Retention and merges are on hold until then. To end the hold, set the annotation proglog.io/resume to this
