@@ -23,6 +23,8 @@ final class KafkaSession {
   /// Whether the client gave its software's name in ApiVersions, as Java and librdkafka do. aiokafka and old clients do not.
   var hasName = false
   var leaderlessStay = LeaderlessStay()
+  /// Returns the oldest request that has arrived and not begun, with its length.
+  var nextRequest: () -> ByteBuffer? = { nil }
   /// Whether the connection has waited for a limit or a quota.
   var hasPaused = false
   /// The first Fetch makes it.

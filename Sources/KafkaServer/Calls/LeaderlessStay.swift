@@ -1,3 +1,4 @@
+import KafkaProtocol
 import NIOCore
 
 /// How long a node without a leader goes on answering the Metadata requests of one connection. A value.
@@ -8,6 +9,25 @@ import NIOCore
 struct LeaderlessStay {
   /// As long as an election may take to begin.
   private static let electionTimeouts: Int64 = 2
+  /// The time between a refused Metadata request and the close, in which a FindCoordinator behind it still keeps the connection.
+  /// aiokafka sends that after its retry backoff of 100 ms.
+  static let closingDelay = TimeAmount.milliseconds(300)
+  /// A lookup of one transaction's coordinator is smaller. A larger request is not decoded ahead of its turn.
+  private static let maximumLookupBytes = 4 << 10
+
+  /// Whether the client ID is the default of aiokafka's producers. They ask a random broker each time, so they leave by themselves.
+  static func isUnlimited(forClient id: String?) -> Bool { id?.hasPrefix("aiokafka-producer-") == true }
+
+  /// - Parameter frame: a request with its length.
+  static func seeksTransactionCoordinator(_ frame: ByteBuffer) -> Bool {
+    var body = frame
+    body.moveReaderIndex(forwardBy: MemoryLayout<Int32>.size)
+    guard body.readableBytes <= maximumLookupBytes, let header = try? RequestHeader(decoding: &body),
+      header.api == KafkaAPI.findCoordinator.rawValue,
+      let request = try? FindCoordinatorRequest(decoding: body, version: header.version)
+    else { return false }
+    return FindCoordinatorRequest.Kind(rawValue: request.kind) == .transaction
+  }
 
   private var start = NIODeadline.distantPast
 

@@ -72,6 +72,7 @@ final class KafkaConnection: ChannelDuplexHandler {
     let tokenBytes = handlers.tokens == nil ? 0 : TokenVerifier.maximumTokenBytes
     assembler = FrameAssembler(maximumFrameBytes: Self.maximumLoginBytes + tokenBytes, endianness: .big)
     session.firstTermAsLeader = handlers.broker.termAsLeader
+    session.nextRequest = { [weak self] in self?.frames.first?.bytes }
   }
 
   func handlerAdded(context: ChannelHandlerContext) { self.context = context }

@@ -23,11 +23,25 @@ extension KafkaHandlers {
   }
 
   private func answerWithoutLeader(_ request: MetadataRequest, _ call: KafkaCall) {
-    guard !call.session.hasName,
-      leaderWatch.value.admitsMetadata(of: call.session, listsAllTopics: request.topics == nil)
-    else { return sendAway(call) }
-    reportSendingAway(call.address)
-    answer(request, call, isSure: false)
+    guard !call.session.hasName else { return sendAway(call) }
+    func admit() {
+      reportSendingAway(call.address)
+      answer(request, call, isSure: false)
+    }
+    let stays =
+      LeaderlessStay.isUnlimited(forClient: call.header.client)
+      || leaderWatch.value.admitsMetadata(of: call.session, listsAllTopics: request.topics == nil)
+    if stays { return admit() }
+    call.eventLoop.assumeIsolated().scheduleTask(in: LeaderlessStay.closingDelay) { [self] in
+      guard !call.isEnded else { return }
+      if leaderWatch.value.contact == .led {
+        describeTopics(request, call)
+      } else if let next = call.session.nextRequest(), LeaderlessStay.seeksTransactionCoordinator(next) {
+        admit()
+      } else {
+        sendAway(call)
+      }
+    }
   }
 
   private func afterMetadataDelay(_ call: KafkaCall, orElse refuse: @escaping () -> Void, _ next: @escaping () -> Void)
