@@ -19,6 +19,8 @@ from kafka_wire import Connection
 
 PRODUCERS = 8
 JAVA = dict(client_software_name="apache-kafka-java", client_software_version="1")
+# A request raises these when its connection closes. On a busy machine, any member may lose its leader for a moment.
+SENT_AWAY = (AssertionError, ConnectionError)
 
 
 def fault(kind, host):
@@ -58,8 +60,8 @@ def error_codes(host, api, version, **given):
 def roles():
     """The leader's host, and those of the followers, once each of them knows all."""
     for host in HOSTS:
-        eventually(f"{host} serves", lambda: serves(host) and brokers(host, "apache-kafka-java") == set(HOSTS))
-    leader = Connection(HOSTS[0]).ask("FindCoordinator", 0, key="g").host
+        eventually(f"{host} serves", lambda: serves(host) and brokers(host, "apache-kafka-java") == set(HOSTS), tolerating=SENT_AWAY)
+    leader = eventually("a member leads", lambda: Connection(HOSTS[0]).ask("FindCoordinator", 0, key="g").host)
     return leader, [host for host in HOSTS if host != leader]
 
 
@@ -72,7 +74,7 @@ def brokers(host, software):
 class MembersDown(unittest.TestCase):
     def test_one_after_the_other(self):
         topic, (first, rest) = new_topic(), roles()
-        connections = [named(host) for host in rest]
+        connections = eventually("the followers serve", lambda: [named(host) for host in rest], tolerating=SENT_AWAY)
         fault("kill", first)
         # librdkafka 2.4 never recovers from "no leader" with the new epoch, nor any version from a third "no coordinator".
         deadline, leader = time.monotonic() + PATIENCE, first
@@ -82,7 +84,7 @@ class MembersDown(unittest.TestCase):
                 connections = connections or [named(host) for host in rest]
                 partition = connections[0].ask("Metadata", 12, name=topic).topics[0].partitions[0]
                 coordinator = connections[1].ask("FindCoordinator", 0, key="g")
-            except (AssertionError, ConnectionError):
+            except SENT_AWAY:
                 # A slow election looks like a lost quorum.
                 connections = None
                 continue
@@ -90,7 +92,7 @@ class MembersDown(unittest.TestCase):
             leader = coordinator.host
 
         for host in rest:
-            eventually("Java is not sent to the dead member", lambda: brokers(host, "apache-kafka-java") == set(rest))
+            eventually("Java is not sent to the dead member", lambda: brokers(host, "apache-kafka-java") == set(rest), tolerating=SENT_AWAY)
             self.assertEqual({broker.host for broker in Connection(host).ask("DescribeCluster", 1).brokers}, set(rest))
             members = Connection(host).ask("DescribeCluster", 2, include_fenced_brokers=True).brokers
             self.assertEqual({broker.host: broker.is_fenced for broker in members}, {member: member == first for member in HOSTS})
@@ -98,7 +100,8 @@ class MembersDown(unittest.TestCase):
             self.assertEqual(partition.offline_replicas, [broker.broker_id for broker in members if broker.is_fenced])
             self.assertEqual(brokers(host, "librdkafka"), set(HOSTS))
 
-        idle, nameless = named(leader), Connection(leader)
+        idle = eventually("the leader serves", lambda: named(leader), tolerating=SENT_AWAY)
+        nameless = Connection(leader)
         fault("kill", next(host for host in rest if host != leader))
         self.assertIsNone(idle.frame())
         self.assertEqual(nameless.ask("FindCoordinator", 1, key="g").error_code, 15)
@@ -118,41 +121,69 @@ class MembersDown(unittest.TestCase):
 
 
 class Leaderless(unittest.TestCase):
+    def check_who_stays(self, host, topic):
+        default, renamed, consumer, insisting = Connection(host, client_id="aiokafka-producer-1"), *(Connection(host) for _ in range(3))
+        for connection in (default, renamed, consumer):
+            connection.ask("Metadata", 1, name=topic)
+        eventually("a client that insists is sent away", lambda: not asks(insisting, "Metadata", 1))
+        # The others began to ask before it, so their time is over too.
+        for connection, key_type in [(renamed, 1), (consumer, 0)]:
+            connection.socket.sendall(connection.encode("Metadata", 1, name=topic) + connection.encode("FindCoordinator", 1, key="k", key_type=key_type))
+        renamed.receive("Metadata", 1)
+        self.assertEqual(renamed.receive("FindCoordinator", 1).error_code, 15)
+        self.assertIsNone(consumer.frame())
+        default.ask("Metadata", 1, name=topic)
+
     def test_transactions_of_aiokafka_outlast_a_lost_quorum(self):
-        topic, (leader, (paused, sound)) = new_topic(), roles()
+        topic = new_topic()
 
         def interrupt():
+            leader, (paused, sound) = roles()
             fault("pause", paused)
             fault("kill", leader)
             eventually("Java is sent away", lambda: not serves(sound))
+            return paused, sound
 
-        def lookups():
-            lines = urllib.request.urlopen(f"http://{sound}:8402/metrics").read().decode().splitlines()
+        def lookups(host):
+            lines = urllib.request.urlopen(f"http://{host}:8402/metrics").read().decode().splitlines()
             return sum(float(line.split()[1]) for line in lines if line.startswith('proglog_kafka_requests_total{api="FindCoordinator"}'))
 
-        def resume(before):
-            # They ask any member, and many wait for the paused one.
-            eventually("some ask the sound member for their coordinator", lambda: lookups() >= before + 3)
-            eventually("a client that insists is sent away", lambda asker=Connection(sound): not asks(asker, "Metadata", 1))
+        def look_up_at(host, producer):
+            node = next(broker.nodeId for broker in producer.client.cluster.brokers() if broker.host == host)
+            producer.client.get_random_node = lambda: node
+            producer._sender._coordinators.clear()
+
+        def resume(paused, sound, before):
+            eventually("some ask the sound member for their coordinator", lambda: lookups(sound) >= before + 3)
+            self.check_who_stays(sound, topic)
             fault("resume", paused)
 
         async def transact(producer, value):
-            async with producer.transaction():
-                await producer.send(topic, value.encode())
+            # After a failed check, `async with` would wait for its abort for ever.
+            await producer.begin_transaction()
+            # aiokafka commits even if a record has expired, and only the record's future says so.
+            await producer.send_and_wait(topic, value.encode())
+            await producer.commit_transaction()
 
         async def scenario():
-            producers = [aiokafka.AIOKafkaProducer(bootstrap_servers=BROKERS, transactional_id=unique()) for _ in range(3 * PRODUCERS)]
+            # A record expires when it has had no leader for the request timeout.
+            timeouts = dict.fromkeys(["request_timeout_ms", "transaction_timeout_ms"], 3 * PATIENCE * 1000)
+            producers = [aiokafka.AIOKafkaProducer(bootstrap_servers=BROKERS, transactional_id=unique(), **timeouts) for _ in range(3 * PRODUCERS)]
             for producer in producers:
                 await producer.start()
                 await transact(producer, "before")
                 # Or it would do nothing else while it dials the paused member.
                 for broker in producer.client.cluster.brokers():
                     await producer.client.ready(broker.nodeId)
-            await asyncio.to_thread(interrupt)
-            before = lookups()
+            paused, sound = await asyncio.to_thread(interrupt)
+            # The others ask a random member, and all of them may wait for the paused one.
+            for producer in producers[:PRODUCERS]:
+                look_up_at(sound, producer)
+            before = lookups(sound)
             outcomes = asyncio.gather(*(transact(producer, "after") for producer in producers), return_exceptions=True)
-            await asyncio.to_thread(resume, before)
-            self.assertEqual([repr(error) for error in await asyncio.wait_for(outcomes, PATIENCE) if error], [])
+            await asyncio.to_thread(resume, paused, sound, before)
+            errors = {repr(error.__cause__ or error) for error in await asyncio.wait_for(outcomes, PATIENCE) if error}
+            self.assertFalse(errors)
             await asyncio.gather(*(producer.stop() for producer in producers))
 
         asyncio.run(scenario())

@@ -41,7 +41,8 @@ def batch(value, producer=-1, sequence=-1):
 
 
 class Connection:
-    def __init__(self, host, port=9092):
+    def __init__(self, host, port=9092, **header):
+        self.header = header
         self.socket = socket.create_connection((host, port), PATIENCE)
         self.file = self.socket.makefile("rb")
 
@@ -49,12 +50,15 @@ class Connection:
         self.file.close()
         self.socket.close()
 
-    def send(self, api, version, **given):
+    def encode(self, api, version, **given):
         kind = MESSAGES[api + "Request"]
         request = fill(kind, kind._struct.fields, given)
         request.API_VERSION = version
-        request.with_header()
-        self.socket.sendall(request.encode(header=True, framed=True))
+        request.with_header(**self.header)
+        return request.encode(header=True, framed=True)
+
+    def send(self, api, version, **given):
+        self.socket.sendall(self.encode(api, version, **given))
 
     def frame(self):
         """None: the server has closed the connection."""
