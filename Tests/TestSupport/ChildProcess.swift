@@ -8,6 +8,8 @@ import Synchronization
 package final class ChildProcess: Sendable {
   package let identifier: Int32
   private let name: String
+  /// The script as tracebacks name it; nil: the program is not Python.
+  private let pythonScript: String?
   private let directory: TemporaryDirectory
   /// The exit status, or the negative number of the signal that ended it; nil while it runs.
   private let ending = Mutex<Int32?>(nil)
@@ -19,6 +21,8 @@ package final class ChildProcess: Sendable {
     _ executable: String, _ arguments: [String], environment: [String: String] = [:], input: Data? = nil
   ) throws {
     name = ([URL(filePath: executable).lastPathComponent] + arguments.prefix(1)).joined(separator: " ")
+    let isPython = ([executable] + arguments).contains { $0.hasSuffix("/python3") }
+    pythonScript = isPython ? arguments.first { $0.hasSuffix(".py") } ?? "<string>" : nil
     directory = try TemporaryDirectory()
     try (input ?? Data()).write(to: URL(fileURLWithPath: directory.file("in")))
     let inherited = ProcessInfo.processInfo.environment.filter { !$0.key.hasPrefix("AWS_") }
@@ -75,9 +79,16 @@ package final class ChildProcess: Sendable {
       if ending == nil, waitpid(identifier, &status, WNOHANG) == identifier {
         let signal = status & 0x7F
         ending = signal == 0 ? (status >> 8) & 0xFF : -signal
+        if signal == 0, ending != 0 { reportPythonFailure() }
       }
       return ending
     }
+  }
+
+  /// `hack/test` repeats this line at its end, because a test's own message may have only a part of the script's errors.
+  private func reportPythonFailure() {
+    guard let pythonScript else { return }
+    FileHandle.standardError.write(Data("Python failed: \(PythonFailure.cause(in: errors, of: pythonScript))\n".utf8))
   }
 
   package func send(_ signal: Int32) {
@@ -95,7 +106,7 @@ package final class ChildProcess: Sendable {
   }
 
   deinit {
-    send(SIGKILL)
+    if isRunning { send(SIGKILL) }
     ending.withLock { ending in
       var status: Int32 = 0
       if ending == nil { waitpid(identifier, &status, 0) }
