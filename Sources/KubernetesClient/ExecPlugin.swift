@@ -87,7 +87,7 @@ extension ProxyServer {
   var url: String {
     let authority = ServerAddress(usesTLS: false, host: host, port: port).authority
     guard let login else { return "http://\(authority)" }
-    return "http://\(PercentEncoding.encode(login.user)):\(PercentEncoding.encode(login.password))@\(authority)"
+    return "http://\(login.user.percentEncoded):\(login.password.percentEncoded)@\(authority)"
   }
 }
 

@@ -1,3 +1,5 @@
+import Basics
+
 /// Whom to act as: `as` and its companions of a kubeconfig's user. Who authenticates needs the right to do so.
 package struct Impersonation: Sendable, Hashable {
   package var user: String
@@ -19,7 +21,7 @@ package struct Impersonation: Sendable, Hashable {
     headers += groups.map { ("Impersonate-Group", $0) }
     for (key, values) in extra.sorted(by: { $0.key < $1.key }) {
       // Keys such as `example.com/scopes` are no names of headers; the server decodes them.
-      let name = "Impersonate-Extra-\(PercentEncoding.encode(key))"
+      let name = "Impersonate-Extra-\(key.percentEncoded)"
       headers += values.map { (name, $0) }
     }
     return headers

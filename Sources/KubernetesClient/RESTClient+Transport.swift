@@ -1,4 +1,5 @@
 import AsyncHTTPClient
+import Basics
 import CoreMetrics
 import FoundationEssentials
 import NIOCore
@@ -16,7 +17,7 @@ struct APIRequest: Sendable {
 
   /// Path and query as the request line has them.
   var target: String {
-    let pairs = query.map { "\(PercentEncoding.encode($0.name))=\(PercentEncoding.encode($0.value))" }
+    let pairs = query.map { "\($0.name.percentEncoded)=\($0.value.percentEncoded)" }
     return pairs.isEmpty ? path : "\(path)?\(pairs.joined(separator: "&"))"
   }
 }

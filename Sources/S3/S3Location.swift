@@ -1,4 +1,5 @@
 package import Archive
+import Basics
 import FoundationEssentials
 
 /// A folder in a bucket, and the service that has it, by the settings of AWS's own tools.

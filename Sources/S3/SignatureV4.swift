@@ -1,4 +1,5 @@
 import Archive
+import Basics
 import Crypto
 import FoundationEssentials
 import LogFormat
@@ -54,22 +55,6 @@ struct S3Request {
 extension [String: String] {
   var formEncoded: String {
     sorted { $0.key < $1.key }.map { "\($0.percentEncoded)=\($1.percentEncoded)" }.joined(separator: "&")
-  }
-}
-
-extension StringProtocol {
-  fileprivate var percentEncoded: String {
-    utf8.map { $0.isUnreserved ? String(UnicodeScalar($0)) : "%" + [$0].hex.uppercased() }.joined()
-  }
-}
-
-extension UInt8 {
-  /// RFC 3986 §2.3.
-  var isUnreserved: Bool {
-    switch UnicodeScalar(self) {
-    case "a"..."z", "A"..."Z", "0"..."9", "-", ".", "_", "~": true
-    default: false
-    }
   }
 }
 

@@ -1,4 +1,4 @@
-import Glibc
+import Basics
 import NIOCore
 
 /// Picks elements out of the flat XML that S3 and STS answer with. Foundation's parser would bring libxml2 into the image for this.
@@ -52,22 +52,10 @@ struct XMLText {
     return buffer.getSlice(at: buffer.readerIndex + start, length: end.lowerBound - start)
   }
 
-  /// With the C library: `firstRange(of:)` is not specialised for bytes, and costs many times as much.
   private func range(of markup: String, from position: Int) -> Range<Int>? {
     var markup = markup
     return markup.withUTF8 { wanted in
-      buffer.withUnsafeReadableBytes { bytes -> Range<Int>? in
-        guard let base = bytes.baseAddress, let pattern = wanted.baseAddress else { return nil }
-        let (first, length) = (Int32(pattern.pointee), wanted.count)
-        let last = bytes.count - length
-        var start = position
-        while start <= last, let found = memchr(base + start, first, last - start + 1) {
-          start = UnsafeRawPointer(found) - base
-          if memcmp(found, pattern, length) == 0 { return start..<start + length }
-          start += 1
-        }
-        return nil
-      }
+      buffer.withUnsafeReadableBytes { $0.range(ofBytes: UnsafeRawBufferPointer(wanted), from: position) }
     }
   }
 

@@ -1,5 +1,5 @@
+import Basics
 import FoundationEssentials
-import Glibc
 import ProgLogAPI
 import Schemas
 
@@ -66,19 +66,7 @@ struct RecordMatcher: Sendable {
 }
 
 extension Data {
-  /// By the C library, whose `memchr` takes many bytes at a time: a search spends most of its time here.
   fileprivate func has(_ part: Data) -> Bool {
-    self.withUnsafeBytes { all in
-      part.withUnsafeBytes { part in
-        guard let first = part.first, let wanted = part.baseAddress else { return true }
-        guard all.count >= part.count, var next = all.baseAddress else { return false }
-        let end = next + (all.count - part.count + 1)
-        while next < end, let hit = memchr(next, Int32(first), end - next) {
-          if memcmp(hit, wanted, part.count) == 0 { return true }
-          next = UnsafeRawPointer(hit) + 1
-        }
-        return false
-      }
-    }
+    self.withUnsafeBytes { all in part.withUnsafeBytes { all.range(ofBytes: $0) != nil } }
   }
 }

@@ -1,3 +1,5 @@
+import Basics
+
 /// Fetches one schema with its references. Protobuf is asked for as text, the only form that Karapace serves for a reference.
 struct RegistryLookup {
   /// Gives nil for a path that the registry does not have.
@@ -58,11 +60,6 @@ struct RegistryLookup {
   }
 
   private static func path(_ subject: String, _ version: Int?) -> String {
-    let escaped = subject.utf8.map { (byte: UInt8) -> String in
-      let character = Character(Unicode.Scalar(byte))
-      if character.isASCII, character.isLetter || byte.isDigit || "-_.".contains(character) { return String(character) }
-      return "%\(byte < 16 ? "0" : "")\(String(byte, radix: 16, uppercase: true))"
-    }
-    return "/subjects/\(escaped.joined())/versions/\(version.map { String($0) } ?? "latest")"
+    "/subjects/\(subject.percentEncoded)/versions/\(version.map { String($0) } ?? "latest")"
   }
 }

@@ -16,11 +16,7 @@ struct Moment {
 
 extension Moment {
   init?(_ text: String) {
-    // The library takes 31 February for a day in March.
-    let wallClock = "\"\(text.prefix("2000-01-01T00:00:00".count))Z\""
-    guard let timestamp = try? Google_Protobuf_Timestamp(jsonString: ExactJSON.string(text).text),
-      (try? Google_Protobuf_Timestamp(jsonString: wallClock).jsonString()) == wallClock
-    else { return nil }
+    guard let timestamp = try? Google_Protobuf_Timestamp(jsonString: ExactJSON.string(text).text) else { return nil }
     self.init(seconds: timestamp.seconds, nanoseconds: timestamp.nanos)
   }
 }

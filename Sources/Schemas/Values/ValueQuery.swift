@@ -1,4 +1,4 @@
-import Glibc
+import Basics
 
 /// A search in decoded values.
 package struct ValueQuery: Sendable {
@@ -66,10 +66,7 @@ package struct ValueQuery: Sendable {
   private func has(_ needle: [UInt8], in text: String) -> Bool {
     var text = ignoresCase ? text.lowercased() : text
     return text.withUTF8 { bytes in
-      guard bytes.count >= needle.count, let base = bytes.baseAddress else { return false }
-      return (0...bytes.count - needle.count).contains {
-        base[$0] == needle[0] && memcmp(base + $0, needle, needle.count) == 0
-      }
+      needle.withUnsafeBytes { UnsafeRawBufferPointer(bytes).range(ofBytes: $0) != nil }
     }
   }
 }
