@@ -36,6 +36,20 @@ struct JSONTests {
     expectRefusal("deeper") { try Schema(.json, text: ##"{"anyOf":[{"$ref":"#"},{"$ref":"#"}]}"##).write("1") }
   }
 
+  @Test func aReferenceIsFollowedInItsOwnDocument() throws {
+    let schema = try Schema(
+      .json, text: ##"{"prefixItems":[{"$ref":"#/t"},{"$ref":"n.json"},{"$ref":"#/t"}],"t":{"type":"string"}}"##,
+      references: [("n.json", ##"{"$ref":"#/t","t":{"type":"integer"}}"##)])
+    _ = try schema.write(#"["a",1,"b"]"#)
+    expectRefusal("[1]: expected the type integer") { try schema.write(#"["a","b"]"#) }
+    expectRefusal("[2]: expected the type string") { try schema.write(#"["a",1,2]"#) }
+  }
+
+  @Test func anAnchorIsNotTakenForAPointer() throws {
+    let schema = try Schema(.json, text: ##"{"items":{"$ref":"#items"},"$defs":{"a":{"$anchor":"items"}}}"##)
+    #expect(try schema.write("[1]") == Array("[1]".utf8))
+  }
+
   @Test func keysCanBeNumbers() async throws {
     #expect(try PayloadEncoder.int32.encode(.number("-2")) == bytes("ff ff ff fe"))
     #expect(await PayloadDecoder.int32.decode(bytes("ff ff ff fe")).shown == "-2")

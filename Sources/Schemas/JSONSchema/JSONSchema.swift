@@ -5,14 +5,21 @@ struct JSONSchema: Sendable {
   let references: [String: ExactJSON]
 
   func check(_ value: ExactJSON) throws {
-    var checker = JSONChecker(references: references)
-    try checker.check(value, against: root, in: root, depth: 0)
+    var checker = JSONChecker(root: root, references: references)
+    try checker.check(value, against: root, in: nil, depth: 0)
   }
 }
 
 /// Checks the keywords that docs/schema-formats.md lists. It ignores others in such a way that no valid value is refused.
 private struct JSONChecker {
+  /// A key of `references`, or nil for the root.
+  typealias Document = String?
+  typealias Target = (schema: ExactJSON, document: Document)
+
+  let root: ExactJSON
   let references: [String: ExactJSON]
+  /// Each `$ref` of the schema is followed once, because that searches all definitions.
+  var targets: [Document: [String: Target?]] = [:]
   var budget = Budget()
   /// Past the limit no other branch is tried: a schema that refers to itself would make that exponential.
   var deepest = 0
@@ -20,14 +27,14 @@ private struct JSONChecker {
   /// An error costs about as much time as this many bytes of values.
   private static let costOfFailedBranch = 256
 
-  mutating func check(_ value: ExactJSON, against schema: ExactJSON, in document: ExactJSON, depth: Int) throws {
+  mutating func check(_ value: ExactJSON, against schema: ExactJSON, in document: Document, depth: Int) throws {
     try budget.spend(Budget.bytesPerValue + (schema.members?.count ?? 0) + (schema["enum"]?.elements?.count ?? 0))
     deepest = max(deepest, depth)
     try Limits.check(depth: deepest, limit: Limits.jsonDepth)
     if schema == .bool(false) { throw SchemaError("the schema allows no value here") }
     // Up to draft 7, the keywords beside a reference do not count.
     if let reference = schema["$ref"]?.string {
-      guard let target = resolve(reference, in: document) else { return }
+      guard let target = target(of: reference, in: document) else { return }
       return try check(value, against: target.schema, in: target.document, depth: depth + 1)
     }
     try Self.checkType(of: value, against: schema)
@@ -47,7 +54,7 @@ private struct JSONChecker {
   }
 
   private mutating func check(
-    _ value: ExactJSON, againstAnyOf branches: [ExactJSON], in document: ExactJSON, depth: Int
+    _ value: ExactJSON, againstAnyOf branches: [ExactJSON], in document: Document, depth: Int
   ) throws {
     for (index, branch) in branches.enumerated() {
       do { return try check(value, against: branch, in: document, depth: depth) } catch {
@@ -58,7 +65,7 @@ private struct JSONChecker {
   }
 
   private mutating func check(
-    _ members: [ExactJSON.Member], against schema: ExactJSON, in document: ExactJSON, depth: Int
+    _ members: [ExactJSON.Member], against schema: ExactJSON, in document: Document, depth: Int
   ) throws {
     let declared = schema["properties"]?.members ?? []
     try budget.spend(declared.count + members.count)
@@ -104,8 +111,8 @@ private struct JSONChecker {
   }
 
   private static func checkBounds(of value: ExactJSON, against schema: ExactJSON) throws {
-    func check(_ size: Double?, _ lower: String, _ upper: String) throws {
-      guard let size else { return }
+    func check(_ measure: @autoclosure () -> Double?, _ lower: String, _ upper: String) throws {
+      guard schema[lower] != nil || schema[upper] != nil, let size = measure() else { return }
       if let bound = schema[lower], size < number(bound) ?? size {
         throw SchemaError("the schema's \(lower) is \(bound.text)")
       }
@@ -122,12 +129,21 @@ private struct JSONChecker {
     if case .number(let text) = json { Double(text) } else { nil }
   }
 
-  /// Follows a JSON pointer. An address is never fetched.
-  private func resolve(_ reference: String, in current: ExactJSON) -> (schema: ExactJSON, document: ExactJSON)? {
+  private mutating func target(of reference: String, in document: Document) -> Target? {
+    if let known = targets[document]?[reference] { return known }
+    let target = resolve(reference, in: document)
+    targets[document, default: [:]].updateValue(target, forKey: reference)
+    return target
+  }
+
+  /// Follows a JSON pointer. An address is never fetched, and an anchor such as `#name` is not looked for.
+  private func resolve(_ reference: String, in current: Document) -> Target? {
     let name = reference.prefix { $0 != "#" }
-    guard let document = name.isEmpty ? current : references[String(name)] else { return nil }
-    var schema: ExactJSON? = document
-    for step in reference[name.endIndex...].dropFirst().split(separator: "/") {
+    let pointer = reference[name.endIndex...].dropFirst()
+    guard pointer.isEmpty || pointer.hasPrefix("/") else { return nil }
+    let document = name.isEmpty ? current : String(name)
+    var schema: ExactJSON? = if let document { references[document] } else { root }
+    for step in pointer.split(separator: "/") {
       schema = schema?[String(step).replacing("~1", with: "/").replacing("~0", with: "~")]
     }
     return schema.map { ($0, document) }
