@@ -63,8 +63,8 @@ struct FoundRecord: Encodable, Sendable {
   init(_ record: Log_V2_Record, in partition: UInt32, isWhole: Bool, codecs: RecordCodecs) async {
     let count = isWhole ? .max : Self.previewBytes
     (self.partition, self.offset, self.timestamp) = (partition, record.offset, record.timestampMilliseconds)
-    self.key = record.hasKey ? Bytes(record.key, await codecs.decode(key: record.key), keeping: count) : nil
-    self.value = record.hasValue ? Bytes(record.value, await codecs.decode(value: record.value), keeping: count) : nil
+    self.key = record.hasKey ? Bytes(record.key, await codecs.decode(keyOf: record), keeping: count) : nil
+    self.value = record.hasValue ? Bytes(record.value, await codecs.decode(valueOf: record), keeping: count) : nil
     self.headers =
       isWhole ? record.headers.map { Header(name: $0.name, value: $0.hasValue ? Bytes($0.value) : nil) } : nil
   }

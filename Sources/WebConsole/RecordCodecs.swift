@@ -1,5 +1,6 @@
 import FoundationEssentials
 import HTTPTypes
+import ProgLogAPI
 import Schemas
 
 /// Turns keys and values into JSON, and back.
@@ -43,15 +44,19 @@ struct RecordCodecs: Sendable {
     return codecs
   }
 
-  func decode(key: Data) async -> Decoding {
-    switch (self.hasNumericKeys, key.count) {
+  func decode(keyOf record: Log_V2_Record) async -> Decoding {
+    guard record.hasKey else { return .plain }
+    let key = record.key
+    return switch (self.hasNumericKeys, key.count) {
     case (true, 4): await PayloadDecoder.int32.decode(Array(key))
     case (true, 8): await PayloadDecoder.int64.decode(Array(key))
     default: await self.decode(key, by: self.keyDecoder)
     }
   }
 
-  func decode(value: Data) async -> Decoding {
+  func decode(valueOf record: Log_V2_Record) async -> Decoding {
+    guard record.hasValue else { return .plain }
+    let value = record.value
     if self.registry == nil, self.valueDecoder == nil, value.first == 0,
       let id = PayloadDecoder.schemaID(of: Array(value))
     {
@@ -61,7 +66,7 @@ struct RecordCodecs: Sendable {
   }
 
   private func decode(_ bytes: Data, by decoder: PayloadDecoder?) async -> Decoding {
-    if let decoder, !bytes.isEmpty { return await decoder.decode(Array(bytes)) }
+    if let decoder { return await decoder.decode(Array(bytes)) }
     // A search of records without a frame does not copy them.
     guard let registry, bytes.first == 0 else { return .plain }
     return await PayloadDecoder.registry(registry).decode(Array(bytes))

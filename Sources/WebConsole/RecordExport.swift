@@ -75,8 +75,8 @@ struct RecordExport: Sendable {
 
   private func add(_ message: Log_V2_Record, _ question: Question, to piece: inout Piece) async throws {
     let codecs = self.codecs.with(numericKeys: question.hasNumericKeys)
-    let key = await codecs.decode(key: message.key)
-    let value = await codecs.decode(value: message.value)
+    let key = await codecs.decode(keyOf: message)
+    let value = await codecs.decode(valueOf: message)
     var content = TopicRecord(
       key: message.hasKey ? Array(message.key) : nil, value: message.hasValue ? Array(message.value) : nil,
       headers: message.headers.map { TopicRecord.Header(name: $0.name, value: $0.hasValue ? Array($0.value) : nil) })

@@ -41,14 +41,14 @@ struct RecordMatcher: Sendable {
 
   mutating func matches(_ record: Log_V2_Record) async -> Bool {
     if let key = self.filter.key, !record.hasKey || record.key != key {
-      guard case .decoded(let decoded) = await self.codecs.decode(key: record.key), self.keys.contains(decoded.json)
+      guard case .decoded(let decoded) = await self.codecs.decode(keyOf: record), self.keys.contains(decoded.json)
       else { return false }
     }
     guard let text = self.filter.text else { return true }
-    let value = await self.codecs.decode(value: record.value)
+    let value = await self.codecs.decode(valueOf: record)
     if case .undecodable(let reason) = value { self.undecodedReason = reason }
     if self.finds(text, in: record.value, value) { return true }
-    return self.finds(text, in: record.key, await self.codecs.decode(key: record.key))
+    return self.finds(text, in: record.key, await self.codecs.decode(keyOf: record))
       || record.headers.contains { $0.value.has(text) || Data($0.name.utf8).has(text) }
   }
 
