@@ -74,8 +74,8 @@ struct ConsumeCommand: AsyncParsableCommand {
     name: .shortAndLong, parsing: .unconditionalSingleValue,
     help: ArgumentHelp(
       """
-      The same as kcat and rpk write it: start, end, 100, -10 (the newest ten of each partition), 100:200, @1h, or \
-      s@MILLISECONDS and e@MILLISECONDS.
+      The same as kcat and rpk write it: start, end, 100, -10 (the last ten offsets of each partition), 100:200, \
+      @1h, or s@MILLISECONDS and e@MILLISECONDS.
       """, valueName: "range"))
   var offset: [String] = []
 
@@ -187,7 +187,8 @@ struct TailCommand: AsyncParsableCommand {
     commandName: "tail",
     abstract: "Prints new records as they arrive, until it is interrupted.",
     discussion: """
-      The same as 'logctl consume --from latest --follow'. With --last, it starts that many records earlier.
+      The same as 'logctl consume --from latest --follow'. With --last, it starts that many offsets earlier in each \
+      partition. With compaction or transactions, there are fewer records than offsets.
 
       Examples:
         logctl tail
@@ -195,7 +196,7 @@ struct TailCommand: AsyncParsableCommand {
         logctl tail --topic orders --print partition,key
       """)
 
-  @Option(help: ArgumentHelp("Print this many of the newest records first.", valueName: "count"))
+  @Option(help: ArgumentHelp("Start this many offsets before the end.", valueName: "count"))
   var last: UInt64 = 0
 
   @Option(

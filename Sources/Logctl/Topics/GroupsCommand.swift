@@ -145,7 +145,9 @@ struct GroupsResetCommand: AsyncParsableCommand {
         new[partition] = try await self.offset(in: partition, client)
       }
       if !self.dryRun { try await client.commit(new, group: self.name, topic: self.topic) }
-      let moves = new.sorted { $0.key < $1.key }.map { Move(partition: $0, old: old[$0], new: $1) }
+      let moves = new.sorted { $0.key < $1.key }.map {
+        Move(partition: $0, old: old[$0], new: $1, dryRun: self.dryRun ? true : nil)
+      }
       let rows = moves.map { ["\($0.partition)", $0.old.map { "\($0)" } ?? "-", "\($0.new)"] }
       try self.format.print(moves, TextTable.text([["PARTITION", "OLD", "NEW"]] + rows))
     }
@@ -155,6 +157,13 @@ struct GroupsResetCommand: AsyncParsableCommand {
     let partition: Int
     let old: UInt64?
     let new: UInt64
+    /// Absent unless it is true.
+    let dryRun: Bool?
+
+    enum CodingKeys: String, CodingKey {
+      case partition, old, new
+      case dryRun = "dry_run"
+    }
   }
 
   private func offset(in partition: Int, _ client: ProgLogClient) async throws -> UInt64 {

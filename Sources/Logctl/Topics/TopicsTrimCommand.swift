@@ -7,9 +7,10 @@ struct TopicsTrimCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "trim", abstract: "Deletes a topic's records before an offset or a time.",
     discussion: """
-      Says how many records will go and which groups have not read them, and asks you to type the topic's name, unless \
+      Says how many offsets will go and which groups have not read them, and asks you to type the topic's name, unless \
       you give --yes. The other records keep their offsets. 'logctl topics undelete' cannot undo it, and a hold does not \
-      prevent it. The disk space is freed by the next merges.
+      prevent it. The disk space is freed by the next merges. With compaction or transactions, there are fewer \
+      records than offsets.
 
       It needs the right to delete the topic's records, and for --before-time the right to read them. The topic 'log', \
       topics with --cleanup compact and topics that a mirror writes cannot be trimmed.
@@ -56,6 +57,13 @@ struct TopicsTrimCommand: AsyncParsableCommand {
     let earliest: UInt64
     /// Counts offsets, as 'topics list' does.
     let deleted: UInt64
+    /// Absent unless it is true.
+    let dryRun: Bool?
+
+    enum CodingKeys: String, CodingKey {
+      case partition, earliest, deleted
+      case dryRun = "dry_run"
+    }
   }
 
   func validate() throws {
@@ -87,13 +95,13 @@ struct TopicsTrimCommand: AsyncParsableCommand {
       if !self.dryRun, !starts.isEmpty {
         let count = cuts.reduce(0) { $0 + $1.deleted }
         let operation =
-          "delete \(count) of the \(topic.recordCount.counting("record")) of topic \(topic.name)"
+          "delete the records at \(count) of the \(topic.recordCount.counting("offset")) of topic \(topic.name)"
         if !self.yes { try await Confirmation().ask(before: operation, word: topic.name) }
         _ = try await leader { try await $0.deleteRecords(of: topic, before: starts, at: $1) }
       }
       let rows = cuts.map { ["\($0.partition)", "\($0.earliest)", "\($0.deleted)"] }
       try self.format.print(
-        cuts, TextTable.text([["PARTITION", "EARLIEST", self.dryRun ? "TO DELETE" : "DELETED"]] + rows))
+        cuts, TextTable.text([["PARTITION", "EARLIEST", self.dryRun ? "OFFSETS TO DELETE" : "OFFSETS DELETED"]] + rows))
     }
   }
 
@@ -123,7 +131,8 @@ struct TopicsTrimCommand: AsyncParsableCommand {
       guard start <= range.upperBound else {
         throw ProgLogError.ofPartition(partition, in: topic.name, requested: start, range: range)
       }
-      return Cut(partition: partition, earliest: start, deleted: start - range.lowerBound)
+      return Cut(
+        partition: partition, earliest: start, deleted: start - range.lowerBound, dryRun: self.dryRun ? true : nil)
     }
   }
 }
