@@ -1,7 +1,11 @@
+import Basics
 import ProgLogClient
 
 /// The offsets that the chosen partitions of a topic had at one moment.
 struct PartitionExtents {
+  /// A time costs a call for each partition. This many run at once.
+  private static let concurrentCalls = 8
+
   let topic: String
   let ranges: [Int: Range<UInt64>]
 
@@ -17,17 +21,16 @@ struct PartitionExtents {
 
   /// The offset of a position in each partition.
   func offsets(at position: ConsumePosition, _ client: ProgLogClient) async throws -> [Int: UInt64] {
-    var offsets: [Int: UInt64] = [:]
-    for (partition, range) in self.ranges {
-      switch position {
-      case .earliest: offsets[partition] = range.lowerBound
-      case .latest: offsets[partition] = range.upperBound
-      case .offset(let offset): offsets[partition] = offset
-      case .time(let time) where self.topic == logTopic: offsets[partition] = try await client.offset(at: time)
-      case .time(let time):
-        offsets[partition] = try await client.offset(at: time, topic: self.topic, partition: partition)
+    switch position {
+    case .earliest: return self.ranges.mapValues(\.lowerBound)
+    case .latest: return self.ranges.mapValues(\.upperBound)
+    case .offset(let offset): return self.ranges.mapValues { _ in offset }
+    case .time(let time) where self.topic == logTopic: return [0: try await client.offset(at: time)]
+    case .time(let time):
+      let offsets = try await Array(self.ranges.keys).map(width: Self.concurrentCalls) { partition in
+        (partition, try await client.offset(at: time, topic: self.topic, partition: partition))
       }
+      return Dictionary(uniqueKeysWithValues: offsets)
     }
-    return offsets
   }
 }
