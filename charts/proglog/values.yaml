@@ -22,10 +22,11 @@ log: {}
   # Sizes in bytes at which a segment is full.
   # maxStoreBytes: 67108864
   # maxIndexBytes: 1048576
-  # The largest record value, and the largest batch that a producer may send, in bytes.
+  # The largest record with its key and headers, and the largest batch that a producer may send, in bytes.
   # maxRecordBytes: 1048576
   # maxBatchBytes: 1048576
-  # The oldest segments are deleted when the log is larger than this, or their records are older. If omitted: never.
+  # The size that topics without retention of their own share, and the age at which their records expire. Compacted topics
+  # are exempt. If omitted, everything is kept.
   # retentionBytes: 10737418240
   # retentionAge: 168h
   # eraseWithin: 30d

@@ -184,7 +184,7 @@ spec:
                       minimum: 4096
                       maximum: 1073741824
                     maxRecordBytes:
-                      description: The largest value of a record, in bytes. Larger ones are rejected.
+                      description: The largest record with its key and headers, in bytes. Larger ones are rejected.
                       type: integer
                       format: int64
                       minimum: 1
@@ -197,16 +197,16 @@ spec:
                       maximum: 67108864
                     retentionBytes:
                       description: >-
-                        The size of the log in bytes above which the oldest segments are deleted. If omitted or 0, there
-                        is no size limit. Keep it well below storage.size.
+                        The size in bytes that topics without retention of their own share, except compacted ones. If
+                        omitted or 0, there is no size limit. Keep it well below storage.size.
                       type: integer
                       format: int64
                       minimum: 0
                       maximum: 1125899906842624
                     retentionAge:
                       description: >-
-                        The age of records above which their segments are deleted: a number with ms, s, m, h or d, such
-                        as 168h. If omitted or 0s, there is no age limit.
+                        The age at which records expire in topics without an age of their own, except compacted ones: a
+                        number with ms, s, m, h or d, such as 168h. If omitted or 0s, there is no age limit.
                       type: string
                       minLength: 2
                       maxLength: 16

@@ -132,7 +132,7 @@ package nonisolated struct Log_V2_ProduceRequest: Sendable {
 
   package var topic: String = String()
 
-  /// If absent, the server chooses by each record's key, as Kafka's clients do (murmur2). Records without a key of one request go to
+  /// If absent, the server chooses by each record's key, as Kafka's Java client does (murmur2). Records without a key of one request go to
   /// the same partition.
   package var partition: UInt32 {
     get {_partition ?? 0}
