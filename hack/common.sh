@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# What the scripts of this folder share. Sourced, never run; changes to the root of the repository.
+# Code that the scripts of this folder share. Sourced, never run; changes to the root of the repository.
 #
 # `make run` sources it on a Mac too, so it keeps to bash 3.2 and to POSIX's programs (hack/test-scripts).
 

@@ -47,7 +47,7 @@ jobs:
       options: --privileged --cgroupns=host --init
       volumes: [/tmp]
     env:
-      # Of the stage `tier`: a runner has only 14 GB of disk.
+      # The data size for the stage `tier`: a runner has only 14 GB of disk.
       GB: 4
     steps:
       - uses: actions/checkout@v4

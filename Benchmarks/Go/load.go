@@ -80,7 +80,7 @@ func (t *target) take(order order) (outcome, error) {
 			return outcome{}, err
 		}
 		if len(t.processes) > 0 {
-			// What others have left for the disk to write is not this turn's.
+			// Writes that others have left pending must not count for this turn.
 			syscall.Sync()
 		}
 		result, err := order.run(t.session, t.processes)

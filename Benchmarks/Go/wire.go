@@ -68,7 +68,7 @@ func appendField(data []byte, number byte, value []byte) []byte {
 }
 
 // eachField visits the fields of a message: varints with their value, strings, bytes and messages with their bytes.
-// What has a fixed length is left out, for no message read here has such a field.
+// Fields of a fixed length are left out, for no message read here has such a field.
 func eachField(data []byte, visit func(number int, value uint64, bytes []byte) error) error {
 	for len(data) > 0 {
 		key, size := binary.Uvarint(data)

@@ -49,7 +49,7 @@ MEMORY_BYTES = 1 << 30
 DESCRIPTORS = 1024
 # Seconds.
 LONGEST_PAUSE = 5
-# Of one attempt of the greedy user, in seconds.
+# The timeout for one attempt of the greedy user, in seconds.
 PATIENCE = 5
 # Floods of connections begin after this part of the time, or they would leave their own user none for the other pushes.
 FLOOD_START = 0.25

@@ -82,7 +82,7 @@ def peak_mebibytes(program: Program) -> float:
 
 def measure(start: Callable[[ProgLog], Program], backlog_bytes: int) -> list[float]:
     with tempfile.TemporaryDirectory(dir=FOLDER) as folder, Site(folder) as site:
-        # What earlier steps have left for the disk to write would be measured.
+        # Writes that earlier steps have left pending would be measured.
         os.sync()
         target = ProgLog(site, 3)
         copier = start(target)

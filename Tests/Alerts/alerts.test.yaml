@@ -48,7 +48,7 @@ tests:
       - {series: 'controller_runtime_reconcile_total{controller="proglog",result="success"}', values: 0+1x120}
       - {series: 'kubelet_volume_stats_available_bytes{namespace="shop",persistentvolumeclaim="data-log-0"}', values: 5x120}
       - {series: 'kubelet_volume_stats_capacity_bytes{namespace="shop",persistentvolumeclaim="data-log-0"}', values: 100x120}
-      # Of somebody else.
+      # This volume belongs to another application.
       - {series: 'kubelet_volume_stats_available_bytes{namespace="shop",persistentvolumeclaim="data-db-0"}', values: 5x120}
       - {series: 'kubelet_volume_stats_capacity_bytes{namespace="shop",persistentvolumeclaim="data-db-0"}', values: 100x120}
     promql_expr_test:

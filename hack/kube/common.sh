@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034  # constants that the other scripts use
-# What the scripts of this folder share: where things live, which process is ours, and bounded waits.
+# Code that the scripts of this folder share: where things live, which process is ours, and bounded waits.
 # Sourced, never run. Every file of the cluster is under $KUBE_DIR; what cannot be (links, addresses, firewall chains)
 # carries a name of ours, so that it is found again even when $KUBE_DIR was lost.
 

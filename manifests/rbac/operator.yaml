@@ -1,4 +1,4 @@
-# What the operator may do; docs/operator-design.md says why. Written by 'make manifests'.
+# The rights of the operator; docs/operator-design.md says why. Written by 'make manifests'.
 ---
 apiVersion: v1
 kind: ServiceAccount

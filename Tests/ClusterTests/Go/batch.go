@@ -2,7 +2,7 @@ package main
 
 import "fmt"
 
-// What a line of the producers' history tells.
+// The kinds of lines in the producers' history.
 const (
 	outcomeAcknowledged = "acknowledged"
 	// It may be in the log or not.
@@ -15,10 +15,10 @@ const (
 type batch struct {
 	Outcome  string `json:"outcome"`
 	Producer uint64 `json:"producer"`
-	// Of its first record, in the producer's own numbering.
+	// The number of its first record, in the producer's own numbering.
 	Sequence uint64 `json:"sequence"`
 	Count    uint64 `json:"count"`
-	// Of its first record, in the log, if it was acknowledged.
+	// The offset of its first record, if it was acknowledged.
 	Offset      uint64 `json:"offset"`
 	IsDuplicate bool   `json:"duplicate"`
 	// Before it was sent for the first time, and after the acknowledgement had come.

@@ -45,7 +45,7 @@ func found(base uint64, operations ...*operation) (what []string) {
 	return what
 }
 
-// What each history of a few calls is found to be, by both ways.
+// Both checks must give the expected verdict on each short history.
 func TestHistories(t *testing.T) {
 	cases := []struct {
 		name       string

@@ -18,16 +18,16 @@ import (
 
 // fakeFaults is what goes wrong in a fakeCluster. The first two are what any cluster may do; the others break promises.
 type fakeFaults struct {
-	// Of so many calls one is answered UNAVAILABLE: half of them before and half after they took effect.
+	// One in this many calls is answered UNAVAILABLE: half of them before and half after they took effect.
 	unavailable int
 	// After so many appends another node leads.
 	leaderMoves int
 
 	// Retries are appended again.
 	forgetsProducers bool
-	// Of so many batches one is acknowledged and not there.
+	// One in this many batches is acknowledged and not there.
 	loses int
-	// Of so many batches one is appended without its last record, and answered UNAVAILABLE.
+	// One in this many batches is appended without its last record, and answered UNAVAILABLE.
 	tears int
 	// The last node has another value here.
 	diverges uint64
@@ -35,7 +35,7 @@ type fakeFaults struct {
 	stops int
 	// Reads are answered by what a node has, without asking the leader; a follower is so many records behind.
 	lag int
-	// Of so many appends one is refused as by a node that does not lead, and takes effect.
+	// One in this many appends is refused as by a node that does not lead, and takes effect.
 	refusesFalsely int
 }
 

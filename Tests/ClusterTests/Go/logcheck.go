@@ -28,7 +28,7 @@ type position struct {
 	// The sequence of the record that comes next, and the batch that it is of.
 	next  uint64
 	place int
-	// Of the record before.
+	// The offset of the previous record.
 	offset uint64
 }
 

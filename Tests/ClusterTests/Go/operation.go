@@ -6,7 +6,7 @@ import (
 	"math"
 )
 
-// What a client asks of a log.
+// The kinds of a client's requests.
 const (
 	// Write a value behind the last.
 	operationAppend = "append"
@@ -16,12 +16,12 @@ const (
 	operationLatest = "latest"
 )
 
-// What it was told.
+// The outcomes of a request.
 const (
 	outcomeOK = "ok"
-	// Of a read: the log ends before that offset, at `end`.
+	// A read found that the log ends before that offset, at `end`.
 	outcomeEnd = "end"
-	// Of an append: nothing of it is in the log. One of which nobody knows has outcomeInDoubt.
+	// An append left nothing in the log. If that is unknown, it has outcomeInDoubt.
 	outcomeRefused = "refused"
 )
 

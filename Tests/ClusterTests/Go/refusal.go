@@ -11,7 +11,7 @@ import (
 
 const errorDomain = "proglog.io"
 
-// What logd gives as ErrorInfo.reason.
+// The values that logd gives as ErrorInfo.reason.
 const (
 	reasonNotLeader   = "NOT_LEADER"
 	reasonOverloaded  = "OVERLOADED"

@@ -70,7 +70,7 @@ func apply(base uint64, log []string, operation *operation) ([]string, bool) {
 type event struct {
 	operation *operation
 	number    int
-	// Of an invocation: its return.
+	// The return that belongs to an invocation.
 	match          *event
 	previous, next *event
 }

@@ -130,7 +130,7 @@ def empty_log(log):
 
 def records(log):
     answer = log.Produce(pb.ProduceRequest(record=pb.Record(value=b"alone")), timeout=TIMEOUT)
-    # What a client of proglog gets, to the byte.
+    # A client of proglog gets the same answer, to the byte.
     assert (answer.offset, answer.count, answer.term) == (0, 0, 0), answer
     values = [pb.Record(value=b"%d" % number, offset=77) for number in range(1, 10)]
     answer = log.Produce(pb.ProduceRequest(records=values), timeout=TIMEOUT)

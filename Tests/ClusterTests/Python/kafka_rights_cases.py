@@ -347,7 +347,7 @@ class Trial:
             return dict(v3_and_below_topics=each("name", *names), partitions=[1], **{"v3_and_below_" + name: value for name, value in me.items()})
 
         self.ask("AddPartitionsToTxn", "two topics", **adding(OURS, THEIRS))
-        # What follows is refused for want of a right, or not at all.
+        # The following requests are refused for want of a right, or not at all.
         if not self.ask("AddPartitionsToTxn", "one topic", **adding(OURS)):
             self.admin.must("AddPartitionsToTxn", **adding(OURS))
         if not self.ask("AddOffsetsToTxn", "a group", group_id=OURS, **me):

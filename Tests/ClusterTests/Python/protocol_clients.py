@@ -24,7 +24,7 @@ from log.v2 import log_pb2 as v2
 from proglog.admin.v1 import admin_pb2, groups_pb2, topics_pb2
 
 SERVICES = {"v1": (v1, "Log"), "v2": (v2, "Log"), "topics": (topics_pb2, "Topics"), "groups": (groups_pb2, "Groups"), "admin": (admin_pb2, "Admin")}
-# What differs from run to run, and long repetitions.
+# Text that differs from run to run, and long repetitions.
 REPLACEMENTS = [(re.compile(pattern), replacement) for pattern, replacement in [
     (r"(.{1,4}?)\1{24,}", lambda found: f"<{len(found[0]) // len(found[1])}*{found[1]}>"),
     (r"\b[0-9a-f]{8}(-?[0-9a-f]{4}){3}-?[0-9a-f]{12}\b", "<id>"),

@@ -1,4 +1,4 @@
-# What Grafana shows of the consumer groups of one log; log.yaml explains the format.
+# Grafana's panels for the consumer groups of one log; log.yaml explains the format.
 title: ProgLog consumer groups
 uid: proglog-groups
 description: The consumer groups of one log. Each panel shows the 20 largest of those that are selected.

@@ -1,4 +1,4 @@
-# What Grafana shows of one log. templates/_dashboards.tpl makes a dashboard of it: three panels in a line, queries as Prometheus takes them.
+# Grafana's panels for one log. templates/_dashboards.tpl makes a dashboard of it: three panels in a line, queries as Prometheus takes them.
 title: ProgLog
 uid: proglog-log
 description: One log. Its servers are scraped by spec.monitoring.podMonitor.

@@ -1,4 +1,4 @@
-# What Grafana shows of the operator and of all logs that it serves; see log.yaml.
+# Grafana's panels for the operator and all logs that it serves; see log.yaml.
 title: ProgLog operator
 uid: proglog-operator
 description: All logs, and the operator that keeps them. It is scraped by the chart's monitoring.podMonitor.

@@ -1,4 +1,4 @@
-# What Grafana shows of the topics of one log; log.yaml explains the format.
+# Grafana's panels for the topics of one log; log.yaml explains the format.
 title: ProgLog topics
 uid: proglog-topics
 description: The topics of one log. Each panel shows the 20 largest of those that are selected.
