@@ -264,7 +264,7 @@ let allTargets: [Target] =
       name: "ProgLogClient",
       dependencies: [
         "Basics", "Certificates", "ProgLogAPI", grpcCore, grpcProtobuf, grpcTransport, swiftProtobuf, collections,
-        nioCore, nioSSL, x509, crypto, cryptoExtras, tracing,
+        nioCore, nioSSL, x509, tracing,
       ],
       swiftSettings: swiftSettings),
     .target(
@@ -272,7 +272,7 @@ let allTargets: [Target] =
       dependencies: ["Basics", "Compression", nioCore, nioPosix, crypto, collections, logging, metrics],
       swiftSettings: swiftSettings),
     .target(
-      name: "Certificates", dependencies: ["Basics", nioCore, nioSSL, nioTLS, crypto, x509, asn1],
+      name: "Certificates", dependencies: ["Basics", nioCore, nioSSL, nioTLS, crypto, cryptoExtras, x509, asn1],
       swiftSettings: swiftSettings),
     // Utilities that several targets need and no library has: files, addresses, random numbers.
     .target(name: "Basics", dependencies: [nioCore], swiftSettings: swiftSettings),
@@ -354,7 +354,7 @@ let allTargets: [Target] =
       dependencies: [
         "Authorization", "Basics", "BearerTokens", "Broker", "Certificates", "CommitLog", "ConfigFiles",
         "GroupProtocols", "KafkaProtocol", "LogFormat", "PlantedFaults", "Raft", "RecordCompression",
-        "ReplicaInterface", "ReplicatedState", "Telemetry", "Transport", nioCore, nioPosix, crypto, cryptoExtras,
+        "ReplicaInterface", "ReplicatedState", "Telemetry", "Transport", nioCore, nioPosix, crypto,
         collections, logging, metrics, tracing, serviceLifecycle, yams,
       ], swiftSettings: swiftSettings),
     .target(
@@ -584,8 +584,8 @@ let allTargets: [Target] =
     .testTarget(
       name: "KafkaServerTests",
       dependencies: [
-        "Authorization", "Basics", "BearerTokens", "ConfigFiles", "KafkaProtocol", "KafkaServer", "LogFormat",
-        "ReplicaInterface", "ReplicatedState", "TestSupport", nioCore,
+        "Authorization", "Basics", "BearerTokens", "Certificates", "ConfigFiles", "KafkaProtocol", "KafkaServer",
+        "LogFormat", "ReplicaInterface", "ReplicatedState", "TestSupport", nioCore,
       ], swiftSettings: swiftSettings),
     .testTarget(
       name: "HTTPAPITests",

@@ -1,4 +1,5 @@
 import Authorization
+import Certificates
 import Foundation
 import NIOCore
 import Testing
@@ -47,8 +48,8 @@ import Testing
     let (users, hash, first) = (try Self.users(), ScramHash.sha512, "n=a=2Cb=3Dc,r=client")
     let salt = users.salt(of: "a,b=c")
     let challenge = "r=clientone,s=\(Data(salt).base64EncodedString()),i=4096"
-    let key = hash.sign(
-      Array("Client Key".utf8), with: hash.derive(Array("pass word".utf8), salt: salt, iterations: 4096))
+    let key = try hash.sign(
+      Array("Client Key".utf8), with: hash.saltedPassword(Array("pass word".utf8), salt: salt, iterations: 4096))
     let signature = hash.sign(Array("\(first),\(challenge),c=biws,r=clientone".utf8), with: hash.digest(of: key))
     let proof = Data(zip(key, signature).map { $0 ^ $1 }).base64EncodedString()
     for (nonce, expected) in [("one", "a,b=c"), ("two", nil)] {

@@ -1,4 +1,5 @@
 import Authorization
+import Certificates
 import Foundation
 import Testing
 
@@ -38,7 +39,7 @@ import Testing
     var exchange = SaslExchange(.scramSHA512, nonce: "s")
     guard case .challenge(let challenge) = exchange.take(Array("n,,n=\(name),r=c".utf8), accounts) else { return nil }
     let (hash, fields) = (ScramHash.sha512, challenge.split(separator: ",").map { String($0.dropFirst(2)) })
-    let salted = hash.derive(
+    let salted = try hash.saltedPassword(
       Array(password.utf8), salt: Array(try #require(Data(base64Encoded: fields[1]))),
       iterations: try #require(Int(fields[2])))
     let key = hash.sign(Array("Client Key".utf8), with: salted)

@@ -1,5 +1,6 @@
 import Authorization
 import Broker
+import Certificates
 import LogFormat
 import ReplicatedState
 

@@ -1,5 +1,6 @@
 import Authorization
 import Basics
+import Certificates
 package import ConfigFiles
 import ReplicatedState
 import Yams

@@ -1,5 +1,6 @@
 import Authorization
 import BearerTokens
+import Certificates
 import FoundationEssentials
 import LogFormat
 import NIOCore

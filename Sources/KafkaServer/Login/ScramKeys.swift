@@ -1,5 +1,5 @@
+import Certificates
 import Crypto
-import CryptoExtras
 import LogFormat
 import ReplicatedState
 
@@ -14,12 +14,17 @@ struct ScramKeys: Hashable, Sendable {
   init(_ credential: ScramCredential) { (stored, server) = (credential.storedKey, credential.serverKey) }
 
   init(password: [UInt8], salt: [UInt8], iterations: Int = iterations, _ hash: ScramHash) {
-    self.init(saltedPassword: hash.derive(password, salt: salt, iterations: iterations), hash)
+    let salted: [UInt8]
+    do {
+      salted = try hash.saltedPassword(password, salt: salt, iterations: iterations)
+    } catch { preconditionFailure("PBKDF2 with valid parameters failed: \(error)") }
+    self.init(saltedPassword: salted, hash)
   }
 
   init(saltedPassword salted: [UInt8], _ hash: ScramHash) {
-    stored = hash.digest(of: hash.sign(Array("Client Key".utf8), with: salted))
-    server = hash.sign(Array("Server Key".utf8), with: salted)
+    let keys = hash.keys(saltedPassword: salted)
+    stored = keys.stored
+    server = keys.server
   }
 
   /// - Returns: the server's own signature; nil if the proof is wrong.
@@ -30,35 +35,8 @@ struct ScramKeys: Hashable, Sendable {
   }
 }
 
-enum ScramHash: CaseIterable, Sendable {
-  case sha256
-  case sha512
-
+extension ScramHash {
   init(_ mechanism: ScramMechanism) { self = mechanism == .sha256 ? .sha256 : .sha512 }
-
-  func digest(of bytes: [UInt8]) -> [UInt8] {
-    switch self {
-    case .sha256: Array(SHA256.hash(data: bytes))
-    case .sha512: Array(SHA512.hash(data: bytes))
-    }
-  }
-
-  func sign(_ bytes: [UInt8], with key: [UInt8]) -> [UInt8] {
-    switch self {
-    case .sha256: Array(HMAC<SHA256>.authenticationCode(for: bytes, using: SymmetricKey(data: key)))
-    case .sha512: Array(HMAC<SHA512>.authenticationCode(for: bytes, using: SymmetricKey(data: key)))
-    }
-  }
-
-  func derive(_ password: [UInt8], salt: [UInt8], iterations: Int) -> [UInt8] {
-    do {
-      return try KDF.Insecure.PBKDF2.deriveKey(
-        from: password, salt: salt, using: self == .sha256 ? .sha256 : .sha512,
-        outputByteCount: self == .sha256 ? SHA256.byteCount : SHA512.byteCount,
-        unsafeUncheckedRounds: iterations
-      ).withUnsafeBytes { Array($0) }
-    } catch { preconditionFailure("PBKDF2 with valid parameters failed: \(error)") }
-  }
 }
 
 extension [UInt8] {

@@ -1,5 +1,4 @@
-import Crypto
-import CryptoExtras
+import Certificates
 import FoundationEssentials
 package import ProgLogAPI
 
@@ -14,21 +13,10 @@ extension Proglog_Admin_V1_ScramCredential {
     self.init()
     (self.mechanism, self.iterations) = (mechanism, UInt32(clamping: iterations))
     self.salt = Data(salt ?? (0..<Self.saltBytes).map { _ in UInt8.random(in: 0 ... .max) })
-    if mechanism == .sha512 {
-      try self.derive(from: password, SHA512.self, .sha512)
-    } else {
-      try self.derive(from: password, SHA256.self, .sha256)
-    }
-  }
-
-  private mutating func derive<Hash: HashFunction>(
-    from password: [UInt8], _: Hash.Type, _ function: KDF.Insecure.PBKDF2.HashFunction
-  ) throws {
-    let salted = try KDF.Insecure.PBKDF2.deriveKey(
-      from: password, salt: self.salt, using: function, outputByteCount: Hash.Digest.byteCount,
-      unsafeUncheckedRounds: Int(self.iterations))
-    func key(_ label: String) -> Data { Data(HMAC<Hash>.authenticationCode(for: Array(label.utf8), using: salted)) }
-    self.storedKey = Data(Hash.hash(data: key("Client Key")))
-    self.serverKey = key("Server Key")
+    let hash: ScramHash = mechanism == .sha512 ? .sha512 : .sha256
+    let salted = try hash.saltedPassword(password, salt: Array(self.salt), iterations: Int(self.iterations))
+    let keys = hash.keys(saltedPassword: salted)
+    self.storedKey = Data(keys.stored)
+    self.serverKey = Data(keys.server)
   }
 }

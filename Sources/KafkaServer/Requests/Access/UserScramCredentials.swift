@@ -1,4 +1,5 @@
 import Broker
+import Certificates
 import KafkaProtocol
 import LogFormat
 import NIOCore
