@@ -67,6 +67,7 @@ let tracing = Target.Dependency.product(name: "Tracing", package: "swift-distrib
 let inMemoryTracing = Target.Dependency.product(name: "InMemoryTracing", package: "swift-distributed-tracing")
 let serviceLifecycle = Target.Dependency.product(name: "ServiceLifecycle", package: "swift-service-lifecycle")
 let collections = Target.Dependency.product(name: "DequeModule", package: "swift-collections")
+let algorithms = Target.Dependency.product(name: "Algorithms", package: "swift-algorithms")
 let unixSignals = Target.Dependency.product(name: "UnixSignals", package: "swift-service-lifecycle")
 let hummingbird = Target.Dependency.product(name: "Hummingbird", package: "hummingbird")
 let asyncHTTPClient = Target.Dependency.product(name: "AsyncHTTPClient", package: "async-http-client")
@@ -158,6 +159,8 @@ struct Library {
 let libraries: [Library] = [
   // A double-ended queue that does not move its elements.
   Library("apple/swift-collections", "1.6.0", product: "DequeModule"),
+  // Removes repeated names from requests. The HTTP client needs it anyway.
+  Library("apple/swift-algorithms", "1.2.1", product: "Algorithms"),
   // Event loops and byte buffers: everything that touches a socket.
   Library("apple/swift-nio", "2.101.2", product: "NIOCore"),
   // HTTP/2 framing, flow control and HPACK under the gRPC server.
@@ -195,7 +198,6 @@ let libraries: [Library] = [
 
 /// Transitive dependencies. Listed only to be pinned.
 let indirectLibraries: [Library] = [
-  Library("apple/swift-algorithms", "1.2.1", product: "Algorithms"),
   Library("apple/swift-async-algorithms", "1.1.4", product: "AsyncAlgorithms"),
   Library("apple/swift-atomics", "1.3.0", product: "Atomics"),
   Library("apple/swift-configuration", "1.4.0", product: "Configuration", traits: []),
@@ -354,7 +356,7 @@ let allTargets: [Target] =
       dependencies: [
         "Authorization", "Basics", "BearerTokens", "Broker", "Certificates", "CommitLog", "ConfigFiles",
         "GroupProtocols", "KafkaProtocol", "LogFormat", "PlantedFaults", "Raft", "RecordCompression",
-        "ReplicaInterface", "ReplicatedState", "Telemetry", "Transport", nioCore, nioPosix, crypto,
+        "ReplicaInterface", "ReplicatedState", "Telemetry", "Transport", nioCore, nioPosix, crypto, algorithms,
         collections, logging, metrics, tracing, serviceLifecycle, yams,
       ], swiftSettings: swiftSettings),
     .target(

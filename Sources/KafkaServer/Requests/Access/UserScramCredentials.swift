@@ -1,3 +1,4 @@
+import Algorithms
 import Broker
 import Certificates
 import KafkaProtocol
@@ -10,7 +11,7 @@ extension KafkaHandlers {
     readAccess(.users, request, call, named: request.users?.count ?? 0) { table, response in
       let named = request.users?.map { ExactText($0.name) } ?? []
       let counts = Dictionary(named.map { ($0, 1) }, uniquingKeysWith: +)
-      response.results = (named.isEmpty ? table.users : named.distinct(by: \.self).map(\.text)).map { user in
+      response.results = (named.isEmpty ? table.users : named.uniqued(on: \.self).map(\.text)).map { user in
         var result = DescribeUserScramCredentialsRequest.Result.with { $0.user = user }
         let credentials = table.credentials(of: user)
         if counts[ExactText(user), default: 1] > 1 {
@@ -42,7 +43,7 @@ extension KafkaHandlers {
     let parts: [UserPart] =
       request.deletions.map { (ExactText($0.user), $0.mechanism, nil) }
       + request.upsertions.map { (ExactText($0.user), $0.mechanism, $0) }
-    let (users, byUser) = (parts.map(\.user).distinct(by: \.self), Dictionary(grouping: parts, by: \.user))
+    let (users, byUser) = (parts.map(\.user).uniqued(on: \.self), Dictionary(grouping: parts, by: \.user))
     let changes = users.map { user in
       Result { () throws(KafkaFailure) in try Self.change(of: user, byUser[user] ?? []) }
     }

@@ -1,3 +1,4 @@
+import Algorithms
 import Broker
 import KafkaProtocol
 import LogFormat
@@ -20,8 +21,8 @@ extension KafkaHandlers {
         quorum.refuse(KafkaFailure(.notLeaderOrFollower, "only the leader knows how far the members are"))
       }
       var response = DescribeQuorumRequest.Response()
-      response.topics = request.topics.distinct(by: \.name).map { topic in
-        TopicPartitions(name: topic.name, partitions: topic.partitions.distinct(by: \.index)).map { wanted in
+      response.topics = request.topics.uniqued(on: \.name).map { topic in
+        TopicPartitions(name: topic.name, partitions: topic.partitions.uniqued(on: \.index)).map { wanted in
           if topic.name == DescribeQuorumRequest.topic, wanted.index == 0 { return quorum }
           return DescribeQuorumRequest.PartitionResult.with {
             ($0.index, $0.error) = (wanted.index, .unknownTopicOrPartition)

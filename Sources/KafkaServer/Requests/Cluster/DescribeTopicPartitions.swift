@@ -1,3 +1,4 @@
+import Algorithms
 import Broker
 import GroupProtocols
 import KafkaProtocol
@@ -31,7 +32,7 @@ extension KafkaHandlers {
     isSure: Bool
   ) -> DescribeTopicPartitionsRequest.Response {
     var response = DescribeTopicPartitionsRequest.Response()
-    let named = request.topics.map(\.name).distinct(by: \.self)
+    let named = request.topics.map(\.name).uniqued(on: \.self)
     if let cursor = request.cursor, cursor.index < 0 || !named.isEmpty && !named.contains(cursor.topic) {
       response.topics = named.map { TopicResult(name: $0, error: .invalidRequest) }
       return response

@@ -1,3 +1,4 @@
+import Algorithms
 import Broker
 import KafkaProtocol
 import LogFormat
@@ -13,7 +14,7 @@ extension KafkaHandlers {
       if let refusal = request.updates.lazy.compactMap(\.refusal).first {
         response.refuse(refusal)
       } else {
-        response.results = request.updates.distinct(by: \.feature).map { update in .with { $0.feature = update.feature }
+        response.results = request.updates.uniqued(on: \.feature).map { update in .with { $0.feature = update.feature }
         }
       }
     } catch { response.refuse(KafkaFailure(ofAccess: error)) }

@@ -1,3 +1,4 @@
+import Algorithms
 import Broker
 import KafkaProtocol
 import LogFormat
@@ -46,8 +47,8 @@ extension KafkaHandlers {
   private static func results(
     in topics: [TopicPartitions<Number<Int32>>], _ offset: (PartitionName) throws(BrokerError) -> CommittedOffset?
   ) -> [OffsetFetchRequest.TopicResult] {
-    topics.distinct(by: \.name).map { topic in
-      TopicPartitions(name: topic.name, partitions: topic.partitions.distinct(by: \.value)).map { index in
+    topics.uniqued(on: \.name).map { topic in
+      TopicPartitions(name: topic.name, partitions: topic.partitions.uniqued(on: \.value)).map { index in
         var result = OffsetFetchRequest.PartitionResult.with { $0.index = index.value }
         do throws(BrokerError) {
           if let found = try offset(PartitionName(topic: topic.name, index: Int(index.value))) {

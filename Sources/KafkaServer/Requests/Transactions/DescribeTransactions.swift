@@ -1,3 +1,4 @@
+import Algorithms
 import Broker
 import KafkaProtocol
 import LogFormat
@@ -8,7 +9,7 @@ extension KafkaHandlers {
     broker.transactions.administer(for: call.caller) { admin in
       let rows = admin.rows + request.transactionalIDs.count
       call.answer(DescribeTransactionsRequest.self, rows: rows, from: admin.view) { view in
-        let transactions = request.transactionalIDs.map(\.value).distinct(by: { ExactText($0) }).map { name in
+        let transactions = request.transactionalIDs.map(\.value).uniqued(on: { ExactText($0) }).map { name in
           var result = DescribeTransactionsRequest.Transaction.with { $0.transactionalID = name }
           do throws(BrokerError) {
             let (session, partitions) = try view.describe(name)

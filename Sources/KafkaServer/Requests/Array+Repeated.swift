@@ -1,10 +1,8 @@
-extension Array {
-  /// Each once. By naming one large thing again and again, a small request could ask for gigabytes.
-  func distinct<Key: Hashable>(by key: (Element) -> Key) -> Self {
-    var seen: Set<Key> = []
-    return filter { seen.insert(key($0)).inserted }
-  }
+import Algorithms
 
+// Handlers answer for each name once, with these or `uniqued(on:)`. By naming one large thing again and again, a small request could
+// otherwise ask for gigabytes.
+extension Array {
   /// The keys that more than one element has.
   func repeated<Key: Hashable>(by key: (Element) -> Key) -> Set<Key> {
     var seen: Set<Key> = []
@@ -15,7 +13,7 @@ extension Array {
   ///
   /// - Returns: the keys that there were more of.
   mutating func removeRepeated<Key: Hashable>(by key: (Element) -> Key) -> Set<Key> {
-    defer { self = distinct(by: key) }
+    defer { self = uniqued(on: key) }
     return repeated(by: key)
   }
 }
