@@ -139,17 +139,11 @@ struct ExecCredential: Sendable, Hashable {
       throw wrong("answered with neither a token nor a certificate")
     }
     if let text = status["expirationTimestamp"]?.string {
-      guard let expiry = Self.time(text) else {
+      guard let expiry = Date(rfc3339: text) else {
         throw wrong("answered with the invalid expirationTimestamp \"\(text)\"")
       }
       self.expiry = expiry
     }
-  }
-
-  /// RFC 3339, with fractions of seconds or without.
-  private static func time(_ text: String) -> Date? {
-    (try? Date(text, strategy: .iso8601))
-      ?? (try? Date(text, strategy: Date.ISO8601FormatStyle(includingFractionalSeconds: true)))
   }
 }
 

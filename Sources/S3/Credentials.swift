@@ -1,4 +1,5 @@
 import Archive
+import Basics
 import FoundationEssentials
 import LogFormat
 import NIOCore
@@ -81,9 +82,7 @@ extension IssuedCredentials {
     let token = try Credentials.checked(fields.sessionToken ?? fields.token, as: "the session token of \(issuer)")
     self.init(credentials: Credentials(id: id, secret: secret, token: token))
     guard let text = fields.expiration?.trimmed, !text.isEmpty else { return }
-    guard
-      let date = (try? Date(text, strategy: .iso8601))
-        ?? (try? Date(text, strategy: Date.ISO8601FormatStyle(includingFractionalSeconds: true))),
+    guard let date = Date(rfc3339: text),
       let microseconds = Int64(exactly: (date.timeIntervalSince1970 * 1e6).rounded())
     else {
       throw ArchiveError("\(issuer) gave the Expiration \"\(text.asQuoted)\", not a time such as 2026-11-21T15:04:05Z")
