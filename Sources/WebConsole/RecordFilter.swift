@@ -1,5 +1,5 @@
+import Basics
 import FoundationEssentials
-import Glibc
 import ProgLogAPI
 import Schemas
 
@@ -41,14 +41,14 @@ struct RecordMatcher: Sendable {
 
   mutating func matches(_ record: Log_V2_Record) async -> Bool {
     if let key = self.filter.key, !record.hasKey || record.key != key {
-      guard case .decoded(let decoded) = await self.codecs.decode(key: record.key), self.keys.contains(decoded.json)
+      guard case .decoded(let decoded) = await self.codecs.decode(keyOf: record), self.keys.contains(decoded.json)
       else { return false }
     }
     guard let text = self.filter.text else { return true }
-    let value = await self.codecs.decode(value: record.value)
+    let value = await self.codecs.decode(valueOf: record)
     if case .undecodable(let reason) = value { self.undecodedReason = reason }
     if self.finds(text, in: record.value, value) { return true }
-    return self.finds(text, in: record.key, await self.codecs.decode(key: record.key))
+    return self.finds(text, in: record.key, await self.codecs.decode(keyOf: record))
       || record.headers.contains { $0.value.has(text) || Data($0.name.utf8).has(text) }
   }
 
@@ -66,19 +66,7 @@ struct RecordMatcher: Sendable {
 }
 
 extension Data {
-  /// By the C library, whose `memchr` takes many bytes at a time: a search spends most of its time here.
   fileprivate func has(_ part: Data) -> Bool {
-    self.withUnsafeBytes { all in
-      part.withUnsafeBytes { part in
-        guard let first = part.first, let wanted = part.baseAddress else { return true }
-        guard all.count >= part.count, var next = all.baseAddress else { return false }
-        let end = next + (all.count - part.count + 1)
-        while next < end, let hit = memchr(next, Int32(first), end - next) {
-          if memcmp(hit, wanted, part.count) == 0 { return true }
-          next = UnsafeRawPointer(hit) + 1
-        }
-        return false
-      }
-    }
+    self.withUnsafeBytes { all in part.withUnsafeBytes { all.range(ofBytes: $0) != nil } }
   }
 }
