@@ -167,6 +167,23 @@ package struct AdminClient: Sendable {
     }
   }
 
+  /// `withGRPCClient` cancels the connection together with the call, and grpc-swift then never resumes a call that was about to
+  /// wait for it. The connection has a task of its own, so that it outlasts the call.
+  private static func whileConnected<Result>(
+    _ client: Node.Connection, _ call: () async throws -> Result
+  ) async throws -> Result {
+    let connection = Task { try await client.runConnections() }
+    defer { connection.cancel() }
+    let result = try await call()
+    client.beginGracefulShutdown()
+    await withTaskCancellationHandler {
+      _ = await connection.result
+    } onCancel: {
+      connection.cancel()
+    }
+    return result
+  }
+
   private func connect<Result: Sendable>(
     _ address: NodeAddress, _ tracker: CallTracker, changes: Bool,
     _ body: @escaping @Sendable (Node.Connection, CallOptions) async throws -> Result
@@ -186,9 +203,8 @@ package struct AdminClient: Sendable {
           to: address, serverName: nil, material: try self.security.material(), config: .defaults)
         tls = transport.tls
         call = {
-          try await withGRPCClient(transport: transport.http2, interceptors: self.security.interceptors) { client in
-            try await self.run(body, on: client, tracker)
-          }
+          let client = GRPCClient(transport: transport.http2, interceptors: self.security.interceptors)
+          return try await Self.whileConnected(client) { try await self.run(body, on: client, tracker) }
         }
       }
       return try await withThrowingTaskGroup(of: Result?.self) { group in
