@@ -166,13 +166,15 @@ extension FuzzTarget {
         state.apply(stamped)
         seeds.append(Array(buffer: state.encoded()))
       }
-      for entry in [RecordBatch(clusterVersion: .version3), RecordBatch(topics: [], changes: stateChanges)] {
-        let stamped = entry.stamped(
-          index: end.nextIndex, term: Term(1), baseOffset: end.nextOffset, appendTime: Samples.time)
-        end = end.after(stamped)
-        state.apply(stamped)
+      for (version, changes) in [(ClusterVersion.version3, stateChanges), (.version4, [retentionChange])] {
+        for entry in [RecordBatch(clusterVersion: version), RecordBatch(topics: [], changes: changes)] {
+          let stamped = entry.stamped(
+            index: end.nextIndex, term: Term(1), baseOffset: end.nextOffset, appendTime: Samples.time)
+          end = end.after(stamped)
+          state.apply(stamped)
+        }
+        seeds.append(Array(buffer: state.encoded()))
       }
-      seeds.append(Array(buffer: state.encoded()))
       return seeds
     },
     run: { input in

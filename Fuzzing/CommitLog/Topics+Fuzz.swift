@@ -208,10 +208,20 @@ extension FuzzTarget {
     ]
   }
 
+  /// The table of version 4, with every optional field.
+  static var retentionChange: StateChange {
+    var table = RetentionTable()
+    table.cluster = "c"
+    table.hold = RetentionHold(.requested, until: 1_800_000_000, term: 2, sequence: 3)
+    table.requestedAt = Samples.time
+    table.erasedBefore = Samples.time
+    return StateChange(table)
+  }
+
   /// The changes behind the batches in an entry of version 3.
   static let entryChanges = FuzzTarget(
     "entry-changes", maximumBytes: 1024,
-    seeds: { ([stateChanges] + stateChanges.map { [$0] }).map { Array(buffer: $0.encoded()) } },
+    seeds: { ([stateChanges] + stateChanges.map { [$0] } + [[retentionChange]]).map { Array(buffer: $0.encoded()) } },
     run: { input in
       guard let changes = try? [StateChange](decoding: ByteBuffer(bytes: input)) else { return false }
       var (state, bytes) = (DerivedState(), RecordBatch(topics: [], changes: changes).buffer)

@@ -76,6 +76,8 @@ package struct BatchKind: RawRepresentable, Hashable, Sendable {
   package static let accessChanges = BatchKind(rawValue: 9)
   /// Which topics are copies of another cluster's, and how far they are. Only ever behind the batches of an entry.
   package static let mirrorChange = BatchKind(rawValue: 10)
+  /// The hold and the state of erasure. Cluster version 4.
+  package static let retentionTable = BatchKind(rawValue: 11)
   /// How large the replicated tables may grow.
   package static let limits = BatchKind(rawValue: 12)
 }

@@ -1,5 +1,5 @@
-package import CommitLog
 package import LogFormat
+package import ReplicatedState
 
 /// The administrative interface for holds and for erasing on request. Call everything on the environment's event loop.
 package protocol RetentionControl: Sendable {

@@ -1,13 +1,26 @@
 package import CommitLog
 package import LogFormat
 package import Raft
+package import ReplicatedState
 
 /// A node's view of holds and erasure, on its event loop.
 package struct RetentionStatus: Sendable {
+  /// Where the cluster keeps its hold.
+  package enum Source: Sendable {
+    case notes
+    /// After an upgrade to version 4, or in a new cluster. The leader deletes nothing until it has committed the notes of a quorum.
+    case notesUntilAdopted
+    case table
+  }
+
+  package var source = Source.notes
+  /// In a ``NodeStatus``, it includes the table with all that was proposed.
   package var note = RetentionNote()
-  /// Whether the note's hold is in force. Set in a ``NodeStatus`` only.
+  /// The note to store and to send to the members. It has nothing of an uncommitted entry. Set in a ``NodeStatus`` only.
+  package var outgoingNote = RetentionNote()
+  /// Whether a hold is in force. Set in a ``NodeStatus`` only.
   package var isHeld = false
-  /// As the leader of this term, the node has read the notes of a quorum.
+  /// As the leader of this term, the node has read the notes of a quorum, or has the committed table.
   package var informedIn: Term?
   /// The last hold that this node, as the leader, has stored on a quorum, and the members that lack it.
   package var shared: (hold: RetentionHold, uninformed: [String])?
@@ -16,12 +29,19 @@ package struct RetentionStatus: Sendable {
   /// On a leader: an administrator wants what was removed before the first entry erased, and that is done up to the second.
   package var requestedIndex = LogIndex(0)
   package var erasedIndex = LogIndex(0)
+  /// See ``RetentionTable/requestedAt``.
+  package var requestedAt: Timestamp?
   package var erasureProgress: String?
   /// On a leader: why removed records are on the disks, or in the archive, after their deadline.
   package var diskProblem: String?
   package var archiveProblem: String?
 
   package init() {}
+
+  /// The request that a sweep has to serve. The table also has those that an earlier leader has finished.
+  package var pendingIndex: LogIndex {
+    source == .table && erasedIndex >= requestedIndex ? LogIndex(0) : requestedIndex
+  }
 
   package var erasureProblem: String? { diskProblem ?? archiveProblem }
 }

@@ -24,6 +24,7 @@ package struct Feature: Hashable, Sendable {
   package static let transactionsVersion2 = Feature("transactions of version 2", since: .version3)
   /// The requests and versions of Kafka 4, and its checks of requests that contradict themselves.
   package static let kafka4 = Feature("the requests of Kafka 4", since: .version3)
+  package static let holdsInLog = Feature("holds and erasure in the log", since: .version4)
 
   /// Returns the feature under the name of one of its parts, for a more exact refusal.
   package func part(_ name: String) -> Feature { Feature(name, since: version) }

@@ -1,3 +1,4 @@
+import ReplicatedState
 import Testing
 
 @testable import CommitLog

@@ -17,10 +17,14 @@ package struct Erasure: Sendable {
     var waitsForReaders = true
     /// Topics that were deleted before `index` are not to wait for the end of their ``ErasureSchedule/undeleteWindow``.
     var purgesTopics = false
+    /// Topics that were deleted after this time do wait: a request in the log may be much older than its sweep.
+    var requestedAt: Timestamp?
+
+    func purgesTopic(deletedAt time: Timestamp) -> Bool { purgesTopics && time <= requestedAt ?? time }
 
     /// The time before which removed records are erased, by a sweep that began at `start`.
     fileprivate func erases(before start: Timestamp) -> Timestamp {
-      purgesTopics ? start : min(start, topics.deletedTopics.first?.deletedAt ?? start)
+      min(start, topics.deletedTopics.compactMap(\.deletedAt).first { !purgesTopic(deletedAt: $0) } ?? start)
     }
   }
 
@@ -75,11 +79,14 @@ package struct Erasure: Sendable {
   /// Begins a sweep if it is time. One that only waits for members gives way, so that a member that is down holds up no other.
   ///
   /// - Parameter requested: an administrator wants what was removed before this entry erased.
-  package mutating func advance(_ committed: CommittedState, requested: LogIndex, now: Timestamp) {
+  package mutating func advance(
+    _ committed: CommittedState, requested: LogIndex, at requestedAt: Timestamp? = nil, now: Timestamp
+  ) {
     let isRequested = requested > max(erasedIndex, sweep?.target.index ?? erasedIndex)
     if isRequested || (target == nil && nextStart.map { $0 <= now } == true) {
       sweep = Sweep(target: Target(index: committed.end.nextIndex, topics: committed.state.topics), start: now)
       sweep?.target.purgesTopics = isRequested
+      sweep?.target.requestedAt = requestedAt
       lastStart = now
     }
     if let start = sweep?.start, let schedule, start.advanced(by: schedule.segmentTimeout) < now {

@@ -285,7 +285,8 @@ package struct MergePlanner {
   private var expiredTopics: some Collection<Topic> {
     topics.deletedTopics.filter { topic in
       guard let deletedAt = topic.deletedAt else { return false }
-      let isErased = limits.erasure.map { $0.purgesTopics && $0.topics.topic(topic.id) == nil } ?? false
+      let isErased =
+        limits.erasure.map { $0.purgesTopic(deletedAt: deletedAt) && $0.topics.topic(topic.id) == nil } ?? false
       // A time from a clock that was far ahead would keep the topic for as long.
       let isExpired =
         deletedAt.advanced(by: limits.undeleteWindow) <= now

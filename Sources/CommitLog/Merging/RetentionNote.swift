@@ -1,11 +1,12 @@
 package import LogFormat
 import NIOCore
+package import ReplicatedState
 
-/// The retention state that each member keeps in a small file beside its log. Version 2 has no entry for it, and
+/// The retention state that each member keeps in a small file beside its log. Versions 1 to 3 have no entry for it, and
 /// releases that do not know the file ignore it.
 ///
 /// Notes can be merged in any order with the same result. A leader stores a change on a quorum, and a new leader reads a quorum before it
-/// deletes anything.
+/// deletes anything. From version 4 on the ``RetentionTable`` decides, and a note only tells a member that is behind of the committed hold.
 package struct RetentionNote: Hashable, Sendable {
   package static let fileName = "retention"
 

@@ -2,6 +2,7 @@ import CommitLog
 import LogFormat
 import ProgLogAPI
 import ReplicaInterface
+import ReplicatedState
 
 extension Proglog_Admin_V1_RetentionStatus {
   init(_ status: RetentionStatus) {

@@ -111,6 +111,9 @@ struct RestoreCommand: AsyncParsableCommand {
       }
       let (log, id) = (try Log(directory: dataDir), UUID().uuidString.lowercased().filter { $0 != "-" })
       let (contents, outcome) = try await restore.run(showingProgressInto: log)
+      if case let version = log.derivedState.clusterVersion, version > .newest {
+        throw ArchiveError("the backup has cluster version \(version): restore it with the release that wrote it")
+      }
       try restore.relocateStoredFiles(of: log)
       let borrowed = log.derivedState.manifest.stored.keys.reduce(0) { $0 + $1.bytes }
       try Restore.beginCluster(id, in: log)

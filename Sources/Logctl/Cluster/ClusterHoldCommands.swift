@@ -1,6 +1,6 @@
 import ArgumentParser
-import CommitLog
 import ProgLogClient
+import ReplicatedState
 
 /// Pauses all that deletes on its own.
 struct ClusterHoldCommand: AsyncParsableCommand {

@@ -1,7 +1,7 @@
 import Archive
-import CommitLog
 import LogFormat
 import ProgLogClient
+import ReplicatedState
 
 /// The hold of a cluster, and what is wrong with it or with erasure.
 struct HoldView {

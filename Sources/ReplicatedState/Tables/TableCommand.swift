@@ -30,6 +30,12 @@ package protocol TableRefusal: Error, CustomStringConvertible {
   var kind: TableRefusalKind { get }
 }
 
+/// The refusal of a command that is never refused.
+package enum NoRefusal: TableRefusal {
+  package var kind: TableRefusalKind { switch self {} }
+  package var description: String { switch self {} }
+}
+
 package enum TableRefusalKind: Hashable, Sendable {
   case invalid
   case invalidBatch(topic: TopicID, partition: Int)

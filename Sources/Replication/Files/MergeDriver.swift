@@ -106,12 +106,7 @@ struct MergeDriver {
         try await replica.commit([.mergeChange(change, timestamp: replica.environment.time)], plannedBy: view)
       case .plan(let request): try await plan(request, view)
       case .commit(let entries): try await replica.commit(entries, plannedBy: view)
-      case .reportErasure(let erasure, let problem):
-        replica.updateFiles {
-          $0.retention.note.merge(RetentionNote(erasedBefore: erasure.erasedBefore))
-          $0.retention.erasedIndex = max($0.retention.erasedIndex, erasure.erasedIndex)
-          ($0.retention.erasureProgress, $0.retention.diskProblem) = (erasure.progress, problem)
-        }
+      case .reportErasure(let erasure, let problem): replica.noteErasure(erasure, problem: problem)
       }
     }
   }

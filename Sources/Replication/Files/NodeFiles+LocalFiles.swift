@@ -4,7 +4,7 @@ package import LogFormat
 package import NIOCore
 import Raft
 package import ReplicaInterface
-import ReplicatedState
+package import ReplicatedState
 import Synchronization
 
 extension NodeFiles: LocalFiles {

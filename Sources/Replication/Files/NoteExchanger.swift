@@ -9,6 +9,9 @@ import ReplicaInterface
 import ReplicatedState
 
 /// Keeps the members' ``RetentionNote``s alike, ends a hold when the disks need the space, and reports holds and overdue erasure.
+///
+/// The rounds go on when the hold is in the log. A member with a full disk accepts no entry behind a record, and would otherwise hear
+/// neither of a hold, which stops it from dropping expired segments, nor of its end, which lets it free its disk.
 struct NoteExchanger {
   private static let askTimeout = Duration.seconds(3)
   /// Between rounds while a member that is there has not answered.
@@ -29,6 +32,7 @@ struct NoteExchanger {
     var active: [Peer]
     var note: RetentionNote
     var hasSpace: Bool
+    var source: RetentionStatus.Source
   }
 
   private let files: NodeFiles
@@ -46,10 +50,10 @@ struct NoteExchanger {
     let status = try await files.nodeStatus()
     report(status.retention)
     var failure: (any Error)?
-    if stored != status.retention.note {
+    if stored != status.retention.outgoingNote {
       do {
-        try await files.runBlocking { [file = files.noteFile] in try file.store(status.retention.note) }
-        stored = status.retention.note
+        try await files.runBlocking { [file = files.noteFile] in try file.store(status.retention.outgoingNote) }
+        stored = status.retention.outgoingNote
       } catch { failure = error }
     }
     if status.raft.role.role == .leader, let members = status.configuration {
@@ -61,9 +65,12 @@ struct NoteExchanger {
   }
 
   private mutating func exchange(_ status: NodeStatus, _ members: Raft.Configuration, isStored: Bool) async throws {
-    let (term, note, active) = (status.raft.role.term, status.retention.note, status.raft.followers.filter(\.isActive))
+    let (term, note, active) = (
+      status.raft.role.term, status.retention.outgoingNote, status.raft.followers.filter(\.isActive)
+    )
     let trigger = Trigger(
-      term: term, voters: members.voters, active: active.map(\.peer), note: note, hasSpace: status.raft.hasSpace)
+      term: term, voters: members.voters, active: active.map(\.peer), note: note, hasSpace: status.raft.hasSpace,
+      source: status.retention.source)
     guard trigger != lastTrigger || nextRound <= files.now else { return }
     (lastTrigger, nextRound) = (trigger, files.now + Self.retryInterval)
     var answers = await ask(trigger.active, note, of: members.clusterID, status)
@@ -93,7 +100,7 @@ struct NoteExchanger {
         files.replica.updateFiles { $0.retention.shared = (hold, uninformed) }
       }
     }
-    guard answers.count > active.count else { return }
+    guard answers.count > active.count, status.retention.source != .notesUntilAdopted else { return }
     // During a hold the rounds watch the disks.
     nextRound = files.now + TimeAmount(status.retention.isHeld ? files.retentionInterval : Self.idleInterval)
   }

@@ -1,6 +1,7 @@
 import CommitLog
 import LogFormat
 import Logging
+import ReplicatedState
 import Synchronization
 
 /// The ``RetentionNote`` on this node's disk. Its methods block on the disk.

@@ -30,7 +30,7 @@ extension Replica: ClusterControl {
     }
     status.settings = state.peers.settings
     status.clusterVersion = clusterVersion
-    status.supportedVersion = .newest
+    status.supportedVersion = configuration.supportedVersion
     status.reached = state.peers.transport?.reached ?? [:]
     return status
   }

@@ -74,7 +74,7 @@ extension Replica {
   /// Commits what was planned by a view, unless a setting, the manifest or the hold has changed since.
   func commit(_ entries: [RecordBatch], plannedBy view: FileView) async throws {
     try await commit(entries) { [self] in
-      state.files.retention.note.hold == view.status.retention.note.hold
+      retentionStatus.note.hold == view.status.retention.note.hold
         && state.views.proposed.state?.manifest.revision == view.committed.state.manifest.revision
     }
   }
@@ -139,52 +139,11 @@ extension Replica {
     }
   }
 
-  /// A hold is not in the log, so it needs Raft's rule too: a quorum of each set of voters gets it before the next set begins.
+  /// A hold that is not in the log needs Raft's rule too: a quorum of each set of voters gets it before the next set begins.
   /// After two changes, a quorum could otherwise have no member that knows it.
   private func isHoldUntold(_ members: Raft.Configuration) -> Bool {
-    guard let hold = state.files.retention.note.hold else { return false }
+    guard retentionStatus.source != .table, let hold = state.files.retention.note.hold else { return false }
     return state.files.retention.told.map { $0.hold != hold || $0.voters != members.voters } ?? true
-  }
-}
-
-// MARK: Holds and erasure
-
-extension Replica {
-  var retentionStatus: RetentionStatus {
-    var status = state.files.retention
-    status.isHeld = status.note.hold?.isInForce(at: believedTime) ?? false
-    if !state.isLeader { (status.diskProblem, status.archiveProblem) = (nil, nil) }
-    return status
-  }
-
-  /// Replaces the hold, on a leader that ``NodeStatus/knowsHold``. ``NoteExchanger`` stores it and tells the others.
-  @discardableResult
-  func changeHold(to new: RetentionHold.State, until: Int64) -> RetentionHold {
-    let hold = RetentionHold(
-      new, until: until, term: state.core.status.role.term, after: state.files.retention.note.hold)
-    state.files.retention.note.hold = hold
-    return hold
-  }
-
-  /// - Returns: this node's note, with the parts of `note` that were newer.
-  func mergeNote(_ note: RetentionNote) -> RetentionNote {
-    state.files.retention.note.merge(note)
-    return state.files.retention.note
-  }
-
-  /// As the leader of `term`, this node has read the notes of a quorum.
-  ///
-  /// - Parameter lacksSpace: no quorum has the space to keep a hold.
-  func adoptQuorumNote(_ note: RetentionNote, in term: Term, lacksSpace: Bool) {
-    state.files.retention.note.merge(note)
-    state.files.retention.informedIn = term
-    let status = nodeStatus
-    guard lacksSpace, status.knowsHold, status.retention.isHeld, let hold = status.retention.note.hold else { return }
-    changeHold(to: .outOfSpace, until: hold.until)
-  }
-
-  func requestErasure(before index: LogIndex) {
-    state.files.retention.requestedIndex = max(index, state.files.retention.requestedIndex)
   }
 }
 

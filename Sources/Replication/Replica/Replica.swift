@@ -26,6 +26,8 @@ package final class Replica: Sendable {
     package var raft: Raft.Settings
     /// The version of a cluster that this node begins with an empty log.
     package var initialClusterVersion: ClusterVersion
+    /// The newest version that this node advertises and accepts. Only tests set one that is not released.
+    package var supportedVersion = ClusterVersion.newest
 
     /// Bytes that may be proposed and not committed before producers are told to come back later.
     package var maximumUncommittedBytes: Int { raft.maximumUncommittedBytes }
@@ -95,6 +97,11 @@ package final class Replica: Sendable {
     metrics: ReplicaMetrics, health: ClusterHealth, spanBuffer: SpanBuffer? = nil,
     logger: Logger
   ) throws(RestoreError) -> Replica {
+    if case let version = log.derivedState.clusterVersion, version > configuration.supportedVersion {
+      throw RestoreError(
+        description: "the log in \(log.path) has cluster version \(version), and this release supports up to "
+          + "\(configuration.supportedVersion): run the release that wrote it")
+    }
     let peer = Peer(id: name, incarnation: log.metadata.incarnation)
     let core = RaftCore(
       peer: peer, settings: configuration.raft, restored: try .init(from: log), seed: environment.random(),
@@ -170,12 +177,17 @@ package final class Replica: Sendable {
 extension Replica: PeerEvents {
   package func received(_ message: Message, from sender: Peer) {
     guard !state.shutdown.isClosed else { return }
-    if case .snapshot(let install) = message, DerivedState(decodingForReplica: install.snapshot.state) == nil {
+    if case .snapshot(let install) = message, !canInstall(install.snapshot) {
       return logger.error(
         "ignored a snapshot that this version cannot read", metadata: ["from": "\(sender)"])
     }
     state.proposals.tracer?.traceReceived(message, from: sender)
     step(.received(message, from: sender))
+  }
+
+  private func canInstall(_ snapshot: Snapshot) -> Bool {
+    DerivedState(decodingForReplica: snapshot.state).map { $0.clusterVersion <= configuration.supportedVersion }
+      ?? false
   }
 
   package func disconnected(_ peer: Peer) {

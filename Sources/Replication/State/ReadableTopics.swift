@@ -41,6 +41,7 @@ final class ReadableTopics {
   /// By what was last known, which a node without a leader has, too.
   var hasTopics: Bool { known.clusterVersion >= .topics }
   var lastKnownVersion: ClusterVersion { known.clusterVersion }
+  func lastKnown<Table: ReplicatedTable>(_ table: Table.Type) -> Table { known[table] }
   var limits: StateLimits { known.limits }
   var manifest: Manifest { known.manifest }
 

@@ -2,7 +2,7 @@ package import LogFormat
 
 /// A time in which a cluster deletes nothing on its own. One that has ended is kept, so that it replaces older copies.
 package struct RetentionHold: Hashable, Sendable {
-  package enum State: String, Sendable {
+  package enum State: String, CaseIterable, Sendable {
     case restored
     case requested
     /// Ended early by an administrator.
@@ -39,7 +39,7 @@ package struct RetentionHold: Hashable, Sendable {
 
   package func isInForce(at now: Timestamp) -> Bool { !wasEnded && now < end }
 
-  func isNewer(than other: RetentionHold) -> Bool {
+  package func isNewer(than other: RetentionHold) -> Bool {
     (term, sequence, until) > (other.term, other.sequence, other.until)
   }
 }

@@ -1,0 +1,33 @@
+package import LogFormat
+
+/// The hold and the state of erasure, from cluster version 4 on. The table is so small that each entry replaces all of it.
+package struct RetentionTable: Hashable, Sendable {
+  /// The cluster whose leader has moved the members' notes into the table; empty until one has. A log that was restored has the
+  /// table of another cluster.
+  package internal(set) var cluster = ""
+  /// The term of that leader.
+  package internal(set) var adoptedIn = Term(0)
+  package internal(set) var hold: RetentionHold?
+  /// An administrator wants the records erased that were removed before this entry.
+  package internal(set) var requestedIndex = LogIndex(0)
+  /// The log's latest time at that request. A topic that was deleted later can still be undeleted.
+  package internal(set) var requestedAt: Timestamp?
+  /// Records that were removed before this entry, or before this time, are on no member's disk.
+  package internal(set) var erasedIndex = LogIndex(0)
+  package internal(set) var erasedBefore: Timestamp?
+
+  package init() {}
+
+  /// Returns the hold that counts on a member of `cluster` that has this table, and `noted` in its note.
+  package func hold(withNoted noted: RetentionHold?, in cluster: String?) -> RetentionHold? {
+    guard let noted else { return hold }
+    if cluster != self.cluster, noted.term == 0 {
+      // No leader has set this hold: a restore or a damaged note has. It only yields to one that lasts longer.
+      return hold.map { !$0.wasEnded && $0.until > noted.until } == true ? hold : noted
+    }
+    // An earlier leader's hold is in the table, or was never acknowledged.
+    guard noted.term >= adoptedIn.rawValue else { return hold }
+    // A member that is behind hears of a committed hold before it gets the entry.
+    return hold.map(noted.isNewer) ?? true ? noted : hold
+  }
+}

@@ -1,0 +1,106 @@
+import CommitLog
+import LogFormat
+import NIOCore
+import Raft
+import ReplicaInterface
+import ReplicatedState
+
+/// Holds and erasure. Up to cluster version 3 they are in the members' notes, and from version 4 on in the ``RetentionTable``.
+extension Replica {
+  /// The one answer to whether there is a hold, for every version.
+  var retentionStatus: RetentionStatus {
+    var status = state.files.retention
+    status.outgoingNote = status.note
+    status.isHeld = status.note.hold?.isInForce(at: believedTime) ?? false
+    if (state.views.proposed.state?.clusterVersion ?? lastKnownVersion).has(.holdsInLog) { addTable(to: &status) }
+    if !state.isLeader { (status.diskProblem, status.archiveProblem) = (nil, nil) }
+    return status
+  }
+
+  private func addTable(to status: inout RetentionStatus) {
+    let applied = state.views.committed.lastKnown(RetentionTable.self)
+    let newest = proposed(RetentionTable.self) ?? applied
+    let appliedHold = applied.hold(withNoted: status.note.hold, in: clusterID)
+    status.note.hold = newest.hold(withNoted: status.note.hold, in: clusterID)
+    // A hold counts as soon as it is proposed, and its end only once that is committed.
+    status.isHeld = [appliedHold, status.note.hold].contains { $0?.isInForce(at: believedTime) == true }
+    status.informedIn = nil
+    guard applied.cluster == clusterID else { return status.source = .notesUntilAdopted }
+
+    status.source = .table
+    status.note.erasedBefore = applied.erasedBefore
+    status.erasedIndex = applied.erasedIndex
+    status.requestedIndex = newest.requestedIndex
+    status.requestedAt = newest.requestedAt
+    status.shared = nil
+    guard state.isLeader, case let raft = state.core.status, raft.hasCommittedInTerm,
+      committed(RetentionTable.self) != nil, proposed(RetentionTable.self) != nil
+    else { return }
+    status.informedIn = raft.role.term
+    status.outgoingNote = RetentionNote(hold: appliedHold)
+    status.shared = appliedHold.map { ($0, raft.followers.filter { !$0.isActive }.map(\.peer.id.name)) }
+  }
+
+  /// Replaces the hold, on a leader that ``NodeStatus/knowsHold``. ``NoteExchanger`` tells the others.
+  @discardableResult
+  func changeHold(to new: RetentionHold.State, until: Int64) -> RetentionHold {
+    let status = retentionStatus
+    let hold = RetentionHold(new, until: until, term: state.core.status.role.term, after: status.note.hold)
+    guard status.source != .notes else {
+      state.files.retention.note.hold = hold
+      return hold
+    }
+    // Retries must not use up the reserve of a full disk.
+    if let current = status.note.hold, current.state == new, current.until == until { return current }
+    changeTable(.setHold(hold))
+    return hold
+  }
+
+  /// - Returns: this node's note, with the parts of `note` that were newer.
+  func mergeNote(_ note: RetentionNote) -> RetentionNote {
+    state.files.retention.note.merge(note)
+    return state.files.retention.note
+  }
+
+  /// As the leader of `term`, this node has read the notes of a quorum.
+  ///
+  /// - Parameter lacksSpace: no quorum has the space to keep a hold.
+  func adoptQuorumNote(_ note: RetentionNote, in term: Term, lacksSpace: Bool) {
+    state.files.retention.note.merge(note)
+    state.files.retention.informedIn = term
+    let status = nodeStatus
+    if status.retention.source == .notesUntilAdopted, status.raft.role.term == term, let clusterID {
+      let own = state.files.retention
+      changeTable(
+        .adopt(
+          cluster: clusterID, term: term, hold: own.note.hold, erasedBefore: own.note.erasedBefore,
+          requestedIndex: own.requestedIndex > own.erasedIndex ? own.requestedIndex : LogIndex(0)))
+    }
+    guard lacksSpace, status.knowsHold, status.retention.isHeld, let hold = status.retention.note.hold, !hold.wasEnded
+    else { return }
+    changeHold(to: .outOfSpace, until: hold.until)
+  }
+
+  func requestErasure(before index: LogIndex) {
+    guard retentionStatus.source == .notes else { return changeTable(.requestErasure(before: index)) }
+    state.files.retention.requestedIndex = max(index, state.files.retention.requestedIndex)
+  }
+
+  /// Records how far this leader's sweeps are. From any thread.
+  func noteErasure(_ erasure: Erasure, problem: String?) {
+    eventLoop.execute { [self] in
+      if retentionStatus.source == .notes {
+        state.files.retention.note.merge(RetentionNote(erasedBefore: erasure.erasedBefore))
+        state.files.retention.erasedIndex = max(state.files.retention.erasedIndex, erasure.erasedIndex)
+      } else {
+        changeTable(.finishErasure(before: erasure.erasedIndex, time: erasure.erasedBefore))
+      }
+      state.files.retention.erasureProgress = erasure.progress
+      state.files.retention.diskProblem = problem
+      reportHealth()
+    }
+  }
+
+  /// Callers see the outcome in ``retentionStatus``, and repeat a command that was refused or lost.
+  private func changeTable(_ command: RetentionCommand) { submit(.table(command)) { _ in } }
+}
