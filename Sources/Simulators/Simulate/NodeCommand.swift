@@ -38,6 +38,9 @@ struct NodeCommand: AsyncParsableCommand {
   @Flag(help: "Old records go to object storage in every run, instead of in one of five.")
   var tiered = false
 
+  @Flag(help: "The cluster begins with version 4, which is not released, or is raised to it from version 3.")
+  var version4 = false
+
   @Option(help: "In a debug build, plant this fault in the nodes.")
   var plant: PlantedNodeFault?
 
@@ -58,6 +61,9 @@ struct NodeCommand: AsyncParsableCommand {
   func validate() throws {
     guard processes > 0 else { throw ValidationError("--processes must be at least 1") }
     guard producerPairs ?? 1 > 0 else { throw ValidationError("--producer-pairs must be at least 1") }
+    guard !version4 || debugArguments.isEmpty else {
+      throw ValidationError("--version4 cannot be combined with --producer-pairs or the options that plant faults")
+    }
     #if !PLANTED_BUGS
     guard debugArguments.isEmpty else {
       throw ValidationError("--producer-pairs and the options that plant faults need a debug build: see hack/quick")
@@ -76,7 +82,9 @@ struct NodeCommand: AsyncParsableCommand {
     if !tally.failures.isEmpty { throw ExitCode.failure }
   }
 
-  private var runArguments: [String] { (tiered ? ["--tiered"] : []) + debugArguments }
+  private var runArguments: [String] {
+    (tiered ? ["--tiered"] : []) + (version4 ? ["--version4"] : []) + debugArguments
+  }
 
   private var debugArguments: [String] {
     (plant.map { ["--plant", $0.rawValue] } ?? []) + (plantInTiers.map { ["--plant-in-tiers", $0.rawValue] } ?? [])
@@ -85,13 +93,14 @@ struct NodeCommand: AsyncParsableCommand {
   }
 
   private func run(seed: UInt64, transcript: Transcript? = nil) throws -> World.Outcome {
+    if version4 { return try World.runWithVersion4(seed: seed, isTiered: tiered, transcript: transcript) }
     #if PLANTED_BUGS
     if let plantInRaft { return try World.run(seed: seed, plantingInRaft: plantInRaft, transcript: transcript) }
     if let plantInTiers { return try World.run(seed: seed, plantingInTiers: plantInTiers, transcript: transcript) }
     return try World.run(
       seed: seed, isTiered: tiered, planting: plant, producerPairs: producerPairs, transcript: transcript)
     #else
-    try World.run(seed: seed, isTiered: tiered, transcript: transcript)
+    return try World.run(seed: seed, isTiered: tiered, transcript: transcript)
     #endif
   }
 

@@ -88,7 +88,8 @@ final class FilesScenario: Scenario, @unchecked Sendable {  // Its tasks run on 
 
   func injectFault() {
     let scheduler = cluster.scheduler
-    switch scheduler.dice.pick(faults) {
+    let hasHoldsInLog = cluster.settings.versions.supported.has(.holdsInLog)
+    switch scheduler.dice.pick(hasHoldsInLog ? faults + [.hold] : faults) {
     case .flippedBit: rot.flip()
     case .fullDisk:
       // A node that is down may have a new volume, on which no log can be created without space.
@@ -173,7 +174,9 @@ final class FilesScenario: Scenario, @unchecked Sendable {  // Its tasks run on 
     for node in copy.nodes { copy.end(node, .kill) }
   }
 
-  var unfinished: String? { technician.activity ?? cluster.nodes.lazy.compactMap(unsettledFiles).first }
+  var unfinished: String? {
+    technician.activity ?? holds.unfinished ?? cluster.nodes.lazy.compactMap(unsettledFiles).first
+  }
 
   /// A node ends with the files of the manifest and no others, and without the segments that they have replaced.
   private func unsettledFiles(of node: Node) -> String? {

@@ -14,6 +14,8 @@ final class HoldChecker {
   private var acknowledgedIn = Term(0)
   /// With the newest end of a hold that a full disk could not store. Its node has removed its note instead.
   private var unstoredEnd = RetentionNote()
+  /// Once the log has the acknowledged hold, no full disk excuses its loss.
+  private var isInLog = false
 
   init(_ cluster: Cluster) { self.cluster = cluster }
 
@@ -40,11 +42,26 @@ final class HoldChecker {
     merged.merge(acknowledged)
     var newest = unstoredEnd
     newest.merge(acknowledged)
-    if merged.hold != status.retention.note.hold, newest.hold != unstoredEnd.hold {
+    if merged.hold != status.retention.note.hold, isInLog || newest.hold != unstoredEnd.hold {
       cluster.recorder.fail("a stored hold is not lost", "\(status.peer) does not know \(acknowledged)")
+    }
+    if status.retention.source == .table, !isInLog, let hold = acknowledged.hold, status.retention.shared?.hold == hold
+    {
+      isInLog = true
+      cluster.recorder.cover("hold carried into the log")
     }
     guard let hold = status.retention.shared?.hold, hold == merged.hold, hold != acknowledged.hold else { return }
     (acknowledged, acknowledgedIn) = (RetentionNote(hold: hold), status.raft.role.term)
-    cluster.recorder.cover("hold stored by a quorum")
+    isInLog = status.retention.source == .table
+    cluster.recorder.cover(isInLog ? "hold committed" : "hold stored by a quorum")
+  }
+
+  /// With version 4, a run ends only when the table is in use, and some leader has carried out the erasure that it asks for.
+  var unfinished: String? {
+    guard let state = cluster.leader?.server?.log.derivedState, state.clusterVersion.has(.holdsInLog) else {
+      return nil
+    }
+    if state.retention.cluster.isEmpty { return "the notes are not moved into the log" }
+    return state.retention.requestedIndex > state.retention.erasedIndex ? "the requested erasure does not end" : nil
   }
 }

@@ -26,7 +26,8 @@ struct TierDrill {
 
   func prepare() async throws {
     try await technician.wait {
-      cluster.leader?.server?.log.derivedState.clusterVersion == .version3 ? nil : "version 2"
+      cluster.leader?.server?.log.derivedState.clusterVersion == cluster.settings.versions.supported
+        ? nil : "the version is not raised"
     }
     try await endHold()
     // A fetch from a member that has crashed ends only with its timeout. What was written meanwhile would take minutes to merge.

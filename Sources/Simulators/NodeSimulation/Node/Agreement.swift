@@ -63,6 +63,7 @@ struct Agreement {
         compare("transactions", \.transactions, served: server.replica.transactions)
         compare("producers", \.topicProducers, served: server.replica.producers)
         compare("ACLs", \.access, served: server.broker.gate.accessTable)
+        compare("hold and erasure", \.retention, served: server.replica.committed(RetentionTable.self))
         compare("merged files", \.manifest, served: stored.manifest)
       }
     }

@@ -1,6 +1,7 @@
 import Broker
 import CommitLog
 import GroupProtocols
+import LogFormat
 import NIOCore
 import Raft
 import SimulatorCore
@@ -9,7 +10,21 @@ import SimulatorCore
 /// segments.
 struct NodeSettings {
   /// The cluster's version during a run.
-  enum Versions { case two, raised, three }
+  enum Versions {
+    case two, raised, three
+    /// No seed draws these: ``World/runWithVersion4(seed:isTiered:transcript:)`` chooses them.
+    case raisedToFour, four
+
+    var initial: ClusterVersion {
+      switch self {
+      case .two, .raised: .topics
+      case .three, .raisedToFour: .version3
+      case .four: .version4
+      }
+    }
+
+    var supported: ClusterVersion { self == .raisedToFour || self == .four ? .version4 : .version3 }
+  }
 
   static var groupTiming: GroupTiming {
     var timing = GroupTiming()

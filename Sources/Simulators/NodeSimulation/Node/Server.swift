@@ -41,9 +41,10 @@ final class Server {
     host: Int, process: SimulatedProcess, log: Log, settings: NodeSettings, peers: PeerNetwork,
     forwarder: any KafkaForwarder, logger: Logger
   ) throws {
-    let configuration = Replica.Configuration(
+    var configuration = Replica.Configuration(
       maximumRecordBytes: 2048, raft: settings.raft,
-      initialClusterVersion: settings.versions == .three ? .version3 : .topics)
+      initialClusterVersion: settings.versions.initial)
+    configuration.supportedVersion = settings.versions.supported
     let replica = try Replica.start(
       name: NodeID(Self.name(of: host)), log: log,
       configuration: configuration, environment: process,

@@ -31,20 +31,21 @@ final class MemberAdministrator {
     }
   }
 
-  /// Asks until a node has applied version 3.
+  /// Asks until a node has applied the newest version that the nodes support.
   func raiseVersion(in delay: TimeAmount, then done: @escaping () -> Void) {
+    let version = cluster.settings.versions.supported
     unraised = "the version is not raised"
     cluster.scheduler.schedule(in: delay) { [self] in
       if let leader = cluster.leader?.server, !leader.process.loop.isPaused {
-        guard leader.process.loop.enter({ leader.replica.clusterVersion }) < .version3 else {
-          cluster.recorder.note("the cluster has version 3")
+        guard leader.process.loop.enter({ leader.replica.clusterVersion }) < version else {
+          cluster.recorder.note("the cluster has version \(version)")
           cluster.recorder.cover("version raised under load")
           unraised = nil
           return done()
         }
         let peers = leader.status.configuration?.configuration.members.map(\.peer) ?? []
         let raise = VersionRaise(
-          version: .version3, supported: Dictionary(uniqueKeysWithValues: peers.map { ($0, .version3) }))
+          version: version, supported: Dictionary(uniqueKeysWithValues: peers.map { ($0, version) }))
         leader.process.loop.enter { leader.replica.submit(.version(raise)) { _ in } }
       }
       raiseVersion(in: Self.pollInterval, then: done)

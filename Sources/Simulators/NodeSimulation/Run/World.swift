@@ -82,6 +82,16 @@ package final class World {
     try run(World(seed: seed, isTiered: isTiered, transcript: transcript) { _ in }, seed: seed)
   }
 
+  /// Runs a cluster that begins with version 4, which is not released, or is raised to it from version 3.
+  package static func runWithVersion4(
+    seed: UInt64, isTiered: Bool = false, transcript: Transcript? = nil
+  ) throws(Failure) -> Outcome {
+    let world = World(seed: seed, isTiered: isTiered, transcript: transcript) {
+      $0.versions = $0.versions == .three ? .four : .raisedToFour
+    }
+    return try run(world, seed: seed)
+  }
+
   private static func run(_ world: World, seed: UInt64) throws(Failure) -> Outcome {
     defer { world.takeApart() }
     let outcome = world.run()
@@ -148,8 +158,11 @@ package final class World {
     nemesis.start()
     switch cluster.settings.versions {
     case .two: recorder.cover("the cluster stays at version 2")
-    case .three: workload.version3Began()
+    case .three, .four: workload.version3Began()
     case .raised: members.raiseVersion(in: scheduler.duration(milliseconds: 0...1500), then: workload.version3Began)
+    case .raisedToFour:
+      workload.version3Began()
+      members.raiseVersion(in: scheduler.duration(milliseconds: 0...faultMilliseconds.lowerBound)) {}
     }
     scheduler.schedule(in: scheduler.duration(milliseconds: faultMilliseconds)) { [self] in
       nemesis.heal()
