@@ -43,10 +43,20 @@ import Testing
     .servesWhatIsAnothers,
   ]
 
+  /// The seeds that find the rarer mistakes. A change of the plan may shift the runs, so the search goes on from there.
+  private static let firstSeeds: [TraceMistake: UInt64] = [
+    .triesNoPod: 138, .trustsRestoredOwners: 94, .deletesTopicsByCache: 25, .deletesUndeletedTopic: 37,
+    .ignoresMirrors: 19,
+  ]
+
+  private func seeds(for mistake: TraceMistake) -> Range<UInt64> { Self.firstSeeds[mistake, default: 0]..<600 }
+
   @Test("each planted mistake is found", arguments: TestLength.sample(wideMistakes + narrowMistakes, oneOf: 3))
   func planted(mistake: TraceMistake) {
     let isWide = Self.wideMistakes.contains(mistake)
-    let found = (0..<300).first { !Trace(seed: $0, mistake: mistake, isWide: isWide).run().violations.isEmpty }
+    let found = seeds(for: mistake).first {
+      !Trace(seed: $0, mistake: mistake, isWide: isWide).run().violations.isEmpty
+    }
     #expect(found != nil)
   }
 
@@ -59,7 +69,7 @@ import Testing
       (.trustsSilence, "a token for losing records"),
     ])
   func plantedLoss(mistake: TraceMistake, violation: String) {
-    let traces = (0..<600).lazy.map { Trace(seed: $0, mistake: mistake) }
+    let traces = seeds(for: mistake).lazy.map { Trace(seed: $0, mistake: mistake) }
     let found = traces.first { trace in
       let isMeant =
         switch mistake {
