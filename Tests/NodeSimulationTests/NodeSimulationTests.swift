@@ -33,11 +33,11 @@ struct NodeSimulationTests {
   /// These meet the rare situations of tiering, until a change of the code shifts the runs.
   private static let tieredSeeds: [UInt64] = [19, 26, 31, 49, 68, 75, 78]
   /// The same for the other rare situations.
-  private static let rareSeeds: [UInt64] = [10, 15, 19, 46, 54]
+  private static let rareSeeds: [UInt64] = [10, 15, 19, 46, 47, 54]
 
   @Test("no promise to a client is broken, and the runs meet the situations that could break one")
   func promises() throws {
-    var missing: Set = [
+    let situations: Set = [
       "kill", "power loss", "graceful stop", "crash in the middle of a write", "crash during recovery", "fault: pause",
       "fault: one-way partition", "fault: leadership transfer", "log truncated", "member replaced",
       "request arrived after its client had left", "request forwarded to the leader", "a transaction commits offsets",
@@ -57,11 +57,7 @@ struct NodeSimulationTests {
       "a greedy client is answered", "a producer is throttled", "a mirror is promoted",
     ]
     let least: UInt64 = TestLength.isFull ? 200 : 8
-    for seed in Self.rareSeeds { missing.subtract(try World.run(seed: seed).coverage.keys) }
-    for seed in 0..<least + 100 where seed < least || !missing.isEmpty {
-      missing.subtract(try World.run(seed: seed).coverage.keys)
-    }
-    #expect(missing.isEmpty)
+    try meet(situations, running: Self.rareSeeds + (0..<least), searching: least..<least + 100)
   }
 
   /// The seeds of the other tests are known to pass. A failure here names its seed, and is a fault of the server.
@@ -92,7 +88,7 @@ struct NodeSimulationTests {
       do { _ = try World.run(seed: seed, plantingInRaft: .slowLeaderStays) } catch {
         print("slowLeaderStays is found by \(error)")
         #expect(error.check == "clients go on while a quorum is sound")
-        _ = try World.run(seed: seed)
+        try SoundRun(seed: seed).check()
         return
       }
     }
@@ -113,11 +109,11 @@ struct NodeSimulationTests {
   @Test("a seed replays exactly, with or without a transcript, and another seed is another run")
   func replay() throws {
     let (first, second) = (Transcript(), Transcript())
-    let outcome = try World.run(seed: 200, transcript: first)
-    #expect(try World.run(seed: 200, transcript: second) == outcome)
-    #expect(try World.run(seed: 200) == outcome)
+    let outcome = try World.run(seed: 7, transcript: first)
+    #expect(try World.run(seed: 7, transcript: second) == outcome)
+    #expect(try SoundRun(seed: 7).check() == outcome)
     #expect(first.lines == second.lines && first.lines.count > 20)
-    #expect(try World.run(seed: 201).fingerprint != outcome.fingerprint)
+    #expect(try SoundRun(seed: 1).check().fingerprint != outcome.fingerprint)
   }
 
   @Test("a fault planted in the server is found", arguments: plantedFaults)
@@ -136,12 +132,12 @@ struct NodeSimulationTests {
     let seed = try #require(lines.last { $0.hasPrefix("seed ") }.flatMap { UInt64($0.dropFirst(5)) })
     print("\(fault) is found after \(seed - first + 1) seeds, by seed \(seed)")
     // Otherwise the failure says nothing about the fault.
-    _ = try World.run(seed: seed, planting: nil, producerPairs: Self.producerPairs(toFind: fault))
+    try SoundRun(seed: seed, producerPairs: Self.producerPairs(toFind: fault)).check()
   }
 
   @Test("no promise is broken while old records leave the disks")
   func tiering() throws {
-    var missing: Set = [
+    let situations: Set = [
       "records are read from object storage", "index of stored files fetched", "a stored file is written again",
       "producers go on without the store", "a stored object is lost", "a stored object is flipped",
       "a faulty object is replaced from a disk", "a faulty object is rebuilt from the archive's entries",
@@ -150,11 +146,7 @@ struct NodeSimulationTests {
       "a restore borrows stored files", "a restore reads run indexes",
     ]
     let least: UInt64 = TestLength.isFull ? 100 : 4
-    for seed in Self.tieredSeeds { missing.subtract(try World.run(seed: seed, isTiered: true).coverage.keys) }
-    for seed in 0..<least + 200 where seed < least || !missing.isEmpty {
-      missing.subtract(try World.run(seed: seed, isTiered: true).coverage.keys)
-    }
-    #expect(missing.isEmpty)
+    try meet(situations, running: Self.tieredSeeds + (0..<least), searching: least..<least + 200, isTiered: true)
   }
 
   @Test("a fault planted in tiering is found", arguments: PlantedTierFault.allCases)
@@ -164,11 +156,27 @@ struct NodeSimulationTests {
       do { _ = try World.run(seed: seed, plantingInTiers: fault) } catch {
         print("\(fault) is found by \(error)")
         // Otherwise the failure says nothing about the fault.
-        _ = try World.run(seed: seed, isTiered: true)
+        try SoundRun(seed: seed, isTiered: true).check()
         return
       }
     }
     Issue.record("no seed finds it")
+  }
+
+  /// Runs all of `seeds`, and as many of `others` as it takes to meet every situation.
+  private func meet(
+    _ situations: Set<String>, running seeds: [UInt64], searching others: Range<UInt64>, isTiered: Bool = false
+  ) throws {
+    var missing = situations
+    for seed in seeds { missing.subtract(try SoundRun(seed: seed, isTiered: isTiered).check().coverage.keys) }
+    for seed in others where !missing.isEmpty {
+      let met = missing.intersection(try SoundRun(seed: seed, isTiered: isTiered).check().coverage.keys)
+      if !met.isEmpty {
+        print("to save time, add \(seed) to \(isTiered ? "tieredSeeds" : "rareSeeds"): it meets \(met)")
+      }
+      missing.subtract(met)
+    }
+    #expect(missing.isEmpty)
   }
 
   private static func producerPairs(toFind fault: PlantedNodeFault?) -> Int? {

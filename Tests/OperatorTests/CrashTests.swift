@@ -68,27 +68,30 @@ import Testing
     "replicas": 3, "tls": ["mode": "Managed"], "users": [["name": "alice", "actions": ["produce"]]],
   ]
 
-  @Test("a crash at every write ends in the same objects", arguments: transitions, Caches.allCases)
-  func everywhere(transition: Transition, caches: Caches) async throws {
+  @Test("a crash at every write ends in the same objects", arguments: transitions)
+  func everywhere(transition: Transition) async throws {
     let expected = try await prepared(transition)
     let moments = try await moments(of: expected)
     let essence = expected.essence
     #expect(moments.count >= 3, "the transition writes at least an object, an event and the status")
     // How the caches lag is drawn for each moment: fewer of them have enough.
-    let candidates = moments.enumerated().filter { caches == .fresh || $0.offset % 3 == 0 }
-    for (number, cluster) in TestLength.sample(candidates, oneOf: caches == .fresh ? 4 : 3) {
+    let stale = moments.enumerated().filter { $0.offset % 3 == 0 }
+    let crashes =
+      crashes(at: TestLength.sample(moments.enumerated(), oneOf: 4), [.fresh])
+      + crashes(at: TestLength.sample(stale, oneOf: 3), [.stale])
+    for (number, caches, cluster) in crashes {
       let subject = OperatorUnderTest(cluster)
       if caches == .stale { await subject.stumble(seed: UInt64(number)) }
-      #expect(try await subject.settle(), "after a crash at moment \(number)")
-      #expect(cluster.differences(from: essence) == [], "after a crash at moment \(number)")
-      #expect(InMemoryServers(cluster).violations == [], "after a crash at moment \(number)")
-      #expect(cluster.voters == expected.voters, "after a crash at moment \(number)")
-      #expect(cluster.certificateProblems == [], "after a crash at moment \(number)")
+      #expect(try await subject.settle(), "moment \(number), \(caches) caches")
+      #expect(cluster.differences(from: essence) == [], "moment \(number), \(caches) caches")
+      #expect(InMemoryServers(cluster).violations == [], "moment \(number), \(caches) caches")
+      #expect(cluster.voters == expected.voters, "moment \(number), \(caches) caches")
+      #expect(cluster.certificateProblems == [], "moment \(number), \(caches) caches")
     }
   }
 
-  @Test("a crash at every write of a recovery loses no server and no word of what was lost", arguments: Caches.allCases)
-  func recovery(caches: Caches) async throws {
+  @Test("a crash at every write of a recovery loses no server and no word of what was lost")
+  func recovery() async throws {
     let cluster = try await prepared(Transition(testDescription: "", to: ["replicas": 3]))
     let subject = OperatorUnderTest(cluster)
     #expect(try await subject.settle())
@@ -96,26 +99,26 @@ import Testing
     #expect(try await subject.settle())
     let offered = try #require(cluster[.progLog, "log"]?.status["recovery"])
     cluster.annotate(Names.recoverAnnotation, offered["token"]?.string ?? "")
-    for (number, cluster) in try await moments(of: cluster).enumerated() {
+    for (number, caches, cluster) in crashes(at: try await moments(of: cluster).enumerated()) {
       let subject = OperatorUnderTest(cluster)
       if caches == .stale { await subject.stumble(seed: UInt64(number)) }
-      #expect(try await subject.settle(), "after a crash at moment \(number)")
-      #expect(cluster.voters.count == 3, "after a crash at moment \(number)")
+      #expect(try await subject.settle(), "moment \(number), \(caches) caches")
+      #expect(cluster.voters.count == 3, "moment \(number), \(caches) caches")
       let told = cluster[.progLog, "log"]?.status[path: "lastRecovery", "lostAfter"]
-      #expect(told == offered["lostAfter"], "after a crash at moment \(number)")
-      #expect(InMemoryServers(cluster).violations == [], "after a crash at moment \(number)")
+      #expect(told == offered["lostAfter"], "moment \(number), \(caches) caches")
+      #expect(InMemoryServers(cluster).violations == [], "moment \(number), \(caches) caches")
     }
   }
 
   @Test(
     "a ProgLog that is deleted at any moment leaves nothing but the records that it promised to keep",
-    arguments: ["Retain", "Delete"], Caches.allCases)
-  func deletion(policy: String, caches: Caches) async throws {
+    arguments: ["Retain", "Delete"])
+  func deletion(policy: String) async throws {
     let storage: JSONValue = ["retention": ["whenDeleted": .string(policy)]]
     let cluster = try await prepared(
       Transition(
         testDescription: "", from: [["storage": storage]], to: ["replicas": 3, "storage": storage]))
-    for (number, cluster) in try await moments(of: cluster).enumerated() {
+    for (number, caches, cluster) in crashes(at: try await moments(of: cluster).enumerated()) {
       let subject = OperatorUnderTest(cluster)
       // Its caches show the ProgLog for a while after it is gone.
       subject.sync()
@@ -123,10 +126,19 @@ import Testing
       if caches == .stale { await subject.stumble(seed: UInt64(number)) }
       try await subject.settle()
       let left = Set(cluster.essence.keys.map { String($0.prefix { $0 != " " }) })
-      #expect(left.isSubset(of: ["PersistentVolumeClaim"]), "moment \(number)")
+      #expect(left.isSubset(of: ["PersistentVolumeClaim"]), "moment \(number), \(caches) caches")
       // A claim that no pass has seen yet belongs to nobody: it is kept rather than lost.
-      if policy == "Retain" { #expect(cluster[.persistentVolumeClaim, "data-log-0"] != nil, "moment \(number)") }
+      if policy == "Retain" {
+        #expect(cluster[.persistentVolumeClaim, "data-log-0"] != nil, "moment \(number), \(caches) caches")
+      }
     }
+  }
+
+  /// Returns a copy of each moment for each kind of caches.
+  private func crashes(
+    at moments: some Sequence<(offset: Int, element: InMemoryCluster)>, _ kinds: [Caches] = Caches.allCases
+  ) -> [(number: Int, caches: Caches, cluster: InMemoryCluster)] {
+    moments.flatMap { number, cluster in kinds.map { (number, $0, cluster.copy()) } }
   }
 
   /// Returns the states that a crash at each request would leave behind, just before it and just after.

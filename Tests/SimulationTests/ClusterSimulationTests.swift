@@ -10,6 +10,12 @@ struct ClusterSimulationTests {
   private static let events = 500
   private static let seedsOfOneTask: UInt64 = 100
   private static let tasks: UInt64 = 20
+  /// Seeds that find the rarer bugs. A change of the core changes every run, so the search goes on from there.
+  private static let firstSeeds: [PlantedBug: UInt64] = [
+    .nonVoterCounts: 14, .earlierTermCommittedByCounting: 10, .staleVoteInRaisedTerm: 5, .idleWithoutSpace: 10,
+    .lossIgnored: 39, .matchNeverLowered: 51,
+  ]
+  private static let absentMemberSeed: UInt64 = 154
 
   @Test("nothing acknowledged is lost or doubled, whatever fails, and a quorum makes progress in all but a few runs")
   func safetyAndLiveness() async throws {
@@ -78,9 +84,13 @@ struct ClusterSimulationTests {
   /// Longer runs, because the wait has to outlast its timeout.
   @Test("after a loss of power there is progress without a member that stays away")
   func absentMember() throws {
-    let plans = (0..<300 as Range<UInt64>).lazy.map { ClusterPlan(seed: $0, events: Self.events * 6) }
+    let plans = (Self.absentMemberSeed..<Self.absentMemberSeed + 300).lazy.map {
+      ClusterPlan(seed: $0, events: Self.events * 6)
+    }
     for plan in plans where plan.crashesLosePower {
-      if try ClusterSimulation.run(plan).coverage[.membersSkipped] > 0 { return }
+      if try ClusterSimulation.run(plan).coverage[.membersSkipped] > 0 {
+        return print("seed \(plan.seed) has a vote without a member")
+      }
     }
     Issue.record("no node votes without a member")
   }
@@ -94,38 +104,38 @@ struct ClusterSimulationTests {
       .leaderCountsUnflushed, .stalePreVoteCounts, .earlierTermCommittedByCounting, .staleVoteInRaisedTerm,
       .idleWithoutSpace,
     ])
-  func plantedBug(_ bug: PlantedBug) throws { find(bug.rawValue, [bug]) }
-
-  /// Longer runs, and only those in which a disk loses entries: an election has to follow before everything heals.
-  @Test(
-    "a bug planted in what follows a loss of entries is found", arguments: [PlantedBug.lossIgnored, .matchNeverLowered])
-  func plantedLossBug(_ bug: PlantedBug) {
-    let plans = (0..<400 as Range<UInt64>).lazy.map { ClusterPlan(seed: $0, events: Self.events * 6) }
-    find(
-      bug.rawValue, [bug], in: plans.filter { $0.voters >= 3 && $0.faults.contains { $0.kind == .shortenedLog } })
-  }
-
-  private func find(_ name: String, _ bugs: Set<PlantedBug>) {
-    let plans = (0..<100 as Range<UInt64>).lazy.map { seed in
+  func plantedBug(_ bug: PlantedBug) {
+    let plans = seeds(100, toFind: bug).lazy.map { seed in
       var plan = ClusterPlan(seed: seed, events: Self.events * 2)
       // These stop all nodes for seconds, which is most of a short run.
       plan.faults.removeAll { $0.kind == .shortenedLog || $0.kind == .rolledBackLog }
       return plan
     }
-    find(name, bugs, in: plans)
+    find(bug, in: plans)
   }
 
-  private func find(
-    _ name: String, _ bugs: Set<PlantedBug>, in plans: some Sequence<ClusterPlan>
-  ) {
+  /// Longer runs, and only those in which a disk loses entries: an election has to follow before everything heals.
+  @Test(
+    "a bug planted in what follows a loss of entries is found", arguments: [PlantedBug.lossIgnored, .matchNeverLowered])
+  func plantedLossBug(_ bug: PlantedBug) {
+    let plans = seeds(400, toFind: bug).lazy.map { ClusterPlan(seed: $0, events: Self.events * 6) }
+    find(bug, in: plans.filter { $0.voters >= 3 && $0.faults.contains { $0.kind == .shortenedLog } })
+  }
+
+  private func seeds(_ count: UInt64, toFind bug: PlantedBug) -> Range<UInt64> {
+    let first = Self.firstSeeds[bug, default: 0]
+    return first..<first + count
+  }
+
+  private func find(_ bug: PlantedBug, in plans: some Sequence<ClusterPlan>) {
     for plan in plans {
       do throws(ClusterFailure) {
-        _ = try ClusterSimulation.run(plan, planting: bugs)
+        _ = try ClusterSimulation.run(plan, planting: [bug])
       } catch {
-        print("\(name) is found after \(plan.seed + 1) seeds: \(error.check.rawValue)")
+        print("\(bug) is found by seed \(plan.seed): \(error.check.rawValue)")
         return
       }
     }
-    Issue.record("\(name) is not found")
+    Issue.record("\(bug) is not found")
   }
 }

@@ -36,11 +36,14 @@ struct GossipSimulationTests {
     (.noReconnect, [.convergence]),
   ]
 
+  /// Seeds that find the rarer ones. The search goes on from there.
+  private static let firstSeeds: [GossipDefect: UInt64] = [.mergedDeathCounts: 7, .noReconnect: 7]
+
   @Test(
     "a mistake made on purpose is found by the check that is for it", arguments: TestLength.sample(defects, oneOf: 3))
   func planted(defect: GossipDefect, checks: Set<GossipCheck>) {
     var found: GossipCheck?
-    for seed in UInt64(1)...120 where found == nil {
+    for seed in Self.firstSeeds[defect, default: 1]...120 where found == nil {
       var plan = GossipPlan(seed: seed, maximumNodes: 8)
       plan.settings.plantedDefects = [defect]
       do throws(GossipFailure) { _ = try GossipSimulation.run(plan) } catch { found = error.check }

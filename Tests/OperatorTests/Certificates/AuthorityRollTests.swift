@@ -172,9 +172,10 @@ import X509
         if written[user]?.version != version { written[user] = (version, lab.time) }
         if let since = written[user]?.time, lab.time >= since + 600 { lab.readUser(user) }
       }
-      #expect(lab.refusals == [], "seed \(seed), moment \(moment)")
+      let refusals = lab.refusals
+      #expect(refusals == [], "seed \(seed), moment \(moment)")
       if moment % 8 == 0 { #expect(try lab.operatorRefusals() == [], "seed \(seed), moment \(moment)") }
-      if !lab.refusals.isEmpty { return }
+      if !refusals.isEmpty { return }
     }
     for _ in 0..<4 {
       lab.readAll()

@@ -78,8 +78,12 @@ struct CertificateLab {
   /// One pass.
   /// - Parameter limit: after how many steps the operator stops.
   mutating func act(limit: Int = .max) throws {
+    if limit > 0 { try carryOut(plan.filter(\.isExecutable).prefix(limit)) }
+  }
+
+  private mutating func carryOut(_ steps: some Sequence<Step>) throws {
     let (builder, observation) = (builder, observation)
-    for step in plan.filter(\.isExecutable).prefix(limit) {
+    for step in steps {
       // As the shell does it: all steps of a plan with the observation that they were planned with.
       guard case .certify(let work) = step.action else {
         try take(step)
@@ -94,8 +98,9 @@ struct CertificateLab {
   @discardableResult
   mutating func settle() throws -> Bool {
     for _ in 0..<10 {
-      guard plan.contains(where: \.isExecutable) else { return true }
-      try act()
+      let steps = plan.filter(\.isExecutable)
+      guard !steps.isEmpty else { return true }
+      try carryOut(steps)
     }
     return false
   }

@@ -165,8 +165,9 @@ import X509
       }
       let written = lab.secrets["log-user-alice"].flatMap { CertificateSecret($0, time: lab.time).writtenAt }
       if let written, lab.time >= written + 600 { lab.readUser("alice") }
-      #expect(lab.refusals == [], "seed \(seed), moment \(moment)")
-      if !lab.refusals.isEmpty { return }
+      let refusals = lab.refusals
+      #expect(refusals == [], "seed \(seed), moment \(moment)")
+      if !refusals.isEmpty { return }
     }
   }
 }
