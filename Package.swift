@@ -223,7 +223,7 @@ let allTargets: [Target] =
       name: "LogFormat", dependencies: ["CCommitLog", "Compression", "RecordCompression", nioCore],
       swiftSettings: swiftSettings),
     .target(
-      name: "ReplicatedState", dependencies: ["LogFormat", "PlantedFaults", nioCore], swiftSettings: swiftSettings),
+      name: "ReplicatedState", dependencies: ["LogFormat", nioCore], swiftSettings: swiftSettings),
     .target(
       name: "CommitLog",
       dependencies: ["CCommitLog", "LogFormat", "PlantedFaults", "ReplicatedState", nioCore, collections],
@@ -304,7 +304,7 @@ let allTargets: [Target] =
     .target(
       name: "ReplicaInterface",
       dependencies: [
-        "CommitLog", "ConfigFiles", "LogFormat", "PlantedFaults", "Raft", "ReplicatedState", "Telemetry", nioCore,
+        "CommitLog", "ConfigFiles", "LogFormat", "Raft", "ReplicatedState", "Telemetry", nioCore,
       ],
       swiftSettings: swiftSettings),
     // The replica, and its work on files; no sockets, protobuf or settings.
@@ -341,7 +341,7 @@ let allTargets: [Target] =
     .target(
       name: "Mirror",
       dependencies: [
-        "CommitLog", "KafkaClient", "KafkaProtocol", "LogFormat", "PlantedFaults", "ReplicatedState", nioCore,
+        "CommitLog", "KafkaClient", "KafkaProtocol", "LogFormat", "ReplicatedState", nioCore,
       ], swiftSettings: swiftSettings
     ),
     // The values of mirrors as gRPC's messages, for the server and for the copier.
@@ -434,7 +434,8 @@ let allTargets: [Target] =
       swiftSettings: swiftSettings),
     // The world in one process, drawn from a seed: a disk that fails as planned, and what runs on it.
     .target(
-      name: "SimulatorCore", dependencies: ["CommitLog", "LogFormat", "ReplicatedState", "TestSupport", nioCore],
+      name: "SimulatorCore",
+      dependencies: ["CommitLog", "LogFormat", "PlantedFaults", "ReplicatedState", "TestSupport", nioCore],
       path: "Sources/Simulators/SimulatorCore", swiftSettings: swiftSettings),
     .target(
       name: "LogSimulator",
@@ -508,7 +509,7 @@ let allTargets: [Target] =
     .testTarget(
       name: "MirrorTests",
       dependencies: [
-        "Compression", "KafkaClient", "KafkaProtocol", "LogFormat", "Mirror", "PlantedFaults", "ReplicaInterface",
+        "Compression", "KafkaClient", "KafkaProtocol", "LogFormat", "Mirror", "ReplicaInterface",
         "ReplicatedState", "TestSupport", nioCore,
       ],
       swiftSettings: swiftSettings),

@@ -1,6 +1,5 @@
 import CommitLog
 package import LogFormat
-import PlantedFaults
 import ReplicatedState
 
 /// Holds one history of a cluster: `ID` the first, `ID.2` the next, and so on.
@@ -34,10 +33,7 @@ package struct ArchiveFolder: Hashable, Sendable {
 
   func key(_ name: String) -> String { "\(self.name)/\(name)" }
 
-  func key(_ file: MergedFile) -> String {
-    key(
-      "files/" + (PlantedMergeFault.objectNameUsedTwice.isPlanted ? String(file.name.prefix { $0 != "-" }) : file.name))
-  }
+  func key(_ file: MergedFile) -> String { key("files/" + file.name) }
 }
 
 extension ArchiveIndex {

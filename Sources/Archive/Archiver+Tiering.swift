@@ -3,7 +3,6 @@ package import CommitLog
 import LogFormat
 import NIOCore
 import NIOPosix
-import PlantedFaults
 package import ReplicatedState
 import Synchronization
 
@@ -52,7 +51,6 @@ extension Archiver {
         let source = try store.store(at: lender.url)
         try await store.copy(lender.key(file), from: source, to: folder.key(file), bytes: file.bytes)
         update(folder) { $0.index.files[file.name] = file.bytes }
-        if PlantedTierFault.deletesBorrowedObject.isPlanted { try await source.delete(lender.key(file)) }
       } else {
         return false
       }

@@ -1,7 +1,6 @@
 import KafkaClient
 import LogFormat
 import NIOCore
-import PlantedFaults
 import ReplicatedState
 
 /// Turns the batches of one fetch into batches that cover every offset once.
@@ -30,7 +29,7 @@ struct FetchTranslation {
       while self.budget > 0, problem == nil, let batch = try ForeignBatch(from: &bytes),
         Int64(batch.offsets.upperBound.rawValue) <= fetched.stableEnd
       {
-        let isAborted = aborts.isAborted(batch) && !PlantedMirrorFault.abortIgnored.isPlanted
+        let isAborted = aborts.isAborted(batch)
         if batch.offsets.upperBound > seen { try add(batch, isAborted: isAborted) }
       }
     } catch .notABatch(let magic) where magic < 2 {

@@ -1,7 +1,6 @@
 import KafkaClient
 import LogFormat
 import NIOCore
-import PlantedFaults
 import ReplicatedState
 
 /// Decides what to write to one partition after a fetch from the source. A value without I/O.
@@ -28,7 +27,6 @@ struct Follower: Sendable {
   private let tombstoneLifetime: Duration?
   private let maximumBatchBytes: Int
   private var state: MirrorView.Partition
-  private var isResuming = true
 
   init(_ index: Int, of topic: MirrorView.Topic, sourceTopic: [UInt8], maximumBatchBytes: Int) {
     (name, id, state) = (KafkaPartition(topic.name, Int32(index)), .init(topic.id, index), topic.partitions[index])
@@ -50,13 +48,10 @@ struct Follower: Sendable {
   ) -> Step {
     var copy = PartitionCopy(id, expectedEnd: state.end)
     copy.start = Offset(UInt64(clamping: fetched.start))
-    if PlantedMirrorFault.startJumpsOnResume.isPlanted, isResuming { copy.start = max(copy.start, state.end) }
     let holdsRecords = max(state.start, copy.start) < state.end
     let read = FetchTranslation(fetched, from: copy.end, budget: budget, maximumBatchBytes: maximumBatchBytes)
     // Records behind a cut have another epoch than those that the cut has removed.
-    if copy.start <= state.end, state.progress.epoch >= 0, let epoch = read.firstEpoch, epoch != state.progress.epoch,
-      !PlantedMirrorFault.cutUnnoticed.isPlanted
-    {
+    if copy.start <= state.end, state.progress.epoch >= 0, let epoch = read.firstEpoch, epoch != state.progress.epoch {
       if epoch < state.progress.epoch { return halt(for: .truncated) }
       if !isVerified { return .verify(epoch: state.progress.epoch) }
     }
@@ -64,7 +59,7 @@ struct Follower: Sendable {
     copy.batches = read.batches
     if let lifetime = tombstoneLifetime {
       let age = Duration.microseconds(times.upperBound.microseconds - state.progress.completeAt.microseconds)
-      if holdsRecords, read.showsCompaction, age > lifetime, !PlantedMirrorFault.tombstoneUnnoticed.isPlanted {
+      if holdsRecords, read.showsCompaction, age > lifetime {
         return halt(for: .tombstonesMissed)
       }
       let isComplete = Int64(copy.end.rawValue) >= fetched.stableEnd
@@ -72,7 +67,7 @@ struct Follower: Sendable {
         copy.completeAt = times.lowerBound
       }
     }
-    let movesStart = copy.start > state.start && !PlantedMirrorFault.idleStartStays.isPlanted
+    let movesStart = copy.start > state.start
     guard !copy.batches.isEmpty || movesStart || copy.completeAt != nil else { return .wait }
     budget -= copy.byteCount + Self.partBytes
     return write(copy)
@@ -80,7 +75,7 @@ struct Follower: Sendable {
 
   /// The source does not have the offset, and begins at `start`.
   mutating func takeOutOfRange(start: Int64) -> Step {
-    guard start <= Int64(state.end.rawValue) || PlantedMirrorFault.cannotSkip.isPlanted else {
+    guard start <= Int64(state.end.rawValue) else {
       var copy = PartitionCopy(id, expectedEnd: state.end)
       copy.start = Offset(UInt64(start))
       return write(copy)
@@ -93,7 +88,7 @@ struct Follower: Sendable {
 
   /// - Returns: nil if the source still has all that was copied.
   mutating func take(epochEnd: (epoch: Int32, end: Int64)) -> Step? {
-    state.isCut(by: epochEnd) && !PlantedMirrorFault.cutUnnoticed.isPlanted ? halt(for: .truncated) : nil
+    state.isCut(by: epochEnd) ? halt(for: .truncated) : nil
   }
 
   // MARK: Writing
@@ -109,7 +104,6 @@ struct Follower: Sendable {
     state.progress.epoch = copy.batches.last { $0.leaderEpoch >= 0 }?.leaderEpoch ?? state.progress.epoch
     state.progress.completeAt = copy.completeAt ?? state.progress.completeAt
     (state.start, state.end, state.progress.halt) = (max(state.start, copy.start), copy.end, copy.halt)
-    isResuming = false
     return .write(copy)
   }
 }

@@ -20,8 +20,6 @@ extension Command {
     package var maximumEntryBytes: Int
     /// Whether a partition has records in object storage from an offset on.
     package var hasStoredRecords: (PartitionNumber, Offset) -> Bool = { _, _ in false }
-    /// Only for ``PlantedNodeFault/conditionOnCommitted``.
-    package var committedTopics: TopicTable?
 
     package init(
       state: DerivedState?, committedVersion: ClusterVersion, refusal: ProduceError?, unproposedEntries: [RecordBatch],

@@ -1,5 +1,4 @@
 import LogFormat
-import PlantedFaults
 import ReplicatedState
 
 extension Command {
@@ -13,8 +12,7 @@ extension Command {
     guard numbers.allSatisfy({ $0 != .log && state.topics.isLive($0) }) else { throw .notWritten(.partitionDeleted) }
     let changes = try changes(of: append, state)
 
-    let compared = PlantedNodeFault.conditionOnCommitted.isPlanted ? context.committedTopics : nil
-    let ends = Dictionary(uniqueKeysWithValues: zip(numbers, (compared ?? state.topics).nextOffsets(of: numbers)))
+    let ends = Dictionary(uniqueKeysWithValues: zip(numbers, state.topics.nextOffsets(of: numbers)))
     guard append.expectedEnds.allSatisfy({ ends[$0.key] == $0.value }) else {
       // The ends may be of entries that are never committed, or of a deposed leader. Once an empty entry behind them is
       // committed, they are true.

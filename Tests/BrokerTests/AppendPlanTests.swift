@@ -100,7 +100,6 @@ import Testing
 
   @Test func `The second of two appends at one end is refused while the first is in flight`() throws {
     var leader = try Leader(.topics)
-    leader.context.committedTopics = leader.context.state?.topics
     #expect(try leader.append([Self.first: 1], expecting: [Self.first: 3]) == .appended([Self.first: Offset(3)]))
     #expect(try leader.append([Self.first: 1], expecting: [Self.first: 3]) == .unexpectedEnds([Self.first: Offset(4)]))
   }

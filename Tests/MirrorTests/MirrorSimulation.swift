@@ -24,7 +24,7 @@ struct MirrorSimulation {
   /// The cases that the run has met, so that a test can tell that the source is hard enough.
   private(set) var seen: Set<String> = []
 
-  init(seed: UInt64) { world = World(seed: seed) }
+  init(seed: UInt64, planting fault: PlantedMirrorFault? = nil) { world = World(seed: seed, planting: fault) }
 
   mutating func run() async throws {
     let troubles = await world.begin()

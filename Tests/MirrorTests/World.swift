@@ -3,9 +3,10 @@ import LogFormat
 import Mirror
 import NIOCore
 import ReplicaInterface
-import ReplicatedState
 import Synchronization
 import TestSupport
+
+@testable import ReplicatedState
 
 /// A simulated Kafka, and a cluster that plans and applies entries as a leader does. Both fail as the seed says.
 actor World: KafkaReading, MirrorTarget {
@@ -37,8 +38,12 @@ actor World: KafkaReading, MirrorTarget {
   private(set) var stored: [PartitionNumber: [TopicBatch]] = [:]
   private var index = LogIndex(0)
   let clock = SimulatedClock()
+  private let fault: PlantedMirrorFault?
+  /// Whether a copier has read the target's view since the last fetch.
+  private var isResuming = false
 
-  init(seed: UInt64) {
+  init(seed: UInt64, planting fault: PlantedMirrorFault? = nil) {
+    self.fault = fault
     dice = SeededGenerator(seed: seed)
     state.apply(
       RecordBatch(clusterVersion: .version3).stamped(
@@ -84,26 +89,38 @@ actor World: KafkaReading, MirrorTarget {
   func offsets(
     _ bound: KafkaBound, of partitions: [KafkaPartition]
   ) throws -> [KafkaPartition: Result<Int64, KafkaClientError>] {
-    try answer(partitions) { .success(bound == .start ? $1.start : bound == .end ? $1.end : $1.stableEnd) }
+    try answer(partitions) {
+      let start = fault == .cannotSkip ? 0 : $1.start
+      return .success(bound == .start ? start : bound == .end ? $1.end : $1.stableEnd)
+    }
   }
 
   func fetch(
     _ positions: [KafkaPosition], from broker: Int32, maximumBytes: Int, maximumPartitionBytes: Int, wait: Duration
   ) throws -> [KafkaPartition: Result<KafkaFetched, KafkaClientError>] {
+    defer { isResuming = false }
     let wanted = Dictionary(uniqueKeysWithValues: positions.map { ($0.partition, $0) })
     return try answer(positions.map(\.partition)) { name, partition in
       guard partition.leader == broker, let position = wanted[name], position.topicID[0] == topics[name.topic]?.id
       else {
         return .failure(KafkaClientError(isTransient: true, "not the leader"))
       }
-      return partition.fetch(from: position.offset, maximumBytes: min(maximumPartitionBytes, roll(1...1500)))
+      return partition.fetch(from: position.offset, maximumBytes: min(maximumPartitionBytes, roll(1...1500))).map {
+        var fetched = $0
+        if fault == .abortIgnored { fetched.aborted = [] }
+        if fault == .startJumpsOnResume, isResuming { fetched.start = position.offset }
+        return fetched
+      }
     }
   }
 
   func epochEnds(
     _ epochs: [KafkaPartition: Int32]
   ) throws -> [KafkaPartition: Result<(epoch: Int32, end: Int64), KafkaClientError>] {
-    try answer(epochs.keys.sorted()) { .success($1.epochEnd(epochs[$0] ?? -1)) }
+    try answer(epochs.keys.sorted()) {
+      let epoch = epochs[$0] ?? -1
+      return .success(fault == .cutUnnoticed ? (epoch, .max) : $1.epochEnd(epoch))
+    }
   }
 
   func settings(of names: [String]) -> [String: Result<[KafkaSetting], KafkaClientError>] {
@@ -155,13 +172,17 @@ actor World: KafkaReading, MirrorTarget {
       guard entry.byteCount <= maximumEntryBytes else {
         throw NeverHappened(description: "an entry of \(entry.byteCount) bytes")
       }
-      index = index.advanced(by: 1)
-      var bytes = entry.stamped(index: index, term: Term(1), baseOffset: Offset(0), appendTime: clock.now).buffer
-      let read = try RecordBatch(decoding: &bytes)
-      state.apply(read)
-      for part in read.topicParts { stored[part.partition, default: []].append(part.batch) }
+      try apply(entry)
     }
     if isLost { throw MirrorError("the leader has changed", isTransient: true) }
+  }
+
+  private func apply(_ entry: RecordBatch) throws {
+    index = index.advanced(by: 1)
+    var bytes = entry.stamped(index: index, term: Term(1), baseOffset: Offset(0), appendTime: clock.now).buffer
+    let read = try RecordBatch(decoding: &bytes)
+    state.apply(read)
+    for part in read.topicParts { stored[part.partition, default: []].append(part.batch) }
   }
 
   func view(withOffsets: Bool) -> MirrorView {
@@ -169,6 +190,10 @@ actor World: KafkaReading, MirrorTarget {
       of: "old", state.mirrors, state.topics, withOffsets ? state.groups : nil, entryBytes: maximumEntryBytes)
     view.maximumRecordBytes = maximumRecordBytes
     view.deletedTopics += lastReport.scope?.deletedTopics ?? []
+    if fault == .tombstoneUnnoticed {
+      for place in view.topics.indices { view.topics[place].tombstoneMilliseconds = nil }
+    }
+    isResuming = true
     return view
   }
 
@@ -187,11 +212,27 @@ actor World: KafkaReading, MirrorTarget {
   }
 
   func copy(_ copies: [PartitionCopy]) throws {
+    var copies = copies
+    if fault == .idleStartStays {
+      for place in copies.indices where copies[place].end == copies[place].expectedEnd {
+        copies[place].start = Offset(0)
+      }
+    }
     for copy in copies { try copy.validateRecords() }
     try submit(.table(MirrorTableCommand("old", .copy(copies))))
   }
 
-  func copy(_ offsets: [MirroredOffset]) throws { try submit(.table(MirrorTableCommand("old", .offsets(offsets)))) }
+  func copy(_ offsets: [MirroredOffset]) throws {
+    try submit(.table(MirrorTableCommand("old", .offsets(offsets))))
+    guard fault == .offsetBeyondEnd else { return }
+    for wanted in offsets {
+      guard let topic = state.topics.topicsByName.first(where: { $0.id == wanted.partition.topic }) else { continue }
+      let unbounded = CommittedOffset(
+        offset: Int64(wanted.offset.rawValue), leaderEpoch: CommittedOffset.copiedEpoch, metadata: wanted.metadata)
+      let change = GroupChange.offsets([topic.partitions[wanted.partition.index]: unbounded])
+      try apply(.groupChanges(GroupChanges([(wanted.group, change)]), timestamp: clock.now))
+    }
+  }
 
   func promote(ends: [TopicID: [Offset]], offsets: [MirroredOffset]) throws {
     try submit(.table(MirrorTableCommand("old", .promote(ends: ends, offsets))))

@@ -5,6 +5,9 @@ import TestSupport
 import Testing
 
 @Suite struct MergeSimulationTests {
+  /// The last two meet the rarer kinds of repair.
+  private static let seeds: [UInt64] = Array(0..<20) + [42, 50]
+
   @Test("a read of a store that was shortened in the middle of a batch ends", arguments: [38, 74] as [UInt64])
   func shortenedStore(seed: UInt64) async throws {
     let counts = try await MergeSimulation.run(seed: seed, transcript: nil)
@@ -13,8 +16,7 @@ import Testing
 
   @Test func `Merges, fetches and restores keep every promise`() async throws {
     var counts = MergeSimulation.Counts()
-    // The last two meet the rarer kinds of repair.
-    for seed in Array(0..<20 as Range<UInt64>) + [42, 50] {
+    for seed in Self.seeds {
       counts.merge(try await MergeSimulation.run(seed: seed), uniquingKeysWith: +)
     }
     for event in [
@@ -32,6 +34,7 @@ import Testing
   /// Where the search for a rare fault begins, to save time. Any other seed would do.
   private static let firstSeeds: [PlantedMergeFault: UInt64] = [
     .unreadableMeansEmpty: 8, .tombstonesGoAtOnce: 8, .absenceIsAFact: 7, .deletedTopicStays: 13,
+    .unsyncedReplacement: 10, .inputsGoBeforeSwitch: 1, .objectNameUsedTwice: 1, .shortSnapshot: 13,
   ]
 
   /// No simulation writes two billion records; `CompactionTests` finds the narrow difference.
@@ -44,6 +47,8 @@ import Testing
     }
     guard let failure else { return }
     print("\(fault): \(failure)")
+    // The seed must pass without the fault, which another test shows for its own seeds.
+    guard !Self.seeds.contains(failure.seed) else { return }
     await #expect(throws: Never.self) { try await MergeSimulation.run(seed: failure.seed) }
   }
 }

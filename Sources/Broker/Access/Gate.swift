@@ -165,7 +165,7 @@ package final class Gate: Sendable {
 
   /// The ACLs' verdict. They do not apply to nodes and administrators, and deny a super user nothing, so that no ACL locks those out.
   private func acls(for rule: Right.Rule, on name: String, to caller: Caller) -> ACL.Permission? {
-    guard let acls = published.acls(for: caller), let identity = caller.identity, identity.profile == .client
+    guard let acls = published.acls, let identity = caller.identity, identity.profile == .client
     else { return nil }
     let (user, aliases) = (identity.subject.text, (identity.certificateSubject, identity.javaSubject))
     var host: String? { caller.address.flatMap(ACL.canonicalHost) }

@@ -1,5 +1,3 @@
-import NIOCore
-import PlantedFaults
 import ReplicatedState
 import Synchronization
 
@@ -11,8 +9,6 @@ final class PublishedAccess: Sendable {
   private let replacements = Atomic(0)
   private let withACLs = Atomic(false)
   private let withQuotas = Atomic(false)
-  /// For ``PlantedNodeFault/rightsOfLogin``.
-  private let firstSeen = Mutex<[SocketAddress?: ACLSet]>([:])
 
   var table: AccessTable? { current.withLock { $0 } }
   var firstCredentials: FirstCredentials { first.withLock { $0 } }
@@ -22,21 +18,14 @@ final class PublishedAccess: Sendable {
   var hasQuotas: Bool { withQuotas.load(ordering: .acquiring) }
 
   /// nil: there are none.
-  func acls(for caller: Caller) -> ACLSet? {
-    guard hasACLs, let acls = current.withLock({ $0?.acls }) else { return nil }
-    guard PlantedNodeFault.rightsOfLogin.isPlanted else { return acls }
-    return firstSeen.withLock { seen in
-      if seen[caller.address] == nil { seen[caller.address] = acls }
-      return seen[caller.address]
-    }
-  }
+  var acls: ACLSet? { hasACLs ? current.withLock { $0?.acls } : nil }
 
   /// Call it from one thread. `known` is written last, so a reader that sees it also sees the denials.
   func replace(with table: AccessTable?) {
     if table == nil { known.store(false, ordering: .releasing) }
     current.withLock { $0 = table }
     first.withLock { $0 = FirstCredentials(of: table) }
-    withACLs.store(table?.acls.isEmpty == false || PlantedNodeFault.rightsOfLogin.isPlanted, ordering: .releasing)
+    withACLs.store(table?.acls.isEmpty == false, ordering: .releasing)
     withQuotas.store(table?.hasQuotas == true, ordering: .releasing)
     replacements.add(1, ordering: .releasing)
     known.store(table != nil, ordering: .releasing)

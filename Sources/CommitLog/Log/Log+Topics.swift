@@ -62,7 +62,6 @@ extension Log {
     for neighbour in view.segments[number...].prefix(2) { try neighbour.open()?.store.verifyCheckpoint() }
     if let damage = knownDamage(of: segment) { throw damage }
     if number == 0, let start = try files.store.nextOffset(of: partition), offset < start {
-      if PlantedMergeFault.absenceIsAFact.isPlanted { return [TopicBatch(emptyBefore: start)] }
       throw .notFetchedYet
     }
     // The next segment knows whether the record must have been here, once all of this one is flushed.

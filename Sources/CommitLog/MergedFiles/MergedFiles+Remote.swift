@@ -1,6 +1,5 @@
 package import LogFormat
 import NIOCore
-import PlantedFaults
 package import ReplicatedState
 import Synchronization
 
@@ -73,11 +72,6 @@ extension MergedFiles {
     guard isCopy else { return }
     try? times.complete(file)
     try directory.remove(file.name)
-  }
-
-  /// Only for ``PlantedTierFault/evictedBeforeCommit``.
-  package func removeUnstored(_ file: MergedFile) throws(LogError) {
-    if PlantedTierFault.evictedBeforeCommit.isPlanted { try directory.remove(file.name) }
   }
 
   // MARK: Reading

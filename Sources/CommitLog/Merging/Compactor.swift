@@ -51,7 +51,7 @@ struct Compactor {
   }
 
   private mutating func readKeys(for compaction: MergeJob.Compaction, maximumKeys: Int, _ read: Read) throws {
-    tombstoneEnd = PlantedMergeFault.tombstonesGoAtOnce.isPlanted ? compaction.end : compaction.tombstoneEnd
+    tombstoneEnd = compaction.tombstoneEnd
     let start = end
     var batches: ArraySlice<TopicBatch> = []
     var knowsAborts = false

@@ -75,9 +75,6 @@ package final class FileKeeper: Sendable {
         let evicted = inputs.map(\.file).filter(log.merged.isEvicted)
         guard evicted.isEmpty || PlantedTierFault.mergeSkipsRemoteInput.isPlanted else { return .download(evicted) }
         merge(point, manifest, isRewrite: isRewrite, pace)
-        if PlantedMergeFault.inputsGoBeforeSwitch.isPlanted {
-          return .removeEntries(before: point.job.entries.upperBound)
-        }
         try follow(committed)
       }
     }

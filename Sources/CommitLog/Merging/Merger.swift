@@ -132,7 +132,6 @@ struct Merger {
 
   private func fileInputs() throws -> [Input] {
     try point.job.files.flatMap { file -> [Input] in
-      if PlantedMergeFault.unreadableMeansEmpty.isPlanted, catalog.missing.contains(file) { return [] }
       if PlantedTierFault.mergeSkipsRemoteInput.isPlanted, log.merged.isEvicted(file) { return [] }
       return try log.merged.runs(of: file).map { Input(run: $0.run, stored: (file, $0)) }
     }

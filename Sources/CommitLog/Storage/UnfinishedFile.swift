@@ -1,6 +1,5 @@
 import LogFormat
 package import NIOCore
-import PlantedFaults
 
 /// A file while it is made or fetched. It gets its name once it is whole and synced; otherwise it goes with this object.
 package final class UnfinishedFile: Sendable {
@@ -26,7 +25,7 @@ package final class UnfinishedFile: Sendable {
 
   /// Durable on return.
   func finish(named final: String) throws(LogError) {
-    if !PlantedMergeFault.unsyncedReplacement.isPlanted { try file.sync() }
+    try file.sync()
     try directory.fileSystem.rename(directory.path(of: name), to: directory.path(of: final))
     try directory.sync()
   }

@@ -1,6 +1,5 @@
 package import LogFormat
 package import NIOCore
-import PlantedFaults
 
 /// Checkpoints. docs/formats.md has the layout.
 extension DerivedState {
@@ -94,7 +93,6 @@ extension DerivedState {
     var buffer = source
     guard let time = buffer.readInteger(endianness: .little, as: Int64.self) else { return nil }
     self.init(decoding: buffer, maximumAppendTime: Timestamp(microseconds: time))
-    if PlantedMergeFault.shortSnapshot.isPlanted { manifest = Manifest() }
   }
 
   /// nil when the bytes are no state.

@@ -40,10 +40,7 @@ struct TierUploader {
         // The lender's object may be to blame, and then ``ObjectRepairer`` can help.
         if error is ObjectFault, state.manifest.stored[file] != nil { try? await verifier.verify(file) }
       }
-      for file in stored {
-        failed[file] = nil
-        try files.log.merged.removeUnstored(file)
-      }
+      for file in stored { failed[file] = nil }
       guard !stored.isEmpty else { break }
       try await files.replica.commit(.stored(folder, stored))
       // Lets the event loop apply the entry.

@@ -3,7 +3,6 @@ import CoreMetrics
 import LogFormat
 import Logging
 import NIOCore
-import PlantedFaults
 package import ReplicaInterface
 import ReplicatedState
 
@@ -44,7 +43,6 @@ extension Replica {
       unproposedEntries: state.proposals.unproposedEntries, hasUnproposedRecords: state.proposals.hasOpenTopics,
       time: environment.time, maximumEntryBytes: batchLimits.maximumBatchBytes)
     context.hasStoredRecords = log.merged.hasStoredRecords
-    if PlantedNodeFault.conditionOnCommitted.isPlanted { context.committedTopics = topics }
     return try command.plan(in: context, status: nodeStatus)
   }
 

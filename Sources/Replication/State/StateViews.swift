@@ -1,6 +1,5 @@
 import CommitLog
 import LogFormat
-import PlantedFaults
 import ReplicaInterface
 import ReplicatedState
 
@@ -65,7 +64,6 @@ final class StateViews {
 
   /// The log is replaced by an empty one that starts with that state.
   func reset(to state: DerivedState, start: LogEnd) {
-    let state = PlantedNodeFault.startWithoutState.isPlanted ? DerivedState() : state
     readable.reset(to: start)
     proposed.reset(to: state)
     committed.reset(to: state, start: start)

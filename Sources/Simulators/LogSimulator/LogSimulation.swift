@@ -142,7 +142,3 @@ package struct LogSimulation {
     return SimulationFailure(seed: seed, place: place, what: what, transcript: lines)
   }
 }
-
-extension SimulatedDisk.Moment: CustomStringConvertible {
-  package var description: String { "\(place.rawValue) step \(step) (\(operation))" }
-}

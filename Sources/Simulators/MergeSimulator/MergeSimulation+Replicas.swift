@@ -49,7 +49,7 @@ extension MergeSimulation {
         throw BrokenPromise("a snapshot cannot be read")
       }
       note("snapshots", "for \(replica.name) at \(start.nextIndex)")
-      try replica.log.reset(to: start, state: sent)
+      try replica.log.reset(to: start, state: plantingFaults(in: sent, at: start))
       replica.mayLack = true
     }
     try replica.log.append(Array(history.dropFirst(Int(replica.log.flushedEnd.nextIndex.rawValue) - 1)))
@@ -72,7 +72,7 @@ extension MergeSimulation {
     if isHindered, below(2) == 0, let archiver { limits.wantedFrom = archiver.wantedFrom }
     try survey.update(replicas[leader].log, model.state, end: replicas[leader].log.flushedEnd, now: now)
     let plan = MergePlanner(survey, limits, now: now).plan
-    let entries = plan.entries
+    let entries = plan.entries.map(plantingFaults)
     if let pause = plan.pause { try check(pause, limits) }
     for entry in entries { try model.checkStarts(of: entry, by: limits.retention, now: now) }
     try commit(entries)
@@ -112,7 +112,7 @@ extension MergeSimulation {
     let hasOthers = state.manifest.files.allSatisfy {
       state.manifest.pending?.job.files.contains($0) == true || replica.disk.hasFile(replica.path($0.name))
     }
-    let chore = try replica.keeper.keep(state)
+    let chore = try replica.keepPlantingFaults(state)
     let report = replica.keeper.report
     if report.point != before { transcript?.add("  \(replica.name): \(report.outcome)") }
     if comparesResult, hasOthers, report.point != before, case .made(let files) = report.outcome {

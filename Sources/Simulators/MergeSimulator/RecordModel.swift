@@ -105,15 +105,16 @@ struct RecordModel {
   ) throws -> Int {
     let (all, settings) = (records[partition] ?? [], settings(of: partition))
     let (present, bytes) = try read(partition, in: log, readBytes: readBytes)
-    for offset in start(of: partition)..<all.count {
+    let offsets = start(of: partition)..<all.count
+    let compactable = everCompacted.contains(partition) ? offsets.filter { all[$0].fate == .committed } : []
+    let offsetsByKey = Dictionary(grouping: compactable) { all[$0].content.key }
+    for offset in offsets {
       let record = all[offset]
       guard everCompacted.contains(partition) else {
         if present.contains(offset) { continue }
         throw BrokenPromise("offset \(offset) of partition \(partition) is missing")
       }
-      let sameKey = (start(of: partition)..<all.count).filter {
-        all[$0].fate == .committed && all[$0].content.key == record.content.key
-      }
+      let sameKey = offsetsByKey[record.content.key] ?? []
       let isReplaced = record.fate == .committed && sameKey.last != offset
       let isTombstone = record.fate == .committed && record.content.value == nil
       let isRemovable = isReplaced || isTombstone || record.fate == .aborted || record.fate == .marker
@@ -163,7 +164,7 @@ struct RecordModel {
           bytes += entry.byteCount
         }
       } else {
-        for batch in try log.read(partition, from: next, maximumBytes: readBytes) {
+        for batch in try log.readPlantingFaults(partition, from: next, maximumBytes: readBytes) {
           try take(Array(batch.records), end: batch.nextOffset, isTransactional: batch.isTransactional)
           bytes += batch.byteCount
         }

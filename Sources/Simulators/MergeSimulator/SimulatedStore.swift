@@ -1,5 +1,6 @@
-import Archive
+package import Archive
 package import NIOCore
+import PlantedFaults
 import Synchronization
 import TestSupport
 
@@ -89,6 +90,7 @@ package final class SimulatedStore: ObjectStore {
   var keys: [String] { state.withLock { $0.objects.keys.sorted() } }
 
   package func put(_ key: String, bytes: UInt64, read: (Range<UInt64>) async throws -> ByteBuffer) async throws {
+    let key = Self.storedKey(key)
     let content = try await read(0..<bytes)
     try call { state in
       let earlier = state.sound[key] ?? state.objects[key]
@@ -102,7 +104,8 @@ package final class SimulatedStore: ObjectStore {
   }
 
   package func get(_ key: String, _ range: Range<UInt64>) async throws -> ByteBuffer {
-    try call { state in
+    let key = Self.storedKey(key)
+    return try call { state in
       guard !state.refused.contains(key) else { throw ArchiveError(key, refusal: "403 InvalidObjectState") }
       guard let part = state.objects[key]?.slice().getSlice(at: Int(range.lowerBound), length: range.count) else {
         throw BrokenPromise("\(key) is needed, and not in the archive")
@@ -119,7 +122,17 @@ package final class SimulatedStore: ObjectStore {
     }
   }
 
-  package func delete(_ key: String) throws { try call { $0.set(key, to: nil) } }
+  package func delete(_ key: String) throws { try call { $0.set(Self.storedKey(key), to: nil) } }
+
+  package func copy(_ sourceKey: String, from source: any ObjectStore, to key: String, bytes: UInt64) async throws {
+    try await relay(sourceKey, from: source, to: key, bytes: bytes)
+    if PlantedTierFault.deletesBorrowedObject.isPlanted { try await source.delete(sourceKey) }
+  }
+
+  /// With the planted fault, all files of one merge get the same name.
+  private static func storedKey(_ key: String) -> String {
+    PlantedMergeFault.objectNameUsedTwice.isPlanted && key.contains("/files/") ? String(key.prefix { $0 != "-" }) : key
+  }
 
   /// One call in ten fails, before its effect or after.
   private func call<Result: Sendable>(_ effect: (inout State) throws -> Result) throws -> Result {

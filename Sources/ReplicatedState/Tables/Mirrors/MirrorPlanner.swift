@@ -1,5 +1,4 @@
 package import LogFormat
-import PlantedFaults
 
 /// Turns a copier's request into the entries that a leader appends. A value without I/O.
 ///
@@ -75,7 +74,7 @@ package struct MirrorPlanner {
       let number = topic.partitions[index]
       guard state.groups.groups[wanted.group]?.offsets[number]?.isCopied != false else { continue }
       let end = mirrored.isPromoted ? mirrored.partitions[index].promotedEnd : state.topics.nextOffsets(of: [number])[0]
-      let offset = PlantedMirrorFault.offsetBeyondEnd.isPlanted ? wanted.offset : min(wanted.offset, end)
+      let offset = min(wanted.offset, end)
       groups[wanted.group, default: [:]][number] = CommittedOffset(
         offset: Int64(offset.rawValue), leaderEpoch: CommittedOffset.copiedEpoch, metadata: wanted.metadata)
     }

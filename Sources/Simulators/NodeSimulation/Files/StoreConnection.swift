@@ -1,7 +1,9 @@
 import Archive
 import MergeSimulator
 import NIOCore
+import PlantedFaults
 import ReplicaInterface
+import SimulatorCore
 
 /// The object store as one process reaches it: requests and answers take time, and those of a dead process have no effect.
 struct StoreConnection: ObjectStore {
@@ -20,6 +22,9 @@ struct StoreConnection: ObjectStore {
         if !(error is SimulatedStore.Unavailable) { onOverwrite(key) }
         throw error
       }
+    }
+    if PlantedTierFault.evictedBeforeCommit.isPlanted, let folder = key.firstRange(of: "/files/") {
+      try process.disk.remove("\(Node.directory)/\(key[folder.upperBound...])")
     }
   }
 

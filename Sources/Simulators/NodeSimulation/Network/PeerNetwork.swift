@@ -1,5 +1,6 @@
 import LogFormat
 import NIOCore
+import PlantedFaults
 import Raft
 import ReplicaInterface
 import ReplicatedState
@@ -78,7 +79,7 @@ final class PeerNetwork {
     receiver.process.loop.runOnLoop(at: arrival) { [self] in
       guard !receiver.process.isDead, links[from][to].connection == connection else { return }
       recorder.mix(message.term.rawValue)
-      receiver.events?.received(message, from: sender.identity.peer)
+      receiver.events?.received(message.plantingFaults, from: sender.identity.peer)
     }
   }
 
@@ -130,5 +131,13 @@ final class PeerNetwork {
     func tellOfReset(by peer: Peer, at time: NIODeadline) {
       process.loop.runOnLoop(at: time) { if !self.process.isDead { self.events?.disconnected(peer) } }
     }
+  }
+}
+
+extension Message {
+  fileprivate var plantingFaults: Message {
+    guard case .snapshot(var install) = self, PlantedNodeFault.startWithoutState.isPlanted else { return self }
+    install.snapshot.state = DerivedState().encodedForReplica()
+    return .snapshot(install)
   }
 }

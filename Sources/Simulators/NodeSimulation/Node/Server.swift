@@ -7,6 +7,7 @@ import KafkaServer
 import LogFormat
 import Logging
 import NIOCore
+import PlantedFaults
 import Raft
 import ReplicaInterface
 import Replication
@@ -32,6 +33,7 @@ final class Server {
   let logger: Logger
   private let connections: NIOLoopBound<KafkaConnections>
   private let handlers: KafkaHandlers
+  private let staleRights: StaleRights?
   private let timers: [RepeatedTask]
   private var tasks: [(end: Stage, task: Task<Void, Never>)] = []
   private(set) var isStopping = false
@@ -58,6 +60,7 @@ final class Server {
       limiter: nil, addresses: ClientAddresses(path: nil, ownHost: Self.name(of: host)),
       environment: process, logger: logger)
     broker = Broker(log: replica, cluster: replica, gate: gate, groupTiming: NodeSettings.groupTiming, logger: logger)
+    staleRights = PlantedNodeFault.rightsOfLogin.isPlanted ? StaleRights(gate, of: replica) : nil
     let addresses = KafkaAddresses()
     addresses.listen(at: HostPort(host: Self.name(of: host), port: 9092), rack: nil)
     addresses.update((0..<settings.nodes).map { (Self.name(of: $0), ["kafka": Self.kafkaAddress(of: $0)]) })
@@ -82,6 +85,7 @@ final class Server {
   /// - Returns: false when the server no longer listens.
   func accept(_ channel: any Channel, user: String?) -> Bool {
     let principal = principal(user)
+    if user != nil { staleRights?.userLoggedIn() }
     return !isStopping && (try? connections.value.accept(channel) { principal }) != nil
   }
 

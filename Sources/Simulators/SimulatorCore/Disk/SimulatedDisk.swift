@@ -13,11 +13,13 @@ import TestSupport
 /// seeds and the order of the calls.
 package final class SimulatedDisk: FileSystem {
   /// The disk during a step.
-  package struct Moment: Sendable {
+  package struct Moment: Sendable, CustomStringConvertible {
     package let step: Int
     package let place: DiskFault.Place
     package let operation: DiskOperation
     package let image: DiskImage
+
+    package var description: String { "\(place.rawValue) step \(step) (\(operation))" }
   }
 
   let state: Mutex<DiskState>

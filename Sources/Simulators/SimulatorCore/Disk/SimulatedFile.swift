@@ -1,6 +1,7 @@
 import CommitLog
 import LogFormat
 import NIOCore
+import PlantedFaults
 import Synchronization
 
 /// An open file of a ``SimulatedDisk``.
@@ -51,6 +52,9 @@ final class SimulatedFile: File {
   }
 
   func sync() throws(LogError) {
+    if PlantedMergeFault.unsyncedReplacement.isPlanted, path.hasSuffix("/merge.new") || path.hasSuffix(".merged.new") {
+      return
+    }
     try disk.perform(.sync(path: path, file: file))
   }
 

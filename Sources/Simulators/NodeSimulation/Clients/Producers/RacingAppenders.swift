@@ -1,6 +1,7 @@
 import Broker
 import KafkaProtocol
 import LogFormat
+import PlantedFaults
 import ReplicaInterface
 import ReplicatedState
 
@@ -60,7 +61,7 @@ final class RacingAppenders {
     }
     client.note("sends \(batches.joined().map(\.id)) to \(node) as \(whole), expecting \(ends)")
     context.world.call(node) { [request] broker, caller, answer in
-      broker.conditionalAppender.append(request, by: caller, completion: answer)
+      broker.conditionalAppender.append(request.plantingFaults(at: broker), by: caller, completion: answer)
     } completion: { [self] (result: Result<[Offset], BrokerError>?) in
       client.note("has for \(whole): \(result.map { "\($0)" } ?? "no answer")")
       switch result {
@@ -78,6 +79,21 @@ final class RacingAppenders {
       }
       completion(false)
     }
+  }
+}
+
+extension ConditionalAppend {
+  /// With the planted fault, a condition that the committed records meet is not checked again.
+  fileprivate func plantingFaults(at broker: Broker) -> ConditionalAppend {
+    guard PlantedNodeFault.conditionOnCommitted.isPlanted else { return self }
+    var request = self
+    for (place, part) in parts.enumerated() {
+      guard let number = try? broker.catalog.lookUp(part.partition.topic)?.number(at: part.partition.index),
+        broker.catalog.table?.partition(number)?.nextOffset == part.expectedEnd
+      else { continue }
+      request.parts[place].expectedEnd = nil
+    }
+    return request
   }
 }
 

@@ -1,7 +1,7 @@
 /// Mistakes that other copiers have made, to show that the simulation of mirrors finds them.
 ///
-/// Only debug builds can switch one on.
-package enum PlantedMirrorFault: String, CaseIterable, Sendable {
+/// ``World`` plants them in what the source answers and in what the target writes.
+enum PlantedMirrorFault {
   /// The start jumps to where copying resumes, and records go (Redpanda #30785).
   case startJumpsOnResume
   /// The start moves only with new batches, so an idle partition keeps what the source has deleted (Redpanda #30996).
@@ -16,12 +16,4 @@ package enum PlantedMirrorFault: String, CaseIterable, Sendable {
   case tombstoneUnnoticed
   /// Records of an aborted transaction are copied.
   case abortIgnored
-
-  #if PLANTED_BUGS
-  @TaskLocal package static var planted: PlantedMirrorFault?
-
-  package var isPlanted: Bool { Self.planted == self }
-  #else
-  @inline(__always) package var isPlanted: Bool { false }
-  #endif
 }
