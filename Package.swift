@@ -26,6 +26,12 @@ let swiftSettings: [SwiftSetting] =
   ] + (buildsFuzzers ? [.unsafeFlags(["-sanitize=fuzzer,address"])] : [])
   + (buildsRelease ? [.unsafeFlags(["-Xfrontend", "-enforce-exclusivity=checked"])] : [])
 
+/// `hack/quick` optimises the small targets in which tests spend more time than that takes. Assertions and their messages stay.
+let hotSettings: [SwiftSetting] =
+  swiftSettings
+  // Through the frontend, to come after the script's -Onone.
+  + (chosenTargets != nil && !buildsRelease ? [.unsafeFlags(["-Xfrontend", "-O", "-assert-config", "Debug"])] : [])
+
 /// The executables, each a few lines in Sources/Programs around libraries. Our scripts build `proglog`, which is all three in one file.
 let programs: [(product: String, target: String, libraries: [Target.Dependency])] = [
   ("logd", "LogdMain", ["Logd"]),
@@ -221,7 +227,7 @@ let allTargets: [Target] =
     .target(name: "PlantedFaults", swiftSettings: swiftSettings),
     .target(
       name: "LogFormat", dependencies: ["CCommitLog", "Compression", "RecordCompression", nioCore],
-      swiftSettings: swiftSettings),
+      swiftSettings: hotSettings),
     .target(
       name: "ReplicatedState", dependencies: ["LogFormat", nioCore], swiftSettings: swiftSettings),
     .target(
@@ -251,7 +257,7 @@ let allTargets: [Target] =
       swiftSettings: swiftSettings),
     .target(
       name: "Raft", dependencies: ["Basics", "LogFormat", nioCore, collections],
-      swiftSettings: swiftSettings),
+      swiftSettings: hotSettings),
     .target(
       name: "ProgLogAPI", dependencies: [swiftProtobuf, grpcCore, grpcProtobuf], swiftSettings: generatedSettings),
     .target(
@@ -436,7 +442,7 @@ let allTargets: [Target] =
     .target(
       name: "SimulatorCore",
       dependencies: ["CommitLog", "LogFormat", "PlantedFaults", "ReplicatedState", "TestSupport", nioCore],
-      path: "Sources/Simulators/SimulatorCore", swiftSettings: swiftSettings),
+      path: "Sources/Simulators/SimulatorCore", swiftSettings: hotSettings),
     .target(
       name: "LogSimulator",
       dependencies: ["CommitLog", "LogFormat", "ReplicatedState", "SimulatorCore", "TestSupport", nioCore],
