@@ -26,6 +26,12 @@ let swiftSettings: [SwiftSetting] =
   ] + (buildsFuzzers ? [.unsafeFlags(["-sanitize=fuzzer,address"])] : [])
   + (buildsRelease ? [.unsafeFlags(["-Xfrontend", "-enforce-exclusivity=checked"])] : [])
 
+/// `hack/quick` optimises the small targets in which tests spend more time than that takes. Assertions and their messages stay.
+let hotSettings: [SwiftSetting] =
+  swiftSettings
+  // Through the frontend, to come after the script's -Onone.
+  + (chosenTargets != nil && !buildsRelease ? [.unsafeFlags(["-Xfrontend", "-O", "-assert-config", "Debug"])] : [])
+
 /// The executables, each a few lines in Sources/Programs around libraries. Our scripts build `proglog`, which is all three in one file.
 let programs: [(product: String, target: String, libraries: [Target.Dependency])] = [
   ("logd", "LogdMain", ["Logd"]),
@@ -223,9 +229,9 @@ let allTargets: [Target] =
     .target(name: "PlantedFaults", swiftSettings: swiftSettings),
     .target(
       name: "LogFormat", dependencies: ["CCommitLog", "Compression", "RecordCompression", nioCore],
-      swiftSettings: swiftSettings),
+      swiftSettings: hotSettings),
     .target(
-      name: "ReplicatedState", dependencies: ["LogFormat", "PlantedFaults", nioCore], swiftSettings: swiftSettings),
+      name: "ReplicatedState", dependencies: ["LogFormat", nioCore], swiftSettings: swiftSettings),
     .target(
       name: "CommitLog",
       dependencies: ["CCommitLog", "LogFormat", "PlantedFaults", "ReplicatedState", nioCore, collections],
@@ -253,7 +259,7 @@ let allTargets: [Target] =
       swiftSettings: swiftSettings),
     .target(
       name: "Raft", dependencies: ["Basics", "LogFormat", nioCore, collections],
-      swiftSettings: swiftSettings),
+      swiftSettings: hotSettings),
     .target(
       name: "ProgLogAPI", dependencies: [swiftProtobuf, grpcCore, grpcProtobuf], swiftSettings: generatedSettings),
     .target(
@@ -306,7 +312,7 @@ let allTargets: [Target] =
     .target(
       name: "ReplicaInterface",
       dependencies: [
-        "CommitLog", "ConfigFiles", "LogFormat", "PlantedFaults", "Raft", "ReplicatedState", "Telemetry", nioCore,
+        "CommitLog", "ConfigFiles", "LogFormat", "Raft", "ReplicatedState", "Telemetry", nioCore,
       ],
       swiftSettings: swiftSettings),
     // The replica, and its work on files; no sockets, protobuf or settings.
@@ -343,7 +349,7 @@ let allTargets: [Target] =
     .target(
       name: "Mirror",
       dependencies: [
-        "CommitLog", "KafkaClient", "KafkaProtocol", "LogFormat", "PlantedFaults", "ReplicatedState", nioCore,
+        "CommitLog", "KafkaClient", "KafkaProtocol", "LogFormat", "ReplicatedState", nioCore,
       ], swiftSettings: swiftSettings
     ),
     // The values of mirrors as gRPC's messages, for the server and for the copier.
@@ -436,8 +442,9 @@ let allTargets: [Target] =
       swiftSettings: swiftSettings),
     // The world in one process, drawn from a seed: a disk that fails as planned, and what runs on it.
     .target(
-      name: "SimulatorCore", dependencies: ["CommitLog", "LogFormat", "ReplicatedState", "TestSupport", nioCore],
-      path: "Sources/Simulators/SimulatorCore", swiftSettings: swiftSettings),
+      name: "SimulatorCore",
+      dependencies: ["CommitLog", "LogFormat", "PlantedFaults", "ReplicatedState", "TestSupport", nioCore],
+      path: "Sources/Simulators/SimulatorCore", swiftSettings: hotSettings),
     .target(
       name: "LogSimulator",
       dependencies: ["CommitLog", "LogFormat", "ReplicatedState", "SimulatorCore", "TestSupport", nioCore],
@@ -510,7 +517,7 @@ let allTargets: [Target] =
     .testTarget(
       name: "MirrorTests",
       dependencies: [
-        "Compression", "KafkaClient", "KafkaProtocol", "LogFormat", "Mirror", "PlantedFaults", "ReplicaInterface",
+        "Compression", "KafkaClient", "KafkaProtocol", "LogFormat", "Mirror", "ReplicaInterface",
         "ReplicatedState", "TestSupport", nioCore,
       ],
       swiftSettings: swiftSettings),
