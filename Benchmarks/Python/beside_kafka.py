@@ -24,7 +24,7 @@ from typing import NamedTuple
 from confluent_kafka.admin import NewTopic
 
 from perf_clients import Java, Librdkafka, megabytes
-from mirror_clusters import KAFKAS_OWN_JVM, LOGD, PATIENCE, Cluster, Kafka, ProgLog, Program, Site, eventually, issue_certificates, results
+from mirror_clusters import KAFKAS_OWN_JVM, LOGD, TIMEOUT, Cluster, Kafka, ProgLog, Program, Site, eventually, issue_certificates, results
 
 FOLDER, WORK, ROUNDS = sys.argv[1], re.compile(os.environ.get("WORK", "")), int(os.environ.get("ROUNDS") or 5)
 EARLIER_LOGD = os.environ.get("EARLIER_LOGD")
@@ -151,7 +151,7 @@ def measure_kafka(cluster: Kafka, work: Work, clients: tuple[Java, Librdkafka]) 
     """On the same brokers each time, so that their code is compiled."""
     topic = uuid.uuid4().hex
     rounds = measure(work, prepare(work, clients, cluster, topic), cluster.nodes)
-    results(cluster.admin.delete_topics([topic], operation_timeout=PATIENCE, request_timeout=PATIENCE))
+    results(cluster.admin.delete_topics([topic], operation_timeout=TIMEOUT, request_timeout=TIMEOUT))
     folder = cluster.nodes[0].log.parent
     eventually("the topic has left the disk", lambda: not any(folder.glob(f"kafka-?/{topic}*")))
     return rounds

@@ -50,7 +50,7 @@ DESCRIPTORS = 1024
 # Seconds.
 LONGEST_PAUSE = 5
 # The timeout for one attempt of the greedy user, in seconds.
-PATIENCE = 5
+TIMEOUT = 5
 # Floods of connections begin after this part of the time, or they would leave their own user none for the other pushes.
 FLOOD_START = 0.25
 GREEDY, POLITE = "greedy", "polite"
@@ -190,7 +190,7 @@ class Push:
                 continue
             number += 1
             try:
-                connection = connection or clients.connect(self.node or leader, self.port, self.user, PATIENCE, GREEDY_HOST)
+                connection = connection or clients.connect(self.node or leader, self.port, self.user, TIMEOUT, GREEDY_HOST)
                 codes = self.step(connection, number)
                 self.outcomes.update(kafka.errors.for_code(code).__name__ if code else ACCEPTED for code in codes or [0])
                 if self.holds:

@@ -18,7 +18,7 @@ from typing import NamedTuple
 from confluent_kafka import Producer
 from confluent_kafka.admin import NewTopic
 
-from mirror_clusters import KAFKAS_OWN_JVM, PATIENCE, Kafka, ProgLog, Program, Site, eventually
+from mirror_clusters import KAFKAS_OWN_JVM, TIMEOUT, Kafka, ProgLog, Program, Site, eventually
 
 
 class Backlog(NamedTuple):
@@ -72,8 +72,8 @@ def fill(source: Kafka) -> None:
     for number in range(BACKLOG.records):
         producer.produce(TOPIC, events[number % len(events)], partition=number % len(PARTITIONS))
         if number % 50_000 == 0:
-            assert producer.flush(PATIENCE) == 0
-    assert producer.flush(PATIENCE) == 0 and sum(source.ends(PARTITIONS).values()) == BACKLOG.records
+            assert producer.flush(TIMEOUT) == 0
+    assert producer.flush(TIMEOUT) == 0 and sum(source.ends(PARTITIONS).values()) == BACKLOG.records
 
 
 def peak_mebibytes(program: Program) -> float:

@@ -20,7 +20,7 @@ from typing import Any, NamedTuple
 from confluent_kafka import Consumer, Producer
 from confluent_kafka.admin import NewTopic
 
-from mirror_clusters import PATIENCE, ProgLog, Site, eventually, issue_certificates
+from mirror_clusters import TIMEOUT, ProgLog, Site, eventually, issue_certificates
 from tier_rig import ARCHIVE, Store
 
 TOPICS, PARTITIONS = [f"topic-{number}" for number in range(10)], 100
@@ -138,7 +138,7 @@ def run(site: Site, store: Store, duration: int) -> None:
         minutes.append(measure_minute(cluster, load, number))
         print(number + 1, *(f"{value:.1f}" for value in minutes[-1]), *(load.sent - count.value for count in counts), flush=True)
         assert all(group.is_alive() for group in groups), "a consumer has failed"
-    assert load.producer.flush(PATIENCE) == 0
+    assert load.producer.flush(TIMEOUT) == 0
     deadline = time.monotonic() + 2 * max(PAUSES)
     while time.monotonic() < deadline and any(count.value < load.sent for count in counts):
         groups[-1].join(1)

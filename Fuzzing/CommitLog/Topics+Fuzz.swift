@@ -151,7 +151,7 @@ extension FuzzTarget {
       _ = try? MessageSet.batch(of: ByteBuffer(bytes: input), available: &available)
       guard var converted = try? MessageSet.batch(of: messages, available: &available).buffer else { return false }
       _ = try TopicBatch(decoding: &converted)
-      try require(available >= 0, "more was decompressed than there is room for")
+      try require(available >= 0, "more was decompressed than there is space for")
       return true
     })
 

@@ -75,7 +75,7 @@ package final class Informer: Sendable {
     perform(machine.listed(list))
     lists[reason]?.increment()
     logger.log(
-      // The first list is no news; another one explains what the API server had to send.
+      // The first list is expected; another one explains what the API server had to send.
       level: reason == .start ? .debug : .info, "listed",
       metadata: [
         "count": "\(list.items.count)", "version": "\(list.resourceVersion)", "reason": "\(reason.rawValue)",

@@ -13,7 +13,7 @@ enum CommandTrace {
     var warnings: [String] = []
     let settings = TraceSettings(
       environment: ProcessInfo.processInfo.environment, file: file, service: "logctl", warnings: &warnings)
-    for warning in warnings { Console.complain(warning) }
+    for warning in warnings { Terminal.complain(warning) }
     guard let export = try SpanExport.make(settings, logger: Self.logger) else { return try await body() }
     InstrumentationSystem.bootstrap(export.tracer)
     async let sending: Void = export.run()

@@ -28,7 +28,7 @@ struct CompletionCommand: AsyncParsableCommand {
       guard let shell = CompletionShell(rawValue: self.shell.rawValue) else {
         preconditionFailure("the argument parser does not know \(self.shell)")
       }
-      try Console.say(LogctlCommand.completionScript(for: shell))
+      try Terminal.say(LogctlCommand.completionScript(for: shell))
     }
   }
 }

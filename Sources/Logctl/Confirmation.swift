@@ -15,8 +15,8 @@ struct Confirmation: Sendable {
   }
 
   /// Whether there is a person.
-  var isTerminal = Console.isTerminal(STDIN_FILENO) && Console.isTerminal(STDERR_FILENO)
-  var write: @Sendable (String) throws -> Void = { try Console.write(Array($0.utf8), to: STDERR_FILENO) }
+  var isTerminal = Terminal.isTerminal(STDIN_FILENO) && Terminal.isTerminal(STDERR_FILENO)
+  var write: @Sendable (String) throws -> Void = { try Terminal.write(Array($0.utf8), to: STDERR_FILENO) }
   /// A line; `nil` at the end of the input.
   var read: @Sendable () async throws -> String? = {
     try await InputFile(path: nil).read().map { String(decoding: $0, as: UTF8.self) }

@@ -69,7 +69,7 @@ struct ConsoleCommand: AsyncParsableCommand {
       session.valueDecoder = try self.decoder(of: .value, registry: session.registry)
       try await Interruption.stopping { [session] in
         // Who closed the output has the address, or wants none.
-        try await session.run { address in try? Console.say(address + (self.view.map { "#/\($0)" } ?? "")) }
+        try await session.run { address in try? Terminal.say(address + (self.view.map { "#/\($0)" } ?? "")) }
       }
     }
   }
@@ -111,7 +111,7 @@ private struct CommandLineHost: ConsoleHost {
     MirrorStatusCommand.silence(mirror) ?? []
   }
 
-  func jsonLine(of record: ConsumedRecord, key: Decoding, value: Decoding) throws -> String {
+  func jsonLine(of record: ConsumedRecord, key: DecodeResult, value: DecodeResult) throws -> String {
     String(decoding: try DecodedRecord(parts: [.key: key, .value: value]).jsonLine(of: record), as: UTF8.self)
   }
 }

@@ -14,7 +14,7 @@ enum Failure {
       // Any message has been printed already.
       throw code
     } catch {
-      Console.complain(self.text(error))
+      Terminal.complain(self.text(error))
       throw ExitCode(FailureCode(error).rawValue)
     }
   }

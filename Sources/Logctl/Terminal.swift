@@ -19,7 +19,7 @@ struct SystemError: Error, CustomStringConvertible {
 }
 
 /// Standard output and standard error.
-enum Console {
+enum Terminal {
   static func isTerminal(_ descriptor: Int32) -> Bool { isatty(descriptor) == 1 }
 
   /// One line on standard error. If it cannot be written there is no other place to tell.
@@ -60,7 +60,7 @@ struct Output {
 
   /// - Parameter isLive: whether lines must be seen as they come, as on a terminal.
   init(isLive: Bool) {
-    self.isImmediate = isLive || Console.isTerminal(STDOUT_FILENO)
+    self.isImmediate = isLive || Terminal.isTerminal(STDOUT_FILENO)
   }
 
   mutating func write(_ bytes: [UInt8]) throws {
@@ -71,7 +71,7 @@ struct Output {
   mutating func flush() throws {
     let bytes = self.pending
     self.pending = []
-    try Console.write(bytes, to: STDOUT_FILENO)
+    try Terminal.write(bytes, to: STDOUT_FILENO)
   }
 }
 

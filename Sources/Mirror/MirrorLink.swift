@@ -4,12 +4,12 @@ import ReplicatedState
 
 /// The two clusters of a mirror, and what is copied between them.
 package struct MirrorLink: Sendable {
-  package let source: any KafkaReading
+  package let source: any KafkaReader
   package let target: any MirrorTarget
   package let options: MirrorOptions
   let progress: CopyProgress
 
-  package init(source: any KafkaReading, target: any MirrorTarget, options: MirrorOptions) {
+  package init(source: any KafkaReader, target: any MirrorTarget, options: MirrorOptions) {
     (self.source, self.target, self.options) = (source, target, options)
     progress = CopyProgress(bytesPerSecond: options.bytesPerSecond)
   }

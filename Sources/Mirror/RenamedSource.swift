@@ -6,7 +6,7 @@ import Synchronization
 /// A source whose topics appear under the names that they have here.
 ///
 /// A topic that was copied is known by its ID, so only its first copier needs to be told its name.
-package final class RenamedSource: KafkaReading {
+package final class RenamedSource: KafkaReader {
   private struct Names {
     var here: [String: String] = [:]
     var there: [String: String] = [:]
@@ -20,14 +20,14 @@ package final class RenamedSource: KafkaReading {
     }
   }
 
-  private let source: any KafkaReading
+  private let source: any KafkaReader
   private let given: [String: String]
   private let copied: [TopicID: String]
   /// As of the last answer of ``cluster()``.
   private let current = Mutex(Names())
 
   /// - Parameter renames: from the source's names to those here.
-  package init(_ source: any KafkaReading, renames: [String: String], copied: [MirrorView.Topic]) {
+  package init(_ source: any KafkaReader, renames: [String: String], copied: [MirrorView.Topic]) {
     (self.source, given) = (source, renames)
     let known = copied.filter { $0.source.topic != TopicID(high: 0, low: 0) }
     self.copied = Dictionary(known.map { ($0.source.topic, $0.name) }) { first, _ in first }

@@ -6,7 +6,7 @@ import NIOCore
 package import ReplicatedState
 
 /// One topic of a log on this disk, as the source of a mirror. That is how a topic comes back from a backup. It blocks on the disk.
-package struct StoredTopic: KafkaReading {
+package struct StoredTopic: KafkaReader {
   /// Brings records of stored files into the log's cache.
   package typealias Load = @Sendable ([RemoteChunk]) async throws -> Void
 

@@ -10,7 +10,7 @@ enum CSVLine {
   /// Up to the year 9999. A producer may send any number.
   private static let dateMilliseconds: Range<Int64> = 0..<253_402_300_800_000
 
-  static func text(_ found: ConsumedRecord, key: Decoding, value: Decoding) -> String {
+  static func text(_ found: ConsumedRecord, key: DecodeResult, value: DecodeResult) -> String {
     let key = self.content(found.record.key, key)
     let value = self.content(found.record.value, value)
     let headers = found.record.headers.map { header in
@@ -39,7 +39,7 @@ enum CSVLine {
     return "\"\(isInert ? "" : "'")\(String(decoding: Array(doubled), as: UTF8.self))\""
   }
 
-  private static func content(_ bytes: [UInt8]?, _ decoding: Decoding) -> (text: String?, format: String) {
+  private static func content(_ bytes: [UInt8]?, _ decoding: DecodeResult) -> (text: String?, format: String) {
     guard let bytes else { return (nil, "null") }
     if case .decoded(let value) = decoding { return (value.json.text, value.format?.rawValue ?? "number") }
     let hasControls = bytes.contains { $0 < UInt8(ascii: " ") && !"\t\r\n".utf8.contains($0) }

@@ -41,7 +41,7 @@ actor ClusterMonitor {
   private static let planFreshness = Duration.seconds(5)
   /// The servers log each denial, and rights seldom change.
   private static let denialFreshness = Duration.seconds(300)
-  /// A server that is away must not hold up the others' news.
+  /// A server that is away must not hold up the others' answers.
   static let timeout = Duration.seconds(2)
 
   private let session: ConsoleSession

@@ -21,7 +21,7 @@ package protocol ConsoleHost: Sendable {
   /// A sentence if no copier has reported lately.
   func silence(ofCopier mirror: Proglog_Admin_V1_DescribeMirrorResponse) -> [String]
   /// A record as `logctl consume --format json` prints it, with the end of the line.
-  func jsonLine(of record: ConsumedRecord, key: Decoding, value: Decoding) throws -> String
+  func jsonLine(of record: ConsumedRecord, key: DecodeResult, value: DecodeResult) throws -> String
 }
 
 /// A value of the host that the page gets as it is.

@@ -38,13 +38,13 @@ package struct ConsoleSession: Sendable {
   ///
   /// - Parameter onListening: told the page's address.
   package func run(onListening: @escaping @Sendable (String) -> Void) async throws {
-    var patient = self.configuration
-    patient.windowBytes = Self.windowBytes
-    var hasty = self.configuration
-    hasty.timeout = min(hasty.timeout, Self.statusTimeout)
-    hasty.attemptTimeout = min(hasty.attemptTimeout, hasty.timeout)
-    try await ProgLogClient.withClient(hasty) { [patient] statusClient in
-      try await ProgLogClient.withClient(patient) { client in
+    var forRecords = self.configuration
+    forRecords.windowBytes = Self.windowBytes
+    var forStatus = self.configuration
+    forStatus.timeout = min(forStatus.timeout, Self.statusTimeout)
+    forStatus.attemptTimeout = min(forStatus.attemptTimeout, forStatus.timeout)
+    try await ProgLogClient.withClient(forStatus) { [forRecords] statusClient in
+      try await ProgLogClient.withClient(forRecords) { client in
         try await self.server(client: client, statusClient: statusClient).run(onListening: onListening)
       }
     }

@@ -31,7 +31,7 @@ struct FoundRecord: Encodable, Sendable {
     /// Why they could not be decoded.
     var problem: String?
 
-    init(_ bytes: Data, _ decoding: Decoding = .plain, keeping count: Int = .max) {
+    init(_ bytes: Data, _ decoding: DecodeResult = .plain, keeping count: Int = .max) {
       // A slice would keep all bytes in memory.
       self.base64 = bytes.count <= count ? bytes : Data(Array(bytes.prefix(count)))
       self.size = bytes.count

@@ -44,7 +44,7 @@ struct RecordCodecs: Sendable {
     return codecs
   }
 
-  func decode(keyOf record: Log_V2_Record) async -> Decoding {
+  func decode(keyOf record: Log_V2_Record) async -> DecodeResult {
     guard record.hasKey else { return .plain }
     let key = record.key
     return switch (self.hasNumericKeys, key.count) {
@@ -54,7 +54,7 @@ struct RecordCodecs: Sendable {
     }
   }
 
-  func decode(valueOf record: Log_V2_Record) async -> Decoding {
+  func decode(valueOf record: Log_V2_Record) async -> DecodeResult {
     guard record.hasValue else { return .plain }
     let value = record.value
     if self.registry == nil, self.valueDecoder == nil, value.first == 0,
@@ -65,7 +65,7 @@ struct RecordCodecs: Sendable {
     return await self.decode(value, by: self.valueDecoder)
   }
 
-  private func decode(_ bytes: Data, by decoder: PayloadDecoder?) async -> Decoding {
+  private func decode(_ bytes: Data, by decoder: PayloadDecoder?) async -> DecodeResult {
     if let decoder { return await decoder.decode(Array(bytes)) }
     // A search of records without a frame does not copy them.
     guard let registry, bytes.first == 0 else { return .plain }

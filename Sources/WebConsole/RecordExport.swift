@@ -31,7 +31,7 @@ struct RecordExport: Sendable {
     var undecoded = 0
   }
 
-  typealias JSONLine = @Sendable (ConsumedRecord, _ key: Decoding, _ value: Decoding) throws -> String
+  typealias JSONLine = @Sendable (ConsumedRecord, _ key: DecodeResult, _ value: DecodeResult) throws -> String
 
   static let maximumOffsets = 1_000
   /// A piece ends with the record that reaches this size, or after this time.

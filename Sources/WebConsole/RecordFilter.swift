@@ -52,7 +52,7 @@ struct RecordMatcher: Sendable {
       || record.headers.contains { $0.value.has(text) || Data($0.name.utf8).has(text) }
   }
 
-  private func finds(_ text: Data, in bytes: Data, _ decoding: Decoding) -> Bool {
+  private func finds(_ text: Data, in bytes: Data, _ decoding: DecodeResult) -> Bool {
     // The bytes of what was decoded are not searched, because an encoded number can look like any letter.
     if case .decoded(let decoded) = decoding {
       return self.fields.matches(decoded.json) || (self.hasQuote && Data(decoded.json.text.utf8).has(text))

@@ -28,7 +28,7 @@ import Testing
     let directory = try TemporaryDirectory()
     let node = try await LogdProcess(dataDirectory: directory.file("data"), arguments: ["--bootstrap"])
     let console = try ChildProcess(
-      Products.path("logctl"), ["console", "--addr", node.rpcAddress] + patientLogctlFlags)
+      Products.path("logctl"), ["console", "--addr", node.rpcAddress] + longTimeoutFlags)
     let url = try await eventually("the page has an address") { () -> String? in
       let line = console.output.split(separator: "\n").first.map(String.init)
       return line?.hasPrefix("http://127.0.0.1:") == true ? line : nil

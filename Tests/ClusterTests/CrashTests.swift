@@ -69,7 +69,7 @@ import Testing
   }
 
   @Test(
-    "a full disk refuses writes, keeps reads, and takes writes again when there is room",
+    "a full disk refuses writes, keeps reads, and takes writes again when there is space",
     .enabled(if: SmallDisk.isAvailable, "needs root, to mount a small tmpfs"))
   func fullDisk() async throws {
     let disk = try await SmallDisk(bytes: 4 << 20)
@@ -94,7 +94,7 @@ import Testing
 
     try FileManager.default.removeItem(atPath: ballast)
     // It looks for space once in an election time-out.
-    let answer = try await eventually("the disk has room again") { () -> String? in
+    let answer = try await eventually("the disk has space again") { () -> String? in
       let answer = try await post(url, body)
       return answer.hasSuffix("507") ? nil : answer
     }

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 
 /// A busy machine may take longer than the 10 seconds that `logctl` waits by default.
-let patientLogctlFlags = ["--timeout", "60"]
+let longTimeoutFlags = ["--timeout", "60"]
 
 /// Runs `logctl` to its end. A command with `--addr` waits long for its answers, unless it has a `--timeout` of its own.
 @discardableResult
@@ -11,7 +11,7 @@ func runLogctl(
 ) async throws -> (status: Int32, output: String, errors: String) {
   let hasDefaultTimeout = arguments.contains("--addr") && !arguments.contains("--timeout")
   return try await run(
-    Products.path("logctl"), arguments + (hasDefaultTimeout ? patientLogctlFlags : []), environment: environment,
+    Products.path("logctl"), arguments + (hasDefaultTimeout ? longTimeoutFlags : []), environment: environment,
     input: input)
 }
 

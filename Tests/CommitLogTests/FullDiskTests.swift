@@ -48,7 +48,8 @@ struct FullDiskTests {
     maximumStoreBytes: 32 << 10, maximumIndexBytes: 4096, preallocationBytes: 8192, reserveBytes: 16 << 10)
 
   @Test(
-    "a full disk refuses appends as a whole, keeps reads, and takes appends again when there is room", arguments: 1...5)
+    "a full disk refuses appends as a whole, keeps reads, and takes appends again when there is space", arguments: 1...5
+  )
   func appends(batchesAtOnce: Int) throws {
     let disk = try SmallFileSystem(bytes: 256 << 10)
     var log = try Log(directory: disk.path, configuration: Self.configuration)

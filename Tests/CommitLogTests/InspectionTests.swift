@@ -61,7 +61,7 @@ struct InspectionTests {
     #expect(outcome.repaired.isEmpty && outcome.damage == nil && outcome.cutTo == nil)
   }
 
-  @Test("indexes and checkpoints are mended without loss")
+  @Test("indexes and checkpoints are repaired without loss")
   func repair() throws {
     let directory = try makeLog()
     let indexes = try Files.names(directory.path, ".index")

@@ -182,7 +182,7 @@ struct TopicTableTests {
     #expect(table.partitions.map(\.startOffset.rawValue) == [0, 10, 0, 8])
   }
 
-  @Test("a cluster has room for so many partitions, and again when a topic is deleted")
+  @Test("a cluster has space for so many partitions, and again when a topic is deleted")
   func limit() {
     var table = TopicTable()
     for number in 1...6 as ClosedRange<UInt64> {

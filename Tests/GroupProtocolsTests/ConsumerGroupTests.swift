@@ -19,7 +19,7 @@ import Testing
     private var stores: [Int] = []
 
     /// Returns the events since the last call.
-    mutating func news() -> [String] {
+    mutating func takeEvents() -> [String] {
       defer { story = [] }
       return story
     }
@@ -92,7 +92,7 @@ import Testing
       sync("b")
       sync("a", ["a": "0 1", "b": "2"])
       finishStores()
-      _ = news()
+      _ = takeEvents()
     }
 
     /// The group as the next coordinator has it.
@@ -130,7 +130,7 @@ import Testing
       sync("b")
       sync("a", ["a": "0 1", "b": "2"])
       finishStores()
-      _ = news()
+      _ = takeEvents()
     }
   }
 
@@ -139,17 +139,17 @@ import Testing
     world.join("a")
     world.advance(by: .milliseconds(500))
     world.join("b")
-    #expect(world.news() == [])
+    #expect(world.takeEvents() == [])
     world.advance(by: .milliseconds(900))
-    #expect(world.news() == [])
+    #expect(world.takeEvents() == [])
     world.advance(by: .milliseconds(100))
-    #expect(world.news() == ["a joined 1 by range, leads a b", "b joined 1 by range"])
+    #expect(world.takeEvents() == ["a joined 1 by range, leads a b", "b joined 1 by range"])
     world.sync("b")
     world.sync("a", ["a": "0 1", "b": "2"])
     // Another coordinator has to know of it first.
-    #expect(world.news() == [])
+    #expect(world.takeEvents() == [])
     world.finishStores()
-    #expect(world.news() == ["a sync: 0 1", "b sync: 2"])
+    #expect(world.takeEvents() == ["a sync: 0 1", "b sync: 2"])
     #expect(world.group.state == "Stable" && world.heartbeat("a") == .none)
   }
 
@@ -159,9 +159,9 @@ import Testing
     world.join("c")
     #expect(world.heartbeat("a") == .rebalanceInProgress)
     world.join("a")
-    #expect(world.news() == [])
+    #expect(world.takeEvents() == [])
     world.join("b")
-    #expect(world.news() == ["a joined 2 by range, leads a b c", "b joined 2 by range", "c joined 2 by range"])
+    #expect(world.takeEvents() == ["a joined 2 by range, leads a b c", "b joined 2 by range", "c joined 2 by range"])
   }
 
   @Test func `Whoever leaves or falls silent is gone, and the others go on`() {
@@ -170,10 +170,10 @@ import Testing
     world.leave("a")
     #expect(world.heartbeat("b") == .rebalanceInProgress)
     world.join("b")
-    #expect(world.news() == ["b joined 2 by range, leads b"])
+    #expect(world.takeEvents() == ["b joined 2 by range, leads b"])
     world.sync("b", ["b": "0 1 2"])
     world.finishStores()
-    #expect(world.news() == ["b sync: 0 1 2"])
+    #expect(world.takeEvents() == ["b sync: 0 1 2"])
     world.advance(by: .seconds(9))
     #expect(world.heartbeat("b") == .none)
     world.advance(by: .seconds(9))
@@ -193,17 +193,17 @@ import Testing
     }
     world.join("a")
     world.advance(by: .seconds(3))
-    #expect(world.news() == ["a joined 2 by range, leads a c", "c joined 2 by range"])
+    #expect(world.takeEvents() == ["a joined 2 by range, leads a c", "c joined 2 by range"])
     #expect(world.heartbeat("b") == .unknownMemberID)
   }
 
   @Test func `Newer clients are told their ID first, and nobody else's is taken`() {
     var world = World()
     world.join("a", version: 4)
-    #expect(world.news() == ["a join: memberIDRequired"])
+    #expect(world.takeEvents() == ["a join: memberIDRequired"])
     world.join("a", version: 4)
     world.advance(by: .seconds(1))
-    #expect(world.news() == ["a joined 1 by range, leads a"])
+    #expect(world.takeEvents() == ["a joined 1 by range, leads a"])
     var stranger = SyncGroupRequest()
     stranger.member = "x"
     #expect(world.group.check("x", instance: nil, generation: 1) == .unknownMemberID)
@@ -214,9 +214,9 @@ import Testing
     world.join("a", protocols: ["sticky", "range"])
     world.join("b", protocols: ["range", "roundrobin"])
     world.join("c", protocols: ["roundrobin"])
-    #expect(world.news() == ["c join: inconsistentGroupProtocol"])
+    #expect(world.takeEvents() == ["c join: inconsistentGroupProtocol"])
     world.advance(by: .seconds(1))
-    #expect(world.news() == ["a joined 1 by range, leads a b", "b joined 1 by range"])
+    #expect(world.takeEvents() == ["a joined 1 by range, leads a b", "b joined 1 by range"])
   }
 
   @Test func `A static member restarts with other metadata and no rebalance, once the log has its new ID`() {
@@ -224,10 +224,10 @@ import Testing
     world.settleStatic()
     let old = world.ids["b"] ?? ""
     world.restart("b", .subscription(["orders"]))
-    #expect(world.news() == [])
+    #expect(world.takeEvents() == [])
     world.finishStores()
     world.sync("b")
-    #expect(world.news() == ["b joined 1 by range", "b sync: 2"])
+    #expect(world.takeEvents() == ["b joined 1 by range", "b sync: 2"])
     #expect(world.group.check(old, instance: "b", generation: 1) == .fencedInstanceID)
     #expect(world.heartbeat("a") == .none && world.heartbeat("b") == .none)
   }
@@ -242,7 +242,7 @@ import Testing
     #expect(world.lastJoined.leader == (version == 9 ? world.ids["a"] : old))
     #expect(world.lastJoined.skipsAssignment == (version == 9))
     world.sync("a")
-    #expect(world.news() == ["a joined 1 by range" + (version == 9 ? ", leads a b" : ""), "a sync: 0 1"])
+    #expect(world.takeEvents() == ["a joined 1 by range" + (version == 9 ? ", leads a b" : ""), "a sync: 0 1"])
     #expect(world.heartbeat("b") == .none && world.group.leader == world.ids["a"])
   }
 
@@ -278,10 +278,10 @@ import Testing
     world.join("a")
     world.join("b")
     world.advance(by: .seconds(1))
-    _ = world.news()
+    _ = world.takeEvents()
     world.sync("b")
     world.sync("b")
-    #expect(world.news() == ["b sync: rebalanceInProgress"])
+    #expect(world.takeEvents() == ["b sync: rebalanceInProgress"])
   }
 
   @Test func `Only the chosen protocol's metadata is stored, and the estimate is a little above the size`() throws {
@@ -308,7 +308,7 @@ import Testing
       #expect(world.heartbeat("b") == .rebalanceInProgress)
       world.advance(by: .seconds(8))
     }
-    #expect(world.news() == ["a joined 2 by sticky, leads a"])
+    #expect(world.takeEvents() == ["a joined 2 by sticky, leads a"])
   }
 
   @Test func `A group is stored as earlier releases read and write it, followed by the additions`() throws {
@@ -330,7 +330,7 @@ import Testing
     world.settle()
     world.join("a")
     world.leave("b")
-    #expect(world.news() == ["a joined 2 by range, leads a"])
+    #expect(world.takeEvents() == ["a joined 2 by range, leads a"])
   }
 
   @Test func `A group whose members all die in a rebalance becomes empty and can be joined`() {
@@ -339,10 +339,10 @@ import Testing
     world.join("a")
     for _ in 0..<2 { world.advance(by: .seconds(31)) }
     #expect(world.group.state == "Empty" && world.group.deadline == nil)
-    _ = world.news()
+    _ = world.takeEvents()
     world.join("c")
     world.advance(by: .seconds(1))
-    #expect(world.news() == ["c joined 4 by range, leads c"])
+    #expect(world.takeEvents() == ["c joined 4 by range, leads c"])
   }
 
   @Test func `A static member comes back with new timeouts`() {
@@ -355,12 +355,12 @@ import Testing
     _ = world.group.join(request, version: 5, client: "a", host: "", newID: "new", 7, now: world.now)
     #expect(world.group.members.map(\.sessionTimeout) == [.seconds(99)])
     // It does not join the next generation, so it cannot lead that.
-    _ = world.news()
+    _ = world.takeEvents()
     world.join("b")
     world.advance(by: .seconds(90))
     _ = world.group.heartbeat(.with { ($0.member, $0.generation) = ("new", 2) }, now: world.now)
     world.advance(by: .seconds(10))
-    #expect(world.news() == ["b joined 3 by range, leads ? b"])
+    #expect(world.takeEvents() == ["b joined 3 by range, leads ? b"])
   }
 
   @Test func `Another coordinator goes on with the group as it was`() throws {
@@ -369,7 +369,7 @@ import Testing
     world.group = try world.reloaded()
     #expect(world.heartbeat("a") == .none && world.heartbeat("b") == .none && world.group.state == "Stable")
     world.sync("b")
-    #expect(world.news() == ["b sync: 2"])
+    #expect(world.takeEvents() == ["b sync: 2"])
     world.advance(by: .seconds(10))
     #expect(world.group.state == "Empty")
   }

@@ -91,9 +91,9 @@ struct InformerStateMachineTests {
   }
 
   @Test(
-    "after a failure that leaves us in doubt it lists again, but not at once",
+    "after a failure that may have hidden changes it lists again, but not at once",
     arguments: [KubernetesError.malformed("x"), .status(status(403, "Forbidden")), .status(status(404, "NotFound"))])
-  func doubts(error: KubernetesError) {
+  func listsAgainAfterFailure(error: KubernetesError) {
     var machine = watching()
     machine.watchFailed(error, jitter: 0)
     #expect(machine.state == .waiting(.milliseconds(800), next: .list))

@@ -7,7 +7,7 @@ import Testing
 struct LeaderElectorTests {
   private static let key = ObjectKey(namespace: "ns", name: "controller")
   /// For leases that are not to be lost on a machine that is busy with other tests.
-  private static let patient = LeaseTiming(
+  private static let longLease = LeaseTiming(
     leaseDuration: .seconds(900), renewDeadline: .seconds(600), retryPeriod: .milliseconds(20))
 
   /// An API server that has one Lease, and may be away.
@@ -51,7 +51,7 @@ struct LeaderElectorTests {
   }
 
   private func elector(
-    _ identity: String, _ client: RESTClient, timing: LeaseTiming = patient,
+    _ identity: String, _ client: RESTClient, timing: LeaseTiming = longLease,
     metrics: any MetricsFactory = NOOPMetricsHandler.instance
   ) -> LeaderElector {
     LeaderElector(

@@ -104,7 +104,7 @@ struct WatchTests {
     }
   }
 
-  @Test("many watches leave room for short requests")
+  @Test("many watches leave connections for short requests")
   func starvation() async throws {
     try await withServer(
       Answers { request in

@@ -92,7 +92,7 @@ struct WorkQueueTests {
     }
   }
 
-  @Test("work that waits for nothing leaves room for what must run in time, as the renewal of a Lease")
+  @Test("work that waits for nothing does not starve what must run in time, as the renewal of a Lease")
   func fairness() async {
     let queue = WorkQueue<Int>()
     let count = 500

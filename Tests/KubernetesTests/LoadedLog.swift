@@ -29,7 +29,7 @@ struct LoadedLog {
   }
 
   /// Longer than any transition: a log that sleeps is no failed call.
-  private static let patience = "8m"
+  private static let batchTimeout = "8m"
   /// How many records must come through before a transition begins, and after it.
   private static let fewRecords = 20
   /// Producers that never pause keep all processors busy, and the pods that a transition waits for start many times slower.
@@ -59,7 +59,7 @@ struct LoadedLog {
       try await ClusterClient.program.path(),
       [
         "produce", "--history", history, "--producers", "2", "--inflight", "2", "--batch-records", "2",
-        "--batch-timeout", Self.patience, "--progress-interval", "100ms", "--pause", Self.pause,
+        "--batch-timeout", Self.batchTimeout, "--progress-interval", "100ms", "--pause", Self.pause,
       ] + flags)
     let consumers = try ChildProcess(
       try await ClusterClient.program.path(), ["consume", "--seen", seen, "--progress-interval", "10s"] + flags)

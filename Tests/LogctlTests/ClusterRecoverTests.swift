@@ -14,7 +14,7 @@ import Testing
 
   private let recovered = RecoveredCluster(clusterID: "beta", commitIndex: 90, lastIndex: 100)
 
-  @Test("what is kept, what is in doubt and what may be lost is said")
+  @Test("what is kept, what is uncertain and what may be lost is said")
   func bounds() {
     let lines = ClusterRecoverCommand.lines(report(start: 10, end: 80), "alpha", recovered, report(start: 10, end: 95))
     #expect(

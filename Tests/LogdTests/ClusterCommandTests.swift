@@ -12,7 +12,7 @@ import Testing
 /// Tests `logctl cluster` against real admin services.
 @Suite("logctl cluster", .timeLimit(.minutes(5))) struct ClusterCommandTests {
   /// For calls and for their connections, which have 5 seconds by default: too little on a busy machine.
-  private static let patience = Duration.seconds(120)
+  private static let timeout = Duration.seconds(120)
 
   private let said = Said()
 
@@ -26,7 +26,7 @@ import Testing
 
   private func change(_ seeds: [NodeAddress]) -> ClusterChange {
     ClusterChange(
-      seeds: seeds, timeout: Self.patience, connectionTimeout: Self.patience,
+      seeds: seeds, timeout: Self.timeout, connectionTimeout: Self.timeout,
       progress: WaitProgress(isTerminal: false) { [said] in said.add($0) })
   }
 
@@ -97,7 +97,7 @@ import Testing
       #expect(error?.reason == .notCaughtUp)
       #expect(said.lines == [])
       cluster.update { $0.refusals = [.changeInProgress, .notCaughtUp(NodeID("b"), missing: 17)] }
-      #expect(try await change.promote("b", wait: Self.patience) == "b is a voter")
+      #expect(try await change.promote("b", wait: Self.timeout) == "b is a voter")
       #expect(said.lines == ["logctl: waiting for b to catch up: it lacks 17 entries\n"])
     }
   }
@@ -124,10 +124,10 @@ import Testing
       let seeds = try nodes.map { try $0.seed }
       await #expect(throws: ClusterRefusal.self) {
         _ = try await ClusterBootstrapCommand.bootstrap(
-          seeds: seeds, clusterID: nil, timeout: Self.patience, connectionTimeout: Self.patience)
+          seeds: seeds, clusterID: nil, timeout: Self.timeout, connectionTimeout: Self.timeout)
       }
       let id = try await ClusterBootstrapCommand.bootstrap(
-        seeds: [seeds[0]], clusterID: "alpha", timeout: Self.patience, connectionTimeout: Self.patience)
+        seeds: [seeds[0]], clusterID: "alpha", timeout: Self.timeout, connectionTimeout: Self.timeout)
       #expect(id == "alpha" && cluster.state.leader == nodes[0].peer)
     }
   }
@@ -140,7 +140,7 @@ import Testing
       cluster.update { $0.nodesWithoutSpace = ["b"] }
       let stranger = try await cluster.start("x")
       let view = try await ClusterStatusCommand.view(
-        seeds: [members[1].seed, stranger.seed], timeout: Self.patience, connectionTimeout: Self.patience)
+        seeds: [members[1].seed, stranger.seed], timeout: Self.timeout, connectionTimeout: Self.timeout)
       #expect(view.clusterID == "alpha" && view.leader == "a" && view.term == 3 && view.isWorking)
       #expect(view.rows.map(\.name) == ["a", "b", "c", "x"])
       #expect(view.rows.map(\.state) == [.leader, .follower, .follower, .follower])
@@ -159,7 +159,7 @@ import Testing
   func nobody() async throws {
     let seeds = [try NodeAddress(parsing: "127.0.0.1:1"), try NodeAddress(parsing: "127.0.0.1:2")]
     let error = await #expect(throws: AdminError.self) {
-      _ = try await ClusterStatusCommand.view(seeds: seeds, timeout: Self.patience, connectionTimeout: Self.patience)
+      _ = try await ClusterStatusCommand.view(seeds: seeds, timeout: Self.timeout, connectionTimeout: Self.timeout)
     }
     #expect(error.map { FailureCode($0) } == .unreachable)
     #expect(error?.description == "cannot reach 127.0.0.1:1: connection refused: is logd running there?")

@@ -80,7 +80,7 @@ import Testing
       "a node of another cluster is refused", request(clusterID: "beta"), leader([member("n")]),
       .refused(.wrongCluster(asked: "beta", is: "alpha"))),
     Case(
-      "there is room for a last one", request(), leader(Array(crowd.dropLast())),
+      "there is space for a last one", request(), leader(Array(crowd.dropLast())),
       .change(.addLearner(peer("n"), address: "n:8400"))),
     Case("and for no more", request(), leader(crowd), .refused(.change(.tooManyMembers))),
     Case("one change at a time", request(), leader(isCommitted: false), .wait(.change)),

@@ -9,7 +9,7 @@ import TestSupport
 @testable import ReplicatedState
 
 /// A simulated Kafka, and a cluster that plans and applies entries as a leader does. Both fail as the seed says.
-actor World: KafkaReading, MirrorTarget {
+actor World: KafkaReader, MirrorTarget {
   struct Topic {
     var id: UInt8
     var isCompacted = false

@@ -124,8 +124,8 @@ struct ConsumerTests {
       async let seen = self.values(client.consume(from: .latest, follow: true, limit: 1))
       try await log.until { $0.calls["ConsumeStream"] == 1 }
       _ = log.append("c".utf8)
-      let news = try await seen
-      #expect(news == ["c"])
+      let received = try await seen
+      #expect(received == ["c"])
     }
   }
 
@@ -272,7 +272,7 @@ struct ConsumerTests {
     }
   }
 
-  @Test("several senders share a channel's room, and one that is cancelled does not take it")
+  @Test("several senders share a channel's capacity, and one that is cancelled does not take it")
   func manySenders() async throws {
     let channel = BoundedChannel<Int>(limit: 10)
     try await channel.send(0, bytes: 10)

@@ -46,7 +46,7 @@ struct ProducerQueueTests {
     completions.map { completion in
       switch completion.result {
       case .success(let offset): "\(completion.batch):\(offset)"
-      case .failure(.outcomeUnknown(let records, _)): "\(completion.batch):doubt of \(records)"
+      case .failure(.outcomeUnknown(let records, _)): "\(completion.batch):ambiguous for \(records)"
       case .failure(.producerFailed(let failure)):
         "\(completion.batch):\(failure.reason) \(failure.recordsInDoubt)+\(failure.recordsNotSent)"
       case .failure(.server): "\(completion.batch):refused"
@@ -175,7 +175,7 @@ struct ProducerQueueTests {
   }
 
   @Test(
-    "when the numbering is lost the producer ends, and tells what is in doubt from what was not sent",
+    "when the numbering is lost the producer ends, and tells what is uncertain from what was not sent",
     arguments: [
       (CallFailure.Kind.sequenceGap, nil, "sequenceLost"), (.final, .producerFenced, "fenced"),
       (.final, .sequenceTooOld, "sequenceLost"), (.final, nil, "sequenceLost"),
@@ -191,7 +191,7 @@ struct ProducerQueueTests {
     #expect(after == .failed)
     #expect(
       self.results(completions)
-        == ["0:doubt of 4", "1:doubt of 4", "2:\(what) 4+3", "3:\(what) 4+3"])
+        == ["0:ambiguous for 4", "1:ambiguous for 4", "2:\(what) 4+3", "3:\(what) 4+3"])
     #expect(queue.failure != nil && queue.bufferedBytes == 0)
     #expect(queue.next(at: self.now) == .end)
   }
@@ -206,15 +206,15 @@ struct ProducerQueueTests {
     #expect(self.sent(&queue, at: self.now + .seconds(5)) == ["0/0:8"])
     _ = queue.streamEnded(self.failure(.away, uncertainty: true))
     _ = queue.add([9], at: self.now + .seconds(20))
-    #expect(self.results(queue.expire(at: self.now + .seconds(15))) == ["1:doubt of 1", "2:timedOut 1+1"])
+    #expect(self.results(queue.expire(at: self.now + .seconds(15))) == ["1:ambiguous for 1", "2:timedOut 1+1"])
   }
 
-  @Test("a stream that the server ends in good order leaves what it has not answered in doubt")
+  @Test("a stream that the server ends in good order leaves what it has not answered uncertain")
   func endedEarly() {
     var queue = self.queue(records: 2)
     _ = self.sent(&queue)
     #expect(queue.streamEnded(nil).0 == .goOn(afterPause: true))
-    #expect(self.results(queue.abort()) == ["0:doubt of 2"])
+    #expect(self.results(queue.abort()) == ["0:ambiguous for 2"])
     var idle = self.queue()
     #expect(idle.streamEnded(nil).0 == .goOn(afterPause: false))
   }

@@ -158,7 +158,7 @@ struct ProducerTests {
     }
   }
 
-  @Test("a producer that is fenced ends, with what is in doubt and what was not sent")
+  @Test("a producer that is fenced ends, with what is uncertain and what was not sent")
   func fenced() async throws {
     let log = FakeLog()
     let fenced = RPCStatus(.failedPrecondition, "another one", reason: "PRODUCER_FENCED", [:])
@@ -198,7 +198,7 @@ struct ProducerTests {
     #expect(log.state.values.isEmpty)
   }
 
-  @Test("a client that is closed tells its producers' callers that records are in doubt")
+  @Test("a client that is closed tells its producers' callers that records are uncertain")
   func clientCloses() async throws {
     let log = FakeLog()
     log.update { $0.holdsAnswers = true }

@@ -65,7 +65,7 @@ struct ProgLogClientTests {
     #expect(log.state.duplicates == count)
   }
 
-  @Test("records that nobody answers for are in doubt when the time is over")
+  @Test("records that nobody answers for are uncertain when the time is over")
   func uncertainRecords() async throws {
     var log: FakeLog
     repeat {
@@ -74,7 +74,7 @@ struct ProgLogClientTests {
       log.update { $0.lostAnswers = .max }
       try await log.serve(timeout: .seconds(2)) { [log] client in
         let error = await #expect(throws: ProgLogError.self) { try await client.produce(records: [[1], [2], [3]]) }
-        // On a machine so busy that the time was over before the call was sent, it was in no doubt.
+        // On a machine so busy that the time was over before the call was sent, its outcome was known.
         guard log.calls("Produce") > 0 else { return }
         guard case .outcomeUnknown(records: 3, _) = error else {
           Issue.record("\(String(describing: error))")
@@ -175,7 +175,7 @@ struct ProgLogClientTests {
     #expect(log.calls("Produce") == 1)
   }
 
-  @Test("a produce that the server refuses is not in doubt, and the server's details arrive")
+  @Test("a produce that the server refuses is not uncertain, and the server's details arrive")
   func refusals() async throws {
     let log = FakeLog()
     log.update { $0.failures["Produce"] = [RPCStatus(.permissionDenied, "nobody not permitted")] }
@@ -185,7 +185,7 @@ struct ProgLogClientTests {
     }
   }
 
-  @Test("a server that does not answer is given up after the timeout; a produce is in doubt then")
+  @Test("a server that does not answer is given up after the timeout; a produce is uncertain then")
   func deadlines() async throws {
     let log = FakeLog(["a"])
     try await log.serve(timeout: .milliseconds(500), attemptTimeout: .milliseconds(500)) { client in
@@ -200,7 +200,7 @@ struct ProgLogClientTests {
       var write: ProgLogError?
       repeat {
         write = await #expect(throws: ProgLogError.self) { try await client.produce([1]) }
-        // On a machine so busy that the time was over before the call was sent, it was in no doubt.
+        // On a machine so busy that the time was over before the call was sent, its outcome was known.
         guard case .deadlineExceeded = write else { break }
       } while log.calls("Produce") == 0
       guard case .outcomeUnknown(records: 1, let cause) = write else {
@@ -211,7 +211,7 @@ struct ProgLogClientTests {
     }
   }
 
-  @Test("nobody listening is said so, and nothing is in doubt")
+  @Test("nobody listening is said so, and nothing is uncertain")
   func unreachable() async throws {
     var configuration = ClientConfiguration(seeds: [try NodeAddress(parsing: "127.0.0.1:1")])
     configuration.discoveryTimeout = .zero

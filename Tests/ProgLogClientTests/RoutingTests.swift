@@ -50,7 +50,7 @@ struct ServerDirectoryTests {
       // Who hears no leader does not know better.
       Case(told: ["a* b", "a b"], leader: "a a a a", reader: "b b b b"),
       Case(told: ["a* b", "c d"], leader: "- - - -", reader: "c d c d"),
-      // Nobody is no news.
+      // An empty list changes nothing.
       Case(told: ["a* b", ""], leader: "a a a a", reader: "b b b b"),
       Case(told: ["a* b c"], failed: ["b"], leader: "a a a a", reader: "c c c c"),
       Case(told: ["a* b c"], failed: ["b", "c"], leader: "a a a a", reader: "a a a a"),
@@ -205,7 +205,7 @@ struct ScheduleTests {
     #expect(attempts.pause(after: failure, canGoOn: true, at: self.now, random: 0) == .milliseconds(100))
   }
 
-  @Test("the search for a first server ends early only if no one may be merely slow, and grows more patient")
+  @Test("the search for a first server ends early only if no one may be merely slow, and its timeout grows")
   func discovery() {
     var configuration = ClientConfiguration(seeds: [])
     configuration.discoveryTimeout = .seconds(1)
@@ -227,8 +227,8 @@ struct ScheduleTests {
     #expect(discovery.reasonToGiveUp(after: .seconds(5)) == nil && discovery.answerTimeout == .seconds(3))
   }
 
-  @Test("a doubt stays; a stream that got on has all of its time again")
-  func doubtAndProgress() {
+  @Test("an unknown outcome stays; a stream that got on has all of its time again")
+  func unknownOutcomeAndProgress() {
     var attempts = self.attempts()
     _ = attempts.pause(after: self.failure(.away), canGoOn: false, at: self.now)
     #expect(!attempts.isUncertain)

@@ -53,7 +53,7 @@ struct TopicQueueTests {
     completions.map { completion in
       switch completion.result {
       case .success(let offset): "\(offset)"
-      case .failure(.outcomeUnknown(let records, _)): "doubt of \(records)"
+      case .failure(.outcomeUnknown(let records, _)): "ambiguous for \(records)"
       case .failure(.producerFailed(let failure)):
         "\(failure.reason) \(failure.recordsInDoubt)+\(failure.recordsNotSent)"
       case .failure(.server): "refused"
@@ -130,7 +130,7 @@ struct TopicQueueTests {
     #expect(self.sent(&queue).sorted() == ["a/0 0/0:3,4", "a/1 0/0:5,6"])
   }
 
-  @Test("two refusals one after the other are two refusals, and nothing is in doubt")
+  @Test("two refusals one after the other are two refusals, and nothing is uncertain")
   func twoRefusals() {
     var queue = self.queue()
     self.add("a/0:1", "a/1:2", to: &queue)
@@ -155,7 +155,7 @@ struct TopicQueueTests {
     #expect(self.sent(&queue) == ["b/0 0/0:2"])
   }
 
-  @Test("when the numbering of one partition is lost the producer ends, with what is in doubt of all partitions")
+  @Test("when the numbering of one partition is lost the producer ends, with what is in ambiguous for all partitions")
   func lostNumbering() {
     var queue = self.queue()
     self.add("a/0:1,2", "a/1:3", to: &queue)
@@ -166,7 +166,9 @@ struct TopicQueueTests {
     let (after, completions) = queue.streamEnded(self.failure(.final))
     #expect(after == .failed)
     #expect(
-      self.results(completions).sorted() == ["doubt of 3", "doubt of 3", "sequenceLost 3+3", "sequenceLost 3+3"])
+      self.results(completions).sorted() == [
+        "ambiguous for 3", "ambiguous for 3", "sequenceLost 3+3", "sequenceLost 3+3",
+      ])
     #expect(queue.failure != nil && queue.bufferedBytes == 0)
     guard case .end = queue.nextToSend(at: self.now) else {
       Issue.record("it goes on")
@@ -213,11 +215,11 @@ struct TopicQueueTests {
     #expect(queue.isDone)
   }
 
-  @Test("a client that ends leaves in doubt what was sent")
+  @Test("a client that ends reports an unknown outcome for what was sent")
   func abort() {
     var queue = self.queue()
     self.add("a/0:1", "a/1:2", to: &queue)
     _ = queue.nextToSend(at: self.now)
-    #expect(self.results(queue.abort()).sorted() == ["doubt of 1", "\(ProgLogError.closed)"])
+    #expect(self.results(queue.abort()).sorted() == ["ambiguous for 1", "\(ProgLogError.closed)"])
   }
 }

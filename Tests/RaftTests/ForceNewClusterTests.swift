@@ -83,7 +83,7 @@ struct ForceNewClusterTests {
     #expect(cluster["b"].status.configuration?.configuration.voters == [TestCluster.peer("b")])
   }
 
-  @Test("a node that leads, hears a leader, has no cluster or no room refuses")
+  @Test("a node that leads, hears a leader, has no cluster or no space refuses")
   func refused() {
     var cluster = TestCluster(voters: ["a", "b", "c"])
     cluster.elect("a")

@@ -175,7 +175,7 @@ struct ReplicationTests {
     #expect(cluster.role(of: "a") == .leader)
   }
 
-  @Test("a full disk: a leader steps down and another leads; with room it follows; a lone voter leads again")
+  @Test("a full disk: a leader steps down and another leads; with space it follows; a lone voter leads again")
   func fullDisk() {
     var cluster = TestCluster(voters: ["a", "b", "c"])
     cluster.elect("a")

@@ -12,7 +12,7 @@ struct StorageTests {
     return cluster
   }
 
-  @Test("a truncation that a full disk refused is done once there is room, before anything is appended")
+  @Test("a truncation that a full disk refused is done once there is space, before anything is appended")
   func refusedTruncation() {
     var cluster = TestCluster(voters: ["a", "b", "c"])
     let old: [RecordBatch] = [.entry(2, term: 2), .entry(3, term: 2)]
@@ -50,7 +50,7 @@ struct StorageTests {
     #expect(cluster.transcript.last == "b: →a accepted term 2 matched 2 flushed 2")
   }
 
-  @Test("a reset that a full disk refused with all else is done at once, for it makes room")
+  @Test("a reset that a full disk refused with all else is done at once, for it makes space")
   func refusedReset() {
     var cluster = cluster(fullAt: "b")
     cluster.say(.append(term: 2, after: .at(1, 1), [.entry(2, term: 2)]), from: "a", to: "b")
@@ -84,7 +84,7 @@ struct StorageTests {
     #expect(cluster["b"].status.configuration?.configuration.description == "a b c")
   }
 
-  @Test("a lone voter without room for records leads, is read to the end, refuses records and commits retention")
+  @Test("a lone voter without space for records leads, is read to the end, refuses records and commits retention")
   func loneVoterWithoutSpace() {
     var cluster = TestCluster(voters: ["a"])
     cluster.elect("a")
@@ -107,7 +107,7 @@ struct StorageTests {
   }
 
   @Test(
-    "of three full disks, one leads whose log a quorum can follow; with room, a follower takes over and takes records")
+    "of three full disks, one leads whose log a quorum can follow; with space, a follower takes over and takes records")
   func threeWithoutSpace() {
     var cluster = TestCluster(voters: ["a", "b", "c"])
     cluster.elect("c")
@@ -178,7 +178,7 @@ struct StorageTests {
     #expect(cluster.commit(of: "a") == 2)
   }
 
-  @Test("a leader that cannot commit for want of room elsewhere takes records in its first term alone")
+  @Test("a leader that cannot commit for want of space elsewhere takes records in its first term alone")
   func uncommittedTail() {
     var cluster = TestCluster(voters: ["a", "b"])
     cluster.elect("a")

@@ -20,7 +20,7 @@ struct CatchUpValueTests {
     #expect(stalled(5, 101) == nil && stalled(5, 114) == nil && stalled(6, 114) == nil)
     #expect(stalled(6, 128) == nil)
     #expect(stalled(6, 129) == 3)
-    // A late answer is no news.
+    // A late answer changes nothing.
     catchUp.leaderHad(LogIndex(7))
     #expect(stalled(6, 130) == 3)
     #expect(stalled(7, 131) == nil)

@@ -14,7 +14,7 @@ extension Schema {
   func write(_ json: String) throws -> [UInt8] { try PayloadEncoder(schema: self).encode(text: Array(json.utf8)) }
 }
 
-extension Decoding {
+extension DecodeResult {
   var shown: String {
     switch self {
     case .plain: "plain"

@@ -233,7 +233,7 @@ struct FailingDiskTests {
   }
 
   @Test(
-    "a full disk refuses appends as a whole, is read on, also after a restart, and takes appends when there is room")
+    "a full disk refuses appends as a whole, is read on, also after a restart, and takes appends when there is space")
   func fullDisk() throws {
     let disk = SimulatedDisk(seed: 1)
     var log = try log(on: disk)

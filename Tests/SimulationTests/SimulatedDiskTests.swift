@@ -105,7 +105,7 @@ struct SimulatedDiskTests {
     #expect(lost > 5 && lost < 50)
   }
 
-  @Test("a full disk takes what there is room for, and more when something is removed")
+  @Test("a full disk takes what there is space for, and more when something is removed")
   func capacity() throws {
     let disk = try disk()
     disk.capacityBytes = 8192

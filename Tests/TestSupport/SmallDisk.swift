@@ -36,7 +36,7 @@ package final class SmallDisk: Sendable {
         throw NeverHappened(description: "\(free) bytes of a small disk: \(String(cString: strerror(result)))")
       }
     }
-    throw NeverHappened(description: "a small disk had less room than it said, \(Self.maximumAttempts) times")
+    throw NeverHappened(description: "a small disk had less space than it said, \(Self.maximumAttempts) times")
   }
 
   /// Gives back what ``fill(leaving:)`` took.

@@ -71,7 +71,7 @@ struct FrameAssemblerTests {
     #expect(throws: FrameAssembler.LengthError.self) { try frames(&slow, ByteBuffer(integer: UInt8(0xFF))) }
   }
 
-  @Test("room is made for what is there and a little more, not for what is said to come")
+  @Test("space is made for what is there and a little more, not for what is said to come")
   func reserve() throws {
     var assembler = FrameAssembler(maximumFrameBytes: 1 << 30)
     #expect(try frames(&assembler, ByteBuffer(integer: UInt32(1 << 30), endianness: .little)) == [])

@@ -29,7 +29,7 @@ final class GroupCoordinator {
     case loading
   }
 
-  private enum Waiting {
+  private enum PendingAnswer {
     case join((JoinGroupRequest.Response) -> Void)
     case sync((SyncGroupRequest.Response) -> Void)
 
@@ -57,7 +57,7 @@ final class GroupCoordinator {
   let assigned: AssignedGroups
   let patterns: TopicPatterns
   private var timers = GroupTimers()
-  private var waiting: [ConsumerGroup.Call: (group: String, answer: Waiting)] = [:]
+  private var waiting: [ConsumerGroup.Call: (group: String, answer: PendingAnswer)] = [:]
   /// The number of each group's submitted changes that are not answered. Those of this turn are in no table yet.
   private var changesInFlight: [String: Int] = [:]
   private var spellingThrottle = LogThrottle()
@@ -205,12 +205,12 @@ final class GroupCoordinator {
       try quota.admit(request, as: id, to: groups[name] ?? ConsumerGroup(), by: client)
     } catch {
       // Memory is freed as members leave, so the client tries again by itself.
-      if case .share(.memory, _, _) = error { return Waiting.join(answer).refuse(.coordinatorNotAvailable) }
+      if case .share(.memory, _, _) = error { return PendingAnswer.join(answer).refuse(.coordinatorNotAvailable) }
       // The others are not to wait for it.
       if !request.member.isEmpty, groups[name] != nil {
         use(name) { $0.leave(request.member, instance: request.instance, now: self.now).1 }
       }
-      return Waiting.join(answer).refuse(.groupMaxSizeReached)
+      return PendingAnswer.join(answer).refuse(.groupMaxSizeReached)
     }
     noteOwner(client, of: name, isFirstMember: groups[name]?.members.isEmpty ?? true)
     let call = wait(for: name, .join(answer))
@@ -336,7 +336,7 @@ final class GroupCoordinator {
 
   // MARK: Carrying out
 
-  private func wait(for group: String, _ answer: Waiting) -> ConsumerGroup.Call {
+  private func wait(for group: String, _ answer: PendingAnswer) -> ConsumerGroup.Call {
     lastCall += 1
     waiting[lastCall] = (group, answer)
     return lastCall

@@ -32,7 +32,7 @@ package enum JoinPlan: Equatable {
   case refused(JoinRefusal)
 
   package static func next(_ request: JoinRequest, status: NodeStatus) -> JoinPlan {
-    // Whatever this node knows of the cluster is old news to the leader.
+    // The leader already knows whatever this node knows of the cluster.
     guard status.raft.role.role == .leader, let configuration = status.configuration else {
       return .refused(.change(.notLeader(hint: status.raft.role.leader)))
     }

@@ -6,7 +6,7 @@ import ReplicaInterface
 /// The batches that were read for a consumer of `log.v1`, and its position in them.
 ///
 /// A value type without I/O: `prepare` says what it lacks for the next answer.
-struct ConsumeBuffer: ConsumeBuffering {
+struct ConsumeBuffer: ConsumeBufferProtocol {
   /// Bytes read at a time for a stream of single records: enough for the disk to run, little enough for many consumers.
   private static let streamReadBytes = 256 << 10
 

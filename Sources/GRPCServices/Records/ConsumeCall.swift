@@ -18,7 +18,7 @@ enum ConsumeCallKind {
 /// stays. It reads only while its client keeps up.
 ///
 /// Records that the log has in memory are sent in the same turn of the event loop.
-final class ConsumeCall<Buffer: ConsumeBuffering> {
+final class ConsumeCall<Buffer: ConsumeBufferProtocol> {
   /// A tenth of what is left before the deadline, but not more than this, is kept for the answer's way back.
   private static var answerTime: TimeAmount { .milliseconds(100) }
   /// After an answer of more bytes than this, it is worth a turn of the event loop to count memory exactly.

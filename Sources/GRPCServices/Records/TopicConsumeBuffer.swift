@@ -5,7 +5,7 @@ import ReplicaInterface
 
 /// Where a consumer of a partition stands in what was read for it, and what makes its answers of that. As ``ConsumeBuffer``, for records
 /// with keys and headers.
-struct TopicConsumeBuffer: ConsumeBuffering {
+struct TopicConsumeBuffer: ConsumeBufferProtocol {
   let limits: ConsumeLimits
   /// The offset of the next record to be sent.
   private(set) var next: Offset

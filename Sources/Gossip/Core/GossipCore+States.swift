@@ -3,7 +3,7 @@
 /// and dead wins.
 extension GossipCore {
   mutating func receive(_ alive: Alive) {
-    // News from before a leave must not bring this node back.
+    // A message from before a leave must not bring this node back.
     if alive.member == name && departure.hasLeft { return }
     guard isAcceptable(alive) else { return }
     guard let known = members.record(of: alive.member) else { return meet(alive) }

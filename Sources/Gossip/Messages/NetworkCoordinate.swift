@@ -6,7 +6,7 @@ import Glibc
 package struct NetworkCoordinate: Hashable, Sendable {
   /// Seconds.
   package var position: SIMD8<Double> = .zero
-  /// How much the node doubts it, from 0 to 1.5. No unit.
+  /// The node's estimate of the error, from 0 to 1.5. No unit.
   package var error = maximumError
   /// The round-trip time between the node and the network's core, in seconds. It applies in every direction.
   package var height = minimumHeight

@@ -106,7 +106,7 @@ package struct Lifeguard: OptionSet, Hashable, Sendable {
 
   package init(rawValue: UInt8) { self.rawValue = rawValue }
 
-  /// §IV-A: a node that has reason to doubt itself probes more slowly.
+  /// §IV-A: a node that may itself be slow probes less often.
   package static let probe = Self(rawValue: 1)
   /// §IV-B: a suspicion lasts long, and is shortened by each member that has it too.
   package static let suspicion = Self(rawValue: 2)

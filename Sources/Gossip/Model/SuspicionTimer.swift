@@ -22,7 +22,7 @@ struct SuspicionTimer: Hashable, Sendable {
     start = now
   }
 
-  /// Whether that is news: from another member, and still wanted.
+  /// Whether the confirmation counts: from another member, and still wanted.
   mutating func confirm(by accuser: MemberName) -> Bool {
     guard confirmations < wanted, accusers.insert(accuser).inserted else { return false }
     confirmations += 1
@@ -47,7 +47,7 @@ struct SuspicionTimer: Hashable, Sendable {
   }
 }
 
-/// How much a node doubts itself (Lifeguard §IV-A, the local health multiplier). 0 is well.
+/// A node's estimate of its own slowness (Lifeguard §IV-A, the local health multiplier). 0 is well.
 ///
 /// Raised by what can be its own fault: a probe that fails, nacks that do not come, an accusation to refute. Lowered
 /// by each probe that succeeds.
@@ -64,6 +64,6 @@ struct LocalHealth: Hashable, Sendable {
     score = min(max(score + delta, 0), bound - 1)
   }
 
-  /// A node that doubts itself waits longer before it accuses another.
+  /// A node that may itself be slow waits longer before it accuses another.
   func scaled(_ duration: Duration) -> Duration { duration * (score + 1) }
 }

@@ -88,7 +88,7 @@ struct RecentIntents: Sendable {
 
   subscript(name: MemberName) -> Intent? { intents[name] }
 
-  /// Whether that is news, and to be passed on; nil when there is no space for it.
+  /// Whether the message is new, and to be passed on; nil when there is no space for it.
   mutating func hear(_ kind: Kind, of name: MemberName, time: LamportTime, at now: GossipInstant) -> Bool? {
     if let known = intents[name] {
       guard time > known.time else { return false }

@@ -32,7 +32,7 @@ extension SerfLayer {
     return intentQueue.add(message, bytes: MessageBytes.count(of: message))
   }
 
-  /// Whether it is news.
+  /// Whether the intent is new.
   mutating func hear(_ join: JoinIntent) -> Bool {
     guard isAcceptable(join.member, join.time) else { return false }
     clock.witness(join.time)

@@ -73,7 +73,7 @@ struct SerfMember: Hashable, Sendable {
   }
 
   /// A state exchange cannot say "leaving": the receiver takes the time for that of a join. Given the time of the leave itself, it
-  /// would ignore the leave as old news, and an agent of Serf would then list the member as failed.
+  /// would ignore the leave as stale, and an agent of Serf would then list the member as failed.
   var exchangedStatusTime: LamportTime { status == .leaving ? statusTime.preceding : statusTime }
 
   mutating func beginLeaving(at now: GossipInstant) {

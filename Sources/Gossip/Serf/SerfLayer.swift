@@ -166,15 +166,15 @@ struct SerfLayer: Sendable {
     return GossipDestination(address: member.address, name: member.name)
   }
 
-  // MARK: News
+  // MARK: Broadcasts
 
-  var hasNews: Bool { !(intentQueue.isEmpty && queryQueue.isEmpty && eventQueue.isEmpty) }
+  var hasBroadcasts: Bool { !(intentQueue.isEmpty && queryQueue.isEmpty && eventQueue.isEmpty) }
   var queuedBytes: Int { intentQueue.bytes + queryQueue.bytes + eventQueue.bytes }
   var queuedMessages: Int { intentQueue.count + queryQueue.count + eventQueue.count }
   var droppedBroadcasts: Int { intentQueue.dropped + queryQueue.dropped + eventQueue.dropped }
 
   /// Intents first, then queries, whose asker waits, then events.
-  mutating func addNews(to packet: inout Packet, limit: Int) {
+  mutating func addBroadcasts(to packet: inout Packet, limit: Int) {
     intentQueue.take(into: &packet, limit: limit)
     queryQueue.take(into: &packet, limit: limit)
     eventQueue.take(into: &packet, limit: limit)

@@ -5,7 +5,7 @@ import NIOPosix
 import Synchronization
 
 /// Reads from a Kafka cluster. It connects when a call needs it, and again after a failure. A cancelled call throws `CancellationError`.
-package final class KafkaSource: KafkaReading {
+package final class KafkaSource: KafkaReader {
   /// The brokers and partition leaders from the latest metadata.
   struct Routes {
     var brokers: [Int32: BrokerAddress] = [:]

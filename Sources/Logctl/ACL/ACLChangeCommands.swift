@@ -60,7 +60,7 @@ struct ACLAddCommand: AsyncParsableCommand {
         return acl
       }
       try await leader { try await $0.createACLs(acls, at: $1) }
-      try Console.say(ACLView.table(acls.map(ACLView.init)) + "\(count(acls)) in force")
+      try Terminal.say(ACLView.table(acls.map(ACLView.init)) + "\(count(acls)) in force")
     }
   }
 }
@@ -113,7 +113,7 @@ struct ACLRemoveCommand: AsyncParsableCommand {
       }
       let removed = try await leader { try await $0.deleteACLs(filters, at: $1) }
       guard !removed.isEmpty else { throw NoMatch() }
-      try Console.say(ACLView.table(removed.map(ACLView.init)) + "\(count(removed)) removed")
+      try Terminal.say(ACLView.table(removed.map(ACLView.init)) + "\(count(removed)) removed")
     }
   }
 }

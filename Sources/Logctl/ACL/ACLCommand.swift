@@ -59,15 +59,15 @@ struct ACLCheckCommand: ParsableCommand {
   func run() throws {
     let files: AccessPolicy
     do { files = try PolicyFiles(modelPath: model, policyPath: policy).load() } catch {
-      Console.complain("\(error)")
+      Terminal.complain("\(error)")
       throw ExitCode(ACLCheckCode.unusable.rawValue)
     }
-    for warning in files.warnings { Console.complain("warning: \(warning)") }
+    for warning in files.warnings { Terminal.complain("warning: \(warning)") }
     let check = ACLCheck(subject: Subject(subject), object: Object(object), action: Action(action), policy: files)
-    do { try Console.write(Array(check.text.utf8), to: 1) } catch is OutputClosed {
+    do { try Terminal.write(Array(check.text.utf8), to: 1) } catch is OutputClosed {
       // Whoever read the output has enough.
     } catch let error as SystemError {
-      Console.complain("\(error)")
+      Terminal.complain("\(error)")
       throw ExitCode(ACLCheckCode.unusable.rawValue)
     }
     if !check.explanation.decision.isAllowed { throw ExitCode(ACLCheckCode.denied.rawValue) }

@@ -11,7 +11,7 @@ enum PasswordInput {
 
   /// - Parameter path: nil: standard input, where a person is asked twice.
   static func read(from path: String?) async throws -> [UInt8] {
-    guard path == nil, Console.isTerminal(STDIN_FILENO) else {
+    guard path == nil, Terminal.isTerminal(STDIN_FILENO) else {
       let input = try InputFile(path: path)
       var bytes: [UInt8] = []
       while bytes.count <= self.maximumBytes + 2, let chunk = try await input.read() { bytes += chunk }

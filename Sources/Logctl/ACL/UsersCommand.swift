@@ -95,10 +95,10 @@ struct UsersSetCommand: AsyncParsableCommand {
       }
       if self.disconnect {
         try await leader { try await $0.deleteUser(self.name, at: $1) }
-        try Console.say("user \(self.name) is deleted, and its connections are being closed")
+        try Terminal.say("user \(self.name) is deleted, and its connections are being closed")
       }
       try await leader { try await $0.setUser(self.name, credentials: credentials, at: $1) }
-      try Console.say("the password of user \(self.name) is set")
+      try Terminal.say("the password of user \(self.name) is set")
     }
   }
 }
@@ -126,7 +126,7 @@ struct UsersDeleteCommand: AsyncParsableCommand {
     try await self.connection.withLeader { leader in
       if !self.yes { try await Confirmation().ask(before: "delete user \(self.name)", word: self.name) }
       try await leader { try await $0.deleteUser(self.name, at: $1) }
-      try Console.say("user \(self.name) is deleted")
+      try Terminal.say("user \(self.name) is deleted")
     }
   }
 }

@@ -97,17 +97,17 @@ struct BackupVerifyCommand: AsyncParsableCommand {
         throw ArchiveError("interrupted: the backup was not verified")
       }
       guard outcome.faults.isEmpty else {
-        for range in outcome.missing { try Console.say("missing: \(range)") }
+        for range in outcome.missing { try Terminal.say("missing: \(range)") }
         throw ArchiveError(
           "the backup restores \(contents)\(outcome.missing.isEmpty ? "" : " only with --skip-missing"), but "
             + outcome.faults.joined(separator: "; "))
       }
       if outcome.unchained > 0 {
-        Console.complain(
+        Terminal.complain(
           "\(outcome.unchained) of the pieces are not chained to the one before, as when an older version wrote them: "
             + "only their offsets and terms were checked")
       }
-      try Console.say("the backup is sound: \(contents)")
+      try Terminal.say("the backup is sound: \(contents)")
     }
   }
 }
@@ -168,9 +168,9 @@ struct BackupOptions: ParsableArguments {
       let time = self.to.map { Timestamp(microseconds: Int64($0.date.timeIntervalSince1970 * 1e6)) }
       let index = try ArchiveIndex.choose(from: clusters, at: time)
       if clusters.count > 1 {
-        Console.complain("the cluster has \(clusters.count) histories; reading \(index.folder.label)")
+        Terminal.complain("the cluster has \(clusters.count) histories; reading \(index.folder.label)")
       }
-      try await body(Restore(index, in: store, at: self.archive.url, to: time, note: { Console.complain($0) }))
+      try await body(Restore(index, in: store, at: self.archive.url, to: time, note: { Terminal.complain($0) }))
     }
   }
 
@@ -191,7 +191,7 @@ extension Restore {
     return { done, all in
       guard .now - shown > Self.progressInterval else { return }
       shown = .now
-      Console.complain(
+      Terminal.complain(
         "\(verb) \(ProduceProgress.size(Int(clamping: done))) of \(ProduceProgress.size(Int(clamping: all)))")
     }
   }

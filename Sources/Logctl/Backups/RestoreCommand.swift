@@ -93,7 +93,7 @@ struct RestoreCommand: AsyncParsableCommand {
     let names = ((try? SmallFile.names(in: dataDir)) ?? []).filter { $0 != "lost+found" }
     let isTaken = !names.isEmpty && !names.contains(Restore.markerName)
     if let onlyOn, isTaken || onlyOn != Environment.process.value("LOGD_NODE_NAME") {
-      return try Console.say("nothing to restore here")
+      return try Terminal.say("nothing to restore here")
     }
     guard !isTaken else { throw ValidationError("--data-dir: \(dataDir) is not empty, and was left unchanged") }
     try await self.backup.withRestore { borrowing in
@@ -120,10 +120,10 @@ struct RestoreCommand: AsyncParsableCommand {
       try log.close()
       try SmallFile.replace("\(dataDir)/\(RetentionNote.fileName)", with: RetentionNote.restored.encoded)
       try SmallFile.remove(marker)
-      for range in outcome.missing { try Console.say("missing: \(range)") }
-      try Console.say("restored \(contents); 'logd --data-dir \(dataDir)' starts cluster \(id)")
+      for range in outcome.missing { try Terminal.say("missing: \(range)") }
+      try Terminal.say("restored \(contents); 'logd --data-dir \(dataDir)' starts cluster \(id)")
       guard borrowed > 0 else { return }
-      try Console.say(
+      try Terminal.say(
         "\(ProduceProgress.size(Int(clamping: borrowed))) stay in the old cluster's folder: start logd with --archive-url, "
           + "and keep that folder until 'logctl log status' shows nothing borrowed")
     }

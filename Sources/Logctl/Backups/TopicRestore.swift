@@ -62,7 +62,7 @@ struct TopicRestore {
       throw ArchiveError("in the backup of \(time), \(error)")
     }
     let missing = outcome.missing.filter { found.partitions.contains($0.partition) }
-    for range in missing { try Console.say("missing: \(range)") }
+    for range in missing { try Terminal.say("missing: \(range)") }
     guard missing.isEmpty || self.skipsMissing else {
       throw ArchiveError(
         "\(outcome.faults.joined(separator: "; ")). Put the objects back from the bucket's versions, or restore the topic's "
@@ -71,12 +71,12 @@ struct TopicRestore {
     var options = MirrorOptions(name: Self.mirror, address: self.backup.archive.url, topics: .names([self.newName]))
     options.provesRights = false
     options.copiesDeletedTopics = true
-    options.note = { Console.complain($0) }
+    options.note = { Terminal.complain($0) }
     let source = StoredTopic(found, in: log, as: self.newName, clusterID: "backup of \(time)") { chunks in
       try await restore.remoteFiles.load(chunks, into: log.merged)
     }
     _ = try await Copier(MirrorLink(source: source, target: target, options: options)).promote(
       quiet: .zero, timeout: nil)
-    try Console.say("restored \(self.topic) as of \(time) into topic \(self.newName), which has no retention")
+    try Terminal.say("restored \(self.topic) as of \(time) into topic \(self.newName), which has no retention")
   }
 }

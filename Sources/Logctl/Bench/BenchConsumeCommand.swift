@@ -37,7 +37,7 @@ struct BenchConsumeCommand: AsyncParsableCommand {
 
   func run() async throws {
     try await self.connection.withClient { client in
-      let progress = ProduceProgress(isShown: Console.isTerminal(STDERR_FILENO))
+      let progress = ProduceProgress(isShown: Terminal.isTerminal(STDERR_FILENO))
       defer { progress.finish() }
       let start = ContinuousClock.now
       var result = BenchResult()

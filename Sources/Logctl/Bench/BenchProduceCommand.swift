@@ -59,7 +59,7 @@ struct BenchProduceCommand: AsyncParsableCommand {
   func run() async throws {
     try await self.connection.withClient { client in
       _ = try await client.servers()
-      let progress = ProduceProgress(isShown: Console.isTerminal(STDERR_FILENO))
+      let progress = ProduceProgress(isShown: Terminal.isTerminal(STDERR_FILENO))
       defer { progress.finish() }
       let start = ContinuousClock.now
       var result = BenchResult(latencies: LatencyHistogram())

@@ -59,7 +59,7 @@ func withCertificateErrors(_ body: () async throws -> Void) async throws {
     throw code
   } catch {
     // All of them say what is wrong, where, and what to do.
-    Console.complain("\(error)")
+    Terminal.complain("\(error)")
     throw ExitCode(FailureCode.other.rawValue)
   }
 }
@@ -98,8 +98,8 @@ struct CertsInitCommand: AsyncParsableCommand {
       let made = try authority.directory.create(
         name: name, lifetime: lifetime.lifetime ?? Lifetime.authority, now: Date(), overwrites: force)
       let summary = CertificateSummary(made.certificate)
-      try Console.say("\(authority.directory.bundlePath): \(summary.line)")
-      try Console.say("\(authority.directory.keyPath): its key; keep it off the nodes")
+      try Terminal.say("\(authority.directory.bundlePath): \(summary.line)")
+      try Terminal.say("\(authority.directory.keyPath): its key; keep it off the nodes")
     }
   }
 }

@@ -66,8 +66,8 @@ struct CertsIssueCommand: AsyncParsableCommand {
     try await withCertificateErrors {
       let issued = try authority.directory.issue(
         request(), to: out.map { KeyPairFiles(certificate: $0) }, now: Date(), overwrites: force)
-      try Console.say("\(issued.files.certificate): \(CertificateSummary(issued.certificate).line)")
-      try Console.say("\(issued.files.key): its key")
+      try Terminal.say("\(issued.files.certificate): \(CertificateSummary(issued.certificate).line)")
+      try Terminal.say("\(issued.files.key): its key")
     }
   }
 }
@@ -114,7 +114,7 @@ struct CertsRenewCommand: AsyncParsableCommand {
       for file in files.isEmpty ? try authority.directory.leaves() : files {
         do { try renew(file) } catch let error as AuthorityError {
           // The others are worth a try.
-          Console.complain("\(error)")
+          Terminal.complain("\(error)")
           isGood = false
         }
       }
@@ -125,10 +125,10 @@ struct CertsRenewCommand: AsyncParsableCommand {
   private func renew(_ file: String) throws {
     let pair = key.map { KeyPairFiles(certificate: file, key: $0) } ?? KeyPairFiles(certificate: file)
     if let new = try authority.directory.renew(pair, lifetime: lifetime.lifetime, now: Date(), isForced: force) {
-      try Console.say("\(file): \(CertificateSummary(new).line)")
+      try Terminal.say("\(file): \(CertificateSummary(new).line)")
     } else {
       let old = try CertificateSummary(AuthorityDirectory.leaf(file))
-      try Console.say("\(file): not due, it is good until \(DateText.text(old.notAfter)); --force makes it anew")
+      try Terminal.say("\(file): not due, it is good until \(DateText.text(old.notAfter)); --force makes it anew")
     }
   }
 }

@@ -47,8 +47,8 @@ struct CertsRollCommand: ParsableCommand {
       try await withCertificateErrors {
         let new = try authority.directory.startRoll(
           name: name, lifetime: lifetime.lifetime ?? Lifetime.authority, now: Date())
-        try Console.say("\(authority.directory.bundlePath): now also \(CertificateSummary(new.certificate).line)")
-        try Console.say("Next: bring it to all nodes and clients, then 'logctl certs roll switch'.")
+        try Terminal.say("\(authority.directory.bundlePath): now also \(CertificateSummary(new.certificate).line)")
+        try Terminal.say("Next: bring it to all nodes and clients, then 'logctl certs roll switch'.")
       }
     }
   }
@@ -68,8 +68,8 @@ struct CertsRollCommand: ParsableCommand {
     func run() async throws {
       try await withCertificateErrors {
         let new = try authority.directory.switchRoll()
-        try Console.say("From now on signs \(CertificateSummary(new.certificate).line).")
-        try Console.say(
+        try Terminal.say("From now on signs \(CertificateSummary(new.certificate).line).")
+        try Terminal.say(
           """
           Next: make all certificates anew with 'logctl certs renew', bring them to where they are used, then \
           'logctl certs roll finish'.
@@ -97,8 +97,8 @@ struct CertsRollCommand: ParsableCommand {
     func run() async throws {
       try await withCertificateErrors {
         let new = try authority.directory.finishRoll(isForced: force)
-        try Console.say("\(authority.directory.bundlePath): now only \(CertificateSummary(new.certificate).line)")
-        try Console.say("Next: bring it to all nodes and clients.")
+        try Terminal.say("\(authority.directory.bundlePath): now only \(CertificateSummary(new.certificate).line)")
+        try Terminal.say("Next: bring it to all nodes and clients.")
       }
     }
   }
@@ -117,7 +117,7 @@ struct CertsRollCommand: ParsableCommand {
     func run() async throws {
       try await withCertificateErrors {
         try authority.directory.abortRoll()
-        try Console.say("\(authority.directory.bundlePath): now only the old authority again")
+        try Terminal.say("\(authority.directory.bundlePath): now only the old authority again")
       }
     }
   }
@@ -154,14 +154,14 @@ struct CertsRollCommand: ParsableCommand {
         let trusted = try directory.trust().authorities.map { (signs: $0 == signing, summary: CertificateSummary($0)) }
         switch format {
         case .text:
-          try Console.say("\(stage): \(stage.next)")
-          for (signs, summary) in trusted { try Console.say("\(signs ? "signs" : "is trusted"): \(summary.line)") }
+          try Terminal.say("\(stage): \(stage.next)")
+          for (signs, summary) in trusted { try Terminal.say("\(signs ? "signs" : "is trusted"): \(summary.line)") }
         case .json:
           let authorities = trusted.map {
             JSON.Authority(signs: $0, certificate: CertificateView($1, file: directory.bundlePath, now: Date()).json)
           }
           let line = try JSONText.line(JSON(stage: stage.rawValue, authorities: authorities))
-          try Console.write(line, to: STDOUT_FILENO)
+          try Terminal.write(line, to: STDOUT_FILENO)
         }
       }
     }

@@ -52,9 +52,9 @@ struct CertsVerifyCommand: AsyncParsableCommand {
         let verified = try await CertificateVerifier(trust: trust).verify(
           chain, for: requirement(CertificateSummary(chain[0])), now: at?.date ?? Date())
         if let key { try CertificateVerifier.check(CertificateFiles.privateKey(key), belongsTo: chain[0]) }
-        try Console.say("\(file): good: \(CertificateSummary(verified.certificates[0]).line)")
+        try Terminal.say("\(file): good: \(CertificateSummary(verified.certificates[0]).line)")
       } catch let error as VerificationError {
-        Console.complain("\(file): \(error)")
+        Terminal.complain("\(file): \(error)")
         throw ExitCode(FailureCode.other.rawValue)
       }
     }

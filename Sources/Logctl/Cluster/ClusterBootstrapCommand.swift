@@ -25,7 +25,7 @@ struct ClusterBootstrapCommand: AsyncParsableCommand {
       let id = try await Self.bootstrap(
         seeds: servers.seeds, clusterID: self.clusterID, timeout: .seconds(self.connection.timeout),
         security: servers.security)
-      try Console.say("cluster \(id) has begun")
+      try Terminal.say("cluster \(id) has begun")
     }
   }
 

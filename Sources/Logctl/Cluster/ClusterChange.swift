@@ -134,7 +134,7 @@ extension ConnectionOptions {
         ClusterChange(
           seeds: servers.seeds, timeout: .seconds(self.timeout), security: servers.security, progress: progress))
       progress.finish()
-      try Console.say(outcome)
+      try Terminal.say(outcome)
     }
   }
 }
@@ -173,10 +173,10 @@ final class WaitProgress: Sendable {
 
   /// - Parameter write: where to, standard error by default.
   init(
-    isTerminal: Bool = Console.isTerminal(STDERR_FILENO),
+    isTerminal: Bool = Terminal.isTerminal(STDERR_FILENO),
     write: @escaping @Sendable (String) -> Void = {
       // A terminal that has gone must not stop the work.
-      try? Console.write(Array($0.utf8), to: STDERR_FILENO)
+      try? Terminal.write(Array($0.utf8), to: STDERR_FILENO)
     }
   ) {
     self.isTerminal = isTerminal

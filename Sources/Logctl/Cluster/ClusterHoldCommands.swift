@@ -35,9 +35,9 @@ struct ClusterHoldCommand: AsyncParsableCommand {
     try await self.connection.withLeader { leader in
       let (retention, uninformed) = try await leader { try await $0.setHold(seconds: UInt32(self.seconds), at: $1) }
       for name in uninformed {
-        Console.complain("\(name) has not stored the hold: it is down, or its release ignores holds when it leads")
+        Terminal.complain("\(name) has not stored the hold: it is down, or its release ignores holds when it leads")
       }
-      try Console.say(retention.holdInForce?.sentence ?? "the hold is over already")
+      try Terminal.say(retention.holdInForce?.sentence ?? "the hold is over already")
     }
   }
 }
@@ -59,7 +59,7 @@ struct ClusterResumeCommand: AsyncParsableCommand {
   func run() async throws {
     try await self.connection.withLeader { leader in
       _ = try await leader { try await $0.endHold(at: $1) }
-      try Console.say("retention and merges go on")
+      try Terminal.say("retention and merges go on")
     }
   }
 }

@@ -44,7 +44,7 @@ struct ClusterAddCommand: AsyncParsableCommand {
       let (name, outcome) = try await change.add(self.node)
       guard self.voter else { return outcome }
       // True whatever becomes of the rest.
-      try Console.say(outcome)
+      try Terminal.say(outcome)
       return try await change.promote(name, wait: .seconds(self.waiting.wait ?? WaitOptions.defaultSeconds))
     }
   }

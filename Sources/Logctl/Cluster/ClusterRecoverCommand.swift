@@ -37,7 +37,7 @@ struct ClusterRecoverCommand: AsyncParsableCommand {
       let lines = try await Self.recover(
         seeds: servers.seeds, clusterID: self.clusterID, newClusterID: self.newClusterID,
         timeout: .seconds(self.connection.timeout), security: servers.security)
-      for line in lines { try Console.say(line) }
+      for line in lines { try Terminal.say(line) }
     }
   }
 

@@ -28,17 +28,17 @@ struct ClusterUpgradeCommand: AsyncParsableCommand {
   func run() async throws {
     try await self.connection.withLeader { leader in
       let upgrade = ClusterUpgrade(try await leader { try await $0.versions(at: $1) })
-      try Console.write(Array(upgrade.table.utf8), to: STDOUT_FILENO)
+      try Terminal.write(Array(upgrade.table.utf8), to: STDOUT_FILENO)
       guard let version = try upgrade.target else {
-        return try Console.say(
+        return try Terminal.say(
           "the cluster has version \(upgrade.versions.present), the newest that its members support")
       }
       if !self.yes {
-        try Console.say("There is no way back: nodes of older releases can then no longer be part of the cluster.")
+        try Terminal.say("There is no way back: nodes of older releases can then no longer be part of the cluster.")
         try await Confirmation().ask(before: "raise the cluster to version \(version)", word: "yes")
       }
       let raised = try await leader { try await $0.raiseVersion(to: version, at: $1) }
-      try Console.say("the cluster has version \(raised)")
+      try Terminal.say("the cluster has version \(raised)")
     }
   }
 }

@@ -84,7 +84,7 @@ struct ContextUseCommand: AsyncParsableCommand {
     try await Failure.ending {
       let file = try ContextFile(environment: .process)
       try file.use(self.name)
-      try Console.say("the current context is \(self.name)")
+      try Terminal.say("the current context is \(self.name)")
     }
   }
 }

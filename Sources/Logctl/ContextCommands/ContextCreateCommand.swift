@@ -59,7 +59,7 @@ struct ContextCreateCommand: AsyncParsableCommand {
       try file.add(context)
       let isCurrent = self.use || file.contexts.isEmpty
       if isCurrent { try ContextFile(environment: .process).use(self.name) }
-      try Console.say("context \(self.name) is added\(isCurrent ? ", and is the current one" : "")")
+      try Terminal.say("context \(self.name) is added\(isCurrent ? ", and is the current one" : "")")
     }
   }
 }

@@ -32,19 +32,19 @@ struct ImportCommand: AsyncParsableCommand {
       let source = try ProglogDirectory(path: self.directory)
       var found = ImportSummary()
       for remainder in try await source.read({ for record in $0 { found.add(record) } }) {
-        Console.complain("\(remainder)")
+        Terminal.complain("\(remainder)")
       }
       if found.missing > 0 {
-        Console.complain("\(found.missing) offsets have no record: proglog was killed before it wrote them")
+        Terminal.complain("\(found.missing) offsets have no record: proglog was killed before it wrote them")
       }
       guard !self.dryRun, found.records > 0 else {
-        return try Console.say("\(self.directory): \(found.description)")
+        return try Terminal.say("\(self.directory): \(found.description)")
       }
       let summary = found
       try await self.connection.withClient { client in
         let producer = ResumableProducer(client: client, id: summary.producer)
         var run = ImportRun(producer: producer, total: summary.records)
-        try Console.say(try await run.append(source, largest: summary.largest))
+        try Terminal.say(try await run.append(source, largest: summary.largest))
       }
     }
   }

@@ -18,7 +18,7 @@ struct ImportRun {
 
   private let producer: ResumableProducer
   private let total: UInt64
-  private let progress = ProduceProgress(isShown: Console.isTerminal(STDERR_FILENO))
+  private let progress = ProduceProgress(isShown: Terminal.isTerminal(STDERR_FILENO))
   /// The size limit for a batch's values: a quarter of the servers' default limit, or less if a server accepts less.
   private var batchBytes = 256 << 10
   /// Records that are in the log.

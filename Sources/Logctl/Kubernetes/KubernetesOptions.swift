@@ -128,5 +128,5 @@ private struct Warnings: LogHandler {
     set { self.metadata[key] = newValue }
   }
 
-  func log(event: LogEvent) { Console.complain("\(event.message)") }
+  func log(event: LogEvent) { Terminal.complain("\(event.message)") }
 }

@@ -71,11 +71,11 @@ struct ClusterFiles {
       let names = try await self.client.files(at: address, withNames: true).names
       let (objects, files) = (names.filter(Self.isObject), names.filter { !Self.isObject($0) })
       if !objects.isEmpty { stored = (objects, address) }
-      try Console.say("\(name): reading \(files.count) merged files")
+      try Terminal.say("\(name): reading \(files.count) merged files")
       for file in files {
         guard let damage = try await reader.verifyFile(file, at: address) else { continue }
         isSound = false
-        try Console.say("  DAMAGE: \(file): \(damage); the member fetches it again")
+        try Terminal.say("  DAMAGE: \(file): \(damage); the member fetches it again")
       }
     }
     if readsObjects, let stored, try await !self.verify(stored.objects, at: stored.leader, reader) { isSound = false }
@@ -85,36 +85,36 @@ struct ClusterFiles {
       hasUnreadObjects = !readsObjects || stored == nil
       guard let problem = remote.problem else { continue }
       isSound = false
-      try Console.say("\(name): \(problem)")
+      try Terminal.say("\(name): \(problem)")
     }
     if hasUnreadObjects {
-      try Console.say("the files in object storage were not read; 'logctl backup verify' reads them")
+      try Terminal.say("the files in object storage were not read; 'logctl backup verify' reads them")
     }
     guard try await self.compareEntries(reader), isSound else { throw ExitCode(FailureCode.other.rawValue) }
-    try Console.say("all \(self.members.count) members have the same files and entries")
+    try Terminal.say("all \(self.members.count) members have the same files and entries")
   }
 
   private static func isObject(_ name: String) -> Bool { name.hasSuffix(MergedFile.objectSuffix) }
 
   /// - Returns: whether all are sound.
   private func verify(_ objects: [String], at leader: NodeAddress, _ reader: AdminClient) async throws -> Bool {
-    try Console.say("reading \(objects.count) files in object storage")
+    try Terminal.say("reading \(objects.count) files in object storage")
     var (isSound, shown) = (true, ContinuousClock.now)
     for (count, object) in objects.enumerated() {
       if .now - shown > Self.progressInterval {
-        Console.complain("read \(count) of \(objects.count)")
+        Terminal.complain("read \(count) of \(objects.count)")
         shown = .now
       }
       guard let damage = try await reader.verifyFile(object, at: leader) else { continue }
       isSound = false
-      try Console.say("  DAMAGE: \(damage); the leader tries to repair it")
+      try Terminal.say("  DAMAGE: \(damage); the leader tries to repair it")
     }
     return isSound
   }
 
   private func compareEntries(_ reader: AdminClient) async throws -> Bool {
     var rest = try await self.commonEntries(within: 0..<UInt64.max)
-    try Console.say("comparing \(rest.count) entries")
+    try Terminal.say("comparing \(rest.count) entries")
     while !rest.isEmpty {
       var answers: [Proglog_Admin_V1_VerifyEntriesResponse?: [String]] = [:]
       for (name, address) in self.members {
@@ -130,7 +130,7 @@ struct ClusterFiles {
       } else {
         let groups = answers.values.map { $0.joined(separator: ", ") }.sorted().joined(
           separator: " differ from those of ")
-        try Console.say("  DAMAGE: from entry \(rest.lowerBound) on, the entries of \(groups)")
+        try Terminal.say("  DAMAGE: from entry \(rest.lowerBound) on, the entries of \(groups)")
         return false
       }
     }

@@ -25,12 +25,12 @@ struct LogCommand: ParsableCommand {
 /// Ends the process with one line and exit code 1 when `body` fails.
 func withLogErrors(_ body: () throws -> Void) throws {
   do { try body() } catch let error as LogError {
-    Console.complain("\(error)")
+    Terminal.complain("\(error)")
     throw ExitCode(FailureCode.other.rawValue)
   } catch is OutputClosed {
     // Whoever read the output has enough.
   } catch let error as SystemError {
-    Console.complain("\(error)")
+    Terminal.complain("\(error)")
     throw ExitCode(FailureCode.other.rawValue)
   }
 }

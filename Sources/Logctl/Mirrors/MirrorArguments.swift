@@ -91,7 +91,7 @@ struct MirrorArguments: ParsableArguments {
       guard self.topics != nil || !renames.isEmpty || !known.isEmpty else { throw self.lackOfTopics(answer) }
       let settings = try self.settings(remembering: (known.first { !$0.isPromoted } ?? known.first)?.source.address)
       if !settings.ignoredKeys.isEmpty, tellsIgnoredKeys {
-        Console.complain("these properties have no effect here: \(settings.ignoredKeys.joined(separator: ", "))")
+        Terminal.complain("these properties have no effect here: \(settings.ignoredKeys.joined(separator: ", "))")
       }
       var options = self.options(address: settings.address, known, answer.lastReport?.report.scope)
       options.topics = options.topics.adding(renames.values)
@@ -120,7 +120,7 @@ struct MirrorArguments: ParsableArguments {
     options.isSelectionKnown = self.topics != nil || scope?.topics != nil
     options.groups = self.groups ?? scope?.groups.map(NameSelection.pattern) ?? .all
     options.copiesACLs = scope?.copiesACLs ?? false
-    options.note = { Console.complain($0) }
+    options.note = { Terminal.complain($0) }
     return options
   }
 

@@ -49,8 +49,8 @@ struct MirrorCheckCommand: AsyncParsableCommand {
       let free = try await leader { try await $0.files(at: $1).freeBytes }
       let problems = check.problems(withFreeBytes: free)
       try self.format.print(rows, Self.text(check, freeBytes: free))
-      if self.format != .table { for note in check.groupNotes { Console.complain(note) } }
-      for problem in problems { Console.complain(problem) }
+      if self.format != .table { for note in check.groupNotes { Terminal.complain(note) } }
+      for problem in problems { Terminal.complain(problem) }
       guard problems.isEmpty else { throw ExitCode(FailureCode.other.rawValue) }
     }
   }

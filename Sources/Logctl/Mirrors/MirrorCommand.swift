@@ -65,9 +65,9 @@ struct MirrorRunCommand: AsyncParsableCommand {
         let last = Mutex("")
         try await copier.run { progress in
           let line = Self.line(progress)
-          if last.withLock({ exchange(&$0, with: line) }) != line { try? Console.say(line) }
+          if last.withLock({ exchange(&$0, with: line) }) != line { try? Terminal.say(line) }
         } say: {
-          try? Console.say($0)
+          try? Terminal.say($0)
         }
       }
     }

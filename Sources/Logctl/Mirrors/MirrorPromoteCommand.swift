@@ -49,16 +49,16 @@ struct MirrorPromoteCommand: AsyncParsableCommand {
     try await self.mirror.withLink(adjust: adjust) { link, target, _ in
       _ = try self.selected(in: try await target.view(withOffsets: false))
       let (count, groups) = try await Copier(link).promote(
-        quiet: .seconds(self.quietPeriod), timeout: .seconds(self.wait), show: { $0.forEach(Console.complain) })
-      try Console.say(
+        quiet: .seconds(self.quietPeriod), timeout: .seconds(self.wait), show: { $0.forEach(Terminal.complain) })
+      try Terminal.say(
         count == 0
           ? "the topics are promoted already" : "promoted \(count.counting("topic")): start their producers here")
       for group in groups where group.hasMembersAtSource && !group.hasMoved {
-        Console.complain(
+        Terminal.complain(
           "group \(group.name) still has members at the source: see that they have stopped before you start it here")
       }
       let late = try await link.status().problems
-      for problem in late { Console.complain(problem) }
+      for problem in late { Terminal.complain(problem) }
       guard late.isEmpty else { throw ExitCode(FailureCode.other.rawValue) }
     }
   }
@@ -75,14 +75,14 @@ struct MirrorPromoteCommand: AsyncParsableCommand {
   private func force(_ target: MirrorConnection) async throws {
     let closed = try self.selected(in: try await target.view(withOffsets: false)).filter { !$0.isPromoted }
     let count = closed.count
-    guard count > 0 else { return try Console.say("the topics are promoted already") }
+    guard count > 0 else { return try Terminal.say("the topics are promoted already") }
     let answer = try await target.describe()
-    Console.complain(answer.lastKnownLag)
-    if !answer.report.problem.isEmpty { Console.complain("the copier says: \(answer.report.problem)") }
+    Terminal.complain(answer.lastKnownLag)
+    if !answer.report.problem.isEmpty { Terminal.complain("the copier says: \(answer.report.problem)") }
     for topic in closed {
-      Console.complain("topic \(topic.name) ends at \(topic.partitions.map { "\($0.end)" }.abridged) here")
+      Terminal.complain("topic \(topic.name) ends at \(topic.partitions.map { "\($0.end)" }.abridged) here")
     }
-    Console.complain(
+    Terminal.complain(
       "nothing is proved: records, topics, offsets and rights that the source got since then stay behind")
     if !self.yes {
       try await Confirmation().ask(before: "promote \(count.counting("topic")) without the rest", word: "yes")
@@ -93,6 +93,6 @@ struct MirrorPromoteCommand: AsyncParsableCommand {
     } catch MirrorRefusal.outdated {
       throw MirrorError("nothing was promoted: records are still arriving, so stop the copier or leave out --force")
     }
-    try Console.say("promoted \(count.counting("topic")): start their producers here")
+    try Terminal.say("promoted \(count.counting("topic")): start their producers here")
   }
 }

@@ -91,15 +91,15 @@ struct MirrorStatusCommand: AsyncParsableCommand {
     }
     let table = topics.map { [$0.name, "\($0.partitions.count)", state($0, $0.partitions), "?"] }
     try self.format.print(rows, TextTable.text([["TOPIC", "PARTITIONS", "STATE", "LAG"]] + table))
-    Console.complain(answer.lastKnownLag)
+    Terminal.complain(answer.lastKnownLag)
     if problems.isEmpty {
-      Console.complain("for the lag of each topic and group, give --from with an address of the source")
+      Terminal.complain("for the lag of each topic and group, give --from with an address of the source")
     }
     try Self.finish(problems)
   }
 
   private static func finish(_ problems: [String]) throws {
-    for problem in problems { Console.complain(problem) }
+    for problem in problems { Terminal.complain(problem) }
     guard problems.isEmpty else { throw ExitCode(FailureCode.other.rawValue) }
   }
 

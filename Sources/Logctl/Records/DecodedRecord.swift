@@ -16,7 +16,7 @@ struct DecodedRecord {
     static let names = Set(RecordPart.allCases.flatMap { part in Self.allCases.map { $0.name(part) } })
   }
 
-  var parts: [RecordPart: Decoding] = [:]
+  var parts: [RecordPart: DecodeResult] = [:]
 
   /// nil: the part is not decoded.
   func text(of part: RecordPart) -> [UInt8]? {

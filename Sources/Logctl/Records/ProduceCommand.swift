@@ -118,7 +118,7 @@ struct ProduceCommand: AsyncParsableCommand {
       _ = try await client.servers()
       await self.warnIfValueNamesTopic(client)
       let progress = ProduceProgress(
-        isShown: Console.isTerminal(STDERR_FILENO) && (self.quiet || !Console.isTerminal(STDOUT_FILENO)))
+        isShown: Terminal.isTerminal(STDERR_FILENO) && (self.quiet || !Terminal.isTerminal(STDOUT_FILENO)))
       defer { progress.finish() }
       let sent = BoundedChannel<SentRecord>(limit: Self.unprintedBytes)
       // Unstructured: a read that waits for a person's typing cannot be cancelled, and must not hold a failure up.
@@ -133,7 +133,7 @@ struct ProduceCommand: AsyncParsableCommand {
     guard self.topic.topic == nil, !self.readsInput, let first = self.values.first, first != logTopic,
       first.wholeMatch(of: /[A-Za-z0-9._-]{1,249}/) != nil, (try? await client.topics([first]))?.isEmpty == false
     else { return }
-    Console.complain(
+    Terminal.complain(
       "warning: '\(first)' is the name of a topic, but here it is a value that goes to the topic '\(logTopic)'; to write to "
         + "'\(first)', use --topic \(first)")
   }
@@ -204,7 +204,7 @@ struct ProduceCommand: AsyncParsableCommand {
         defer { lines = "" }
         guard hasReader, !lines.isEmpty else { return }
         do {
-          try Console.write(Array(lines.utf8), to: STDOUT_FILENO)
+          try Terminal.write(Array(lines.utf8), to: STDOUT_FILENO)
         } catch is OutputClosed {
           // The records matter more than who reads their offsets.
           hasReader = false

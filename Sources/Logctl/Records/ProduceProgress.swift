@@ -71,6 +71,6 @@ final class ProduceProgress: Sendable {
 
   private func show(_ text: String) {
     // A terminal that has gone must not stop the work.
-    try? Console.write(Array(text.utf8), to: STDERR_FILENO)
+    try? Terminal.write(Array(text.utf8), to: STDERR_FILENO)
   }
 }

@@ -19,7 +19,7 @@ struct RecordDecoder: Sendable {
       if let decoder = try self.decoder(of: part, options, connection) { self.decoders.append((part, decoder)) }
     }
     guard self.decoders.isEmpty else { return }
-    guard options[.value].encoding == nil, Console.isTerminal(STDOUT_FILENO) else { return nil }
+    guard options[.value].encoding == nil, Terminal.isTerminal(STDOUT_FILENO) else { return nil }
     self.suggestsRegistry = true
   }
 
@@ -33,7 +33,7 @@ struct RecordDecoder: Sendable {
     case .int64: return .int64
     case .registry, nil:
       if self.registry == nil, let settings = try options.registry.settings(for: connection) {
-        self.registry = try SchemaRegistry(settings) { Console.complain("records are printed as bytes: \($0)") }
+        self.registry = try SchemaRegistry(settings) { Terminal.complain("records are printed as bytes: \($0)") }
       }
       if self.registry == nil, options[part].encoding != nil { throw SchemaOptions.missingRegistry }
       return self.registry.map { .registry($0) }
@@ -43,7 +43,7 @@ struct RecordDecoder: Sendable {
   mutating func decode(_ record: ConsumedRecord) async throws -> DecodedRecord {
     if self.suggestsRegistry, let id = record.value.flatMap(PayloadDecoder.schemaID) {
       self.suggestsRegistry = false
-      Console.complain("this value seems to have schema \(id) of a registry: give --registry to decode it")
+      Terminal.complain("this value seems to have schema \(id) of a registry: give --registry to decode it")
     }
     var decoded = DecodedRecord()
     for (part, decoder) in self.decoders {
@@ -64,9 +64,9 @@ struct RecordDecoder: Sendable {
   private mutating func complain(_ message: @autoclosure () -> String) {
     self.complaints += 1
     if self.complaints <= Self.maximumComplaints {
-      Console.complain(message())
+      Terminal.complain(message())
     } else if self.complaints == Self.maximumComplaints + 1 {
-      Console.complain("more records cannot be decoded; --format json has each reason, in key_error or value_error")
+      Terminal.complain("more records cannot be decoded; --format json has each reason, in key_error or value_error")
     }
   }
 }

@@ -113,7 +113,7 @@ struct RecordEncoder: Sendable {
       guard object[name] != nil else { return bytes }
       guard bytes != nil else { throw CommandFailure("\(name) needs --\(part)-as or --\(part)-schema") }
       if self.schemas[part].encoding == nil, self.mentioned.insert(part).inserted {
-        Console.complain(
+        Terminal.complain(
           "the \(part)s' bytes are copied; to encode an edited \(name), give --\(part)-as or --\(part)-schema")
       }
       return bytes

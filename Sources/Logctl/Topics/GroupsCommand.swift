@@ -202,7 +202,7 @@ struct GroupsDeleteCommand: AsyncParsableCommand {
         try await Confirmation().ask(before: "delete group \(self.name) with its offsets", word: self.name)
       }
       try await client.deleteGroup(self.name)
-      try Console.say("group \(self.name) is deleted")
+      try Terminal.say("group \(self.name) is deleted")
     }
   }
 }

@@ -99,7 +99,7 @@ struct SettingOptions: ParsableArguments {
     try await leader { try await $0.setConfig(values, ofTopic: topic.name, at: $1) }
     let settings = try? await leader { try await $0.settings(ofTopic: topic.name, at: $1) }
     for setting in settings ?? [] where values[setting.name] != nil {
-      if let note = setting.note { Console.complain("\(setting.name): \(note)") }
+      if let note = setting.note { Terminal.complain("\(setting.name): \(note)") }
     }
   }
 }

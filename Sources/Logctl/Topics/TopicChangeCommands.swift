@@ -49,12 +49,12 @@ struct TopicsCreateCommand: AsyncParsableCommand {
           self.name, partitions: Int(self.partitions), retention: retention, cleanup: cleanup, at: seed)
       }
       do { try await self.settings.applyKept(to: topic, by: leader) } catch {
-        Console.complain(
+        Terminal.complain(
           "topic \(topic.name) is created, but lacks settings: add them with 'logctl topics alter --config'")
         throw error
       }
-      try Console.say(topic.sentence)
-      SettingsChange.unusedSettings(of: topic).forEach(Console.complain)
+      try Terminal.say(topic.sentence)
+      SettingsChange.unusedSettings(of: topic).forEach(Terminal.complain)
     }
   }
 }
@@ -118,9 +118,9 @@ struct TopicsAlterCommand: AsyncParsableCommand {
           retention: wanted?.retention,
           cleanup: wanted?.cleanup, from: present, at: seed)
       }
-      try Console.say(topic.sentence)
-      SettingsChange.unusedSettings(of: topic).forEach(Console.complain)
-      if let owner = topic.owner { Console.complain("\(owner) manages this topic and may undo the change") }
+      try Terminal.say(topic.sentence)
+      SettingsChange.unusedSettings(of: topic).forEach(Terminal.complain)
+      if let owner = topic.owner { Terminal.complain("\(owner) manages this topic and may undo the change") }
     }
   }
 
@@ -128,7 +128,7 @@ struct TopicsAlterCommand: AsyncParsableCommand {
   ///
   /// - Parameter confirmation: nil: it does not ask.
   static func confirm(_ losses: [String], of name: String, by confirmation: Confirmation?) async throws {
-    losses.forEach(Console.complain)
+    losses.forEach(Terminal.complain)
     guard !losses.isEmpty, let confirmation, confirmation.isTerminal else { return }
     try await confirmation.ask(before: "change topic \(name)", word: name)
   }
@@ -192,9 +192,9 @@ struct TopicsDeleteCommand: AsyncParsableCommand {
       }
       // Not one that was created under this name in the meantime.
       let window = try await leader { try await $0.deleteTopic(topic.name, id: topic.id, at: $1) }
-      try Console.say("topic \(topic.name) is deleted")
+      try Terminal.say("topic \(topic.name) is deleted")
       guard window > .zero else { return }
-      Console.complain("'logctl topics undelete \(topic.name)' restores it for up to \(DurationText.roughly(window))")
+      Terminal.complain("'logctl topics undelete \(topic.name)' restores it for up to \(DurationText.roughly(window))")
     }
   }
 
@@ -211,7 +211,7 @@ struct TopicsDeleteCommand: AsyncParsableCommand {
     }
     if !self.yes { try await Confirmation().ask(before: "purge \(topic.loss)", word: self.name) }
     try await leader { try await $0.purgeTopic(self.name, id: topic.id, at: $1) }
-    try Console.say("topic \(self.name) is purged")
+    try Terminal.say("topic \(self.name) is purged")
   }
 
   /// A description of the data that deleting the topic would lose.

@@ -67,13 +67,13 @@ struct TopicsListCommand: AsyncParsableCommand {
         try self.format.print(topics.map(DeletedTopicView.init), DeletedTopicView.table(topics))
       }
     }
-    let showsAll = self.showsAll(onTerminal: Console.isTerminal(STDOUT_FILENO))
+    let showsAll = self.showsAll(onTerminal: Terminal.isTerminal(STDOUT_FILENO))
     try await self.connection.withServers { servers in
       let topics = try await ProgLogClient.withClient(self.connection.configuration(servers)) { client in
         try await showsAll ? client.topicsWithUsage() : client.topics()
       }
       var cluster: [TopicSetting]?
-      if self.format == .table, Console.isTerminal(STDOUT_FILENO),
+      if self.format == .table, Terminal.isTerminal(STDOUT_FILENO),
         let plain = topics.first(where: { $0.retention == TopicRetention() && $0.cleanup.policy == .delete })
       {
         cluster = try? await self.connection.settings(of: plain.name, among: servers)
@@ -142,10 +142,10 @@ struct TopicsDescribeCommand: AsyncParsableCommand {
 
   /// Seeing the settings is a right of its own, so only --all insists on them.
   private func settings(_ servers: ServerAccess) async throws -> [TopicSetting]? {
-    let isTerminal = Console.isTerminal(STDOUT_FILENO)
+    let isTerminal = Terminal.isTerminal(STDOUT_FILENO)
     guard self.all || self.format == .json || isTerminal else { return nil }
     do { return try await self.connection.settings(of: self.name, among: servers) } catch  where !self.all {
-      if isTerminal { Console.complain("the settings are left out: \(Failure.text(error))") }
+      if isTerminal { Terminal.complain("the settings are left out: \(Failure.text(error))") }
       return nil
     }
   }

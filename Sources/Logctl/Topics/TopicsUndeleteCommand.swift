@@ -40,9 +40,9 @@ struct TopicsUndeleteCommand: AsyncParsableCommand {
       let topic = try await leader {
         try await $0.undeleteTopic(self.name, id: self.id ?? id ?? "", as: self.newName, at: $1)
       }
-      try Console.say("restored \(TopicsDeleteCommand.loss(of: topic))")
+      try Terminal.say("restored \(TopicsDeleteCommand.loss(of: topic))")
       if self.id == nil, ids.count > 1 {
-        Console.complain(
+        Terminal.complain(
           "that is the one that was deleted last; --id restores an earlier one: \(ids.dropFirst().joined(separator: ", "))"
         )
       }

@@ -22,7 +22,7 @@ struct SettingsComparison {
   /// - Returns: what is new.
   mutating func newDifferences(in seen: [[String: String]], _ status: NodeStatus) -> [Difference] {
     guard let configuration = status.configuration else { return [] }
-    var news: [Difference] = []
+    var unreported: [Difference] = []
     for tags in seen {
       guard let digest = tags[Self.key], let request = MemberTags(tags)?.request, request.peer != status.peer,
         configuration[request.peer] != nil
@@ -31,8 +31,8 @@ struct SettingsComparison {
       let differences = status.settings.differences(from: digest)
       guard differences != told[member] ?? [] else { continue }
       told[member] = differences
-      if !differences.isEmpty { news.append(Difference(member: member, settings: differences)) }
+      if !differences.isEmpty { unreported.append(Difference(member: member, settings: differences)) }
     }
-    return news
+    return unreported
   }
 }

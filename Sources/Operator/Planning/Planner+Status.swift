@@ -59,7 +59,7 @@ extension Planner {
     return status
   }
 
-  /// Whether a status says anything that the one before did not: what changes with every record is no news.
+  /// Whether a status says anything that the one before did not: what changes with every record does not count.
   static func isChanged(_ status: JSONValue, after previous: JSONValue) -> Bool {
     withoutVolatile(status) != withoutVolatile(previous)
   }

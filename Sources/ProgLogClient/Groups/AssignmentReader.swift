@@ -4,7 +4,7 @@ import ProgLogAPI
 /// Reads the partitions of one assignment, each over a stream of its own, from the group's offsets on.
 struct AssignmentReader: Sendable {
   let calls: GroupCalls
-  let reading: GroupMembership.Reading
+  let reading: GroupMembership.ReadPlan
   /// Where a partition starts if the group has no offset in it.
   let position: ConsumePosition
   let follow: Bool

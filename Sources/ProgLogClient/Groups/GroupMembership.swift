@@ -48,7 +48,7 @@ struct GroupMembership: Sendable {
   }
 
   /// The assignment that the readers have to read.
-  struct Reading: Sendable, Hashable {
+  struct ReadPlan: Sendable, Hashable {
     /// Counts the assignments. Generations cannot: a member may join one twice.
     let turn: Int
     let assignment: GroupAssignment
@@ -114,9 +114,9 @@ struct GroupMembership: Sendable {
   }
 
   /// nil: nothing is to be read.
-  var reading: Reading? {
+  var reading: ReadPlan? {
     guard self.failure == nil, case .reading(let assignment) = self.phase else { return nil }
-    return Reading(turn: self.turn, assignment: assignment, originalCounts: self.originalCounts)
+    return ReadPlan(turn: self.turn, assignment: assignment, originalCounts: self.originalCounts)
   }
 
   /// The offsets that are processed and may still be committed.

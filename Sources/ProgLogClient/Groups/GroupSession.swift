@@ -10,7 +10,7 @@ final class GroupSession: Sendable {
   }
 
   private struct Readers: Sendable {
-    let reading: GroupMembership.Reading
+    let reading: GroupMembership.ReadPlan
     let runs: BoundedChannel<RecordRun>
     let stop = ChangeSignal()
   }

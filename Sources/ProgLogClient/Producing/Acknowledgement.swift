@@ -26,7 +26,7 @@ final class BatchOutcome: Sendable {
   }
 
   private let state = Mutex(State())
-  private let news = ChangeSignal()
+  private let changes = ChangeSignal()
 
   /// Takes in what has become of a part of it.
   ///
@@ -38,27 +38,27 @@ final class BatchOutcome: Sendable {
       state.parts.append((records, result))
       state.isWhole = isLast
     }
-    self.news.bump()
+    self.changes.bump()
   }
 
   /// The offset of a record, by its place in the batch.
   func offset(at index: Int) async throws -> UInt64 {
     while true {
-      let seen = self.news.count
+      let seen = self.changes.count
       if let part = self.state.withLock({ $0.parts.first { $0.records.contains(index) } }) {
         return try part.result.get() + UInt64(index - part.records.lowerBound)
       }
       try Task.checkCancellation()
-      await self.news.wait(past: seen)
+      await self.changes.wait(past: seen)
     }
   }
 
   /// Waits until all of it is known, or the task is cancelled.
   func wait() async {
     while !Task.isCancelled {
-      let seen = self.news.count
+      let seen = self.changes.count
       if self.state.withLock({ $0.isWhole }) { return }
-      await self.news.wait(past: seen)
+      await self.changes.wait(past: seen)
     }
   }
 }

@@ -30,7 +30,7 @@ protocol SendingQueue: Sendable {
   typealias BatchID = UInt64
 
   /// A batch and all that belongs into its request.
-  associatedtype Sending: Sendable
+  associatedtype OutgoingBatch: Sendable
   associatedtype Request: Sendable
   associatedtype Response: Sendable
 
@@ -55,14 +55,14 @@ protocol SendingQueue: Sendable {
   mutating func abort() -> [BatchCompletion]
   /// Gives up what is too old. Between streams only.
   mutating func expire(at now: Instant) -> [BatchCompletion]
-  mutating func nextToSend(at now: Instant) -> NextSending<Sending>
+  mutating func nextToSend(at now: Instant) -> SendStep<OutgoingBatch>
   /// Takes in an answer, which is that of the oldest request.
   mutating func take(_ response: Response) throws(ProgLogError) -> BatchCompletion?
   /// Takes in that a stream has ended with `failure`, which is the oldest request's; `nil`: the server has ended it.
   mutating func streamEnded(_ failure: CallFailure?) -> (AfterStream, [BatchCompletion])
 
   /// - Parameter span: of the batch.
-  static func request(for sending: Sending, _ span: CallSpan?) -> Request
+  static func request(for sending: OutgoingBatch, _ span: CallSpan?) -> Request
   /// One call, which lasts until both closures have ended.
   static func stream(
     to node: Node, options: CallOptions, write: @escaping @Sendable (RPCWriter<Request>) async throws -> Void,
@@ -70,9 +70,9 @@ protocol SendingQueue: Sendable {
   ) async throws
 }
 
-enum NextSending<Sending> {
+enum SendStep<OutgoingBatch> {
   /// It is taken to be sent.
-  case send(Sending, batch: UInt64)
+  case send(OutgoingBatch, batch: UInt64)
   /// Nothing is to be sent, or nothing may be before an answer; at that time more may be.
   case wait(until: ContinuousClock.Instant?)
   /// Nothing will ever be sent.

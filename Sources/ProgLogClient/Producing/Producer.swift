@@ -61,7 +61,7 @@ extension ProgLogClient {
 extension ProducerQueue: SendingQueue {
   mutating func flushAll() -> [BatchID] { self.flush().map { [$0] } ?? [] }
 
-  mutating func nextToSend(at now: Instant) -> NextSending<(batch: Batch, producer: ProducerIdentity)> {
+  mutating func nextToSend(at now: Instant) -> SendStep<(batch: Batch, producer: ProducerIdentity)> {
     switch self.next(at: now) {
     case .send(let batch, let identity): .send((batch, identity), batch: batch.id)
     case .wait(let until): .wait(until: until)

@@ -21,7 +21,7 @@ final class Cluster: Sendable {
   let configuration: ClientConfiguration
   private let state: Mutex<State>
   /// Something is known that was not.
-  private let news = ChangeSignal()
+  private let changes = ChangeSignal()
   /// A question is wanted.
   private let wanted = ChangeSignal()
 
@@ -47,7 +47,7 @@ final class Cluster: Sendable {
   func node(for route: Route, since start: Instant, until end: Instant, group: Int = 0) async throws -> Node {
     while true {
       try Task.checkCancellation()
-      let seen = self.news.count
+      let seen = self.changes.count
       let now = Instant.now
       let address = self.state.withLock { state -> NodeAddress? in
         let address = state.directory.pick(route, turn: state.turn, at: now)
@@ -60,8 +60,8 @@ final class Cluster: Sendable {
       }
       try self.checkDiscovery(since: start, at: now)
       self.refresh()
-      // A server that was passed over because it failed is tried again after a while, without any news.
-      await self.news.wait(past: seen, until: min(end, now + Self.lookAgain))
+      // A server that was passed over because it failed is tried again after a while, even if nothing changes.
+      await self.changes.wait(past: seen, until: min(end, now + Self.lookAgain))
     }
   }
 
@@ -112,7 +112,7 @@ final class Cluster: Sendable {
       }
     }
     if case .silent = failure { self.pool.discard(node) }
-    self.news.bump()
+    self.changes.bump()
     self.refresh()
     return canGoOn
   }
@@ -177,7 +177,7 @@ final class Cluster: Sendable {
     let (candidates, known, answerTimeout) = self.state.withLock { state in
       state.questions += 1
       let known = Set(state.directory.servers)
-      // Once servers are known, a long question would only delay the news that they are back.
+      // Once servers are known, a long question would only delay noticing that they are back.
       let answerTimeout = known.isEmpty ? state.discovery.answerTimeout : self.configuration.attemptTimeout
       return (state.directory.candidates(turn: state.questions, at: .now), known, answerTimeout)
     }
@@ -199,7 +199,7 @@ final class Cluster: Sendable {
       return (hasChanged, Set(state.directory.servers + state.directory.seeds))
     }
     if hasChanged { self.pool.keepOnly(addresses) }
-    self.news.bump()
+    self.changes.bump()
     return answer
   }
 }

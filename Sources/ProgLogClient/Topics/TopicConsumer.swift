@@ -223,9 +223,9 @@ private struct TopicReader: Sendable {
       var count = layout.partitions
       if self.follow { group.addTask { try await self.nextLayout() } }
       while let event = try await group.next() {
-        guard case .topic(let news) = event else { continue }
-        if let news, news.id != layout.id { throw ProgLogError.ofReplacedTopic(self.topic) }
-        let present = max(count, news?.partitions ?? 0)
+        guard case .topic(let newLayout) = event else { continue }
+        if let newLayout, newLayout.id != layout.id { throw ProgLogError.ofReplacedTopic(self.topic) }
+        let present = max(count, newLayout?.partitions ?? 0)
         for partition in count..<present {
           // Everything in it is new.
           let position = self.offsets[partition].map(ConsumePosition.offset) ?? .earliest

@@ -132,7 +132,7 @@ extension TopicQueue: SendingQueue {
 
   // MARK: Sending
 
-  mutating func nextToSend(at now: Instant) -> NextSending<Sending> {
+  mutating func nextToSend(at now: Instant) -> SendStep<OutgoingBatch> {
     if self.failure != nil || self.isDone { return .end }
     var until: Instant?
     for _ in 0..<self.ready.count {
@@ -143,7 +143,7 @@ extension TopicQueue: SendingQueue {
       switch next {
       case .send(let batch, let producer):
         self.sent.append(number)
-        return .send(Sending(place: self.lanes[number].place, batch: batch, producer: producer), batch: batch.id)
+        return .send(OutgoingBatch(place: self.lanes[number].place, batch: batch, producer: producer), batch: batch.id)
       case .wait(let time?): until = min(until ?? time, time)
       case .wait(nil), .end: break
       }
@@ -235,13 +235,13 @@ extension TopicQueue: SendingQueue {
   // MARK: Messages
 
   /// A batch and where it goes.
-  struct Sending: Sendable, Hashable {
+  struct OutgoingBatch: Sendable, Hashable {
     let place: TopicPartition
     let batch: BatchQueue<TopicRecord>.Batch
     let producer: ProducerIdentity
   }
 
-  static func request(for sending: Sending, _ span: CallSpan?) -> Log_V2_ProduceRequest {
+  static func request(for sending: OutgoingBatch, _ span: CallSpan?) -> Log_V2_ProduceRequest {
     var appending = TopicAppendRequest(
       sending.batch.values, to: sending.place, by: sending.producer, sequence: sending.batch.sequence ?? 0)
     span?.tell(with: &appending.request)

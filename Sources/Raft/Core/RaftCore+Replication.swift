@@ -131,7 +131,7 @@ extension RaftCore {
       {
         leadership?.disks.flushedElsewhere(through: match, at: now.instant)
       }
-      // Before more is sent, so that it carries the news.
+      // Before more is sent, so that it carries the new commit index.
       advanceCommitIndex()
     case .rejected(let previous, let hint):
       if leadership?.followers[position].isLoss(rejecting: previous) == true, !has(.matchNeverLowered) {

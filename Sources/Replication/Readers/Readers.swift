@@ -130,10 +130,10 @@ final class Readers {
     }
   }
 
-  func topicsAdvanced(_ news: ReadableTopics.VisibleChange) {
-    if case .topics = news { waiters = waiters.filter { !$0.value.isEmpty } }
+  func topicsAdvanced(_ visibleChange: ReadableTopics.VisibleChange) {
+    if case .topics = visibleChange { waiters = waiters.filter { !$0.value.isEmpty } }
     guard waiterCount > 0 else { return }
-    switch news {
+    switch visibleChange {
     case .none: break
     case .records(let partitions): for partition in partitions { wakeWaiters(of: partition) }
     case .topics: for partition in waiters.keys.sorted() { wakeWaiters(of: partition) }

@@ -145,7 +145,7 @@ extension Replica {
     if state.proposals.hasRetriesOfEarlierTerms, state.core.hasCommittedInTerm { state.proposals.committedInTerm() }
     if let start = state.views.commit(through: index) {
       recordExtent()
-      housekeeping.startMoved(to: start, committed: index)
+      housekeeper.startMoved(to: start, committed: index)
     }
   }
 }

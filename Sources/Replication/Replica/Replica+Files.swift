@@ -104,10 +104,10 @@ extension Replica {
   }
 
   /// From any thread.
-  func removeEntries(before end: LogIndex) { housekeeping.removeEntries(before: end) }
+  func removeEntries(before end: LogIndex) { housekeeper.removeEntries(before: end) }
 
   /// From any thread.
-  func noteStart() { housekeeping.noteStart() }
+  func noteStart() { housekeeper.noteStart() }
 
   /// The error that a reader gets for a failed read: damage here is no loss of data while other members have the
   /// records.

@@ -14,7 +14,7 @@ extension Replica {
     [
       eventLoop.scheduleRepeatedTask(initialDelay: .zero, delay: .seconds(1)) { _ in self.performPeriodicTasks() },
       eventLoop.scheduleRepeatedTask(initialDelay: .zero, delay: interval) { _ in
-        self.housekeeping.checkRetention(policy, of: self)
+        self.housekeeper.checkRetention(policy, of: self)
       },
     ]
   }

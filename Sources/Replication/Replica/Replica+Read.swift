@@ -251,10 +251,10 @@ extension Replica {
     let state = state
     let (committed, flushed) = state.ask { ($0.commitIndex, $0.flushedIndex) }
     apply(state.views.advance(committed: committed, flushed: flushed))
-    let news = state.views.applyReadable()
+    let visibleChange = state.views.applyReadable()
     if !state.views.committed.changedTables.isEmpty { publishChangedTables() }
-    if case .none = news { return }
-    state.readers.topicsAdvanced(news)
+    if case .none = visibleChange { return }
+    state.readers.topicsAdvanced(visibleChange)
     state.proposals.topicsAdvanced()
   }
 

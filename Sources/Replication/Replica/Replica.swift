@@ -11,13 +11,13 @@ package import Telemetry
 /// The log of one node, as its APIs and its cluster see it: the shell around a ``RaftCore``. It admits or refuses calls; what
 /// concerns replication is decided by the core and only carried out here.
 ///
-/// It keeps the step loop. Four parts own the rest: ``Proposals``, ``Readers``, ``StateViews`` and ``Housekeeping``.
+/// It keeps the step loop. Four parts own the rest: ``Proposals``, ``Readers``, ``StateViews`` and ``Housekeeper``.
 ///
 /// All state is confined to one event loop, so that a produce call goes from its socket to the log without a hop. Writes and syncs
 /// are the storage thread's; reads from disk run on threads that may block.
 package final class Replica: Sendable {
   package struct Configuration: Sendable {
-    /// The largest value of a record.
+    /// The largest record: key, value and headers, uncompressed.
     package var maximumRecordBytes: Int
     /// A batch is closed at this size; one write carries many.
     package var maximumBatchBytes: Int
@@ -55,7 +55,7 @@ package final class Replica: Sendable {
   let metrics: ReplicaMetrics
   let health: ClusterHealth
   let storage = StorageQueue()
-  let housekeeping: Housekeeping
+  let housekeeper: Housekeeper
   let remote: RemoteReads
   private let boundState: NIOLoopBound<ReplicaState>
 
@@ -74,7 +74,7 @@ package final class Replica: Sendable {
     self.logger = logger
     self.metrics = metrics
     self.health = health
-    housekeeping = Housekeeping(log: log, storage: storage, environment: environment, logger: logger)
+    housekeeper = Housekeeper(log: log, storage: storage, environment: environment, logger: logger)
     remote = RemoteReads(log.merged, environment: environment)
     boundState = NIOLoopBound(state, eventLoop: environment.eventLoop)
     let largest = max(

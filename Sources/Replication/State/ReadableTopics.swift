@@ -108,8 +108,8 @@ final class ReadableTopics {
   func moved(readable end: LogEnd) -> VisibleChange {
     let wasKnown = isKnown
     readable = max(readable, end.lastIndex)
-    let news = settle()
-    return wasKnown || !isKnown ? news : .topics
+    let visibleChange = settle()
+    return wasKnown || !isKnown ? visibleChange : .topics
   }
 
   @discardableResult

@@ -1,4 +1,4 @@
-package enum Decoding: Equatable, Sendable {
+package enum DecodeResult: Equatable, Sendable {
   /// The bytes do not claim to have a schema.
   case plain
   case decoded(DecodedValue)
@@ -19,7 +19,7 @@ package enum PayloadDecoder: Sendable {
   package static func schemaID(of bytes: [UInt8]) -> Int32? { Schema.id(inFrame: bytes) }
 
   /// Suspends only to fetch a schema for the first time.
-  package func decode(_ bytes: [UInt8]) async -> Decoding {
+  package func decode(_ bytes: [UInt8]) async -> DecodeResult {
     switch self {
     case .plain: return .plain
     case .int32: return Self.number(Int32.self, in: bytes)
@@ -39,7 +39,7 @@ package enum PayloadDecoder: Sendable {
     }
   }
 
-  private static func number<Number: FixedWidthInteger>(_ type: Number.Type, in bytes: [UInt8]) -> Decoding {
+  private static func number<Number: FixedWidthInteger>(_ type: Number.Type, in bytes: [UInt8]) -> DecodeResult {
     guard bytes.count * 8 == Number.bitWidth else {
       return .undecodable(reason: "an int\(Number.bitWidth) has \(Number.bitWidth / 8) bytes, not \(bytes.count)")
     }

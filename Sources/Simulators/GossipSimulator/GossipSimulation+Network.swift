@@ -51,7 +51,7 @@ extension GossipSimulation {
 
   // MARK: Streams
 
-  enum Opening {
+  enum FirstMessage {
     case offer(PushPull)
     case ping(Ping)
   }
@@ -59,7 +59,7 @@ extension GossipSimulation {
   /// A stream comes up if nothing is cut and the other is there. Each lost segment costs the kernel's time to send it
   /// again.
   private mutating func open(
-    _ purpose: OpenStream.Purpose, _ opening: Opening, from index: Int, to other: GossipDestination,
+    _ purpose: OpenStream.Purpose, _ opening: FirstMessage, from index: Int, to other: GossipDestination,
     within time: Duration?
   ) {
     measures.streams += 1

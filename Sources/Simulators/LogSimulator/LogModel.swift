@@ -53,7 +53,7 @@ package struct LogModel: Sendable {
   // MARK: Changes
 
   package mutating func begin(_ change: Change) {
-    precondition(self.change == nil, "a change begins while another is in doubt")
+    precondition(self.change == nil, "a change begins while the outcome of another is unknown")
     self.change = change
     if case .remove(let offset) = change { removalLimit = max(removalLimit, min(offset, flushedEnd.nextOffset)) }
     if case .setClusterID(let id) = change { unconfirmedClusterID = id }

@@ -122,7 +122,7 @@ extension ClusterSimulation {
   /// The data directory is gone; the name stays. Not when more would be lost than a cluster can bear to lose: that is one
   /// voter at a time, until it is removed.
   private func wipe(_ node: SimulatedNode, _ fault: PlannedFault) throws(Violation) {
-    guard canBeWiped(node), !hasUnmendedLoss else { return }
+    guard canBeWiped(node), !hasUnrepairedLoss else { return }
     coverage.hit(.wipe)
     try crash(node)
     node.wipe()

@@ -10,7 +10,7 @@ extension ClusterSimulation {
   /// - Parameter isSilent: the note of the log's end is as old as the log.
   func loseEntries(of node: SimulatedNode, isSilent: Bool, _ fault: PlannedFault, _ dice: inout Dice) throws(Violation)
   {
-    guard node.isRunning, !hasUnmendedLoss, !hasDeadVoters, let committed = oracle.configuration,
+    guard node.isRunning, !hasUnrepairedLoss, !hasDeadVoters, let committed = oracle.configuration,
       committed.configuration.voters.count >= 3, oracle.highestConfiguration <= committed.index.rawValue
     else { return }
     try crash(node)
@@ -51,7 +51,7 @@ extension ClusterSimulation {
     return byLength.first?.storage.end.nextIndex
   }
 
-  var hasUnmendedLoss: Bool { nodes.contains { $0.loss?.isRepaired == false } }
+  var hasUnrepairedLoss: Bool { nodes.contains { $0.loss?.isRepaired == false } }
 
   /// After each write.
   func noteRepair(of node: SimulatedNode) {

@@ -1,7 +1,7 @@
 // Whether a lag grows. A lag is a saw: it rises until the group commits, so two samples alone say little. Its low points are compared.
 
 const shortest = 10e3; // ms over which a change is taken at least: clients commit every 5 s
-const longestFall = 30e3; // ms after which a fall is no longer news
+const longestFall = 30e3; // ms after which a fall is no longer recent
 const longestRise = 120e3; // ms in which a slow rise stands out from the saw's teeth
 
 const slope = (from, to) => ((to.value - from.value) * 1000) / (to.time - from.time);

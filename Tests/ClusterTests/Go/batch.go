@@ -6,7 +6,7 @@ import "fmt"
 const (
 	outcomeAcknowledged = "acknowledged"
 	// It may be in the log or not.
-	outcomeInDoubt = "in_doubt"
+	outcomeUnknown = "in_doubt"
 	// Not a batch: the producer has ended, and `sequence` is the first that it never sent.
 	outcomeEnded = "ended"
 )
@@ -25,7 +25,7 @@ type batch struct {
 	Sent         nanoseconds `json:"sent_ns"`
 	Acknowledged nanoseconds `json:"acknowledged_ns"`
 	Attempts     int         `json:"attempts"`
-	// Why it is in doubt.
+	// Why it is uncertain.
 	Reason string `json:"reason,omitempty"`
 }
 

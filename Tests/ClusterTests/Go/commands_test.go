@@ -210,7 +210,7 @@ func TestHistoryThatIsNotWholeIsRefused(t *testing.T) {
 	at := now().plus(-time.Second)
 	whole := []*batch{
 		{Outcome: outcomeAcknowledged, Producer: 1, Sequence: 0, Count: 2, Sent: at, Acknowledged: at},
-		{Outcome: outcomeInDoubt, Producer: 1, Sequence: 2, Count: 2, Sent: at},
+		{Outcome: outcomeUnknown, Producer: 1, Sequence: 2, Count: 2, Sent: at},
 		{Outcome: outcomeEnded, Producer: 1, Sequence: 4},
 	}
 	for missing := -1; missing < len(whole); missing++ {

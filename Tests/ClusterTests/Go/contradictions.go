@@ -8,7 +8,7 @@ import (
 
 // A history is linearizable (Herlihy and Wing 1990) if each call can be given one moment between its invocation and its
 // return at which it took effect, so that the calls in the order of these moments are what one log would have answered.
-// An append in doubt may have any moment after its invocation, or none. In general that is hard to decide (Gibbons and
+// An uncertain append may have any moment after its invocation, or none. In general that is hard to decide (Gibbons and
 // Korach 1997); for this object it is not, because the answers leave no choice of the order:
 //
 //	P(k)   the append that got offset k
@@ -40,11 +40,11 @@ import (
 //
 // It remains to find out which append stands where.
 //   - An acknowledged one says so itself. Two at one offset, or a gap below that nothing can fill, is no log.
-//   - An append in doubt whose value was read stands where it was read. (Values are different from each other.)
+//   - An uncertain append whose value was read stands where it was read. (Values are different from each other.)
 //   - What is read and was not appended, or was refused, or stands elsewhere, is no log.
 //   - Offsets that are left, below the highest that an answer speaks of, are holes. Each must be one of the other
-//     appends in doubt, of which the rest had no effect, which is always allowed: leaving one out takes demands away.
-//     An append in doubt never returns, so (*) demands of one put at k only that it was invoked no later than the
+//     uncertain appends, of which the rest had no effect, which is always allowed: leaving one out takes demands away.
+//     An uncertain append never returns, so (*) demands of one put at k only that it was invoked no later than the
 //     first return among all that comes behind P(k): the deadline of the hole. Deadlines do not fall along the chain.
 //     So if any assignment works, the one does that gives the holes in their order the appends in the order of their
 //     invocations (two that are the other way round can be exchanged), and it is enough to try this one.
@@ -119,7 +119,7 @@ func (c *contradictions) place(operation *operation, offset uint64) {
 	}
 }
 
-// placeReads puts the reads into the chain, and the appends in doubt whose values they have seen.
+// placeReads puts the reads into the chain, and the uncertain appends whose values they have seen.
 func (c *contradictions) placeReads() {
 	seen := map[*operation]uint64{}
 	for _, operation := range c.operations {
@@ -144,7 +144,7 @@ func (c *contradictions) placeEnd(operation *operation) {
 	c.marks = append(c.marks, mark{operation.End, stageEnd, operation})
 }
 
-// placeRead takes in a value that was read; seen has the offsets of the appends in doubt that were read before.
+// placeRead takes in a value that was read; seen has the offsets of the uncertain appends that were read before.
 func (c *contradictions) placeRead(operation *operation, seen map[*operation]uint64) {
 	written := c.byValue[operation.Value]
 	if written == nil {
@@ -156,7 +156,7 @@ func (c *contradictions) placeRead(operation *operation, seen map[*operation]uin
 	case outcomeRefused:
 		c.report("refused and there", operation.Offset, "the append was refused, and its value read", written, operation)
 		return
-	case outcomeInDoubt:
+	case outcomeUnknown:
 		isKnown := false
 		if offset, isKnown = seen[written]; !isKnown {
 			offset, seen[written] = operation.Offset, operation.Offset
@@ -227,7 +227,7 @@ func (m mark) lastOffset() uint64 {
 	return m.place
 }
 
-// fillHoles looks whether the appends in doubt can be what stands where nothing known does.
+// fillHoles looks whether the uncertain appends can be what stands where nothing known does.
 func (c *contradictions) fillHoles() {
 	if len(c.marks) == 0 {
 		return
@@ -259,14 +259,14 @@ func (c *contradictions) fillHoles() {
 	}
 }
 
-// unplaced is the appends in doubt that nobody has read, by invocation.
+// unplaced is the uncertain appends that nobody has read, by invocation.
 func (c *contradictions) unplaced() (candidates []*operation) {
 	isPlaced := map[*operation]bool{}
 	for _, operation := range c.placed {
 		isPlaced[operation] = true
 	}
 	for _, operation := range c.operations {
-		if operation.Kind == operationAppend && operation.Outcome == outcomeInDoubt && !isPlaced[operation] {
+		if operation.Kind == operationAppend && operation.Outcome == outcomeUnknown && !isPlaced[operation] {
 			candidates = append(candidates, operation)
 		}
 	}

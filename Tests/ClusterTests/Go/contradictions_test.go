@@ -16,8 +16,8 @@ func appended(value string, offset uint64, invoked, returned nanoseconds) *opera
 	}
 }
 
-func inDoubt(value string, invoked nanoseconds) *operation {
-	return &operation{Kind: operationAppend, Outcome: outcomeInDoubt, Value: value, Invoked: invoked, Returned: invoked}
+func uncertain(value string, invoked nanoseconds) *operation {
+	return &operation{Kind: operationAppend, Outcome: outcomeUnknown, Value: value, Invoked: invoked, Returned: invoked}
 }
 
 func refused(value string, invoked, returned nanoseconds) *operation {
@@ -76,8 +76,8 @@ func TestHistories(t *testing.T) {
 			[]*operation{appended("a", 0, 1, 9), read(0, "a", 2, 3), beyond(0, 0, 4, 5)}, "stale read"},
 		{"not stale: two reads under way together", 0,
 			[]*operation{appended("a", 0, 1, 9), latest(1, 2, 4), latest(0, 3, 5)}, ""},
-		{"stale: what was in doubt was read before", 0,
-			[]*operation{inDoubt("a", 1), read(0, "a", 2, 3), latest(0, 4, 5)}, "stale read"},
+		{"stale: what was uncertain was read before", 0,
+			[]*operation{uncertain("a", 1), read(0, "a", 2, 3), latest(0, 4, 5)}, "stale read"},
 		{"read before it was written", 0,
 			[]*operation{read(0, "a", 1, 2), appended("a", 0, 3, 4)}, "read from the future"},
 		{"read before what is before it was written", 0,
@@ -92,20 +92,20 @@ func TestHistories(t *testing.T) {
 		{"refused to read what it says it has", 0,
 			[]*operation{appended("a", 0, 1, 2), beyond(0, 1, 3, 4)}, "refused to read"},
 		{"an end before the beginning", 2, []*operation{latest(1, 1, 2)}, "before the beginning"},
-		{"in doubt and not there", 0, []*operation{inDoubt("a", 1), latest(0, 2, 3), appended("b", 0, 4, 5)}, ""},
-		{"in doubt and there at last", 0, []*operation{inDoubt("a", 1), latest(0, 2, 3), read(0, "a", 4, 5)}, ""},
-		{"in doubt fills a hole", 0, []*operation{inDoubt("a", 1), appended("b", 1, 2, 3)}, ""},
-		{"in doubt comes too late for a hole", 0, []*operation{appended("b", 1, 1, 2), inDoubt("a", 3)}, "hole"},
-		{"in doubt fills a hole that only an end shows", 0, []*operation{inDoubt("a", 1), latest(1, 2, 3)}, ""},
-		{"one in doubt for two holes", 0, []*operation{inDoubt("a", 1), latest(2, 2, 3)}, "hole"},
-		{"two in doubt for two holes, the later for the later", 0,
-			[]*operation{inDoubt("a", 1), inDoubt("b", 4), latest(1, 2, 3), latest(2, 5, 6)}, ""},
-		{"two in doubt for two holes, both too late for the first", 0,
-			[]*operation{inDoubt("a", 4), inDoubt("b", 4), latest(1, 2, 3), latest(2, 5, 6)}, "hole"},
-		{"in doubt at two offsets", 0,
-			[]*operation{inDoubt("a", 1), read(0, "a", 2, 3), read(1, "a", 4, 5)}, "one append twice"},
-		{"in doubt where another was acknowledged", 0,
-			[]*operation{inDoubt("a", 1), appended("b", 0, 2, 3), read(0, "a", 4, 5)}, "one offset twice"},
+		{"uncertain and not there", 0, []*operation{uncertain("a", 1), latest(0, 2, 3), appended("b", 0, 4, 5)}, ""},
+		{"uncertain and there at last", 0, []*operation{uncertain("a", 1), latest(0, 2, 3), read(0, "a", 4, 5)}, ""},
+		{"uncertain fills a hole", 0, []*operation{uncertain("a", 1), appended("b", 1, 2, 3)}, ""},
+		{"uncertain comes too late for a hole", 0, []*operation{appended("b", 1, 1, 2), uncertain("a", 3)}, "hole"},
+		{"uncertain fills a hole that only an end shows", 0, []*operation{uncertain("a", 1), latest(1, 2, 3)}, ""},
+		{"one uncertain for two holes", 0, []*operation{uncertain("a", 1), latest(2, 2, 3)}, "hole"},
+		{"two uncertain for two holes, the later for the later", 0,
+			[]*operation{uncertain("a", 1), uncertain("b", 4), latest(1, 2, 3), latest(2, 5, 6)}, ""},
+		{"two uncertain for two holes, both too late for the first", 0,
+			[]*operation{uncertain("a", 4), uncertain("b", 4), latest(1, 2, 3), latest(2, 5, 6)}, "hole"},
+		{"uncertain at two offsets", 0,
+			[]*operation{uncertain("a", 1), read(0, "a", 2, 3), read(1, "a", 4, 5)}, "one append twice"},
+		{"uncertain where another was acknowledged", 0,
+			[]*operation{uncertain("a", 1), appended("b", 0, 2, 3), read(0, "a", 4, 5)}, "one offset twice"},
 	}
 	for _, c := range cases {
 		what := found(c.base, c.operations...)
@@ -138,7 +138,7 @@ func randomHistory(random *rand.Rand, calls int) *history {
 			operation.Kind, operation.Outcome, operation.Value = operationAppend, outcomeOK, fmt.Sprint("v", number)
 			switch random.Intn(5) {
 			case 0: // It takes effect some time, or not at all.
-				operation.Outcome = outcomeInDoubt
+				operation.Outcome = outcomeUnknown
 				at = float64(operation.Invoked) + random.Float64()*float64(2*span)
 			case 1:
 				operation.Outcome = outcomeRefused
@@ -149,7 +149,7 @@ func randomHistory(random *rand.Rand, calls int) *history {
 			operation.Kind, operation.Outcome = operationLatest, outcomeEnd
 		}
 		made.operations = append(made.operations, operation)
-		if operation.Outcome != outcomeInDoubt || random.Intn(2) == 0 {
+		if operation.Outcome != outcomeUnknown || random.Intn(2) == 0 {
 			moments = append(moments, moment{at, operation})
 		}
 	}
@@ -166,7 +166,7 @@ func carryOut(random *rand.Rand, base uint64, log []string, operation *operation
 	end := base + uint64(len(log))
 	switch {
 	case operation.Outcome == outcomeRefused:
-	case operation.Outcome == outcomeInDoubt:
+	case operation.Outcome == outcomeUnknown:
 		return append(log, operation.Value)
 	case operation.Kind == operationAppend:
 		operation.Offset = end
@@ -205,7 +205,7 @@ func corrupt(random *rand.Rand, history *history) {
 		}
 	default:
 		if operation.Kind == operationAppend {
-			operation.Outcome = []string{outcomeOK, outcomeInDoubt, outcomeRefused}[random.Intn(3)]
+			operation.Outcome = []string{outcomeOK, outcomeUnknown, outcomeRefused}[random.Intn(3)]
 		}
 	}
 }

@@ -49,7 +49,7 @@ func (e *expectation) add(line *batch) error {
 	case outcomeAcknowledged:
 		e.acknowledged = append(e.acknowledged, line)
 		from.batches = append(from.batches, line)
-	case outcomeInDoubt:
+	case outcomeUnknown:
 		from.batches = append(from.batches, line)
 	case outcomeEnded:
 		from.end, from.hasEnded = line.Sequence, true

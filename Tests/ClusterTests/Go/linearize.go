@@ -44,7 +44,7 @@ func linearize(ctx context.Context, arguments []string, output io.Writer) error 
 		return err
 	}
 	defer closeAll(nodes)
-	router, err := newRouter(ctx, where, connectPatience)
+	router, err := newRouter(ctx, where, connectTimeout)
 	if err != nil {
 		return err
 	}
@@ -83,7 +83,7 @@ type experiment struct {
 
 // begin finds out where the log ends before the first append.
 func (e *experiment) begin(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, connectPatience)
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
 	line := &operation{Client: -1, Kind: operationLatest, Outcome: outcomeEnd, IsBeginning: true, Invoked: now()}
 	end, err := findEnd(ctx, e.nodes)
@@ -164,7 +164,7 @@ func (e *experiment) learn(end uint64) {
 // notSent is the reason of a call that was not made.
 const notSent = "not connected"
 
-// append makes a call that is in doubt if it has no answer.
+// append makes a call that is uncertain if it has no answer.
 func (e *experiment) append(line *operation, value string) {
 	line.Kind, line.Value = operationAppend, value
 	node := e.router.choose()
@@ -186,7 +186,7 @@ func (e *experiment) append(line *operation, value string) {
 	}
 	refused := refusalOf(err)
 	e.router.learn(node, refused)
-	line.Offset, line.Outcome, line.Reason = 0, outcomeInDoubt, refused.kind()
+	line.Offset, line.Outcome, line.Reason = 0, outcomeUnknown, refused.kind()
 	if refused.hasNoEffect() {
 		line.Outcome = outcomeRefused
 	}

@@ -32,8 +32,8 @@ func acknowledgedAt(producer, sequence, offset uint64) *batch {
 	}
 }
 
-func doubtful(producer, sequence uint64) *batch {
-	return &batch{Outcome: outcomeInDoubt, Producer: producer, Sequence: sequence, Count: 2, Sent: 1}
+func uncertainBatch(producer, sequence uint64) *batch {
+	return &batch{Outcome: outcomeUnknown, Producer: producer, Sequence: sequence, Count: 2, Sent: 1}
 }
 
 // logOf is a log of the records of producers, each named as in "1.0" for producer 1's sequence 0; "x" is nobody's.
@@ -62,17 +62,17 @@ func TestLogsAgainstHistories(t *testing.T) {
 	}{
 		{"all there", []*batch{one, two, three}, "1.0 1.1 1.2 1.3 2.0 2.1", ""},
 		{"with records of others between", []*batch{one, acknowledgedAt(1, 2, 3)}, "1.0 1.1 x 1.2 1.3 x", ""},
-		{"in doubt and there", []*batch{one, doubtful(1, 2)}, "1.0 1.1 1.2 1.3", ""},
-		{"in doubt and not there", []*batch{one, doubtful(1, 2)}, "1.0 1.1", ""},
+		{"uncertain and there", []*batch{one, uncertainBatch(1, 2)}, "1.0 1.1 1.2 1.3", ""},
+		{"uncertain and not there", []*batch{one, uncertainBatch(1, 2)}, "1.0 1.1", ""},
 		{"the end is missing", []*batch{one, two}, "1.0 1.1", "lost"},
 		{"the last record is missing", []*batch{one, two}, "1.0 1.1 1.2", "lost torn"},
 		{"another's in its place", []*batch{one, two, three}, "1.0 1.1 2.0 2.1 1.2 1.3", "lost lost lost lost"},
 		{"nobody's in its place", []*batch{one}, "1.0 x", "lost torn"},
 		{"damaged", []*batch{one}, "1.0 1.1!", "lost damaged torn"},
-		{"twice", []*batch{one, doubtful(1, 2)}, "1.0 1.1 1.2 1.3 1.2 1.3", "doubled doubled"},
-		{"a gap", []*batch{doubtful(1, 0), acknowledgedAt(1, 2, 0)}, "1.2 1.3", "gap"},
-		{"in doubt and there in part", []*batch{one, doubtful(1, 2)}, "1.0 1.1 1.2", "torn"},
-		{"in doubt and pulled apart", []*batch{one, doubtful(1, 2)}, "1.0 1.1 1.2 x 1.3", "torn"},
+		{"twice", []*batch{one, uncertainBatch(1, 2)}, "1.0 1.1 1.2 1.3 1.2 1.3", "doubled doubled"},
+		{"a gap", []*batch{uncertainBatch(1, 0), acknowledgedAt(1, 2, 0)}, "1.2 1.3", "gap"},
+		{"uncertain and there in part", []*batch{one, uncertainBatch(1, 2)}, "1.0 1.1 1.2", "torn"},
+		{"uncertain and pulled apart", []*batch{one, uncertainBatch(1, 2)}, "1.0 1.1 1.2 x 1.3", "torn"},
 		{"nobody sent it", []*batch{one}, "1.0 1.1 1.2", "never sent"},
 		{"nobody knows the producer", []*batch{one}, "1.0 1.1 3.0", "unknown producer"},
 	}

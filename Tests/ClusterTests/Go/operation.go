@@ -21,7 +21,7 @@ const (
 	outcomeOK = "ok"
 	// A read found that the log ends before that offset, at `end`.
 	outcomeEnd = "end"
-	// An append left nothing in the log. If that is unknown, it has outcomeInDoubt.
+	// An append left nothing in the log. If that is unknown, it has outcomeUnknown.
 	outcomeRefused = "refused"
 )
 
@@ -45,12 +45,12 @@ type operation struct {
 	IsBeginning bool `json:"beginning,omitempty"`
 }
 
-// never is when an append in doubt returned: it may yet take effect.
+// never is when an uncertain append returned: it may yet take effect.
 const never = nanoseconds(math.MaxInt64)
 
 // ended is by when it had taken effect, if at all.
 func (o *operation) ended() nanoseconds {
-	if o.Kind == operationAppend && o.Outcome == outcomeInDoubt {
+	if o.Kind == operationAppend && o.Outcome == outcomeUnknown {
 		return never
 	}
 	return o.Returned
@@ -61,7 +61,7 @@ func (o *operation) tellsEnd() bool { return o.Outcome == outcomeEnd }
 
 func (o *operation) check() error {
 	switch [2]string{o.Kind, o.Outcome} {
-	case [2]string{operationAppend, outcomeOK}, [2]string{operationAppend, outcomeInDoubt},
+	case [2]string{operationAppend, outcomeOK}, [2]string{operationAppend, outcomeUnknown},
 		[2]string{operationAppend, outcomeRefused}, [2]string{operationRead, outcomeOK},
 		[2]string{operationRead, outcomeEnd}, [2]string{operationLatest, outcomeEnd}:
 	default:

@@ -22,8 +22,8 @@ Exit status 1: a call failed.`
 // maximumInflight is how many batches of a producer the server remembers, from the oldest that is not acknowledged.
 const maximumInflight = 5
 
-// connectPatience is how long the first connection to any node may take.
-const connectPatience = 30 * time.Second
+// connectTimeout is how long the first connection to any node may take.
+const connectTimeout = 30 * time.Second
 
 func produce(ctx context.Context, arguments []string, output io.Writer) error {
 	flags := newFlags("produce", aboutProduce)
@@ -57,7 +57,7 @@ func produce(ctx context.Context, arguments []string, output io.Writer) error {
 	if err != nil {
 		return err
 	}
-	router, err := newRouter(ctx, where, connectPatience)
+	router, err := newRouter(ctx, where, connectTimeout)
 	if err != nil {
 		return err
 	}

@@ -155,7 +155,7 @@ func (p *producer) send(ctx context.Context, sending *sending) {
 	}()
 }
 
-// take carries on with how an attempt ended. It returns a refusal that no retry can mend.
+// take carries on with how an attempt ended. It returns a refusal that no retry can fix.
 func (p *producer) take(result result) *refusal {
 	sending := result.sending
 	sending.isAway = false
@@ -202,7 +202,7 @@ func (p *producer) acknowledge(sending *sending, result result) *refusal {
 	return nil
 }
 
-// giveUp counts the failed call, and writes down everything that is not acknowledged as in doubt.
+// giveUp counts the failed call, and writes down everything that is not acknowledged as uncertain.
 func (p *producer) giveUp(cancel context.CancelFunc, failure refusal) {
 	p.progress.callFailed(failure.kind())
 	cancel()
@@ -223,9 +223,9 @@ func (p *producer) giveUp(cancel context.CancelFunc, failure refusal) {
 			p.next = sending.Sequence
 			break
 		}
-		sending.Outcome, sending.Reason = outcomeInDoubt, failure.String()
+		sending.Outcome, sending.Reason = outcomeUnknown, failure.String()
 		p.journal.write(&sending.batch)
-		p.progress.leftInDoubt()
+		p.progress.leftUncertain()
 	}
 	p.writeEnd()
 }

@@ -16,7 +16,7 @@ type progress struct {
 	records      uint64
 	batches      uint64
 	duplicates   uint64
-	inDoubt      uint64
+	uncertain    uint64
 	failed       map[string]uint64
 	retries      map[string]uint64
 	first        nanoseconds
@@ -83,10 +83,10 @@ func (p *progress) callFailed(kind string) {
 	p.failed[kind]++
 }
 
-func (p *progress) leftInDoubt() {
+func (p *progress) leftUncertain() {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
-	p.inDoubt++
+	p.uncertain++
 }
 
 type progressLine struct {
@@ -121,7 +121,7 @@ func (p *progress) lineNow() progressLine {
 type totalsLine struct {
 	progressLine
 	Duplicates uint64 `json:"duplicate_batches"`
-	InDoubt    uint64 `json:"batches_in_doubt"`
+	Uncertain  uint64 `json:"batches_in_doubt"`
 	// Between two acknowledgements of whichever producers, and when it was over.
 	LongestGap      float64            `json:"longest_gap_ms"`
 	LongestGapEnded nanoseconds        `json:"longest_gap_ended_ns"`
@@ -135,7 +135,7 @@ func (p *progress) totals() totalsLine {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	line := totalsLine{
-		p.lineNow(), p.duplicates, p.inDoubt, milliseconds(p.longestGap), p.longestEnded, p.retries, p.failed,
+		p.lineNow(), p.duplicates, p.uncertain, milliseconds(p.longestGap), p.longestEnded, p.retries, p.failed,
 		map[string]float64{"maximum": milliseconds(p.latency.most)},
 	}
 	line.Event = "totals"

@@ -25,7 +25,7 @@ type router struct {
 }
 
 // newRouter connects to the nodes, and waits until one of them can be called.
-func newRouter(ctx context.Context, where *endpoints, patience time.Duration) (*router, error) {
+func newRouter(ctx context.Context, where *endpoints, timeout time.Duration) (*router, error) {
 	dialer, err := where.dialer()
 	if err != nil {
 		return nil, err
@@ -35,7 +35,7 @@ func newRouter(ctx context.Context, where *endpoints, patience time.Duration) (*
 		return nil, err
 	}
 	r := &router{dialer: dialer, nodes: nodes}
-	for deadline := time.Now().Add(patience); r.choose() == nil; {
+	for deadline := time.Now().Add(timeout); r.choose() == nil; {
 		if time.Now().After(deadline) || !pause(ctx, minimumBackoff) {
 			r.close()
 			return nil, fmt.Errorf("none of %v can be reached", where.addresses)

@@ -55,7 +55,7 @@ func apply(base uint64, log []string, operation *operation) ([]string, bool) {
 	end := base + uint64(len(log))
 	switch {
 	case operation.Kind == operationAppend:
-		isPossible := operation.Outcome == outcomeInDoubt || operation.Offset == end
+		isPossible := operation.Outcome == outcomeUnknown || operation.Offset == end
 		return append(log[:len(log):len(log)], operation.Value), isPossible
 	case operation.Outcome == outcomeOK:
 		return log, operation.Offset >= base && operation.Offset < end && log[operation.Offset-base] == operation.Value

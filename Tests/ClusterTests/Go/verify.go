@@ -12,7 +12,7 @@ import (
 const aboutVerify = `
 Reads the whole log from each replica and compares it with the histories of produce, which must be whole: every
 acknowledged record is at its offset; no record is there twice; a producer's records stand in the order of their
-sequences and without a gap; a batch in doubt is there wholly or not at all; offsets are dense; what was acknowledged
+sequences and without a gap; an uncertain batch is there wholly or not at all; offsets are dense; what was acknowledged
 before another was sent stands before it. All replicas must get as far as the log goes, and have the same records with
 the same terms, which are those that consume saw.
 
@@ -20,8 +20,8 @@ Prints {"event":"violation",…} for each broken promise (20 of a kind), {"event
 {"event":"totals",…}.
 Exit status 1: a promise was broken.`
 
-// askPatience is how long a single call may take that asks for the log's end.
-const askPatience = 2 * time.Second
+// askTimeout is how long a single call may take that asks for the log's end.
+const askTimeout = 2 * time.Second
 
 func verify(ctx context.Context, arguments []string, output io.Writer) error {
 	flags := newFlags("verify", aboutVerify)
@@ -109,7 +109,7 @@ func readReplicas(
 // acknowledged is before it.
 func findEnd(ctx context.Context, nodes []*node) (uint64, error) {
 	for attempt := 0; ; attempt++ {
-		call, cancel := context.WithTimeout(ctx, askPatience)
+		call, cancel := context.WithTimeout(ctx, askTimeout)
 		response, err := nodes[attempt%len(nodes)].latest(call)
 		cancel()
 		if err == nil {

@@ -12,7 +12,7 @@ import urllib.request
 import logins
 import greedy_clients as clients
 from greedy_clients import field
-from logins import FOLDER, PATIENCE, eventually
+from logins import FOLDER, TIMEOUT, eventually
 
 # The budget of 256 MiB, 192 MiB to decompress, an idle node, and what the allocator keeps. Without a bound, each case takes gigabytes.
 MOST_BYTES = 768 << 20
@@ -38,7 +38,7 @@ def setUpModule():
         with clients.connect(node(), "kafka", "greedy") as connection:
             assert clients.produce(connection, topic, clients.topic_batch(values)) == [0]
     with clients.channel(node(), "greedy") as channel:
-        channel.unary_unary("/log.v1.Log/Produce")(field(3, clients.log_batch(VALUES)), timeout=PATIENCE)
+        channel.unary_unary("/log.v1.Log/Produce")(field(3, clients.log_batch(VALUES)), timeout=TIMEOUT)
 
 
 def ended():
@@ -54,7 +54,7 @@ class ClientMemory(unittest.TestCase):
         with clients.channel(node(), "polite") as channel:
             for path, request in (("/log.v1.Log/ConsumeStream", b""), ("/log.v1.Log/ConsumeStream", field(2, 100)),
                                   ("/log.v2.Log/ConsumeStream", field(1, b"letters"))):
-                answers, seen = channel.unary_stream(path)(request, timeout=PATIENCE), []
+                answers, seen = channel.unary_stream(path)(request, timeout=TIMEOUT), []
                 while len(seen) < len(VALUES):
                     answer = next(answers)
                     seen += [value[:1] for value in VALUES for _ in range(answer.count(value))]

@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import TypeVar
 
 # Seconds. Only a failing test waits that long.
-PATIENCE = 120
+TIMEOUT = 120
 PORT_KINDS = ("gossip", "rpc", "http", "ops", "kafka")
 EPHEMERAL_PORTS = dict.fromkeys(PORT_KINDS, 0)
 # Tests write little. Benchmarks keep the default.
@@ -21,7 +21,7 @@ SMALL_FILES = "--preallocation-bytes=1MiB"
 Result = TypeVar("Result")
 
 
-def eventually(what: str, attempt: Callable[[], Result | None], seconds: float = PATIENCE, every: float = 0.05,
+def eventually(what: str, attempt: Callable[[], Result | None], seconds: float = TIMEOUT, every: float = 0.05,
                tolerating: tuple[type[Exception], ...] = ()) -> Result:
     """Returns the first true result of `attempt`. An error in `tolerating` counts as "not yet"."""
     deadline = time.monotonic() + seconds
@@ -92,7 +92,7 @@ class Program:
     def stop(self) -> int:
         self.check()
         self.process.terminate()
-        return self.process.wait(PATIENCE)
+        return self.process.wait(TIMEOUT)
 
     def kill(self) -> None:
         if hasattr(self, "process"):
@@ -141,7 +141,7 @@ class Logd(Program):
 
     def ops(self, path: str) -> str:
         direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        with direct.open(f"http://{self.host}:{self.ports['ops']}{path}", timeout=PATIENCE) as answer:
+        with direct.open(f"http://{self.host}:{self.ports['ops']}{path}", timeout=TIMEOUT) as answer:
             return bytes(answer.read()).decode()
 
     def metric(self, series: str, default: float | None = None) -> float:

@@ -29,18 +29,18 @@ from schema_registry_stub import RegistryStub
 
 FOLDER = os.environ["CERTIFICATES"]
 RECORDS = int(os.environ["RECORDS"])
-PATIENCE = 90
+TIMEOUT = 90
 MARKUP = "<img src=x onerror=alert(1)></td><script>alert(2)</script>"
 # JavaScript would round it.
 LARGE = 2**53 + 1
 ORDER = {"type": "record", "name": "shop.Order", "doc": MARKUP, "fields": [{"name": "id", "type": "long"}, {"name": "note", "type": "string"}]}
-expect.set_options(timeout=PATIENCE * 1000)
+expect.set_options(timeout=TIMEOUT * 1000)
 # These mostly wait for the page's next question, or for the first backup.
 long = unittest.skipUnless(os.environ.get("PROGLOG_LONG_TESTS") == "1", "make test-long")
 
 
 def command(user, *arguments):
-    return [os.environ["LOGCTL"], *arguments, "--addr", os.environ["SERVERS"], "--timeout", str(PATIENCE), "--tls-ca-file", f"{FOLDER}/ca.pem",
+    return [os.environ["LOGCTL"], *arguments, "--addr", os.environ["SERVERS"], "--timeout", str(TIMEOUT), "--tls-ca-file", f"{FOLDER}/ca.pem",
             "--tls-cert-file", f"{FOLDER}/{user}.pem", "--tls-key-file", f"{FOLDER}/{user}-key.pem"]
 
 
@@ -92,7 +92,7 @@ class Console(unittest.TestCase):
     def open(self, address, **options):
         """A page on which no script may fail or open an alert."""
         page = browser.new_page(**options)
-        page.set_default_timeout(PATIENCE * 1000)
+        page.set_default_timeout(TIMEOUT * 1000)
         surprises = []
         page.on("pageerror", surprises.append)
         page.on("dialog", lambda dialog: (surprises.append(dialog.message), dialog.dismiss()))
@@ -108,16 +108,16 @@ class Console(unittest.TestCase):
         return consumer
 
     def read(self, consumer, count):
-        self.assertEqual(len(consumer.consume(count, PATIENCE)), count)
+        self.assertEqual(len(consumer.consume(count, TIMEOUT)), count)
         consumer.commit(asynchronous=False)
 
     def begin_transaction(self, name, topic):
         producer = kafka(confluent_kafka.Producer, transactional_id=name, transaction_timeout_ms=600_000)
-        producer.init_transactions(PATIENCE)
+        producer.init_transactions(TIMEOUT)
         producer.begin_transaction()
         producer.produce(topic, b"not committed", partition=0)
-        producer.flush(PATIENCE)
-        self.addCleanup(producer.abort_transaction, PATIENCE)
+        producer.flush(TIMEOUT)
+        self.addCleanup(producer.abort_transaction, TIMEOUT)
 
     def await_only_match(self, page):
         # A program without optimization may need more than the minute after which a search stops.
@@ -142,7 +142,7 @@ class Console(unittest.TestCase):
         credentials = grpc.ssl_channel_credentials(*(pathlib.Path(FOLDER, f"{name}.pem").read_bytes() for name in ("ca", "admin-key", "admin")))
         leader = next(server for server in map(json.loads, logctl("servers", "--format", "json").splitlines()) if server["leader"])
         with grpc.secure_channel(leader["address"], credentials, [("grpc.enable_http_proxy", 0)]) as channel:
-            getattr(getattr(stubs, f"{service}Stub")(channel), method)(getattr(messages, f"{method}Request")(**fields), timeout=PATIENCE)
+            getattr(getattr(stubs, f"{service}Stub")(channel), method)(getattr(messages, f"{method}Request")(**fields), timeout=TIMEOUT)
 
     def test_a_team_finds_a_record_by_a_field_downloads_it_and_produces_it_again(self):
         registry = self.enterContext(RegistryStub())
@@ -217,7 +217,7 @@ class Console(unittest.TestCase):
         producer = kafka(confluent_kafka.Producer)
         for schema in 1, 2, 3:
             producer.produce(topic, order(schema, 1, "a"))
-        producer.flush(PATIENCE)
+        producer.flush(TIMEOUT)
         page = self.open(f"{start_console(self.addCleanup, 'admin', '--registry', url, *options)}#/topics/{topic}")
         expect(page.locator(".records td.value").first).to_have_text("not decoded 00 00 00 00 03 02 02 61")
         expect(page.locator(".notice")).to_contain_text(re.compile(message))
@@ -406,7 +406,7 @@ class Console(unittest.TestCase):
         producer = kafka(confluent_kafka.Producer)
         producer.produce("markup", b"\0\xff\x10binary", b"\0\0\0\7")
         producer.produce("markup", json.dumps({MARKUP: MARKUP}), MARKUP, headers={MARKUP: MARKUP})
-        producer.flush(PATIENCE)
+        producer.flush(TIMEOUT)
         self.read(self.join(MARKUP, "markup", MARKUP), 2)
         self.begin_transaction(MARKUP, "markup")
         quoted = urllib.parse.quote(MARKUP, safe="")

@@ -12,7 +12,7 @@ import socket
 import struct
 import sys
 
-from http_support import PATIENCE, Server, eventually
+from http_support import TIMEOUT, Server, eventually
 
 LIMIT = 512
 CROWD = 520
@@ -20,12 +20,12 @@ CROWD = 520
 
 def connect(server, port):
     host, number = server.addresses[f"{port}_addr"].split(":")
-    return socket.create_connection((host, int(number)), PATIENCE)
+    return socket.create_connection((host, int(number)), TIMEOUT)
 
 
 def get(server, port, path):
     """The connection stays open as long as the answer lives."""
-    connection = http.client.HTTPConnection(server.addresses[f"{port}_addr"], timeout=PATIENCE)
+    connection = http.client.HTTPConnection(server.addresses[f"{port}_addr"], timeout=TIMEOUT)
     connection.request("GET", path)
     answer = connection.getresponse()
     answer.connection = connection

@@ -13,7 +13,7 @@ import rights_support
 os.environ["CERTIFICATES"] = str(logins.FOLDER)
 from kafka_cases import batch  # noqa: E402
 from kafka_rights_probe import OPERATIONS, Client  # noqa: E402
-from kafka_support import PATIENCE, eventually, unique  # noqa: E402
+from kafka_support import TIMEOUT, eventually, unique  # noqa: E402
 
 OUT_OF_RANGE, UNKNOWN_TOPIC, DENIED, NOT_FOUND, WRONG_EPOCH, UNKNOWN_ID, MIXED_NAMING = 1, 3, 29, 70, 71, 100, 106
 BY_NAME, BY_ID = 12, 16
@@ -50,7 +50,7 @@ class Session:
     def wait(self):
         """Sends a request that only a change ends, and returns when the node has it."""
         before = requests()
-        self.send(max_wait_ms=2000 * PATIENCE)
+        self.send(max_wait_ms=2000 * TIMEOUT)
         eventually("the request has arrived", lambda: requests() > before)
 
     def receive(self):

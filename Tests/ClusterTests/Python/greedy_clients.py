@@ -16,7 +16,7 @@ import zstandard
 from kafka.record.util import calc_crc32c
 
 import logins
-from logins import AUTHORITY, FOLDER, PATIENCE, Node
+from logins import AUTHORITY, FOLDER, TIMEOUT, Node
 
 # Types of HTTP/2's frames, and flags (RFC 9113, 6).
 DATA, HEADERS, SETTINGS, WINDOW_UPDATE = 0, 1, 4, 8
@@ -39,7 +39,7 @@ def tls(user: str, protocol: str | None = None) -> ssl.SSLContext:
     return context
 
 
-def connect(node: Node, port: str, user: str | None, seconds: float = PATIENCE, source: str = "127.0.0.1") -> socket.socket:
+def connect(node: Node, port: str, user: str | None, seconds: float = TIMEOUT, source: str = "127.0.0.1") -> socket.socket:
     """Without a user, the connection says nothing at all."""
     host, number = node.addresses[port].rsplit(":", 1)
     opened = socket.socket()
@@ -175,7 +175,7 @@ def http_request(path: str, body: bytes | None = None, missing: int = 0) -> byte
     return f"POST {path} HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: {len(body) + missing}\r\n\r\n".encode() + body
 
 
-def web(node: Node, user: str, path: str, seconds: float = PATIENCE) -> tuple[int, bytes]:
+def web(node: Node, user: str, path: str, seconds: float = TIMEOUT) -> tuple[int, bytes]:
     connection = http.client.HTTPSConnection(node.addresses["http"], timeout=seconds, context=tls(user))
     try:
         connection.request("GET", path)

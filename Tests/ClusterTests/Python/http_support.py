@@ -8,7 +8,7 @@ import tempfile
 
 from cluster import SMALL_FILES, Logd, eventually  # noqa: F401
 
-PATIENCE = 60
+TIMEOUT = 60
 
 
 class Server(Logd):
@@ -35,7 +35,7 @@ class Server(Logd):
         self.addresses = {f"{kind}_addr": address for kind, address in self.await_serving().items()}
 
     def logctl(self, *arguments, input=b""):
-        result = subprocess.run([self.logctl_path, *arguments, "--addr", self.addresses["rpc_addr"], "--timeout", str(PATIENCE)],
+        result = subprocess.run([self.logctl_path, *arguments, "--addr", self.addresses["rpc_addr"], "--timeout", str(TIMEOUT)],
                                 input=input, capture_output=True, env=os.environ | {"LOGCTL_CONFIG": "/nonexistent"})
         assert result.returncode == 0, result.stderr
         self.logctl_errors = result.stderr
@@ -43,7 +43,7 @@ class Server(Logd):
 
     def request(self, method, path, body=None, headers={}):
         address = self.addresses["http_addr"]
-        connection = (http.client.HTTPSConnection(address, timeout=PATIENCE, context=self.tls) if self.tls
-                      else http.client.HTTPConnection(address, timeout=PATIENCE))
+        connection = (http.client.HTTPSConnection(address, timeout=TIMEOUT, context=self.tls) if self.tls
+                      else http.client.HTTPConnection(address, timeout=TIMEOUT))
         connection.request(method, path, body, headers | {"Connection": "close"})
         return connection.getresponse()

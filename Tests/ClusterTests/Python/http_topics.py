@@ -19,7 +19,7 @@ import urllib.request
 import confluent_kafka
 import confluent_kafka.admin
 
-from http_support import PATIENCE, Server, eventually
+from http_support import TIMEOUT, Server, eventually
 
 PROGRAMS = sys.argv[1:3]
 Event = collections.namedtuple("Event", "name id data")
@@ -54,7 +54,7 @@ def events(response):
 
 
 def but_comments(stream):
-    deadline = time.monotonic() + PATIENCE
+    deadline = time.monotonic() + TIMEOUT
     for event in stream:
         assert time.monotonic() < deadline, "the stream goes on and on"
         if event.name != ":":
@@ -169,12 +169,12 @@ class OneServer(Case):
     def test_aborted_records_are_passed(self):
         self.create()
         producer = confluent_kafka.Producer({"bootstrap.servers": self.server.addresses["kafka_addr"], "transactional.id": "t", "compression.type": "lz4"})
-        producer.init_transactions(PATIENCE)
+        producer.init_transactions(TIMEOUT)
         for value, end in (('"aborted"', producer.abort_transaction), ('"committed"', producer.commit_transaction)):
             producer.begin_transaction()
             producer.produce(self.topic, value)
-            producer.flush(PATIENCE)
-            end(PATIENCE)
+            producer.flush(TIMEOUT)
+            end(TIMEOUT)
         whole = list(self.stream("from=0&follow=false"))
         self.assertEqual(values(whole), ["committed"])
         self.assertEqual(whole[-2].data, {"partitions": [{"partition": 0, "next_offset": 4}]})
@@ -188,7 +188,7 @@ class OneServer(Case):
         self.server.logctl("produce", "--topic", self.topic, input=(b"\xff" * 1_000_000 + b"\n") * count)
         admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": self.server.addresses["kafka_addr"]})
         for future in admin.delete_records([confluent_kafka.TopicPartition(self.topic, 0, count)]).values():
-            future.result(PATIENCE)
+            future.result(TIMEOUT)
         *records, end = stream
         self.assertEqual([event.data["offset"] for event in records], list(range(len(records))))
         self.assertEqual((end.name, end.data["status"]), ("end", 404))
@@ -230,7 +230,7 @@ class OwnServers(Case):
         start = next(stream)
         self.server.process.terminate()
         self.assertEqual([event.data for event in stream], [{"status": 503, "error": "the server is shutting down"}])
-        self.assertEqual(self.server.process.wait(PATIENCE), 0)
+        self.assertEqual(self.server.process.wait(TIMEOUT), 0)
         self.server.start()
         self.server.logctl("produce", "--topic", self.topic, "1")
         self.assertEqual(next(itertools.islice(self.stream(after=start.id), 1, None)).data["value"], 1)

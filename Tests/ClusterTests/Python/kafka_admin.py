@@ -6,7 +6,7 @@ import unittest
 
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 
-from kafka_support import HOSTS, PATIENCE, eventually, logctl, new_topic, settings, unique, write
+from kafka_support import HOSTS, TIMEOUT, eventually, logctl, new_topic, settings, unique, write
 from kafka_wire import MESSAGES, Connection
 
 READ, WRITE, CREATE, DELETE, ALTER, DESCRIBE, CLUSTER_ACTION, DESCRIBE_CONFIGS, ALTER_CONFIGS, IDEMPOTENT_WRITE = range(3, 13)
@@ -142,11 +142,11 @@ class Tools(unittest.TestCase):
     @unittest.skipUnless(IS_VERSION_3, "needs cluster version 3")
     def test_a_transaction_is_aborted_as_kafkas_tool_does_it(self):
         producer = Producer(settings(transactional_id=self.topic, transaction_timeout_ms=600_000))
-        producer.init_transactions(PATIENCE)
+        producer.init_transactions(TIMEOUT)
         producer.begin_transaction()
         for partition in (0, 1):
             producer.produce(self.topic, b"x", partition=partition)
-        self.assertEqual(producer.flush(PATIENCE), 0)
+        self.assertEqual(producer.flush(TIMEOUT), 0)
         (found,) = self.leader.ask("DescribeProducers", 0, name=self.topic, partition_indexes=[0]).topics[0].partitions[0].active_producers
         self.assertEqual(found.current_txn_start_offset, 0)
         marker = dict(name=self.topic, partition_indexes=[0], producer_id=found.producer_id, producer_epoch=found.producer_epoch)
@@ -154,7 +154,7 @@ class Tools(unittest.TestCase):
         self.assertEqual([answer.markers[0].topics[0].partitions[0].error_code for answer in answers], [6, 0])
         stable = self.follower.ask("ListOffsets", 11, name=self.topic, partition_index=1, timestamp=-1, isolation_level=1)
         self.assertEqual(stable.topics[0].partitions[0].offset, 2)
-        self.assertRaisesRegex(KafkaException, "FENCED|ABORTABLE", producer.commit_transaction, PATIENCE)
+        self.assertRaisesRegex(KafkaException, "FENCED|ABORTABLE", producer.commit_transaction, TIMEOUT)
 
     @unittest.skipUnless(IS_VERSION_3, "needs cluster version 3")
     def test_a_page_has_at_most_2000_partitions(self):
@@ -203,7 +203,7 @@ class Tools(unittest.TestCase):
             # As after a restore: this consumer has read 4 records of the old epoch, and the cluster has kept 3.
             consumer = Consumer(settings(group_id=unique()))
             consumer.assign([TopicPartition(topic, 0, 4, leader_epoch=old)])
-            self.assertEqual(consumer.poll(PATIENCE).value(), b"d")
+            self.assertEqual(consumer.poll(TIMEOUT).value(), b"d")
             consumer.close()
 
 

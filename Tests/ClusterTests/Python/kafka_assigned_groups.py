@@ -23,7 +23,7 @@ from cluster import SMALL_FILES, Logd
 LOGD, LOGCTL = sys.argv[1:]
 # The helpers want the name of a cluster; every call here gives its own.
 os.environ.update(BROKERS="", LOGCTL_CONFIG="/nonexistent")
-from kafka_support import PATIENCE, eventually, only, run, settings  # noqa: E402
+from kafka_support import TIMEOUT, eventually, only, run, settings  # noqa: E402
 
 PARTITIONS = 6
 CLASSIC = dict(group_protocol="classic", partition_assignment_strategy="cooperative-sticky", heartbeat_interval_ms=200)
@@ -127,7 +127,7 @@ class Group:
     def is_described_as_it_is(self, kind=ConsumerGroupType.CONSUMER):
         try:
             # librdkafka aborts the process if the answer comes after a timeout (its issue 4605).
-            group = only(self.admin.describe_consumer_groups([self.name], request_timeout=PATIENCE))
+            group = only(self.admin.describe_consumer_groups([self.name], request_timeout=TIMEOUT))
         except KafkaException as error:
             assert error.args[0].code() in (KafkaError._TIMED_OUT, KafkaError._TRANSPORT, KafkaError.NOT_COORDINATOR,
                                             KafkaError.COORDINATOR_NOT_AVAILABLE, KafkaError.COORDINATOR_LOAD_IN_PROGRESS), error

@@ -4,7 +4,7 @@ import urllib.request
 
 import confluent_kafka
 
-from kafka_support import HOSTS, PATIENCE, new_topic, read, settings, unique
+from kafka_support import HOSTS, TIMEOUT, new_topic, read, settings, unique
 
 # More partitions than a connection gets reads for.
 PARTITIONS, TRANSACTIONS = 20, 12
@@ -16,7 +16,7 @@ def reads_used():
 
 
 topic, producer = new_topic(PARTITIONS), confluent_kafka.Producer(settings(transactional_id=unique(), batch_num_messages=3))
-producer.init_transactions(PATIENCE)
+producer.init_transactions(TIMEOUT)
 written = {isolation: [[] for _ in range(PARTITIONS)] for isolation in ("read_committed", "read_uncommitted")}
 for transaction in range(TRANSACTIONS):
     commits = transaction % 3 != 1
@@ -26,8 +26,8 @@ for transaction in range(TRANSACTIONS):
         producer.produce(topic, value, partition=partition)
         for isolation in written if commits else ["read_uncommitted"]:
             written[isolation][partition].append(value)
-    assert producer.flush(PATIENCE) == 0
-    (producer.commit_transaction if commits else producer.abort_transaction)(PATIENCE)
+    assert producer.flush(TIMEOUT) == 0
+    (producer.commit_transaction if commits else producer.abort_transaction)(TIMEOUT)
 
 for isolation, expected in written.items():
     # Answers that are full in the middle of a partition's read, and answers that have a little of every partition.

@@ -11,7 +11,7 @@ import kafka
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewPartitions, NewTopic, OffsetSpec
 
-from kafka_support import (BROKERS, CODECS, HOSTS, PATIENCE, eventually, logctl, new_topic, only, python_consumer, read, settings, unique,
+from kafka_support import (BROKERS, CODECS, HOSTS, TIMEOUT, eventually, logctl, new_topic, only, python_consumer, read, settings, unique,
                            values, write)
 
 # Long enough that clients compress it.
@@ -20,14 +20,14 @@ TEXT = b"text " * 100
 
 def transactional(name=None, **more):
     producer = Producer(settings(transactional_id=name or unique(), **more))
-    producer.init_transactions(PATIENCE)
+    producer.init_transactions(TIMEOUT)
     return producer
 
 
 def begin(producer, topic, value):
     producer.begin_transaction()
     producer.produce(topic, value)
-    assert producer.flush(PATIENCE) == 0
+    assert producer.flush(TIMEOUT) == 0
 
 
 class Libraries(unittest.TestCase):
@@ -36,7 +36,7 @@ class Libraries(unittest.TestCase):
         for codec in CODECS:
             producer = Producer(settings(compression_type=codec, enable_idempotence=True))
             producer.produce(topic, TEXT, key=codec, headers=[("a", b"1"), ("a", None)])
-            self.assertEqual(producer.flush(PATIENCE), 0)
+            self.assertEqual(producer.flush(TIMEOUT), 0)
         # With a rack it reads from a follower, which may take a moment longer to have them.
         found = eventually("all are read", lambda: len(found := read(topic, client_rack="elsewhere")[0]) == len(CODECS) and found)
         self.assertEqual([(m.offset(), m.key().decode(), m.value(), m.headers()) for m in found],
@@ -49,11 +49,11 @@ class Libraries(unittest.TestCase):
             producer.init_transactions()
             for end in (producer.abort_transaction, producer.commit_transaction):
                 producer.begin_transaction()
-                producer.send(topic, TEXT, timestamp_ms=1000 + number).get(PATIENCE)
+                producer.send(topic, TEXT, timestamp_ms=1000 + number).get(TIMEOUT)
                 end()
             producer.close()
         consumer = python_consumer(topic, group_id=topic, auto_offset_reset="earliest", isolation_level="read_committed",
-                                   consumer_timeout_ms=PATIENCE * 1000)
+                                   consumer_timeout_ms=TIMEOUT * 1000)
         self.assertEqual([(m.offset, m.value) for _, m in zip(CODECS, consumer)], [(offset, TEXT) for offset in (2, 6, 10, 14)])
         place = kafka.TopicPartition(topic, 0)
         self.assertEqual(consumer.offsets_for_times({place: 1001})[place][:2], (6, 1001))
@@ -63,11 +63,11 @@ class Libraries(unittest.TestCase):
         topic, old = new_topic(), dict(bootstrap_servers=BROKERS, api_version=(0, 10, 1))
         for codec in (None, "gzip", "snappy", "lz4"):
             producer = kafka.KafkaProducer(compression_type=codec, enable_idempotence=False, **old)
-            producer.send(topic, TEXT, key=b"old", timestamp_ms=7).get(PATIENCE)
+            producer.send(topic, TEXT, key=b"old", timestamp_ms=7).get(TIMEOUT)
             producer.close()
         self.assertEqual([(m.key(), m.value(), m.timestamp()[1]) for m in read(topic)[0]], [(b"old", TEXT, 7)] * 4)
         write(topic, [TEXT, None], compression_type="zstd")
-        consumer = python_consumer(topic, auto_offset_reset="earliest", consumer_timeout_ms=PATIENCE * 1000, **old)
+        consumer = python_consumer(topic, auto_offset_reset="earliest", consumer_timeout_ms=TIMEOUT * 1000, **old)
         self.assertEqual([(m.key, m.value) for _, m in zip(range(6), consumer)], [(b"old", TEXT)] * 4 + [(None, TEXT), (None, None)])
         consumer.close()
 
@@ -88,7 +88,7 @@ class Libraries(unittest.TestCase):
                                                  isolation_level="read_committed") as consumer:
                 return [await consumer.getone() for _ in CODECS]
 
-        found = asyncio.run(asyncio.wait_for(work(new_topic()), PATIENCE))
+        found = asyncio.run(asyncio.wait_for(work(new_topic()), TIMEOUT))
         self.assertEqual([(m.offset, m.value) for m in found], [(offset, TEXT) for offset in (2, 6, 10, 14)])
 
 
@@ -144,9 +144,9 @@ class Administration(unittest.TestCase):
         self.assertEqual(only(admin.delete_records([TopicPartition(topic, 0, 2)])).low_watermark, 2)
         self.assertEqual(values(topic), ["c"])
         only(admin.create_partitions([NewPartitions(topic, 2)]))
-        self.assertEqual(len(admin.list_topics(topic, PATIENCE).topics[topic].partitions), 2)
+        self.assertEqual(len(admin.list_topics(topic, TIMEOUT).topics[topic].partitions), 2)
         only(admin.delete_topics([topic]))
-        self.assertNotIn(topic, admin.list_topics(timeout=PATIENCE).topics)
+        self.assertNotIn(topic, admin.list_topics(timeout=TIMEOUT).topics)
         for wrong, text in [(NewTopic(topic, 10_001), "INVALID_PARTITIONS"), (NewTopic(topic, 1, config={"x": "y"}), "no setting x")]:
             self.assertRaisesRegex(KafkaException, text, only, admin.create_topics([wrong], validate_only=True))
 
@@ -154,7 +154,7 @@ class Administration(unittest.TestCase):
         admin, producer, topic, now = AdminClient(settings()), Producer(settings()), new_topic(), int(time.time() * 1000)
         for stamp in (1000, now + 30_000, 2000):
             producer.produce(topic, "x", timestamp=stamp)
-        producer.flush(PATIENCE)
+        producer.flush(TIMEOUT)
         for wanted, expected in [(OffsetSpec.for_timestamp(5), (0, 1000)), (OffsetSpec.for_timestamp(now + 20_000), (1, now + 30_000)),
                                  (OffsetSpec.for_timestamp(now + 30_001), (-1, -1)), (OffsetSpec.max_timestamp(), (1, now + 30_000))]:
             found = only(admin.list_offsets({TopicPartition(topic, 0): wanted}))
@@ -164,19 +164,19 @@ class Administration(unittest.TestCase):
         admin, producer, topic, group = AdminClient(settings()), Producer(settings()), new_topic(), unique()
         for value in "abcde":
             producer.produce(topic, value, timestamp=int(time.time() - 3600) * 1000)
-        producer.flush(PATIENCE)
+        producer.flush(TIMEOUT)
         reset = ("groups", "reset", group, "--topic", topic, "--to")
         self.assertEqual(logctl(*reset, "2"), "PARTITION  OLD  NEW\n0          -    2\n")
         self.assertRaisesRegex(AssertionError, "partition 0 of topic", logctl, *reset, "6")
         logctl(*reset, "latest", "--dry-run")
         consumer = Consumer(settings(group_id=group, enable_auto_commit=False, client_id="\x1b[2J"))
         consumer.subscribe([topic])
-        self.assertEqual(consumer.poll(PATIENCE).value(), b"c")
+        self.assertEqual(consumer.poll(TIMEOUT).value(), b"c")
         consumer.commit(asynchronous=False)
         shown = json.loads(logctl("groups", "describe", group, "--format", "json"))
         self.assertEqual((shown["state"], len(shown["members"]), shown["lag"], shown["partitions"][0]["lag_seconds"] // 3600), ("Stable", 1, 2, 1))
         self.assertNotIn("\x1b", logctl("groups", "describe", group))
-        listed = admin.list_consumer_groups().result(PATIENCE)
+        listed = admin.list_consumer_groups().result(TIMEOUT)
         self.assertEqual(([found.group_id for found in listed.valid].count(group), listed.errors), (1, []))
         for change in [(*reset, "earliest"), ("groups", "delete", group, "--yes")]:
             self.assertRaisesRegex(AssertionError, "has active members", logctl, *change)

@@ -9,7 +9,7 @@ import sys
 import kafka
 from confluent_kafka import Producer
 
-from kafka_support import PATIENCE, logctl, python_consumer, read, settings
+from kafka_support import TIMEOUT, logctl, python_consumer, read, settings
 
 KEYS, FIRST, END = map(int, sys.argv[1:])
 PARTITIONS = 2
@@ -39,8 +39,8 @@ def write():
             key, value = change(number)
             producer.produce("prices", value, key)
             if number % 20_000 == 0:
-                producer.flush(PATIENCE)
-        assert producer.flush(PATIENCE) == 0 and not errors, errors[:3]
+                producer.flush(TIMEOUT)
+        assert producer.flush(TIMEOUT) == 0 and not errors, errors[:3]
 
 
 def read_with_kafka_python():

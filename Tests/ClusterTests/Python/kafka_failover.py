@@ -12,7 +12,7 @@ import time
 
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 
-from kafka_support import PATIENCE, eventually, new_topic, settings
+from kafka_support import TIMEOUT, eventually, new_topic, settings
 
 SIGNALS = {signal.SIGUSR1, signal.SIGUSR2}
 PARTITIONS = 6
@@ -32,7 +32,7 @@ def write_idempotently(topics):
         producer.poll(0)
         if stop_writing.wait(0.005 if len(producer) < 200 else 0.5):
             break
-    assert producer.flush(PATIENCE) == 0 and not errors, errors[:3]
+    assert producer.flush(TIMEOUT) == 0 and not errors, errors[:3]
 
 
 def write_transactions(topic):
@@ -41,7 +41,7 @@ def write_transactions(topic):
     bystander = Consumer(settings(group_id="counter", **EAGER))
 
     def persist(call, *arguments):
-        deadline = time.monotonic() + 10 * PATIENCE
+        deadline = time.monotonic() + 10 * TIMEOUT
         while True:
             try:
                 return call(*arguments)
@@ -58,11 +58,11 @@ def write_transactions(topic):
         for partition in range(PARTITIONS):
             producer.produce(topic, str(number), partition=partition)
         persist(producer.send_offsets_to_transaction, [TopicPartition(topic, 0, number)], bystander.consumer_group_metadata())
-        assert producer.flush(PATIENCE) == 0
+        assert producer.flush(TIMEOUT) == 0
         persist(producer.commit_transaction if number % 3 else producer.abort_transaction)
         for partition in range(PARTITIONS if number % 3 else 0):
             written[topic, partition].append(number)
-    assert persist(bystander.committed, [TopicPartition(topic, 0)], PATIENCE)[0].offset == written[topic, 0][-1]
+    assert persist(bystander.committed, [TopicPartition(topic, 0)], TIMEOUT)[0].offset == written[topic, 0][-1]
 
 
 def poll(consumers):

@@ -5,7 +5,7 @@ import os
 
 from confluent_kafka import Consumer, TopicPartition
 
-from kafka_support import HOSTS, PATIENCE, eventually, new_topic, settings, unique, write
+from kafka_support import HOSTS, TIMEOUT, eventually, new_topic, settings, unique, write
 from kafka_wire import Connection
 
 topic, statistics, values = new_topic(), [], []
@@ -26,5 +26,5 @@ def is_as_expected():
 
 eventually(f"it reads from the {os.environ['EXPECTED']}", is_as_expected)
 write(topic, ["second"])
-assert consumer.poll(PATIENCE).value() == b"second"
+assert consumer.poll(TIMEOUT).value() == b"second"
 consumer.close()

@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from confluent_kafka import Consumer, KafkaError, KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from kafka_support import HOSTS, PATIENCE, eventually, logctl, new_topic, settings, unique
+from kafka_support import HOSTS, TIMEOUT, eventually, logctl, new_topic, settings, unique
 
 
 def metrics():
@@ -48,7 +48,7 @@ class Groups(unittest.TestCase):
     def test_fifty_consumers_of_300_topics_form_a_group(self):
         admin, topics = AdminClient(settings()), [f"billing.invoices.europe.changelog.v2-{number:03}" for number in range(300)]
         for created in admin.create_topics([NewTopic(topic, 1) for topic in topics]).values():
-            created.result(PATIENCE)
+            created.result(TIMEOUT)
         members = [Member("large", topics) for _ in range(50)]
 
         def is_formed():

@@ -11,7 +11,7 @@ import urllib.request
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient
 
-from kafka_support import HOSTS, PATIENCE, eventually, logctl, new_topic, only, read, settings, unique, write
+from kafka_support import HOSTS, TIMEOUT, eventually, logctl, new_topic, only, read, settings, unique, write
 
 SAMPLE = re.compile(r"^(proglog_(?:topic|group)_\w+|proglog_raft_is_leader)(?:\{(.*)\})? (\S+)$", re.MULTILINE)
 LABEL = re.compile(r'(\w+)="((?:[^"\\]|\\.)*)"')
@@ -20,7 +20,7 @@ SCRAPE_PAUSE = 0.5
 
 
 def exposition(host):
-    return urllib.request.urlopen(f"http://{host}:8402/metrics", timeout=PATIENCE).read().decode()
+    return urllib.request.urlopen(f"http://{host}:8402/metrics", timeout=TIMEOUT).read().decode()
 
 
 def scrape():
@@ -49,7 +49,7 @@ def commit(group, topic, *offsets):
 
 
 def http(host, path, body=None):
-    return json.load(urllib.request.urlopen(f"http://{host}:8080{path}", body and json.dumps(body).encode(), PATIENCE))
+    return json.load(urllib.request.urlopen(f"http://{host}:8080{path}", body and json.dumps(body).encode(), TIMEOUT))
 
 
 class Topics(unittest.TestCase):
@@ -114,7 +114,7 @@ class Groups(unittest.TestCase):
         producer = Producer(settings())
         for number in range(10):
             producer.produce(topic, "record", partition=number % 2)
-        producer.flush(PATIENCE)
+        producer.flush(TIMEOUT)
         commit(group, topic, 1, 3)
         age = eventually("it lags", lambda: value("group_lag_seconds", group=group, topic=topic), every=SCRAPE_PAUSE)
         self.assertEqual(value("group_lag_records", group=group, topic=topic), 6)

@@ -151,7 +151,7 @@ class Oracle(unittest.TestCase):
         print(f"{len({case for case, *_ in found})} of {len(self.ours)} cases differ from {source}")
         unknown = [f"{case}: {path} is {ours!r:.300}, and {kafka!r:.300} in Kafka" for case, path, kafka, ours in found
                    if not explanation(case, path, ours)]
-        self.assertFalse(bool(unknown), "mend these, or add them to kafka_differences.py and its document:\n" + "\n".join(unknown))
+        self.assertFalse(bool(unknown), "fix these, or add them to kafka_differences.py and its document:\n" + "\n".join(unknown))
         used = [explanation(case, path, ours) for case, path, _, ours in found]
         self.assertEqual([(title, rule) for title, rules in KNOWN.items() for rule in rules if (title, rule) not in used], [], "no longer true")
 

@@ -14,7 +14,7 @@ import aiokafka
 from confluent_kafka import Consumer, Producer, TopicPartition
 
 from kafka_probe import error_codes as codes_in
-from kafka_support import BROKERS, HOSTS, PATIENCE, eventually, logctl, new_topic, run, settings, unique, values, write
+from kafka_support import BROKERS, HOSTS, TIMEOUT, eventually, logctl, new_topic, run, settings, unique, values, write
 from kafka_wire import Connection
 
 PRODUCERS = 8
@@ -77,7 +77,7 @@ class MembersDown(unittest.TestCase):
         connections = eventually("the followers serve", lambda: [named(host) for host in rest], tolerating=SENT_AWAY)
         fault("kill", first)
         # librdkafka 2.4 never recovers from "no leader" with the new epoch, nor any version from a third "no coordinator".
-        deadline, leader = time.monotonic() + PATIENCE, first
+        deadline, leader = time.monotonic() + TIMEOUT, first
         while leader == first:
             self.assertLess(time.monotonic(), deadline)
             try:
@@ -167,7 +167,7 @@ class Leaderless(unittest.TestCase):
 
         async def scenario():
             # A record expires when it has had no leader for the request timeout.
-            timeouts = dict.fromkeys(["request_timeout_ms", "transaction_timeout_ms"], 3 * PATIENCE * 1000)
+            timeouts = dict.fromkeys(["request_timeout_ms", "transaction_timeout_ms"], 3 * TIMEOUT * 1000)
             producers = [aiokafka.AIOKafkaProducer(bootstrap_servers=BROKERS, transactional_id=unique(), **timeouts) for _ in range(3 * PRODUCERS)]
             for producer in producers:
                 await producer.start()
@@ -182,7 +182,7 @@ class Leaderless(unittest.TestCase):
             before = lookups(sound)
             outcomes = asyncio.gather(*(transact(producer, "after") for producer in producers), return_exceptions=True)
             await asyncio.to_thread(resume, paused, sound, before)
-            errors = {repr(error.__cause__ or error) for error in await asyncio.wait_for(outcomes, PATIENCE) if error}
+            errors = {repr(error.__cause__ or error) for error in await asyncio.wait_for(outcomes, TIMEOUT) if error}
             self.assertFalse(errors)
             await asyncio.gather(*(producer.stop() for producer in producers))
 
@@ -199,19 +199,19 @@ class Removal(unittest.TestCase):
         def transact(producer, with_offsets=True):
             producer.begin_transaction()
             producer.produce(topic, "x")
-            self.assertEqual(producer.flush(PATIENCE), 0)
+            self.assertEqual(producer.flush(TIMEOUT), 0)
             if with_offsets:
-                producer.send_offsets_to_transaction([TopicPartition(topic, 0, 1)], group, PATIENCE)
-            producer.commit_transaction(PATIENCE)
+                producer.send_offsets_to_transaction([TopicPartition(topic, 0, 1)], group, TIMEOUT)
+            producer.commit_transaction(TIMEOUT)
 
         def knows_only_the_rest(producer):
-            return {broker.host for broker in producer.list_topics(topic, PATIENCE).brokers.values()} == set(rest)
+            return {broker.host for broker in producer.list_topics(topic, TIMEOUT).brokers.values()} == set(rest)
 
         # When librdkafka hangs here, it ignores the timeout of the call.
-        faulthandler.dump_traceback_later(PATIENCE, exit=True)
+        faulthandler.dump_traceback_later(TIMEOUT, exit=True)
         self.addCleanup(faulthandler.cancel_dump_traceback_later)
         with concurrent.futures.ThreadPoolExecutor(PRODUCERS) as threads:
-            list(threads.map(lambda producer: producer.init_transactions(PATIENCE), producers))
+            list(threads.map(lambda producer: producer.init_transactions(TIMEOUT), producers))
             list(threads.map(transact, producers))
             members = map(json.loads, logctl("members", "--format", "json").splitlines())
             name = next(member["name"] for member in members if member["address"].startswith(former + ":"))
@@ -231,8 +231,8 @@ class Paused(unittest.TestCase):
         addresses = ",".join(f"{host}:8400" for host in [leader, *rest])
         for command in (["groups", "list"], ["topics", "create", unique()], ["topics", "list"], ["members"]):
             began = time.monotonic()
-            run(os.environ["LOGCTL"], *command, "--addr", addresses, "--timeout", str(2 * PATIENCE))
-            self.assertLess(time.monotonic() - began, PATIENCE, command)
+            run(os.environ["LOGCTL"], *command, "--addr", addresses, "--timeout", str(2 * TIMEOUT))
+            self.assertLess(time.monotonic() - began, TIMEOUT, command)
 
 
 class CutOff(unittest.TestCase):
@@ -244,16 +244,16 @@ class CutOff(unittest.TestCase):
 
         def begin(number):
             producer = Producer(settings(bootstrap_servers=leader, transactional_id=f"{topic}-{number}"))
-            producer.init_transactions(PATIENCE)
+            producer.init_transactions(TIMEOUT)
             producer.begin_transaction()
             producer.produce(topic, "before")
-            self.assertEqual(producer.flush(PATIENCE), 0)
+            self.assertEqual(producer.flush(TIMEOUT), 0)
             return producer
 
         def commit(producer):
-            producer.send_offsets_to_transaction([TopicPartition(topic, 0, 1)], group, PATIENCE)
+            producer.send_offsets_to_transaction([TopicPartition(topic, 0, 1)], group, TIMEOUT)
             producer.produce(topic, "after")
-            producer.commit_transaction(PATIENCE)
+            producer.commit_transaction(TIMEOUT)
 
         # Several, because one that happens to be connected to a follower finds its way in any case.
         with concurrent.futures.ThreadPoolExecutor(PRODUCERS) as threads:
@@ -261,7 +261,7 @@ class CutOff(unittest.TestCase):
             fault("cut", leader)
             self.addCleanup(fault, "heal", leader)
             # When librdkafka hangs here, it ignores the timeout of the call.
-            faulthandler.dump_traceback_later(PATIENCE, exit=True)
+            faulthandler.dump_traceback_later(TIMEOUT, exit=True)
             self.addCleanup(faulthandler.cancel_dump_traceback_later)
             list(threads.map(commit, producers))
 
@@ -272,7 +272,7 @@ class CutOff(unittest.TestCase):
         consumer = Consumer(settings(group_id=unique(), client_rack="elsewhere", statistics_interval_ms=50), stats_cb=statistics.append)
         self.addCleanup(consumer.close)
         consumer.assign([TopicPartition(topic, 0, 0)])
-        self.assertEqual(consumer.poll(PATIENCE).value(), b"before")
+        self.assertEqual(consumer.poll(TIMEOUT).value(), b"before")
 
         def source():
             consumer.poll(0.1)

@@ -1,4 +1,4 @@
-"""Producers whose requests are late, refused, too large or in doubt. The argument names a class; each needs a cluster of its own."""
+"""Producers whose requests are late, refused, too large or of unknown outcome. The argument names a class; each needs a cluster of its own."""
 
 import itertools
 import signal
@@ -10,7 +10,7 @@ import confluent_kafka
 import grpc
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
-from kafka_support import HOSTS, PATIENCE, eventually, logctl, settings, unique, values, write
+from kafka_support import HOSTS, TIMEOUT, eventually, logctl, settings, unique, values, write
 from kafka_wire import MESSAGES, Connection
 
 NOT_LEADER, TIMED_OUT, TOO_LARGE, OUT_OF_ORDER = 6, 7, 10, 45
@@ -203,7 +203,7 @@ class Requests(unittest.TestCase):
             for value in range(100, 105):
                 # settings {retention_milliseconds}, and cleanup {minimum_lag_milliseconds}
                 for call in [alter.future(name + bytes(field)) for field in ([0x1A, 2, 0x08, value], [0x2A, 2, 0x10, value])]:
-                    call.result(PATIENCE)
+                    call.result(TIMEOUT)
                 configs = self.configs(self.topic)
                 self.assertEqual((configs["retention.ms"], configs["min.compaction.lag.ms"]), (str(value), str(value)))
 
@@ -245,7 +245,7 @@ class Teams(unittest.TestCase):
         assert connection.ask("SaslAuthenticate", 2, auth_bytes=b"\0ann\0sesame").error_code == 0
         return connection
 
-    def test_a_team_leaves_room_for_others_and_all_that_is_acknowledged_is_remembered(self):
+    def test_a_team_leaves_space_for_others_and_all_that_is_acknowledged_is_remembered(self):
         logctl("cluster", "limits", "--producer-pairs", "65536")
         topic, connection = create(self.login(), 1000, "shop.events"), self.login()
         for producer in range(1, 67):
@@ -277,14 +277,14 @@ class Compaction(unittest.TestCase):
         for topic in ends:
             logctl("topics", "create", topic, "--cleanup", "compact", "--tombstone-age", "1s", "--max-compaction-lag", "1s")
         producer = confluent_kafka.Producer(settings(transactional_id="changelog"))
-        producer.init_transactions(PATIENCE)
+        producer.init_transactions(TIMEOUT)
         producer.begin_transaction()
         producer.produce("marker", "value", "kept")
-        producer.commit_transaction(PATIENCE)
+        producer.commit_transaction(TIMEOUT)
         producer = confluent_kafka.Producer(settings())
         producer.produce("tombstone", "value", "kept")
         producer.produce("tombstone", None, "deleted")
-        self.assertEqual(producer.flush(PATIENCE), 0)
+        self.assertEqual(producer.flush(TIMEOUT), 0)
 
         def is_gone(topic):
             produce(connection, filler, batch("x" * 30_000))
@@ -296,15 +296,15 @@ class Compaction(unittest.TestCase):
             consumer = confluent_kafka.Consumer(settings(group_id=topic, enable_partition_eof=True, check_crcs=True, fetch_wait_max_ms=10))
             self.addCleanup(consumer.close)
             consumer.assign([confluent_kafka.TopicPartition(topic, 0, 0)])
-            self.assertEqual(consumer.poll(PATIENCE).key(), b"kept")
-            self.assertEqual(consumer.poll(PATIENCE).error().code(), confluent_kafka.KafkaError._PARTITION_EOF)
+            self.assertEqual(consumer.poll(TIMEOUT).key(), b"kept")
+            self.assertEqual(consumer.poll(TIMEOUT).error().code(), confluent_kafka.KafkaError._PARTITION_EOF)
             self.assertEqual(consumer.position([confluent_kafka.TopicPartition(topic, 0)])[0].offset, end)
 
 
 class WithoutQuorum(unittest.TestCase):
     """After the line "connected" the followers are to be stopped; SIGUSR1 says that they are."""
 
-    def test_doubt_is_answered_as_doubt(self):
+    def test_an_unknown_outcome_is_answered_as_unknown(self):
         signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGUSR1})
         connection = Connection(leader())
         topics = [create(connection), "log"]

@@ -12,7 +12,7 @@ import tempfile
 import unittest
 
 from cluster import free_ports
-from kafka_support import BROKERS, CODECS, PATIENCE, eventually, logctl, new_topic, run, unique, values
+from kafka_support import BROKERS, CODECS, TIMEOUT, eventually, logctl, new_topic, run, unique, values
 
 SOURCES = pathlib.Path(__file__).parent.parent / "KafkaPrograms"
 PROGRAMS = pathlib.Path(sys.prefix, "programs")
@@ -42,7 +42,7 @@ def running(*command, **options):
             yield lambda what, attempt: eventually(what, lambda: alive() and attempt())
         finally:
             process.terminate()
-            process.wait(PATIENCE)
+            process.wait(TIMEOUT)
 
 
 class Programs(unittest.TestCase):

@@ -20,7 +20,7 @@ from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient
 
 from kafka_metrics import commit, exposition, leader
-from kafka_support import BROKERS, HOSTS, PATIENCE, eventually, logctl, new_topic, only, run, settings, write
+from kafka_support import BROKERS, HOSTS, TIMEOUT, eventually, logctl, new_topic, only, run, settings, write
 
 MONITORING = pathlib.Path(sys.argv[1])
 EXPECTED = {("ProgLogGroupBehind", "stalled"), ("ProgLogGroupNearRetention", "stalled"), ("ProgLogGroupLostRecords", "late"),
@@ -62,7 +62,7 @@ def load(stop):
     # So that there is a lag to compare.
     for number in range(17):
         producer.produce("orders", bytes(100), partition=number % 3)
-    producer.flush(PATIENCE)
+    producer.flush(TIMEOUT)
 
 
 def cause_trouble():
@@ -80,10 +80,10 @@ def cause_trouble():
 
     # It has read all there is, and only a transaction's marker follows. That is no reason for an alert.
     producer = Producer(settings(transactional_id="payments"))
-    producer.init_transactions(PATIENCE)
+    producer.init_transactions(TIMEOUT)
     producer.begin_transaction()
     producer.produce(new_topic(name="payments"), "paid")
-    producer.commit_transaction(PATIENCE)
+    producer.commit_transaction(TIMEOUT)
     commit("exact", "payments", 1)
 
     logctl("topics", "create", "prices", "--cleanup", "compact")
@@ -137,8 +137,8 @@ def lag_by_kafka(groups):
         rows = []
         for group, (topic, partitions) in groups.items():
             consumer = Consumer(settings(group_id=group, isolation_level="read_uncommitted"))
-            for found in consumer.committed([TopicPartition(topic, number) for number in range(partitions)], PATIENCE):
-                rows.append((group, topic, consumer.get_watermark_offsets(found, PATIENCE)[1] - found.offset))
+            for found in consumer.committed([TopicPartition(topic, number) for number in range(partitions)], TIMEOUT):
+                rows.append((group, topic, consumer.get_watermark_offsets(found, TIMEOUT)[1] - found.offset))
             consumer.close()
     lags = collections.Counter()
     for group, topic, lag in rows:

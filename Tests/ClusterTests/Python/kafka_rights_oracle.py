@@ -141,7 +141,7 @@ class Oracle(unittest.TestCase):
             used.update(rules.values())
             if left := [f"{part or '/'} {codes[part][1]} (Kafka {codes[part][0]})" for part, rule in rules.items() if not rule]:
                 unknown.append((f"{case}: {', '.join(left)}", rights))
-        self.assertFalse(bool(unknown), "mend these, or add them to kafka_rights_differences.py and its document:\n" + report(unknown))
+        self.assertFalse(bool(unknown), "fix these, or add them to kafka_rights_differences.py and its document:\n" + report(unknown))
         self.assertEqual([(title, rule) for title, rules in KNOWN.items() for rule in rules if (title, rule) not in used], [], "no longer true")
 
     def test_nobody_is_let_in_whom_kafka_keeps_out(self):

@@ -16,7 +16,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
 from kafka_probe import RETRIABLE, Exchange, build, error_codes
-from kafka_support import PATIENCE, eventually
+from kafka_support import TIMEOUT, eventually
 from kafka_wire import MESSAGES
 
 FOLDER = pathlib.Path(os.environ["CERTIFICATES"])
@@ -67,7 +67,7 @@ class Client(Exchange):
         self._connect()
 
     def _connect(self):
-        plain = socket.create_connection(self.address, PATIENCE, (CLIENT_HOST, 0))
+        plain = socket.create_connection(self.address, TIMEOUT, (CLIENT_HOST, 0))
         plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.socket = self.context.wrap_socket(plain, server_hostname=self.address[0])
         self.file = self.socket.makefile("rb")

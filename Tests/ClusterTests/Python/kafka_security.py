@@ -17,7 +17,7 @@ from confluent_kafka import KafkaException, Producer
 import kafka_java
 import kafka_programs
 import kafka_wire
-from kafka_support import BROKERS, HOSTS, PATIENCE, eventually, logctl, run, settings, values, write
+from kafka_support import BROKERS, HOSTS, TIMEOUT, eventually, logctl, run, settings, values, write
 
 FOLDER = os.environ["CERTIFICATES"]
 AUTHORITY = f"{FOLDER}/ca.pem"
@@ -80,7 +80,7 @@ class Security(unittest.TestCase):
             options = dict(bootstrap_servers=BROKERS, security_protocol="SASL_SSL", sasl_mechanism=mechanism, sasl_plain_username="ann",
                            sasl_plain_password="sesame", ssl_context=ssl.create_default_context(cafile=AUTHORITY))
             producer = kafka.KafkaProducer(**options)
-            producer.send("mine", b"kafka-python").get(PATIENCE)
+            producer.send("mine", b"kafka-python").get(TIMEOUT)
             producer.close()
             asyncio.run(send(options))
         found = values("mine", security_protocol="ssl", ssl_ca_location=AUTHORITY, ssl_certificate_location=f"{FOLDER}/ann.pem",

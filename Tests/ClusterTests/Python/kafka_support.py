@@ -8,7 +8,7 @@ import confluent_kafka
 import kafka
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from cluster import PATIENCE, eventually  # noqa: F401
+from cluster import TIMEOUT, eventually  # noqa: F401
 
 BROKERS = os.environ["BROKERS"]
 HOSTS = [broker.split(":")[0] for broker in BROKERS.split(",")]
@@ -31,7 +31,7 @@ def unique(prefix="t"):
 
 def only(futures):
     (future,) = futures.values()
-    return future.result(PATIENCE)
+    return future.result(TIMEOUT)
 
 
 def new_topic(partitions=1, name=None):
@@ -44,7 +44,7 @@ def write(topic, values, **more):
     errors, producer = [], confluent_kafka.Producer(settings(**more))
     for value in values:
         producer.produce(topic, value, on_delivery=lambda error, _: error and errors.append(error))
-    assert producer.flush(PATIENCE) == 0
+    assert producer.flush(TIMEOUT) == 0
     if errors:
         raise confluent_kafka.KafkaException(errors[0])
 
@@ -57,7 +57,7 @@ def read(topic, partitions=1, **more):
     messages, ended = [[] for _ in range(partitions)], set()
     try:
         while len(ended) < partitions:
-            message = consumer.poll(PATIENCE)
+            message = consumer.poll(TIMEOUT)
             assert message is not None, f"the end of {topic} was not reached"
             if not message.error():
                 messages[message.partition()].append(message)
@@ -76,10 +76,10 @@ def values(topic, **more):
 
 def run(*command, **options):
     """What a program prints; an AssertionError with its errors if it fails."""
-    result = subprocess.run(command, capture_output=True, text=True, timeout=5 * PATIENCE, **options)
+    result = subprocess.run(command, capture_output=True, text=True, timeout=5 * TIMEOUT, **options)
     assert result.returncode == 0, result.stdout[-2000:] + result.stderr[-4000:]
     return result.stdout
 
 
 def logctl(*arguments):
-    return run(os.environ["LOGCTL"], *arguments, "--timeout", str(PATIENCE), "--addr", ",".join(f"{host}:8400" for host in HOSTS))
+    return run(os.environ["LOGCTL"], *arguments, "--timeout", str(TIMEOUT), "--addr", ",".join(f"{host}:8400" for host in HOSTS))

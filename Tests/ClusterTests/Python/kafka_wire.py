@@ -16,7 +16,7 @@ from kafka.protocol.api_message import ApiMessage
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
 from kafka_messages import CONSUMER_MESSAGES
-from kafka_support import CODECS, HOSTS, PATIENCE, eventually, logctl, new_topic, run, unique, values
+from kafka_support import CODECS, HOSTS, TIMEOUT, eventually, logctl, new_topic, run, unique, values
 
 MESSAGES = {name: found for part in ("admin", "consumer", "metadata", "producer", "sasl")
             for name, found in vars(getattr(kafka.protocol, part)).items() if isinstance(found, type) and issubclass(found, ApiMessage)}
@@ -43,7 +43,7 @@ def batch(value, producer=-1, sequence=-1):
 class Connection:
     def __init__(self, host, port=9092, **header):
         self.header = header
-        self.socket = socket.create_connection((host, port), PATIENCE)
+        self.socket = socket.create_connection((host, port), TIMEOUT)
         self.file = self.socket.makefile("rb")
 
     def __del__(self):

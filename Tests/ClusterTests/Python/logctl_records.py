@@ -11,7 +11,7 @@ import shlex
 import subprocess
 import unittest
 
-from rights_support import ADMIN, API, FOLDER, LOGCTL, PATIENCE, acl, add_acls, administer, call, eventually, issue, node, start, succeed
+from rights_support import ADMIN, API, FOLDER, LOGCTL, TIMEOUT, acl, add_acls, administer, call, eventually, issue, node, start, succeed
 from schema_registry_stub import RegistryStub
 
 ORDER = {"type": "record", "name": "Order", "fields": [{"name": "id", "type": "long"}]}
@@ -24,9 +24,9 @@ ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.sta
 
 def attempt(command, input=b"", status=0):
     """Returns the output as bytes, and the errors as text."""
-    patience = [] if command.startswith(("context", "completion")) or "--timeout" in command else ["--timeout", f"{2 * PATIENCE}"]
-    result = subprocess.run([LOGCTL, *shlex.split(command), *patience], input=input, capture_output=True, cwd=FOLDER, env=ENVIRONMENT,
-                            timeout=3 * PATIENCE)
+    timeout_flags = [] if command.startswith(("context", "completion")) or "--timeout" in command else ["--timeout", f"{2 * TIMEOUT}"]
+    result = subprocess.run([LOGCTL, *shlex.split(command), *timeout_flags], input=input, capture_output=True, cwd=FOLDER, env=ENVIRONMENT,
+                            timeout=3 * TIMEOUT)
     assert result.returncode == status, result
     return result.stdout, result.stderr.decode()
 
@@ -206,8 +206,8 @@ class Topics(unittest.TestCase):
             return subprocess.check_output(["bash", "-c", script, "-", LOGCTL, *line.split()], cwd=FOLDER, env=ENVIRONMENT, text=True,
                                            stderr=subprocess.STDOUT).split()
 
-        self.assertEqual(complete(f"consume --timeout {PATIENCE} -t ord"), ["orders"])
-        self.assertEqual(complete(f"groups describe --timeout {PATIENCE} bil"), ["billing"])
+        self.assertEqual(complete(f"consume --timeout {TIMEOUT} -t ord"), ["orders"])
+        self.assertEqual(complete(f"groups describe --timeout {TIMEOUT} bil"), ["billing"])
         self.assertEqual(complete("consume --context missing -t ord"), [])
 
 

@@ -32,7 +32,7 @@ LOGD, LOGCTL = sys.argv.pop(1), sys.argv.pop(1)
 # The helpers want the name of a cluster; every call here gives its own.
 os.environ.update(BROKERS="", LOGCTL_CONFIG="/nonexistent", NO_PROXY="127.0.0.1", no_proxy="127.0.0.1")
 import kafka_wire  # noqa: E402
-from kafka_support import PATIENCE, eventually, only, run  # noqa: E402
+from kafka_support import TIMEOUT, eventually, only, run  # noqa: E402
 
 IS_LONG = bool(os.environ.get("PROGLOG_LONG_TESTS"))
 TEMPORARY = tempfile.TemporaryDirectory()
@@ -102,7 +102,7 @@ class Node(Logd):
 
     def stop(self):
         self.process.terminate()
-        assert self.process.wait(PATIENCE) == 0, self.output()[-3000:]
+        assert self.process.wait(TIMEOUT) == 0, self.output()[-3000:]
 
 
 def setUpModule():
@@ -128,7 +128,7 @@ def setUpModule():
 
 
 def logctl_command(*arguments):
-    return [LOGCTL, *arguments, "--addr", NODES[-1].addresses["rpc"], "--tls-ca-file", AUTHORITY, "--timeout", str(PATIENCE // 2)]
+    return [LOGCTL, *arguments, "--addr", NODES[-1].addresses["rpc"], "--tls-ca-file", AUTHORITY, "--timeout", str(TIMEOUT // 2)]
 
 
 def logctl(*arguments):
@@ -141,7 +141,7 @@ def token_file(name, token):
 
 
 def web(token, path="/topics"):
-    connection = http.client.HTTPSConnection(NODES[-1].addresses["http"], timeout=PATIENCE, context=ssl.create_default_context(cafile=AUTHORITY))
+    connection = http.client.HTTPSConnection(NODES[-1].addresses["http"], timeout=TIMEOUT, context=ssl.create_default_context(cafile=AUTHORITY))
     connection.request("GET", path, headers={"Connection": "close"} | ({"Authorization": f"Bearer {token}"} if token else {}))
     return connection.getresponse()
 
@@ -163,7 +163,7 @@ def call(token, method="/log.v1.Log/GetServers"):
     """The code and the message of the status."""
     with channel() as connection:
         try:
-            connection.unary_unary(method)(b"", metadata=metadata(token), timeout=PATIENCE)
+            connection.unary_unary(method)(b"", metadata=metadata(token), timeout=TIMEOUT)
             return "OK"
         except grpc.RpcError as error:
             return f"{error.code().name}: {error.details()}"
@@ -212,7 +212,7 @@ class Tokens(unittest.TestCase):
         # As large as those of providers that list a user's groups.
         producer = confluent_kafka.Producer(with_tokens(errors, groups="g" * 8000))
         producer.produce("orders", b"kafka", on_delivery=lambda error, _: error and errors.append(error))
-        self.assertEqual((producer.flush(PATIENCE), errors), (0, []))
+        self.assertEqual((producer.flush(TIMEOUT), errors), (0, []))
         ann = token_file("ann", KEY.token(groups="g" * 8000))
         logctl("produce", "--topic", "orders", "grpc", *ann)
         self.assertEqual(logctl("consume", "--topic", "orders", *ann), "kafka\ngrpc\n")
@@ -270,8 +270,8 @@ class Tokens(unittest.TestCase):
 
     def grpc_stream_ends(self):
         with channel() as connection:
-            grpc.channel_ready_future(connection).result(PATIENCE)
-            stream = connection.unary_stream("/log.v1.Log/ConsumeStream")(b"", metadata=metadata(KEY.token(SHORT)), timeout=PATIENCE)
+            grpc.channel_ready_future(connection).result(TIMEOUT)
+            stream = connection.unary_stream("/log.v1.Log/ConsumeStream")(b"", metadata=metadata(KEY.token(SHORT)), timeout=TIMEOUT)
             self.assertRaisesRegex(grpc.RpcError, "(?s)UNAUTHENTICATED.*expired during the call", list, stream)
 
     def event_stream_ends(self):
@@ -297,7 +297,7 @@ class Tokens(unittest.TestCase):
         def produce():
             sent.append(time.time())
             producer.produce("renewed", b"x", on_delivery=lambda error, _: errors.append(error) if error else delivered.append(time.time()))
-            producer.flush(PATIENCE)
+            producer.flush(TIMEOUT)
             return len(delivered) < len(sent) or delivered[-1] > delivered[0] + SHORT + 1
 
         eventually("the first token is long gone", produce)
@@ -321,7 +321,7 @@ class Tokens(unittest.TestCase):
                 token_file("renewed", KEY.token())
                 eventually("the first token is long gone", lambda: passes(time.time()))
                 producer.stdin.close()
-                self.assertEqual(producer.wait(PATIENCE), 0)
+                self.assertEqual(producer.wait(TIMEOUT), 0)
             finally:
                 consumer.kill()
                 producer.kill()
@@ -389,7 +389,7 @@ class UsersInTheLog(unittest.TestCase):
             errors = []
             producer = confluent_kafka.Producer(librdkafka(errors, self.node, sasl_mechanism=mechanism, sasl_username="ann", sasl_password="sesame"))
             producer.produce("orders", b"x", on_delivery=lambda error, _: error and errors.append(error))
-            self.assertEqual((producer.flush(PATIENCE), errors), (0, []))
+            self.assertEqual((producer.flush(TIMEOUT), errors), (0, []))
         self.assertIsNone(self.log_in("ann", "wrong") or self.log_in("nobody", "sesame"))
         self.assertFalse(is_served(connect(self.node)))
 

@@ -15,7 +15,7 @@ from confluent_kafka import IsolationLevel, KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic, OffsetSpec
 
 import cluster
-from cluster import PATIENCE, Logd, Program, fixed_ports, free_ports, tls_flags
+from cluster import TIMEOUT, Logd, Program, fixed_ports, free_ports, tls_flags
 
 KAFKA_HOME, LOGD, LOGCTL = pathlib.Path(os.environ.get("KAFKA_HOME", "KAFKA_HOME is not set")), os.environ["LOGD"], os.environ["LOGCTL"]
 # Seconds for one question to a cluster in which a broker may be down. It is asked again.
@@ -34,7 +34,7 @@ def loopback(ports: Iterable[int]) -> str:
 
 
 def results(futures: Mapping[Any, Any]) -> dict[Any, Any]:
-    return {key: future.result(PATIENCE) for key, future in futures.items()}
+    return {key: future.result(TIMEOUT) for key, future in futures.items()}
 
 
 class Site(contextlib.ExitStack):
@@ -79,7 +79,7 @@ class Cluster:
         eventually(f"{count} brokers serve", lambda: len(self.admin.list_topics(timeout=ATTEMPT).brokers) == count)
 
     def create(self, topics: list[NewTopic]) -> None:
-        results(self.admin.create_topics(topics, operation_timeout=PATIENCE, request_timeout=PATIENCE))
+        results(self.admin.create_topics(topics, operation_timeout=TIMEOUT, request_timeout=TIMEOUT))
 
     def offsets(self, partitions: Iterable[Partition], which: Any) -> dict[Partition, int] | None:
         asked = {TopicPartition(*partition): which for partition in partitions}
@@ -147,7 +147,7 @@ class Kafka(Cluster):
                 size=size, quorum=size // 2 + 1, protocol="SSL" if certificates else "PLAINTEXT") + settings)
             for number in range(size)]
         for tool in [site.start_script(f"format-{file.stem}", "kafka-storage.sh", "format", "-t", self.CLUSTER_ID, "-c", file) for file in files]:
-            assert tool.process.wait(PATIENCE) == 0, tool.output()
+            assert tool.process.wait(TIMEOUT) == 0, tool.output()
         self.nodes = [site.start_script(file.stem, "kafka-server-start.sh", file, jvm=jvm) for file in files]
         for node in self.nodes:
             node.await_output("Kafka Server started")
@@ -186,7 +186,7 @@ class ProgLog(Cluster):
         self.await_brokers(size)
 
     def attempt(self, *arguments: str) -> subprocess.CompletedProcess[str]:
-        return subprocess.run([LOGCTL, *arguments, *self.access], capture_output=True, text=True, timeout=PATIENCE)
+        return subprocess.run([LOGCTL, *arguments, *self.access], capture_output=True, text=True, timeout=TIMEOUT)
 
     def logctl(self, *arguments: str) -> str:
         result = self.attempt(*arguments)

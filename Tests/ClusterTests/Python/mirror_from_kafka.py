@@ -20,7 +20,7 @@ import unittest
 from confluent_kafka import OFFSET_BEGINNING, Consumer, ConsumerGroupTopicPartitions, KafkaError, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AclBinding, AclBindingFilter, AclOperation, AclPermissionType, NewTopic, ResourcePatternType, ResourceType
 
-from mirror_clusters import ATTEMPT, KAFKA_HOME, PATIENCE, Kafka, ProgLog, Site, certificate, eventually, issue_certificates, results
+from mirror_clusters import ATTEMPT, KAFKA_HOME, TIMEOUT, Kafka, ProgLog, Site, certificate, eventually, issue_certificates, results
 
 HERE = pathlib.Path(__file__).resolve().parent
 MANUAL = HERE.parents[2] / "docs" / "mirror.md"
@@ -38,7 +38,7 @@ def read(cluster, partitions, **settings):
     try:
         consumer.assign([TopicPartition(*partition, OFFSET_BEGINNING) for partition in partitions])
         while unread:
-            message = consumer.poll(PATIENCE)
+            message = consumer.poll(TIMEOUT)
             assert message is not None, f"the end of {sorted(unread)} was not reached"
             partition = (message.topic(), message.partition())
             if not message.error():
@@ -88,7 +88,7 @@ class Background:
 
     def stop(self):
         self.stopping.set()
-        return [future.result(PATIENCE) for future in self.futures]
+        return [future.result(TIMEOUT) for future in self.futures]
 
 
 class MirrorTest(unittest.TestCase):
@@ -137,7 +137,7 @@ class Faults(MirrorTest):
         producer = Producer(self.old.settings(compression_type="zstd", enable_idempotence=True, batch_num_messages=50))
         for _ in range(10 * self.KEYS):
             self.overwrite(producer, self.COMPACTED, os.urandom(20).hex())
-        self.assertEqual(producer.flush(PATIENCE), 0)
+        self.assertEqual(producer.flush(TIMEOUT), 0)
 
     def is_compacted(self):
         keys = [record.key for record in flat(read(self.old, [self.COMPACTED]))]
@@ -154,14 +154,14 @@ class Faults(MirrorTest):
                 for _ in range(8):
                     self.overwrite(producer, self.CHURNING, codec * 20)
                 producer.poll(0)
-            self.assertEqual(producer.flush(PATIENCE), 0)
+            self.assertEqual(producer.flush(TIMEOUT), 0)
 
         return run
 
     def transactional(self, name, **settings):
         """It aborts what its predecessor has left open."""
         producer = Producer(self.old.settings(transactional_id=name, **settings))
-        producer.init_transactions(PATIENCE)
+        producer.init_transactions(TIMEOUT)
         return producer
 
     def transactions(self, stopping):
@@ -173,10 +173,10 @@ class Faults(MirrorTest):
                 for partition in random.sample(self.PLAIN, 3) * 5:
                     self.send(producer, partition, outcome)
                 self.overwrite(producer, self.CHURNING, outcome)
-                producer.flush(PATIENCE)
+                producer.flush(TIMEOUT)
                 # Fetches of the copier meet it while it is open.
                 stopping.wait(random.random())
-                (producer.commit_transaction if outcome == "committed" else producer.abort_transaction)(PATIENCE)
+                (producer.commit_transaction if outcome == "committed" else producer.abort_transaction)(TIMEOUT)
                 outcomes[outcome] += 1
             except KafkaException:
                 producer = self.transactional("load", compression_type="lz4")
@@ -221,7 +221,7 @@ class Faults(MirrorTest):
         held = self.transactional("held", transaction_timeout_ms=self.DAY_MS)
         held.begin_transaction()
         self.send(held, self.HELD, "held")
-        self.assertEqual(held.flush(PATIENCE), 0)
+        self.assertEqual(held.flush(TIMEOUT), 0)
 
         mirror = ["old", "--from", self.old.brokers, "--topics", "shop.*"]
         self.assertIn(f"101 topics, {len(self.ALL)} partitions", self.new.logctl("mirror", "check", *mirror))
@@ -234,7 +234,7 @@ class Faults(MirrorTest):
 
         self.assertNotIn(b"held", [record.value for record in flat(read(self.new, [self.HELD], isolation_level="read_uncommitted"))])
         self.assertIn("shop.held-0 has an open transaction", self.new.attempt("mirror", "promote", "old", "--wait", "10").stderr)
-        held.commit_transaction(PATIENCE)
+        held.commit_transaction(TIMEOUT)
         self.delete_records()
         self.assertIn("promoted 101 topics", self.new.logctl("mirror", "promote", "old"))
         self.compare()
@@ -288,7 +288,7 @@ class Applications(MirrorTest):
         producer = Producer(cluster.settings(enable_idempotence=True))
         for _ in range(self.RUSH):
             self.order(producer)
-        self.assertEqual(producer.flush(PATIENCE), 0)
+        self.assertEqual(producer.flush(TIMEOUT), 0)
 
     def orders(self, cluster):
         """A producer. Its result is the time of each acknowledgement."""
@@ -297,7 +297,7 @@ class Applications(MirrorTest):
             while not stopping.wait(1 / self.ORDERS_PER_SECOND):
                 self.order(producer, on_delivery=lambda error, _: answers.append(error or time.time()))
                 producer.poll(0)
-            self.assertEqual(producer.flush(PATIENCE), 0)
+            self.assertEqual(producer.flush(TIMEOUT), 0)
             self.assertEqual([answer for answer in answers if isinstance(answer, KafkaError)], [])
             return answers
 
@@ -328,7 +328,7 @@ class Applications(MirrorTest):
         for member in old_members:
             member.process.terminate()
         for member in old_members:
-            member.process.wait(PATIENCE)
+            member.process.wait(TIMEOUT)
         left = {"billing": self.backlog(old, "billing")}
         eventually("the group is ready", lambda: any(
             (row.get("group"), row["state"]) == ("billing", "ready to move") for row in new.rows("mirror", "status", "old")))
@@ -385,7 +385,7 @@ class Proofs(MirrorTest):
         producer = Producer(self.old.settings(compression_type=compression, message_max_bytes=4_000_000))
         for value in values:
             producer.produce(topic, value, **options)
-        self.assertEqual(producer.flush(PATIENCE), 0)
+        self.assertEqual(producer.flush(TIMEOUT), 0)
 
     def refusal(self, *arguments):
         result = self.new.attempt("mirror", *arguments)
@@ -465,13 +465,13 @@ class WayBack(MirrorTest):
 
         def write(cluster):
             producer = Producer(cluster.settings(transactional_id="shop"))
-            producer.init_transactions(PATIENCE)
+            producer.init_transactions(TIMEOUT)
             for end in (producer.commit_transaction, producer.abort_transaction, producer.commit_transaction):
                 producer.begin_transaction()
                 for topic, index in partitions * 100:
                     producer.produce(topic, os.urandom(20), os.urandom(4), index, headers={"end": end.__name__})
-                producer.flush(PATIENCE)
-                end(PATIENCE)
+                producer.flush(TIMEOUT)
+                end(TIMEOUT)
 
         def without_offsets(cluster):
             return {partition: [record[1:] for record in records] for partition, records in read(cluster, partitions).items()}
@@ -511,15 +511,15 @@ class Rights(MirrorTest):
         everything = AclBindingFilter(ResourceType.ANY, None, ResourcePatternType.ANY, None, None, AclOperation.ANY, AclPermissionType.ANY)
         by_name = AclBinding(ResourceType.TOPIC, "shop.orders", literal, "User:bob", "till.example.com", AclOperation.WRITE, allow)
         results(old.admin.create_acls([*acls, by_name]))
-        eventually("the broker has the ACLs", lambda: len(old.admin.describe_acls(everything).result(PATIENCE)) == len(acls) + 1)
+        eventually("the broker has the ACLs", lambda: len(old.admin.describe_acls(everything).result(TIMEOUT)) == len(acls) + 1)
         quota = self.site.start_script("quota", "kafka-configs.sh", "--bootstrap-server", old.brokers, "--alter", "--user", "bob",
                                        "--add-config", "producer_byte_rate=1000")
-        self.assertEqual(quota.process.wait(PATIENCE), 0, quota.output())
+        self.assertEqual(quota.process.wait(TIMEOUT), 0, quota.output())
 
         copier = new.copier("old", "--from", old.brokers, "--topics", "shop.*", "--acls")
         for text in f"copied {len(acls)} ACLs", "till.example.com", "copied 1 quota":
             copier.await_output(text)
-        self.assertCountEqual(new.admin.describe_acls(everything).result(PATIENCE), acls)
+        self.assertCountEqual(new.admin.describe_acls(everything).result(TIMEOUT), acls)
         read(new, [("shop.orders", 0)], **certificate(certificates, "ann"))
         with self.assertRaisesRegex(KafkaException, "TOPIC_AUTHORIZATION_FAILED"):
             read(new, [("shop.cards", 0)], **certificate(certificates, "ann"))
@@ -531,7 +531,7 @@ class Rights(MirrorTest):
         copier.await_output("removed the ACL 'deny User:CN=ann")
         copier.stop()
         revoke(allow)
-        eventually("the broker has dropped it", lambda: len(old.admin.describe_acls(everything).result(PATIENCE)) == len(acls) - 1)
+        eventually("the broker has dropped it", lambda: len(old.admin.describe_acls(everything).result(TIMEOUT)) == len(acls) - 1)
         self.assertIn("topic prefix shop.' is only here", new.attempt("mirror", "promote", "old", "--wait=3").stderr)
         new.logctl("acl", "remove", "--user", "CN=ann", "--yes")
         self.assertIn("are those of the source", new.attempt("mirror", "promote", "old").stderr)

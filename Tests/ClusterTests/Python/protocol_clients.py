@@ -15,7 +15,7 @@ from google.protobuf import text_format
 from google.rpc import error_details_pb2, status_pb2
 from kafka.record.memory_records import MemoryRecords
 
-from cluster import PATIENCE as TIMEOUT, SMALL_FILES, Logd, eventually
+from cluster import TIMEOUT, SMALL_FILES, Logd, eventually
 from kafka_cases import TIME, batch
 from kafka_probe import build
 from kafka_wire import MESSAGES, Connection

@@ -11,7 +11,7 @@ import unittest
 import urllib.error
 import urllib.request
 
-from rights_support import (ADMIN, API, DENIED, KEY, PATIENCE, RECORD, TOKENS, acl, add_acls, add_lines, administer, call, eventually,
+from rights_support import (ADMIN, API, DENIED, KEY, TIMEOUT, RECORD, TOKENS, acl, add_acls, add_lines, administer, call, eventually,
                             issue, kafka, logctl_command, node, reload, run, succeed, web)
 from kafka_wire import batch
 from logins import is_served
@@ -141,7 +141,7 @@ class Examples(unittest.TestCase):
                     "consume --topic orders", "topics create more"]
         with concurrent.futures.ThreadPoolExecutor(len(commands)) as pool:
             status, groups, topics, group, files, *refused = pool.map(
-                lambda command: subprocess.run(logctl_command(user, *command.split()), capture_output=True, text=True, timeout=PATIENCE),
+                lambda command: subprocess.run(logctl_command(user, *command.split()), capture_output=True, text=True, timeout=TIMEOUT),
                 commands)
         for result in (status, groups, topics, group, files):
             self.assertEqual((result.returncode, result.stderr), (0, ""))
@@ -181,7 +181,7 @@ class Examples(unittest.TestCase):
             headers = {"Content-Type": "application/json", "Origin": "/".join(address.split("/")[:3])}
             request = urllib.request.Request(address + page, json.dumps(body).encode() if body else None, headers)
             try:
-                return json.load(urllib.request.urlopen(request, timeout=PATIENCE))
+                return json.load(urllib.request.urlopen(request, timeout=TIMEOUT))
             except urllib.error.HTTPError as error:
                 return error.code
 

@@ -13,7 +13,7 @@ from google.protobuf import descriptor_pb2, descriptor_pool, json_format, messag
 from grpc_tools import protoc
 
 import logins
-from logins import AUTHORITY, FOLDER, KEY, LOGCTL, PATIENCE, eventually, run
+from logins import AUTHORITY, FOLDER, KEY, LOGCTL, TIMEOUT, eventually, run
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 DENIED = "PERMISSION_DENIED"
@@ -87,7 +87,7 @@ def call(user, path, /, **fields):
     request = json_format.ParseDict(fields, message_factory.GetMessageClass(method.input_type)())
     # On the wire, a unary call is a stream of one message.
     responses = channel(*certificate(user)).stream_stream(f"/{path}")(
-        iter([request.SerializeToString()]), metadata=list(authorization(user).items()), timeout=PATIENCE)
+        iter([request.SerializeToString()]), metadata=list(authorization(user).items()), timeout=TIMEOUT)
     try:
         response = message_factory.GetMessageClass(method.output_type).FromString(next(responses))
         return "OK", json_format.MessageToDict(response, preserving_proto_field_name=True)
@@ -119,7 +119,7 @@ def tls(*files):
 def web(user, method, path, body=None):
     """The status, under gRPC's name if there is one, and the body."""
     files = tuple(certificate(user))
-    connection = IDLE.pop(files, None) or http.client.HTTPSConnection(node().addresses["http"], timeout=PATIENCE, context=tls(*files))
+    connection = IDLE.pop(files, None) or http.client.HTTPSConnection(node().addresses["http"], timeout=TIMEOUT, context=tls(*files))
     unittest.addModuleCleanup(connection.close)
     connection.request(method, path, body and json.dumps(body), authorization(user))
     response = connection.getresponse()

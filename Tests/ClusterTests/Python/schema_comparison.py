@@ -32,7 +32,7 @@ from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, Proto
 from confluent_kafka.serialization import SerializationContext
 from google.protobuf import json_format
 from google.type import money_pb2
-from http_support import PATIENCE, Server, eventually
+from http_support import TIMEOUT, Server, eventually
 
 VERSIONS = 3
 RECORDS = 12
@@ -74,7 +74,7 @@ def karapace(server):
     def writes():
         assert process.poll() is None, "Karapace has exited"
         with contextlib.suppress(requests.ConnectionError):
-            return requests.post(f"{url}/subjects/ready/versions", json={"schema": '"int"'}, timeout=PATIENCE).ok
+            return requests.post(f"{url}/subjects/ready/versions", json={"schema": '"int"'}, timeout=TIMEOUT).ok
 
     try:
         eventually("Karapace takes schemas", writes)
@@ -159,7 +159,7 @@ class Comparison:
         self.server.logctl("topics", "create", topic, "--partitions", "1")
         for record in records:
             self.producer.produce(topic, record.data)
-        assert self.producer.flush(PATIENCE) == 0
+        assert self.producer.flush(TIMEOUT) == 0
 
     def decode(self, what, topic, records, *flags):
         lines = self.server.logctl("consume", "--topic", topic, "--format", "json", *flags).splitlines()

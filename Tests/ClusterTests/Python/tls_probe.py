@@ -12,12 +12,12 @@ import ssl
 import sys
 import time
 
-PATIENCE = 60  # seconds
+TIMEOUT = 60  # seconds
 LATE = 1  # seconds: a refusal in TLS 1.3 comes behind the client's handshake
 
 
 def connect(host, port):
-    return socket.create_connection((host, int(port)), timeout=PATIENCE)
+    return socket.create_connection((host, int(port)), timeout=TIMEOUT)
 
 
 def handshake(host, port, first_byte, authorities, *pair):
@@ -63,7 +63,7 @@ def crowd(host, port, count):
         connections[connection.fileno()] = connection
         poll.register(connection, select.POLLIN)
     print("opened", len(connections), flush=True)
-    deadline = time.monotonic() + PATIENCE
+    deadline = time.monotonic() + TIMEOUT
     while connections and time.monotonic() < deadline:
         for descriptor, _ in poll.poll(1000):
             poll.unregister(descriptor)

@@ -165,7 +165,7 @@ extension ReplicationTests {
       if leads { _ = try await world.cluster.leader(among: world.cluster.others(than: node)) }
       return Fault(leaderLostAt: leads ? moment : nil) {
         try disk.clear()
-        try await eventually("there is room again") {
+        try await eventually("there is space again") {
           node.count("the log has disk space again") > returned ? true : nil
         }
       }

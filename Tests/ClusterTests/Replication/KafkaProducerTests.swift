@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 extension ReplicationTests {
-  /// Kafka's producers when requests are late, refused or in doubt. The checks are the classes of `kafka_producers.py`.
+  /// Kafka's producers when requests are late, refused or of unknown outcome. The checks are the classes of `kafka_producers.py`.
   @Suite(.enabled(if: Python.isInstalled, "run 'make deps'")) struct KafkaProducerTests {
     /// - Parameters:
     ///   - files: the contents of the files that these variables name.
@@ -58,7 +58,7 @@ extension ReplicationTests {
         arguments: ["--max-store-bytes", "128KiB", "--max-record-bytes", "32KiB", "--retention-interval", "1s"])
     }
 
-    @Test func `A leader without a quorum reports a write as in doubt, and judges no sequence`() async throws {
+    @Test func `A leader without a quorum reports a write's outcome as unknown, and judges no sequence`() async throws {
       try await check("WithoutQuorum", nodes: 3, arguments: ["--election-timeout", "3s"]) { cluster, client in
         try await eventually("the client is connected", within: .seconds(120)) {
           client.output.contains("connected\n") || !client.isRunning ? () : nil

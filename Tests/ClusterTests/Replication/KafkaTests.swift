@@ -7,7 +7,7 @@ extension ReplicationTests {
   /// Programs that speak Kafka's protocol, as people have them.
   /// The checks themselves are in Python, beside the clients; docs/kafka.md says which.
   @Suite(.enabled(if: Python.isInstalled, "run 'make deps'")) struct KafkaTests {
-    private static let patience = Duration.seconds(900)
+    private static let timeout = Duration.seconds(900)
 
     private func withOrders(
       nodes: Int = 3, keepsLeader: Bool = true, _ variables: [String: String] = [:], security: ClusterSecurity? = nil,
@@ -38,7 +38,7 @@ extension ReplicationTests {
 
     /// Thrown and not recorded, for then the cluster tells what its nodes have logged.
     private func expectSuccess(of client: ChildProcess) async throws {
-      guard try await client.ended(within: Self.patience) == 0 else {
+      guard try await client.ended(within: Self.timeout) == 0 else {
         throw NeverHappened(
           description: "the client ended with \(client.output.suffix(200))\(client.errors.suffix(6000))")
       }
@@ -202,7 +202,7 @@ extension ReplicationTests {
       try await withOrders(keepsLeader: false) { cluster, addresses in
         let clients = try start("failover", addresses)
         for round in 1...rounds {
-          try await eventually("round \(round)", within: Self.patience) {
+          try await eventually("round \(round)", within: Self.timeout) {
             clients.output.contains("round \(round)\n") || !clients.isRunning ? () : nil
           }
           guard clients.isRunning else { break }

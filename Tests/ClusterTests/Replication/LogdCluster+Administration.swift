@@ -4,16 +4,16 @@ import TestSupport
 /// Administration of a cluster on loopback.
 extension LogdCluster {
   /// For an administrator, who asks again when leadership has moved or a change was under way.
-  private static let patience = Duration.seconds(60)
+  private static let timeout = Duration.seconds(60)
 
   private func call<Result>(_ body: (AdminClient, NodeAddress) async throws -> Result) async throws -> Result {
     let seeds = try nodes.filter(\.isRunning).map { try NodeAddress(parsing: $0.rpcAddress) }
-    return try await LeaderCall(seeds: seeds, timeout: Self.patience, connectionTimeout: Self.patience / 3)(body)
+    return try await LeaderCall(seeds: seeds, timeout: Self.timeout, connectionTimeout: Self.timeout / 3)(body)
   }
 
   func status(of node: ClusterNode) async throws -> NodeReport {
     // Other tests of this process may keep its threads for longer than the default timeout of a connection.
-    try await AdminClient(timeout: Self.patience, connectionTimeout: Self.patience)
+    try await AdminClient(timeout: Self.timeout, connectionTimeout: Self.timeout)
       .status(of: try NodeAddress(parsing: node.rpcAddress))
   }
 

@@ -107,7 +107,7 @@ extension ReplicationTests {
           return nil
         }
         try await expectRecords(0..<16, at: addresses)
-        try await eventually("it is mended") { try? await logctl("log verify", at: addresses) }
+        try await eventually("it is repaired") { try? await logctl("log verify", at: addresses) }
         #expect(try await logctl("log status", at: addresses).contains(victim.name))
       }
     }

@@ -6,7 +6,7 @@ import Testing
 extension ReplicationTests {
   /// Most voters are lost for good.
   @Suite struct RecoveryTests {
-    private static let patience = ["--timeout", "60"]
+    private static let timeoutFlags = ["--timeout", "60"]
 
     @Test("the last of three goes on with all its records; the old ones are strangers to it, new ones join")
     func lastOfThree() async throws {
@@ -100,7 +100,7 @@ extension ReplicationTests {
     ) async throws -> (status: Int32, output: String, errors: String) {
       try await run(
         Products.path("logctl"),
-        ["cluster", "recover", "--addr", node.rpcAddress, "--cluster-id", id] + Self.patience)
+        ["cluster", "recover", "--addr", node.rpcAddress, "--cluster-id", id] + Self.timeoutFlags)
     }
 
     private func clusterID(of node: ClusterNode, _ cluster: LogdCluster) async throws -> String {
@@ -125,7 +125,7 @@ extension ReplicationTests {
     private func expectRecords(_ count: Int, at address: NodeAddress) async throws {
       let result = try await run(
         Products.path("logctl"),
-        ["consume", "--addr", "\(address)", "--from", "0", "--limit", "\(count)"] + Self.patience)
+        ["consume", "--addr", "\(address)", "--from", "0", "--limit", "\(count)"] + Self.timeoutFlags)
       #expect(result.output == (1...count).map { "\($0)\n" }.joined(), "\(result.output)\(result.errors)")
     }
   }

@@ -2,7 +2,7 @@ import Testing
 
 @testable import Gossip
 
-@Suite("Gossip: news (SWIM §4.1)")
+@Suite("Gossip: broadcasts (SWIM §4.1)")
 struct DisseminationTests {
   @Test(
     "a message is sent λ · ⌈log10(n + 1)⌉ times, and then no more",
@@ -75,7 +75,7 @@ struct DisseminationTests {
     #expect(packets.contains { $0.count > 1200 })
   }
 
-  @Test("news rides on pings and acks, and is told to three members five times a second")
+  @Test("a broadcast rides on pings and acks, and is told to three members five times a second")
   func piggyback() {
     var member = TestMember(knowing: ["b", "c", "d", "e", "f"])
     member.hear(.suspect(.of("f", 1, by: "b")))

@@ -27,7 +27,7 @@ struct LifeguardTests {
     #expect(member.core.healthScore == 1)
   }
 
-  @Test("§IV-A: a node that doubts itself takes its time: the time-out and the interval grow with the score")
+  @Test("§IV-A: a node that may itself be slow takes its time: the time-out and the interval grow with the score")
   func scaling() {
     var member = TestMember(knowing: ["b", "c"])
     for incarnation in 1...3 { member.hear(.suspect(.of("a", UInt32(incarnation), by: "b"))) }

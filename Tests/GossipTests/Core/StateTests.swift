@@ -81,7 +81,7 @@ struct StateTests {
     #expect(member.transcript == ["c joined", "c updated", "c failed", "c joined", "c left"])
   }
 
-  @Test("news takes the place of older news of the same member")
+  @Test("a broadcast replaces an older one about the same member")
   func invalidation() {
     var member = TestMember(knowing: ["b"])
     member.hear(.alive(.of("c", 1)))

@@ -22,7 +22,7 @@ struct PeerAddressTests {
     #expect(addresses.current == "old:1")
     addresses.failed()
     #expect(addresses.current == "new:1")
-    // Reached there: what the log says later is no news.
+    // Reached there: what the log says later changes nothing.
     #expect(!register("new:1") && addresses.current == "new:1")
     #expect(!report("lie:1", isReached: true) && addresses.current == "new:1")
     #expect(!report(nil, isReached: true) && addresses.current == "new:1")

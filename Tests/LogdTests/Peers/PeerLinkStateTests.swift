@@ -51,7 +51,7 @@ struct PeerLinkStateTests {
       name: "who refuses for good is asked again at the slow end",
       steps: connected + [
         step(.refused(.otherIncarnation, attempt: 1), .close, wait(500)),
-        // Its end is no news.
+        // Its end changes nothing.
         step(.failed(attempt: 1)), step(.timerFired, .connect(attempt: 2)), step(.connected(attempt: 2), .greet),
         step(.refused(.otherIncarnation, attempt: 2), .close, wait(500)),
       ], phase: .waiting),

@@ -32,7 +32,7 @@ func (rawCodec) Unmarshal(data []byte, v interface{}) error {
 func (rawCodec) Name() string { return "proto" }
 
 // Longer than any call takes; a scenario that hangs must fail.
-const patience = 100 * time.Second
+const scenarioTimeout = 100 * time.Second
 
 func check(condition bool, format string, arguments ...interface{}) {
 	if !condition {
@@ -42,7 +42,7 @@ func check(condition bool, format string, arguments ...interface{}) {
 }
 
 func background() context.Context {
-	ctx, _ := context.WithTimeout(context.Background(), patience)
+	ctx, _ := context.WithTimeout(context.Background(), scenarioTimeout)
 	return ctx
 }
 
@@ -285,7 +285,7 @@ var scenarios = map[string]func(*grpc.ClientConn){
 }
 
 func main() {
-	time.AfterFunc(patience, func() { check(false, "%s hangs", os.Args[2]) })
+	time.AfterFunc(scenarioTimeout, func() { check(false, "%s hangs", os.Args[2]) })
 	var addresses []resolver.Address
 	for _, port := range strings.Split(os.Args[1], ",") {
 		addresses = append(addresses, resolver.Address{Addr: "127.0.0.1:" + port})

@@ -10,7 +10,7 @@ import time
 import grpc
 
 # Seconds. Only a failing test waits that long.
-PATIENCE = 60
+TIMEOUT = 60
 
 OPTIONS = [
     ("grpc.max_receive_message_length", 16 << 20),
@@ -63,7 +63,7 @@ def deadline(channel):
 
 def wait_for_cancellation(channel, meanwhile=lambda: None):
     seen = channel.unary_unary("/test.Echo/Cancellations")
-    limit = time.monotonic() + PATIENCE
+    limit = time.monotonic() + TIMEOUT
     while not seen(b""):
         check(time.monotonic() < limit, "the handler was not cancelled")
         meanwhile()
@@ -258,11 +258,11 @@ def main():
     ports, scenario, *files = sys.argv[1:]
     with connect(ports, files) as channel:
         # Deadlines are for calls, not for a busy machine that is slow to connect.
-        grpc.channel_ready_future(channel).result(timeout=PATIENCE)
+        grpc.channel_ready_future(channel).result(timeout=TIMEOUT)
         globals()[scenario](channel)
 
 
-# A scenario that hangs must fail with its stack, not with the patience of the caller.
+# A scenario that hangs must fail with its stack, not with the caller's timeout.
 watchdog = threading.Timer(40, lambda: (__import__("faulthandler").dump_traceback(), __import__("os")._exit(3)))
 watchdog.daemon = True
 watchdog.start()

@@ -46,7 +46,7 @@ struct SimulatedNetwork {
 
   mutating func cut(from sender: Int, to receiver: Int) { cuts[sender * slots + receiver] += 1 }
   mutating func repair(from sender: Int, to receiver: Int) {
-    precondition(isCut(from: sender, to: receiver), "\(sender) to \(receiver) is mended and was not cut")
+    precondition(isCut(from: sender, to: receiver), "\(sender) to \(receiver) is reconnected and was not cut")
     cuts[sender * slots + receiver] -= 1
   }
 

@@ -2,17 +2,17 @@ import TestSupport
 
 /// The choice of unsynced data that survives one power loss, drawn from a seed.
 package struct CrashOutcome: Sendable {
-  package enum Keeping: Sendable {
+  package enum KeptData: Sendable {
     case nothing
     case everything
     /// Each unsynced thing on its own; the newest state of each with this probability in percent, else any older one.
     case some(percent: Int)
   }
 
-  private let keeping: Keeping
+  private let keeping: KeptData
   private var random: SeededGenerator
 
-  package init(keeping: Keeping, seed: UInt64) {
+  package init(keeping: KeptData, seed: UInt64) {
     self.keeping = keeping
     random = SeededGenerator(seed: seed)
   }

@@ -12,7 +12,7 @@ import ReplicatedState
 ///
 /// The leader's decisions go through the log, so that all replicas start at the same offset. Unless a method says otherwise, call it
 /// on the replica's event loop.
-final class Housekeeping: Sendable {
+final class Housekeeper: Sendable {
   private let log: Log
   private let storage: StorageQueue
   private let environment: any NodeEnvironment

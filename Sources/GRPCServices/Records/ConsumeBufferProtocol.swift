@@ -4,7 +4,7 @@ import NIOCore
 import ReplicaInterface
 
 /// Holds what was read for a consumer, and writes answers from it: what ``ConsumeCall`` needs to know of `log.v1`, and of `log.v2`.
-protocol ConsumeBuffering {
+protocol ConsumeBufferProtocol {
   /// The offset of the next record to be sent.
   var next: Offset { get }
   /// Whether all that was read has been sent.

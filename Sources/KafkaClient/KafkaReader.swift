@@ -5,7 +5,7 @@ package import NIOCore
 ///
 /// A call tries once. It throws a ``KafkaClientError`` if it has no answer at all, and else reports errors for each
 /// partition or group.
-package protocol KafkaReading: Sendable {
+package protocol KafkaReader: Sendable {
   /// Asks for all topics, and remembers the leaders for the other calls.
   func cluster() async throws -> KafkaClusterView
   /// The first offset, the end, or the last stable offset. Asks each partition's leader.
