@@ -1,14 +1,11 @@
 import LogFormat
 import NIOCore
-package import PlantedFaults
 import RaftSimulator
 import ReplicatedState
 package import SimulatorCore
 
 #if PLANTED_BUGS
-#else
-#endif
-#if PLANTED_BUGS
+package import PlantedFaults
 package import Raft
 #endif
 
