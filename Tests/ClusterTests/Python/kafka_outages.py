@@ -19,8 +19,6 @@ from kafka_wire import Connection
 
 PRODUCERS = 8
 JAVA = dict(client_software_name="apache-kafka-java", client_software_version="1")
-# A request raises these when its connection closes. On a busy machine, any member may lose its leader for a moment.
-SENT_AWAY = (AssertionError, ConnectionError)
 
 
 def fault(kind, host):
@@ -60,8 +58,8 @@ def error_codes(host, api, version, **given):
 def roles():
     """The leader's host, and those of the followers, once each of them knows all."""
     for host in HOSTS:
-        eventually(f"{host} serves", lambda: serves(host) and brokers(host, "apache-kafka-java") == set(HOSTS), tolerating=SENT_AWAY)
-    leader = eventually("a member leads", lambda: Connection(HOSTS[0]).ask("FindCoordinator", 0, key="g").host)
+        eventually(f"{host} serves", lambda: serves(host) and brokers(host, "apache-kafka-java") == set(HOSTS))
+    leader = Connection(HOSTS[0]).ask("FindCoordinator", 0, key="g").host
     return leader, [host for host in HOSTS if host != leader]
 
 
@@ -74,7 +72,7 @@ def brokers(host, software):
 class MembersDown(unittest.TestCase):
     def test_one_after_the_other(self):
         topic, (first, rest) = new_topic(), roles()
-        connections = eventually("the followers serve", lambda: [named(host) for host in rest], tolerating=SENT_AWAY)
+        connections = [named(host) for host in rest]
         fault("kill", first)
         # librdkafka 2.4 never recovers from "no leader" with the new epoch, nor any version from a third "no coordinator".
         deadline, leader = time.monotonic() + TIMEOUT, first
@@ -84,7 +82,7 @@ class MembersDown(unittest.TestCase):
                 connections = connections or [named(host) for host in rest]
                 partition = connections[0].ask("Metadata", 12, name=topic).topics[0].partitions[0]
                 coordinator = connections[1].ask("FindCoordinator", 0, key="g")
-            except SENT_AWAY:
+            except (AssertionError, ConnectionError):
                 # A slow election looks like a lost quorum.
                 connections = None
                 continue
@@ -92,7 +90,7 @@ class MembersDown(unittest.TestCase):
             leader = coordinator.host
 
         for host in rest:
-            eventually("Java is not sent to the dead member", lambda: brokers(host, "apache-kafka-java") == set(rest), tolerating=SENT_AWAY)
+            eventually("Java is not sent to the dead member", lambda: brokers(host, "apache-kafka-java") == set(rest))
             self.assertEqual({broker.host for broker in Connection(host).ask("DescribeCluster", 1).brokers}, set(rest))
             members = Connection(host).ask("DescribeCluster", 2, include_fenced_brokers=True).brokers
             self.assertEqual({broker.host: broker.is_fenced for broker in members}, {member: member == first for member in HOSTS})
@@ -100,7 +98,7 @@ class MembersDown(unittest.TestCase):
             self.assertEqual(partition.offline_replicas, [broker.broker_id for broker in members if broker.is_fenced])
             self.assertEqual(brokers(host, "librdkafka"), set(HOSTS))
 
-        idle = eventually("the leader serves", lambda: named(leader), tolerating=SENT_AWAY)
+        idle = named(leader)
         nameless = Connection(leader)
         fault("kill", next(host for host in rest if host != leader))
         self.assertIsNone(idle.frame())

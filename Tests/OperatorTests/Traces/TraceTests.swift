@@ -49,12 +49,10 @@ import Testing
     .ignoresMirrors: 19,
   ]
 
-  private func seeds(for mistake: TraceMistake) -> Range<UInt64> { Self.firstSeeds[mistake, default: 0]..<600 }
-
   @Test("each planted mistake is found", arguments: TestLength.sample(wideMistakes + narrowMistakes, oneOf: 3))
   func planted(mistake: TraceMistake) {
     let isWide = Self.wideMistakes.contains(mistake)
-    let found = seeds(for: mistake).first {
+    let found = (Self.firstSeeds[mistake, default: 0]..<300).first {
       !Trace(seed: $0, mistake: mistake, isWide: isWide).run().violations.isEmpty
     }
     #expect(found != nil)
@@ -69,7 +67,7 @@ import Testing
       (.trustsSilence, "a token for losing records"),
     ])
   func plantedLoss(mistake: TraceMistake, violation: String) {
-    let traces = seeds(for: mistake).lazy.map { Trace(seed: $0, mistake: mistake) }
+    let traces = (Self.firstSeeds[mistake, default: 0]..<600).lazy.map { Trace(seed: $0, mistake: mistake) }
     let found = traces.first { trace in
       let isMeant =
         switch mistake {
