@@ -18,15 +18,6 @@ package struct ACL: Hashable, Sendable {
     case all = 2
     case read, write, create, delete, alter, describe, clusterAction, describeConfigs, alterConfigs, idempotentWrite
     case createTokens, describeTokens, twoPhaseCommit
-
-    /// Whether allowing this operation allows `other` too. A denial implies nothing.
-    func implies(_ other: Operation) -> Bool {
-      switch self {
-      case .read, .write, .delete, .alter: other == .describe
-      case .alterConfigs: other == .describeConfigs
-      default: false
-      }
-    }
   }
 
   package enum Permission: Int8, CaseIterable, Sendable {

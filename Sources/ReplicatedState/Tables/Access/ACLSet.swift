@@ -57,78 +57,49 @@ package struct ACLSet: Hashable, Sendable {
     return candidates.filter(filter.selects).sorted()
   }
 
-  /// The spellings of a certificate's subject. It is no array, which each check would have to allocate.
-  package typealias Aliases = (String?, String?)
-
-  /// Whether the operation is allowed on at least one name of that type, as Kafka's `authorizeByResourceType` decides it.
-  package func allowsOnAny(
-    _ type: ACL.ResourceType, _ operation: ACL.Operation, to user: String, aliases: Aliases = (nil, nil), host: String?
+  /// Whether one of the patterns in the user's own ACLs for that type of resource passes the test.
+  package func hasPattern(
+    of user: String, on type: ACL.ResourceType, where test: (ACL.PatternType, ExactText) -> Bool
   ) -> Bool {
-    [user, aliases.0, aliases.1, ACL.wildcard.text].compactMap { $0.flatMap { principals[Principal(user: $0)] } }
-      .contains { grants in
-        grants.patterns.keys.contains { pattern in
-          guard pattern.resourceType == type else { return false }
-          // No ACL has a control character, so only prefixes and `*` apply to a name that ends in one.
-          let isOneName = pattern.patternType == .literal && pattern.name != ACL.wildcard
-          let name = isOneName ? pattern.name.text : pattern.name.text + "\0"
-          return permission(of: user, aliases: aliases, host: host, to: operation, on: type, name) == .allow
-        }
-      }
+    principals[Principal(user: user)]?.patterns.keys.contains {
+      $0.resourceType == type && test($0.patternType, $0.name)
+    }
+      ?? false
   }
 
-  /// The permission that the ACLs give a request. A denial wins; nil: none applies.
+  /// Visits the user's own ACLs that cover the resource and the host.
   ///
-  /// - Parameters:
-  ///   - aliases: the user's other names.
-  ///   - host: as ``ACL/canonicalHost(_:)`` spells it. Evaluated only if one of the user's ACLs names a host.
-  package func permission(
-    of user: String, aliases: Aliases = (nil, nil), host: @autoclosure () -> String?, to operation: ACL.Operation,
-    on type: ACL.ResourceType, _ name: String
-  ) -> ACL.Permission? {
-    var (isAllowed, isDenied) = (false, false)
-    func judge(_ acls: [ACL]?) {
-      for acl in acls ?? [] {
-        let applies = acl.operation == operation || acl.operation == .all
-        if acl.permission == .deny {
-          isDenied = isDenied || applies
-        } else {
-          isAllowed = isAllowed || applies || acl.operation.implies(operation)
-        }
+  /// - Parameter host: as ``ACL/canonicalHost(_:)`` spells it. Evaluated only if one of the user's ACLs names a host.
+  package func forEach(
+    of user: String, host: () -> String?, on type: ACL.ResourceType, _ name: String,
+    _ visit: (ACL.Permission, ACL.Operation) -> Void
+  ) {
+    guard let grants = principals[Principal(user: user)] else { return }
+    let host = grants.hostCount > 0 ? host() : nil
+    func visitPattern(_ patternType: ACL.PatternType, _ name: ExactText) {
+      guard let hosts = grants.patterns[Pattern(resourceType: type, patternType: patternType, name: name)] else {
+        return
+      }
+      for acl in hosts[ACL.wildcard.text] ?? [] { visit(acl.permission, acl.operation) }
+      for acl in host.flatMap({ hosts[$0] }) ?? [] { visit(acl.permission, acl.operation) }
+    }
+    visitPattern(.literal, ExactText(name))
+    visitPattern(.literal, ACL.wildcard)
+    for length in grants.prefixLengths.keys where length <= name.utf8.count {
+      // nil in the middle of a character, where no prefix ends.
+      if let prefix = String(validating: name.utf8.prefix(length), as: UTF8.self) {
+        visitPattern(.prefixed, ExactText(prefix))
       }
     }
-    func judge(user: String) {
-      guard let grants = principals[Principal(user: user)] else { return }
-      let host = grants.hostCount > 0 ? host() : nil
-      func judgePattern(_ patternType: ACL.PatternType, _ name: ExactText) {
-        guard let hosts = grants.patterns[Pattern(resourceType: type, patternType: patternType, name: name)] else {
-          return
-        }
-        judge(hosts[ACL.wildcard.text])
-        if let host { judge(hosts[host]) }
-      }
-      judgePattern(.literal, ExactText(name))
-      judgePattern(.literal, ACL.wildcard)
-      for length in grants.prefixLengths.keys where length <= name.utf8.count {
-        // nil in the middle of a character, where no prefix ends.
-        if let prefix = String(validating: name.utf8.prefix(length), as: UTF8.self) {
-          judgePattern(.prefixed, ExactText(prefix))
-        }
-      }
-    }
-    judge(user: user)
-    if let alias = aliases.0 { judge(user: alias) }
-    if let alias = aliases.1 { judge(user: alias) }
-    judge(user: ACL.wildcard.text)
-    return isDenied ? .deny : isAllowed ? .allow : nil
   }
 
   /// - Precondition: it is not in the set.
   mutating func insert(_ acl: ACL) {
     let (principal, pattern, host) = (Principal(acl.principal), Self.pattern(of: acl), acl.canonicalHost)
+    func insert(into list: inout [ACL]) { list.insert(acl, at: list.sortedIndex { $0 < acl }) }
     // Taken out, so that it is changed in place.
     var grants = principals.removeValue(forKey: principal) ?? Grants()
-    grants.patterns[pattern, default: [:]][host, default: []].append(acl)
-    grants.patterns[pattern]?[host]?.sort()
+    insert(into: &grants.patterns[pattern, default: [:]][host, default: []])
     grants.count(acl, 1)
     principals[principal] = grants
     count += 1

@@ -9,7 +9,10 @@ package struct ExactText: PageKey, Comparable, CustomStringConvertible, Expressi
   package var description: String { text }
   package var byteCount: Int { text.utf8.count }
 
-  package static func == (left: Self, right: Self) -> Bool { left.text.utf8.elementsEqual(right.text.utf8) }
+  package static func == (left: Self, right: Self) -> Bool {
+    // The first comparison is much quicker, and settles most collisions in a dictionary.
+    left.text == right.text && left.text.utf8.elementsEqual(right.text.utf8)
+  }
 
   package static func < (left: Self, right: Self) -> Bool {
     left.text.utf8.lexicographicallyPrecedes(right.text.utf8)
