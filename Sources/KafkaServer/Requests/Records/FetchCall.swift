@@ -16,6 +16,9 @@ final class FetchCall {
   /// A read of the disk counts as at least so many bytes until it has ended: a batch of the default size.
   private static let leastReadBytes = 1 << 20
 
+  /// A request with more partitions lets other work run between its steps, and reads or watches at most so many in each.
+  private static let partitionsPerStep = 4000
+
   struct Source {
     var offset: Offset
     var maximumBytes: Int
@@ -60,6 +63,10 @@ final class FetchCall {
   private var isWaitingForMemory = false
   /// The memory for the next read was waited for, and is reserved.
   private var hasMemory = false
+  private var isAdvancing = false
+  private var advancesAgain = false
+  /// The reads since other work could last run.
+  private var readCount = 0
 
   init(
     _ request: FetchRequest, _ sources: [Source], _ turn: FetchSession.Turn?, handlers: KafkaHandlers, _ call: KafkaCall
@@ -92,8 +99,16 @@ final class FetchCall {
           in: .milliseconds(Int64(request.maximumWaitMilliseconds))
         ) { self.expire() }
       }
-      advance()
+      if isWide { later { self.advance() } } else { advance() }
     }
+  }
+
+  private var isWide: Bool { sources.count > Self.partitionsPerStep }
+
+  private func later(_ step: @escaping () -> Void) {
+    hasWaited = true
+    readCount = 0
+    handlers.broker.longWork.later { if !self.call.isEnded { step() } }
   }
 
   /// The client is to read from another server, which is nearer to it (KIP-392).
@@ -174,7 +189,16 @@ final class FetchCall {
 
   // MARK: Reading
 
+  /// A read that was begun ahead ends at once and leads here again. A request that names its partition thousands of times would
+  /// overflow the stack if that recursed.
   private func advance() {
+    advancesAgain = true
+    guard !exchange(&isAdvancing, with: true) else { return }
+    while exchange(&advancesAgain, with: false) { followPlan() }
+    isAdvancing = false
+  }
+
+  private func followPlan() {
     guard !call.isEnded else { return }
     guard turn?.refusal == nil else { return answer() }
     takeActivePartitions()
@@ -183,7 +207,7 @@ final class FetchCall {
         !sources[index].isWatched && sources[index].partition?.extent?.contains(next) == true
       }
       switch step {
-      case .answer: return answer()
+      case .answer: return isWide ? later { self.answer() } : answer()
       case .wait(let open):
         hasMemory = false
         hold?.note(plan.bytes, for: call.caller.user, madeProgress: false)
@@ -193,10 +217,12 @@ final class FetchCall {
         let lost = indexes.filter { index in
           sources[index].partition?.extent.map { plan.partitions[index].next < $0.start } ?? true
         }
-        if lost.isEmpty { return wait(for: indexes) }
+        if lost.isEmpty { return wait(for: indexes[...]) }
         for index in lost where plan.partitions[index].batches.isEmpty { refuseWrongOffset(index) }
         for index in lost { plan.fail(index) }
       case .read(let index, let maximumBytes):
+        readCount += 1
+        guard readCount <= Self.partitionsPerStep else { return later { self.advance() } }
         guard let partition = sources[index].partition else { preconditionFailure("partition \(index) cannot be read") }
         let next = plan.partitions[index].next
         let cached = partition.readCached(from: next, maximumBytes: maximumBytes)
@@ -283,10 +309,10 @@ final class FetchCall {
     wake()
   }
 
-  private func wait(for indexes: [Int]) {
+  private func wait(for indexes: ArraySlice<Int>) {
     (isWaiting, hasWaited) = (true, true)
     // One that is there already wakes it at once, and the others are not asked.
-    for index in indexes where isWaiting {
+    for index in indexes.prefix(Self.partitionsPerStep) where isWaiting && !sources[index].isWatched {
       guard let partition = sources[index].partition else { continue }
       sources[index].isWatched = true
       let waiter = partition.whenReadable(
@@ -301,6 +327,8 @@ final class FetchCall {
         })
       sources[index].waiter = waiter
     }
+    guard isWaiting, indexes.count > Self.partitionsPerStep else { return }
+    later { if self.isWaiting { self.wait(for: indexes.dropFirst(Self.partitionsPerStep)) } }
   }
 
   private func wake() {
@@ -386,9 +414,13 @@ final class FetchCall {
       }
       for index in sources.indices { sources[index].partition?.countDelivered(plan.partitions[index].batches) }
       response.throttleMilliseconds = pause?.milliseconds ?? 0
-      hold = nil
-      call.answer(FetchRequest.self, response, pause: pause)
+      if isWide { later { [response, pause] in self.send(response, pause) } } else { send(response, pause) }
     }
+  }
+
+  private func send(_ response: FetchRequest.Response, _ pause: Pause?) {
+    hold = nil
+    call.answer(FetchRequest.self, response, pause: pause)
   }
 
   /// - Parameter broker: the broker that has the records nearer to the client; nil: they are in here.

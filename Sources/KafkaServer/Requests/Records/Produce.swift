@@ -8,6 +8,9 @@ import ReplicaInterface
 import ReplicatedState
 
 extension KafkaHandlers {
+  /// So many batches of a request are checked or appended without a pause. They take about 10 ms on a slow processor.
+  private static let batchesPerStep = 1000
+
   /// Where a batch is in the request, and which producer it claims to be from.
   private struct Origin {
     var topic: Int
@@ -93,18 +96,53 @@ extension KafkaHandlers {
     }
   }
 
-  func produce(_ request: ProduceRequest, _ call: KafkaCall) {
-    broker.catalog.awaitTopics(request.topics.map(\.name)) { self.take(request, call, unconfirmed: $0) }
+  /// A request until its last batch is appended. The connection's next request begins after that, so pauses keep the order.
+  private final class Intake {
+    let request: ProduceRequest
+    let progress: Progress
+    var unconfirmed: BrokerError?
+    /// See ``topicsOverLimit(in:_:)``.
+    var overLimit: [Int: KafkaFailure] = [:]
+    var writes: [Write] = []
+    /// The decoded records of each of `writes`.
+    var batches: [Result<TopicBatch, KafkaFailure>] = []
+
+    init(_ request: ProduceRequest, _ progress: Progress) {
+      self.request = request
+      self.progress = progress
+    }
+
+    var call: KafkaCall { progress.call }
   }
 
-  private func take(_ request: ProduceRequest, _ call: KafkaCall, unconfirmed: BrokerError?) {
-    let progress = Progress(request, self, call)
-    let overLimit = topicsOverLimit(in: request, call)
-    var (writes, position): ([Write], Int) = ([], 0)
-    for (topicIndex, topic) in request.topics.enumerated() {
-      progress.response.topics.append(topic.map { partition in .with { $0.index = partition.index } })
-      for (index, partition) in topic.partitions.enumerated() {
+  func produce(_ request: ProduceRequest, _ call: KafkaCall) {
+    let intake = Intake(request, Progress(request, self, call))
+    broker.catalog.awaitTopics(request.topics.map(\.name)) { unconfirmed in
+      intake.unconfirmed = unconfirmed
+      intake.overLimit = self.topicsOverLimit(in: intake.request, intake.call)
+      self.admit(intake, fromTopic: 0, partition: 0, position: 0)
+    }
+  }
+
+  /// Finds the partition of each batch, and checks rights and limits.
+  ///
+  /// - Parameter first: counts the batches of all topics.
+  private func admit(_ intake: Intake, fromTopic firstTopic: Int, partition firstPartition: Int, position first: Int) {
+    let (request, progress, call) = (intake.request, intake.progress, intake.call)
+    var position = first
+    for topicIndex in firstTopic..<request.topics.count {
+      let topic = request.topics[topicIndex]
+      if progress.response.topics.count == topicIndex {
+        progress.response.topics.append(topic.map { partition in .with { $0.index = partition.index } })
+      }
+      for index in (topicIndex == firstTopic ? firstPartition : 0)..<topic.partitions.count {
+        guard position - first < Self.batchesPerStep else {
+          return broker.longWork.later { [position] in
+            self.admit(intake, fromTopic: topicIndex, partition: index, position: position)
+          }
+        }
         defer { position += 1 }
+        let partition = topic.partitions[index]
         let records = partition.records.parts?.first ?? ByteBuffer()
         let origin = Origin(topic: topicIndex, partition: index, producer: TopicBatch.claimedProducer(in: records))
         do throws(KafkaFailure) {
@@ -112,39 +150,45 @@ extension KafkaHandlers {
             try call.session.refusedBatches.admit(producer, topic: topic.name, partition: partition.index)
           }
           let target = try self.partition(
-            partition.index, of: topic.name, for: .writeTopic, call, unconfirmed: unconfirmed)
+            partition.index, of: topic.name, for: .writeTopic, call, unconfirmed: intake.unconfirmed)
           if let bytes = call.omittedBatches[position] { throw refusal(ofOmittedBatch: bytes, for: target) }
-          if let refusal = overLimit[topicIndex] { throw refusal }
+          if let refusal = intake.overLimit[topicIndex] { throw refusal }
           let wait = broker.appender.chargeWithoutRefusing(
             bytes: partition.records.byteCount, on: topic.name, to: call.caller)
           progress.pause.extend(to: Pause(wait, to: .produce, topic: topic.name, by: call.caller))
-          writes.append(Write(origin: origin, partition: target, rules: target.batchRules, records: records))
+          intake.writes.append(Write(origin: origin, partition: target, rules: target.batchRules, records: records))
         } catch {
           let denial = request.transactionalID.flatMap { broker.transactions.denial(of: $0, to: call.caller) }
           progress.set(.failure(denial.map { KafkaFailure($0) } ?? error), for: origin)
         }
       }
     }
-    // All are handed over in one turn, in their order, so that what the client sends next comes behind them.
-    decode(writes, call) { batches in
-      // The producer may have moved to another connection while the batches were decompressed.
-      guard !self.dropIfLate(request, call) else { return }
-      progress.missing = writes.count
-      let refusal = self.includeInTransaction(writes, batches, request, call)
-      for (write, batch) in zip(writes, batches) {
-        if let refusal {
-          Receiver(progress: progress, origin: write.origin, partition: write.partition).receive(
-            .failure(refusal), appendTime: nil)
-        } else {
-          self.append(batch, write, request, progress)
-        }
+    progress.missing = intake.writes.count
+    decode(intake)
+  }
+
+  private func append(_ intake: Intake, from first: Int) {
+    let (request, progress, call, writes) = (intake.request, intake.progress, intake.call, intake.writes)
+    // The producer may have moved to another connection while the batches were decompressed, or since the last step.
+    guard !dropIfLate(request, call) else { return }
+    let step = first..<min(first + Self.batchesPerStep, writes.count)
+    let refusal = includeInTransaction(writes[step], intake.batches[step], request, call)
+    for (write, batch) in zip(writes[step], intake.batches[step]) {
+      if let refusal {
+        Receiver(progress: progress, origin: write.origin, partition: write.partition).receive(
+          .failure(refusal), appendTime: nil)
+      } else {
+        append(batch, write, request, progress)
       }
-      if writes.isEmpty { progress.answer() }
-      // A pause begins with the answer, and the next request must not begin before it.
-      guard progress.pause == nil else { return }
-      // The log accepts any sequence from a producer that it does not know, so nothing may follow a first batch that can still fail.
-      if !progress.closes, !writes.contains(where: { $0.origin.producer?.sequence == 0 }) { call.handOver() }
     }
+    guard step.upperBound == writes.count else {
+      return broker.longWork.later { self.append(intake, from: step.upperBound) }
+    }
+    if writes.isEmpty { progress.answer() }
+    // A pause begins with the answer, and the next request must not begin before it.
+    guard progress.pause == nil else { return }
+    // The log accepts any sequence from a producer that it does not know, so nothing may follow a first batch that can still fail.
+    if !progress.closes, !writes.contains(where: { $0.origin.producer?.sequence == 0 }) { call.handOver() }
   }
 
   /// A quota only delays, as in Kafka. So does a limit of the file, except on a connection that has never waited: otherwise a client
@@ -162,9 +206,10 @@ extension KafkaHandlers {
     return refusals
   }
 
-  /// - Returns: why all batches are refused.
+  /// - Returns: why these batches are refused.
   private func includeInTransaction(
-    _ writes: [Write], _ batches: [Result<TopicBatch, KafkaFailure>], _ request: ProduceRequest, _ call: KafkaCall
+    _ writes: ArraySlice<Write>, _ batches: ArraySlice<Result<TopicBatch, KafkaFailure>>, _ request: ProduceRequest,
+    _ call: KafkaCall
   ) -> BrokerError? {
     guard let name = request.transactionalID, call.header.version >= ProduceRequest.firstVersionThatAddsPartitions
     else { return nil }
@@ -185,31 +230,37 @@ extension KafkaHandlers {
       .requestTimedOut, "the request has more than \(maximumRequestBytes) bytes; send this batch again")
   }
 
-  /// Checks that the records are what they say. Those that are compressed or have to be converted go to a thread that may take its time.
-  private func decode(
-    _ writes: [Write], _ call: KafkaCall, _ next: @escaping ([Result<TopicBatch, KafkaFailure>]) -> Void
-  ) {
-    let isOld = call.header.version < ProduceRequest.firstVersionWithBatches
-    let work = { @Sendable [maximumRequestBytes] in
-      var decoder = ProduceDecoder(hasMessageSets: isOld, maximumRequestBytes: maximumRequestBytes)
-      return writes.map { write in
-        Result { () throws(KafkaFailure) in
-          try decoder.batch(in: write.records, rules: write.rules)
-        }
-      }
+  /// Checks that the records are what they say. If they are many or compressed, or have to be converted, another thread does it.
+  private func decode(_ intake: Intake) {
+    let (writes, limit) = (intake.writes, maximumRequestBytes)
+    let isOld = intake.call.header.version < ProduceRequest.firstVersionWithBatches
+    guard isOld || writes.count > Self.batchesPerStep || writes.contains(where: { TopicBatch.isCompressed($0.records) })
+    else {
+      intake.batches = Self.decode(writes, isOld: false, maximumRequestBytes: limit)
+      return append(intake, from: 0)
     }
-    guard isOld || writes.contains(where: { TopicBatch.isCompressed($0.records) }) else { return next(work()) }
     let bytes = writes.reduce(0) { $0 + $1.records.readableBytes }
-    broker.gate.decompressions.run(for: call.caller.user, holding: bytes, work).assumeIsolated().whenComplete {
-      result in
+    broker.gate.decompressions.run(for: intake.call.caller.user, holding: bytes) {
+      Self.decode(writes, isOld: isOld, maximumRequestBytes: limit)
+    }.assumeIsolated().whenComplete { result in
       switch result {
-      case .success(let batches): next(batches)
+      case .success(let batches): intake.batches = batches
       case .failure(let error):
         let failure =
           (error as? MemoryShortage).map { KafkaFailure(BrokerError.memory($0)) }
           ?? KafkaFailure(ProduceError.shuttingDown)
-        next(writes.map { _ in .failure(failure) })
+        intake.batches = writes.map { _ in .failure(failure) }
       }
+      self.append(intake, from: 0)
+    }
+  }
+
+  private static func decode(
+    _ writes: [Write], isOld: Bool, maximumRequestBytes: Int
+  ) -> [Result<TopicBatch, KafkaFailure>] {
+    var decoder = ProduceDecoder(hasMessageSets: isOld, maximumRequestBytes: maximumRequestBytes)
+    return writes.map { write in
+      Result { () throws(KafkaFailure) in try decoder.batch(in: write.records, rules: write.rules) }
     }
   }
 

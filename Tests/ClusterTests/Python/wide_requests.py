@@ -1,0 +1,133 @@
+"""Produce and Fetch with more partitions than a node handles in one step, against one node that this script starts on loopback.
+
+usage: wide_requests.py LOGD LOGCTL [unittest's arguments]
+"""
+
+import io
+import itertools
+import struct
+import unittest
+
+import logins
+import greedy_clients as clients
+from cluster import SMALL_FILES, Logd
+from greedy_clients import string
+from logins import FOLDER, TIMEOUT, eventually
+
+PARTITIONS = 4500
+UNKNOWN_PARTITION = 3
+# A batch's records follow its header.
+HEADER_BYTES = 61
+
+
+def topics(parts):
+    """Encodes (topic, bytes) pairs, with one element for each run of a topic."""
+    runs = [(name, [fields for _, fields in run]) for name, run in itertools.groupby(parts, lambda part: part[0])]
+    return struct.pack(">i", len(runs)) + b"".join(string(name) + struct.pack(">i", len(run)) + b"".join(run) for name, run in runs)
+
+
+def unpack(file, layout):
+    return struct.unpack(layout, file.read(struct.calcsize(layout)))
+
+
+def batch(value):
+    return clients.topic_batch([value], codec=0)
+
+
+class WideRequests(unittest.TestCase):
+    def setUp(self):
+        self.start()
+
+    def start(self):
+        self.node = Logd(logins.LOGD, FOLDER, self._testMethodName[5:20].replace("_", ""), "--bootstrap", SMALL_FILES)
+        self.node.start()
+        self.addCleanup(self.node.kill)
+        self.node.addresses = self.node.await_serving()
+        self.node.await_ready()
+
+    def create(self, topic, partitions):
+        logins.run(logins.LOGCTL, "topics", "create", topic, f"--partitions={partitions}", "--addr", self.node.addresses["rpc"])
+
+    def connect(self):
+        return self.enterContext(self.enterContext(clients.connect(self.node, "kafka", None)).makefile("rwb"))
+
+    def send(self, connection, api, version, body):
+        connection.write(clients.kafka_request(api, version, body))
+        connection.flush()
+
+    def produce(self, connection, parts):
+        self.send(connection, 0, 3, struct.pack(">hhi", -1, -1, 30_000)
+                  + topics((topic, struct.pack(">ii", index, len(records)) + records) for topic, index, records in parts))
+
+    def fetch(self, connection, parts, most_bytes=1 << 20):
+        """It waits for a record for longer than the connection does."""
+        self.send(connection, 1, 4, struct.pack(">iiiib", -1, int(TIMEOUT * 2000), 1, 1 << 30, 0)
+                  + topics((topic, struct.pack(">iqi", index, offset, most_bytes)) for topic, index, offset in parts))
+
+    def results(self, connection, skipped_bytes):
+        """Yields the next answer once for each of its partitions."""
+        length = int.from_bytes(connection.read(4), "big")
+        self.assertTrue(length, self.node.output()[-2000:])
+        answer = io.BytesIO(connection.read(length)[skipped_bytes:])
+        for _ in range(*unpack(answer, ">i")):
+            answer.read(*unpack(answer, ">h"))
+            yield from itertools.repeat(answer, *unpack(answer, ">i"))
+
+    def produced(self, connection):
+        """The index, error and offset of each partition."""
+        return [unpack(answer, ">ihqq")[:3] for answer in self.results(connection, 4)]
+
+    def fetched(self, connection):
+        """The batches of each partition."""
+        found = []
+        for answer in self.results(connection, 8):
+            _, error, _, _, _, length = unpack(answer, ">ihqqii")
+            self.assertEqual(error, 0)
+            found.append(answer.read(max(0, length)))
+        return found
+
+    def test_pauses_keep_the_order_and_skip_no_partition(self):
+        self.create("wide", PARTITIONS)
+        self.create("narrow", 1)
+        writer, reader, last = self.connect(), self.connect(), PARTITIONS - 1
+        batches = [batch(b"%d" % index) for index in range(PARTITIONS + 1)]
+        narrow = ("narrow", 0, batch(b"narrow"))
+        self.produce(writer, [narrow, *(("wide", index, records) for index, records in enumerate(batches)), narrow])
+        for _ in range(20):
+            self.produce(writer, [narrow])
+        self.assertEqual(self.produced(writer),
+                         [(0, 0, 0), *((index, 0, 0) for index in range(PARTITIONS)), (PARTITIONS, UNKNOWN_PARTITION, -1), (0, 0, 1)])
+        self.assertEqual([self.produced(writer) for _ in range(20)], [[(0, 0, offset)] for offset in range(2, 22)])
+
+        self.fetch(reader, [("wide", index, 0) for index in range(PARTITIONS)])
+        self.assertEqual([found[HEADER_BYTES:] for found in self.fetched(reader)], [sent[HEADER_BYTES:] for sent in batches[:-1]])
+
+        self.fetch(reader, [("wide", index, 1) for index in range(PARTITIONS)])
+        # This takes more steps than the Fetch needs to begin waiting.
+        self.produce(writer, [narrow] * PARTITIONS + [("wide", last, batch(b"late"))])
+        self.assertEqual([index for index, found in enumerate(self.fetched(reader)) if found], [last])
+
+    def test_a_partition_that_was_read_ahead_is_named_again_and_again(self):
+        self.create("backlog", 1)
+        connection = self.connect()
+        self.produce(connection, [("backlog", 0, batch(b"first")), ("backlog", 0, batch(b"second"))])
+        self.assertEqual(self.produced(connection), [(0, 0, 0), (0, 0, 1)])
+        # After a restart the records are only on the disk.
+        self.node.kill()
+        self.start()
+        connection = self.connect()
+
+        def is_served_from_a_read_ahead():
+            # The second of two prompt requests begins it.
+            for parts in [("backlog", 0, 0)], [("backlog", 0, 0)], [("backlog", 0, 1)] * 20_000:
+                self.fetch(connection, parts, most_bytes=1)
+            answers = [self.fetched(connection) for _ in range(3)]
+            self.assertEqual([found[HEADER_BYTES:] for found in answers[-1] if found], [batch(b"second")[HEADER_BYTES:]])
+            return self.node.metric("proglog_kafka_read_ahead_hits_total", default=0)
+
+        eventually("a read ahead is used", is_served_from_a_read_ahead)
+
+
+if __name__ == "__main__":
+    with logins.TEMPORARY:
+        unittest.main()
