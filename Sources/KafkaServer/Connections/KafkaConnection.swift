@@ -37,6 +37,8 @@ final class KafkaConnection: ChannelDuplexHandler {
   /// Whether the connection counts against its caller's share.
   private var isLeaseActive = false
   private var isFlushScheduled = false
+  /// Whether small answers wait for the end of this turn.
+  private var isGathering = false
   private var assembler: FrameAssembler
   private var context: ChannelHandlerContext?
   private var order = RequestOrder<Answer>()
@@ -221,7 +223,7 @@ final class KafkaConnection: ChannelDuplexHandler {
     if answer.closes { isClosing = true }
     let ready = order.answer(number, answer)
     for answer in ready { if let pause = answer.pause { begin(pause, context) } }
-    write(ready.flatMap { $0.parts ?? [] }, context)
+    write(ready.count == 1 ? ready[0].parts ?? [] : ready.flatMap { $0.parts ?? [] }, context)
     account(madeProgress: false)
     if isClosing { closeWhenDone(context) } else { advance() }
   }
@@ -240,12 +242,23 @@ final class KafkaConnection: ChannelDuplexHandler {
 
   private func flush(_ context: ChannelHandlerContext, isLarge: Bool) {
     guard !isFlushScheduled else { return }
-    guard isLarge, let scheduler, let lease, !scheduler.hasTime else { return context.flush() }
+    guard let scheduler, let lease else { return context.flush() }
+    if !isLarge, !order.isEmpty { return gatherAnswers(context) }
+    guard isLarge, !scheduler.hasTime else { return context.flush() }
     isFlushScheduled = true
     scheduler.schedule(for: lease.owner) { [self] in
       isFlushScheduled = false
       self.context?.flush()
       advance()
+    }
+  }
+
+  /// One commit answers all Produce requests that a client has pipelined, and their answers can share a system call.
+  private func gatherAnswers(_ context: ChannelHandlerContext) {
+    guard !exchange(&isGathering, with: true) else { return }
+    context.eventLoop.assumeIsolated().execute { [self] in
+      isGathering = false
+      if !isFlushScheduled { self.context?.flush() }
     }
   }
 
@@ -307,6 +320,7 @@ final class KafkaConnection: ChannelDuplexHandler {
     isClosing = true
     handlers.report(reason, label, context.channel.remoteAddress)
     end()
+    if isGathering { context.flush() }
     context.close(promise: nil)
   }
 
