@@ -1,10 +1,10 @@
 /// Heartbeats, check-quorum, and the end of a leadership (paper §5.2; thesis §6.2).
 extension RaftCore {
   mutating func runLeaderTimers() {
-    guard let leadership else { return }
-    if leadership.quorumCheckAt <= now.instant { checkQuorum() }
-    if let leadership = self.leadership, leadership.heartbeatAt <= now.instant { sendHeartbeats() }
-    if let noticeAt = self.leadership?.commitNoticeAt, noticeAt <= now.instant { tellCommitIndex() }
+    // A copy of the leadership would make each of these copy the followers.
+    if let checkAt = leadership?.quorumCheckAt, checkAt <= now.instant { checkQuorum() }
+    if let heartbeatAt = leadership?.heartbeatAt, heartbeatAt <= now.instant { sendHeartbeats() }
+    if let noticeAt = leadership?.commitNoticeAt, noticeAt <= now.instant { tellCommitIndex() }
   }
 
   /// A leader that a quorum does not answer steps down, for others may have another (thesis §6.2).

@@ -52,25 +52,31 @@ extension RaftCore {
 
   /// Sends what may be sent.
   mutating func replicate(to position: Int) {
-    while let follower = leadership?.followers[position], follower.mayBeSent(at: now.instant),
-      let allowance = follower.allowance(settings)
-    {
-      let isProbe = follower.mode != .replicate
-      guard follower.next <= log.lastIndex || isProbe else { return }
-      guard follower.next >= log.start.nextIndex, let term = log.term(at: follower.next.preceding) else {
+    while let (next, allowance) = window(of: position) {
+      guard next >= log.start.nextIndex, let term = log.term(at: next.preceding) else {
         return sendStart(to: position)
       }
-      let previous = EntryID(index: follower.next.preceding, term: term)
-      if follower.next > log.lastIndex {
+      let previous = EntryID(index: next.preceding, term: term)
+      if next > log.lastIndex {
         sendEntries([], after: previous, to: position)
-      } else if let batches = log.unstable(from: follower.next, maximumBytes: allowance) {
+      } else if let batches = log.unstable(from: next, maximumBytes: allowance) {
         sendEntries(batches, after: previous, to: position)
       } else {
         let fetch = makeFetchID()
         leadership?.followers[position].fetch = fetch
-        return actions.append(.fetch(fetch, from: follower.next, maximumBytes: allowance))
+        return actions.append(.fetch(fetch, from: next, maximumBytes: allowance))
       }
     }
+  }
+
+  /// The follower's next index, and how many bytes it may be sent now; nil: nothing is to be sent.
+  ///
+  /// It does not return the follower, because sending would then copy its list of entries in flight.
+  private func window(of position: Int) -> (next: LogIndex, allowance: Int)? {
+    guard let follower = leadership?.followers[position], follower.mayBeSent(at: now.instant),
+      follower.next <= log.lastIndex || follower.mode != .replicate
+    else { return nil }
+    return follower.allowance(settings).map { (follower.next, $0) }
   }
 
   private mutating func sendEntries(_ batches: [RecordBatch], after previous: EntryID, to position: Int) {

@@ -209,6 +209,7 @@ package struct RaftCore: Sendable {
       if outbox.count > Self.maximumHeldMessages { outbox.removeFirst(outbox.count - Self.maximumHeldMessages) }
       return
     }
+    if !outbox.isEmpty { actions.reserveCapacity(actions.count + outbox.count) }
     for (message, receiver) in outbox { actions.append(.send(message, to: receiver)) }
     outbox.removeAll(keepingCapacity: true)
   }
