@@ -38,7 +38,11 @@ package final class ClientMemory: Sendable {
   /// How often stalled holders are looked for while reads wait.
   private static let tickInterval = TimeAmount.milliseconds(250)
 
-  private typealias Party = (user: String?, end: @Sendable () -> Void)
+  /// In a tuple, the closure would be allocated again each time that it is stored.
+  private struct Party {
+    let user: String?
+    let end: @Sendable () -> Void
+  }
 
   private enum Shortage: String, CaseIterable { case waited, refused, ended }
 
@@ -83,7 +87,7 @@ package final class ClientMemory: Sendable {
   fileprivate func note(_ hold: MemoryHold, _ bytes: Int, for user: String?, madeProgress: Bool) {
     let number = hold.register()
     change { state, now in
-      state.parties[number] = (user, hold.onEnd)
+      state.parties[number] = Party(user: user, end: hold.onEnd)
       return state.budget.note(number, of: user, holds: bytes, madeProgress: madeProgress, now: now)
     }
   }
@@ -91,7 +95,7 @@ package final class ClientMemory: Sendable {
   fileprivate func reserve(_ hold: MemoryHold, _ bytes: Int, for user: String?) -> Bool {
     let number = hold.register()
     return change { state, now in
-      state.parties[number] = (user, hold.onEnd)
+      state.parties[number] = Party(user: user, end: hold.onEnd)
       return state.budget.reserve(number, of: user, bytes: bytes, now: now)
     }
   }
@@ -100,7 +104,7 @@ package final class ClientMemory: Sendable {
     let number = hold.register()
     shortages[.waited]?.increment()
     change { state, now in
-      state.parties[number] = (user, hold.onEnd)
+      state.parties[number] = Party(user: user, end: hold.onEnd)
       state.wakes[number] = wake
       return state.budget.wait(number, of: user, for: bytes, now: now)
     }

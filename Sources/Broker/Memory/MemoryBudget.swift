@@ -129,21 +129,23 @@ struct MemoryBudget {
   }
 
   private mutating func count(_ holder: Int, of user: User, _ held: Int, madeProgress: Bool, now: NIODeadline) {
-    let before = uncount(holder)
-    guard held > Self.freeBytes else { return }
+    guard held > Self.freeBytes else { return uncount(holder) }
     order += 1
-    let since = madeProgress ? nil : before?.since
-    holders[holder] = Holder(user: user, bytes: held, since: since ?? (now, order))
-    used[user, default: 0] += held
-    bytes += held
+    let since = madeProgress ? nil : holders[holder]?.since
+    // Removing a key costs much more than changing its value, and a busy connection comes here for each answer.
+    let before = holders.updateValue(Holder(user: user, bytes: held, since: since ?? (now, order)), forKey: holder)
+    if let before, before.user == user { return add(held - before.bytes, to: user) }
+    if let before { add(-before.bytes, to: before.user) }
+    add(held, to: user)
   }
 
-  @discardableResult
-  private mutating func uncount(_ number: Int) -> Holder? {
-    guard let holder = holders.removeValue(forKey: number) else { return nil }
-    let rest = bytes(of: holder.user) - holder.bytes
-    used[holder.user] = rest > 0 ? rest : nil
-    bytes -= holder.bytes
-    return holder
+  private mutating func uncount(_ number: Int) {
+    if let holder = holders.removeValue(forKey: number) { add(-holder.bytes, to: holder.user) }
+  }
+
+  private mutating func add(_ difference: Int, to user: User) {
+    let total = bytes(of: user) + difference
+    used[user] = total > 0 ? total : nil
+    bytes += difference
   }
 }

@@ -25,8 +25,12 @@ package struct FieldReader: FieldCoder {
   @_specialize(where Value == Int32)
   @_specialize(where Value == Int64)
   package mutating func code<Value: FixedWidthInteger>(_ value: inout Value) throws(MalformedFields) {
-    guard let read = bytes.readInteger(as: Value.self) else { throw incomplete() }
-    value = read
+    // `readInteger` returns an optional, whose metadata would be looked up before the specialisation is chosen.
+    let size = MemoryLayout<Value>.size
+    guard bytes.readableBytes >= size else { throw incomplete() }
+    let bits = bytes.withUnsafeReadableBytes { $0.prefix(size).reduce(UInt64(0)) { $0 << 8 | UInt64($1) } }
+    value = Value(truncatingIfNeeded: bits)
+    bytes.moveReaderIndex(forwardBy: size)
   }
 
   package mutating func code(_ text: inout String) throws(MalformedFields) {
@@ -88,6 +92,8 @@ package struct FieldReader: FieldCoder {
     // A flexible version could say more, but Kafka allows no more there either.
     guard length <= Int16.max else { throw MalformedFields("a text has \(length) bytes, more than \(Int16.max)") }
     guard let slice = bytes.readSlice(length: length) else { throw incomplete() }
+    // Nearly all names are ASCII, and the validating initialiser is slow.
+    if slice.withUnsafeReadableBytes({ $0.allSatisfy(Unicode.ASCII.isASCII) }) { return String(buffer: slice) }
     guard let text = String(validating: slice.readableBytesView, as: UTF8.self) else {
       throw MalformedFields("a text is not UTF-8\(place)")
     }

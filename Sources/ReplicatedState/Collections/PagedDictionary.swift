@@ -25,7 +25,8 @@ package struct PagedDictionary<Key: PageKey, Value: Sendable>: Sequence, Sendabl
   /// Up to this many keys share one page, so that a small table stays small.
   private static var singlePageKeys: Int { 256 }
 
-  private var pages: ContiguousArray<[Key: Value]> = [[:]]
+  /// There is none before the first key, because each append makes empty tables as placeholders.
+  private var pages: ContiguousArray<[Key: Value]> = []
   package private(set) var count = 0
 
   package init() {}
@@ -41,12 +42,13 @@ package struct PagedDictionary<Key: PageKey, Value: Sendable>: Sequence, Sendabl
   private func page(of key: Key) -> Int { pages.count == 1 ? 0 : key.pageHash & (Self.pageCount - 1) }
 
   package subscript(key: Key) -> Value? {
-    get { pages[page(of: key)][key] }
+    get { isEmpty ? nil : pages[page(of: key)][key] }
     set {
       guard let newValue else {
         removeValue(forKey: key)
         return
       }
+      if pages.isEmpty { pages = [[:]] }
       guard pages[page(of: key)].updateValue(newValue, forKey: key) == nil else { return }
       count += 1
       if pages.count == 1, count > Self.singlePageKeys { spread() }
@@ -55,6 +57,7 @@ package struct PagedDictionary<Key: PageKey, Value: Sendable>: Sequence, Sendabl
 
   /// With the key as it is stored: an equal string may be spelled with other Unicode scalars.
   package func element(forKey key: Key) -> (key: Key, value: Value)? {
+    guard !isEmpty else { return nil }
     let page = pages[page(of: key)]
     return page.index(forKey: key).map { page[$0] }
   }
@@ -62,6 +65,7 @@ package struct PagedDictionary<Key: PageKey, Value: Sendable>: Sequence, Sendabl
   /// To change a large value in place, remove it and put it back.
   @discardableResult
   package mutating func removeValue(forKey key: Key) -> Value? {
+    guard !isEmpty else { return nil }
     let value = pages[page(of: key)].removeValue(forKey: key)
     if value != nil { count -= 1 }
     return value

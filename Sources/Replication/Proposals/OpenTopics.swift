@@ -67,7 +67,7 @@ struct OpenTopics<Completion> {
     case .batch(let batch):
       batches.append(
         OpenBatch(
-          partition: write.partition, producer: write.producer, builder: TopicBatch.Builder(), finished: batch))
+          partition: write.partition, producer: write.producer, builder: .unused, finished: batch))
       byteCount += RecordBatch.topicOverheadBytes + batch.byteCount
       // Later records for the partition must follow this batch.
       shared[write.partition] = nil
@@ -127,4 +127,9 @@ struct OpenTopics<Completion> {
     }
     return Closed(entry: RecordBatch(topics: parts, baseOffsets: bases), calls: calls, records: records)
   }
+}
+
+extension TopicBatch.Builder {
+  /// Finished batches share it, because a new builder allocates its buffer.
+  fileprivate static let unused = Self()
 }

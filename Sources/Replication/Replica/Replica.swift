@@ -147,9 +147,15 @@ package final class Replica: Sendable {
     if let timerAt = state.steps.timerAt, timerAt <= deadline { return }
     state.steps.timer?.cancel()
     state.steps.timerAt = deadline
-    state.steps.timer = eventLoop.assumeIsolated().scheduleTask(
-      deadline: .uptimeNanoseconds(deadline.nanoseconds)
-    ) { self.timerFired() }
+    // A callback costs less than a task with its promise. Scheduling fails only if the event loop has been shut down.
+    state.steps.timer = try? eventLoop.scheduleCallback(
+      at: .uptimeNanoseconds(deadline.nanoseconds), handler: TimerHandler(replica: self))
+  }
+
+  private struct TimerHandler: NIOScheduledCallbackHandler, Sendable {
+    let replica: Replica
+
+    func handleScheduledCallback(eventLoop: some EventLoop) { replica.timerFired() }
   }
 
   private func timerFired() {

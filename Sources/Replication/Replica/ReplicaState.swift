@@ -74,7 +74,7 @@ extension ReplicaState {
     var isStepping = false
     /// The open turn will be proposed at the end of this turn of the loop.
     var isProposalScheduled = false
-    var timer: Scheduled<Void>?
+    var timer: NIOScheduledCallback?
     var timerAt: Instant?
     private var lastRequest: UInt64 = 0
 

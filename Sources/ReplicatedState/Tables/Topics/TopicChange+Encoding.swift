@@ -100,7 +100,7 @@ extension TopicChange {
       let (log, index, count) = buffer.readMultipleIntegers(endianness: .little, as: (UInt64, UInt64, UInt32).self)
     else { throw .incomplete }
     guard count <= TopicTable.maximumPartitions else { throw .invalid("\(count) starts of partitions") }
-    var starts: [PartitionNumber: Offset] = [:]
+    var starts = [PartitionNumber: Offset](minimumCapacity: min(Int(count), buffer.readableBytes))
     var last = PartitionNumber.log
     for _ in 0..<count {
       guard let (rawNumber, start) = buffer.readMultipleIntegers(endianness: .little, as: (UInt32, UInt64).self)

@@ -114,7 +114,8 @@ package struct TopicTable: Hashable, Sendable {
     of numbers: some Sequence<PartitionNumber>
   ) -> [(topic: TopicName, partitions: [(index: Int, number: PartitionNumber)])] {
     var found: [TopicName: [(index: Int, number: PartitionNumber)]] = [:]
-    for number in numbers.sorted() where isLive(number) {
+    // Sorting the generic sequence would not be specialised, and take several times as long.
+    for number in Array(numbers).sorted() where isLive(number) {
       let topic = topic(of: number)
       found[topic?.name ?? .log, default: []].append((topic?.partitions.sortedIndex { $0 < number } ?? 0, number))
     }

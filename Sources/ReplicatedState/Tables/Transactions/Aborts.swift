@@ -32,8 +32,9 @@ package struct AbortSearch: Sendable {
   private let horizon: Offset
 
   /// - Parameter read: consecutive batches from before the partition's stable end.
-  package init(_ read: some Sequence<TopicBatch>, _ aborts: Aborts) {
+  package init(_ read: ArraySlice<TopicBatch>, _ aborts: Aborts) {
     horizon = aborts.horizon
+    batches.reserveCapacity(read.count)
     for batch in read {
       var isAborted = false
       if batch.isTransactional, let producer = batch.producer?.id {
