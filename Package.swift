@@ -281,7 +281,7 @@ let allTargets: [Target] =
       swiftSettings: swiftSettings),
     .target(
       name: "Certificates", dependencies: ["Basics", nioCore, nioSSL, nioTLS, crypto, cryptoExtras, x509, asn1],
-      swiftSettings: swiftSettings),
+      swiftSettings: hotSettings),
     // Utilities that several targets need and no library has: files, addresses, random numbers.
     .target(name: "Basics", dependencies: [nioCore], swiftSettings: swiftSettings),
     .target(name: "Authorization", dependencies: ["Basics"], swiftSettings: swiftSettings),
