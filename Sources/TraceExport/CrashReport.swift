@@ -9,6 +9,9 @@ package enum CrashReport {
     (SIGFPE, "SIGFPE"),
   ]
 
+  /// Several times what the kernel needs for the registers of any processor.
+  private static let signalStackBytes = 64 << 10
+
   /// All that the handler needs for one signal, because it may neither allocate nor lock.
   fileprivate struct Entry {
     var line: UnsafeMutablePointer<CChar>?
@@ -37,10 +40,17 @@ package enum CrashReport {
       entry.pointee.bytes = line.utf8.count
       var action = sigaction()
       action.__sigaction_handler.sa_sigaction = reportCrash
-      // Where Swift's backtraces have given a thread a second stack, an overflow of the first is reported too.
       action.sa_flags = SA_SIGINFO | SA_ONSTACK
       sigaction(number, &action, &entry.pointee.previous)
     }
+  }
+
+  /// Gives the calling thread a second stack, without which the handler cannot run when the first has overflowed. The stack is never
+  /// freed, so this is for threads that last as long as the program.
+  package static func coverStackOverflow() {
+    let memory = UnsafeMutableRawPointer.allocate(byteCount: signalStackBytes, alignment: 16)
+    var stack = stack_t(ss_sp: memory, ss_flags: 0, ss_size: signalStackBytes)
+    sigaltstack(&stack, nil)
   }
 }
 

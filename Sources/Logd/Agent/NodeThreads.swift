@@ -1,5 +1,6 @@
 import NIOCore
 import NIOPosix
+import TraceExport
 import Transport
 
 /// The threads of a node, beside those of its storage, its files and its ops port.
@@ -26,6 +27,7 @@ struct NodeThreads {
     main = MultiThreadedEventLoopGroup(numberOfThreads: 1, metricsDelegate: turns)
     scheduler = FairScheduler(eventLoop: main.next())
     turns.report(to: scheduler)
+    main.next().execute { CrashReport.coverStackOverflow() }
     ioLoops = ioThreads > 0 ? MultiThreadedEventLoopGroup(numberOfThreads: ioThreads) : nil
     let size = Self.poolSize
     (readers, workers) = (NIOThreadPool(numberOfThreads: size), NIOThreadPool(numberOfThreads: size))
