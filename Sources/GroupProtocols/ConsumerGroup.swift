@@ -246,9 +246,12 @@ package struct ConsumerGroup {
     let others = members.filter { $0.id != request.member && ($0.instance == nil || $0.instance != request.instance) }
     guard !others.isEmpty else { return true }
     return request.protocolType == protocolType
-      && request.protocols.contains { wanted in
-        others.allSatisfy { $0.hasUnknownOffers || $0.metadata(for: wanted.name) != nil }
-      }
+      && !Self.names(of: request.protocols, offeredBy: others.filter { !$0.hasUnknownOffers }).isEmpty
+  }
+
+  /// The names that all those members offer too.
+  private static func names(of protocols: [GroupProtocol], offeredBy members: [Member]) -> Set<String> {
+    members.reduce(Set(protocols.map(\.name))) { $0.intersection($1.protocols.lazy.map(\.name)) }
   }
 
   private mutating func hold(_ call: Call, of index: Int, _ now: NIODeadline, isFirst: Bool = false) -> [Action] {
@@ -328,17 +331,14 @@ package struct ConsumerGroup {
   /// Each member votes for the first that all know.
   private var chosenProtocol: String {
     let voters = members.filter { !$0.hasUnknownOffers }
-    let common = (voters.first?.protocols ?? []).map(\.name).filter { name in
-      voters.allSatisfy { $0.protocols.contains { $0.name == name } }
-    }
+    let offers = voters.first?.protocols ?? []
+    let common = Self.names(of: offers, offeredBy: voters)
     var votes: [String: Int] = [:]
     for member in voters {
       if let vote = member.protocols.first(where: { common.contains($0.name) }) { votes[vote.name, default: 0] += 1 }
     }
-    return common.max {
-      (votes[$0] ?? 0, common.firstIndex(of: $1) ?? 0) < (votes[$1] ?? 0, common.firstIndex(of: $0) ?? 0)
-    }
-      ?? protocolName
+    let most = votes.values.max() ?? 0
+    return offers.first { votes[$0.name] == most }?.name ?? protocolName
   }
 
   private func joined(_ member: Member) -> JoinGroupRequest.Response {
@@ -388,8 +388,9 @@ package struct ConsumerGroup {
       let actions: [Action] = members[index].syncing.map { [.sync($0, response)] } ?? []
       members[index].syncing = call
       guard phase != .storing, request.member == leader else { return actions }
+      let assignments = Dictionary(request.assignments.lazy.map { ($0.member, $0.bytes) }) { first, _ in first }
       for index in members.indices {
-        let bytes = request.assignments.first { $0.member == members[index].id }?.bytes ?? ByteBuffer()
+        let bytes = assignments[members[index].id] ?? ByteBuffer()
         // A copy: a slice would keep the whole request alive.
         members[index].assignment = ByteBuffer(bytes: bytes.readableBytesView)
         members[index].assignmentBytes = bytes.readableBytes
