@@ -123,7 +123,7 @@ extension AppendedToTopic {
   fileprivate init(_ results: [AppendResult], in partitions: Topic.Partitions) {
     let ranges = results.map { result in
       // The topic had the partition when the records were written, and partitions are never taken away.
-      (partition: UInt32(partitions.firstIndex(of: result.partition) ?? 0), offset: result.offset, count: result.count)
+      (partition: UInt32(partitions.sortedIndex { $0 < result.partition }), offset: result.offset, count: result.count)
     }
     self.init(
       ranges: ranges.sorted { $0.partition < $1.partition }, isDuplicate: results.contains(where: \.isDuplicate))

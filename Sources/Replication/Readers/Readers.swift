@@ -16,11 +16,13 @@ final class Readers {
   private enum Condition {
     case record(Offset, Isolation)
     case change(from: PartitionBounds?)
+    case cancelled
 
     func isMet(by offsets: PartitionBounds) -> Bool {
       switch self {
       case .record(let offset, let isolation): offset < offsets.end(for: isolation)
       case .change(let earlier): offsets != earlier
+      case .cancelled: false
       }
     }
   }
@@ -49,6 +51,8 @@ final class Readers {
   /// Each partition's, oldest first. An empty queue stays until topics change, which saves an allocation for each wait.
   private var waiters: [PartitionNumber: Deque<Waiter>] = [:]
   private var waiterCount = 0
+  /// Cancelled waiters that are still in their queues. ``waiterCount`` leaves them out.
+  private var cancelledCount = 0
   private var lastWaiter: UInt64 = 0
   /// Reads that the core has not answered.
   private var asked: [RequestID: EndCompletion] = [:]
@@ -106,8 +110,17 @@ final class Readers {
     guard let row = waiters.index(forKey: partition), let index = Self.index(of: waiter, in: waiters.values[row]) else {
       return
     }
-    waiters.values[row].remove(at: index)
+    if case .cancelled = waiters.values[row][index].condition { return }
     waiterCount -= 1
+    guard index > 0, index < waiters.values[row].count - 1 else {
+      waiters.values[row].remove(at: index)
+      return
+    }
+    // Removing from the middle moves the others, and one Fetch may cancel thousands. So they are removed together.
+    waiters.values[row][index] = Waiter(number: waiter.number, condition: .cancelled, action: {})
+    cancelledCount += 1
+    guard cancelledCount > waiterCount + waiters.count else { return }
+    for row in Array(waiters.indices) { removeWaiters(at: row) { _ in false } }
   }
 
   /// A binary search, because thousands of consumers may wait for one partition.
@@ -171,7 +184,13 @@ final class Readers {
     swap(&queue, &waiters.values[row])
     for _ in 0..<queue.count {
       let waiter = queue.removeFirst()
-      if isAnswered(waiter) { waiterCount -= 1 } else { queue.append(waiter) }
+      if case .cancelled = waiter.condition {
+        cancelledCount -= 1
+      } else if isAnswered(waiter) {
+        waiterCount -= 1
+      } else {
+        queue.append(waiter)
+      }
     }
     waiters.values[row] = queue
   }
