@@ -12,38 +12,49 @@ extension KafkaHandlers {
     }
     broker.catalog.awaitTopics(request.topics.map(\.name)) { [self] unconfirmed in
       let cluster = cluster(for: call)
-      var response = AlterPartitionReassignmentsRequest.Response()
-      response.allowsReplicationFactorChange = request.allowsReplicationFactorChange
-      var changes: [(index: Int, factor: Int)] = []
-      for (index, topic) in request.topics.enumerated() {
-        let present = cluster.replicas(factor: broker.catalog.lookUp(topic.name)?.settings.listedReplicas).count
-        let result = topic.map { wanted in
-          administer(wanted.index, of: topic.name, call, unconfirmed: unconfirmed) {
-            cluster.refusal(
-              ofReplicas: wanted.replicas?.map(\.value),
-              keepingCount: request.allowsReplicationFactorChange ? nil : present)
-          }
+      call.mapPartitions(request.topics) { [self] topic, wanted in
+        administer(wanted.index, of: topic, call, unconfirmed: unconfirmed) {
+          cluster.refusal(
+            ofReplicas: wanted.replicas?.map(\.value),
+            keepingCount: request.allowsReplicationFactorChange ? nil : replicationFactor(of: topic, in: cluster))
         }
-        response.topics.append(result)
-        let counts = zip(topic.partitions, result.partitions).compactMap {
-          $1.error == .none ? $0.replicas?.count : nil
-        }
-        if keepsSettings, topic.name != TopicName.log.rawValue, let factor = counts.max(), factor != present {
-          changes.append((index, factor))
+      } then: { [self] results in
+        reassign(request, results, in: cluster, call)
+      }
+    }
+  }
+
+  private func replicationFactor(of topic: String, in cluster: KafkaCluster) -> Int {
+    cluster.replicas(factor: broker.catalog.lookUp(topic)?.settings.listedReplicas).count
+  }
+
+  private func reassign(
+    _ request: AlterPartitionReassignmentsRequest, _ results: [TopicPartitions<ExplainedPartition>],
+    in cluster: KafkaCluster, _ call: KafkaCall
+  ) {
+    var response = AlterPartitionReassignmentsRequest.Response()
+    response.allowsReplicationFactorChange = request.allowsReplicationFactorChange
+    response.topics = results
+    var changes: [(index: Int, factor: Int)] = []
+    for (index, topic) in request.topics.enumerated() where keepsSettings && topic.name != TopicName.log.rawValue {
+      let counts = zip(topic.partitions, results[index].partitions).compactMap {
+        $1.error == .none ? $0.replicas?.count : nil
+      }
+      if let factor = counts.max(), factor != replicationFactor(of: topic.name, in: cluster) {
+        changes.append((index, factor))
+      }
+    }
+    guard !changes.isEmpty else { return call.answer(AlterPartitionReassignmentsRequest.self, response) }
+    setFactors(changes.map { (request.topics[$0.index].name, $0.factor) }, call) { outcomes in
+      for (change, outcome) in zip(changes, outcomes) {
+        guard case .failure(let failure) = outcome else { continue }
+        response.topics[change.index] = response.topics[change.index].map { partition in
+          var partition = partition
+          if partition.error == .none { partition.refuse(failure) }
+          return partition
         }
       }
-      guard !changes.isEmpty else { return call.answer(AlterPartitionReassignmentsRequest.self, response) }
-      setFactors(changes.map { (request.topics[$0.index].name, $0.factor) }, call) { outcomes in
-        for (change, outcome) in zip(changes, outcomes) {
-          guard case .failure(let failure) = outcome else { continue }
-          response.topics[change.index] = response.topics[change.index].map { partition in
-            var partition = partition
-            if partition.error == .none { partition.refuse(failure) }
-            return partition
-          }
-        }
-        call.answer(AlterPartitionReassignmentsRequest.self, response)
-      }
+      call.answer(AlterPartitionReassignmentsRequest.self, response)
     }
   }
 

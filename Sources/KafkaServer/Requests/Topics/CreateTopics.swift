@@ -1,3 +1,4 @@
+import Algorithms
 import Broker
 import GroupProtocols
 import KafkaProtocol
@@ -6,6 +7,9 @@ import ReplicaInterface
 import ReplicatedState
 
 extension KafkaHandlers {
+  /// A topic's settings take 1 KiB of the answer, so a request that only checks names could ask for hundreds of megabytes.
+  private static let maximumDescribedTopics = 10_000
+
   func createTopics(_ request: CreateTopicsRequest, _ call: KafkaCall) {
     var request = request
     let repeated = isStrict ? request.topics.removeRepeated(by: \.name) : []
@@ -36,26 +40,40 @@ extension KafkaHandlers {
       completion: { outcomes in
         response.topics.take(outcomes)
         let cluster = self.cluster(for: call)
-        for (index, wanted) in request.topics.enumerated() where response.topics[index].error == .none {
+        call.work.compactMap(request.topics.enumerated()) { index, wanted -> CreateTopicsRequest.TopicResult? in
+          var result = response.topics[index]
+          guard result.error == .none else { return result }
           if !request.onlyChecks, let topic = self.broker.catalog.lookUp(wanted.name) {
-            response.topics[index].id = KafkaID(topic.listedID)
+            result.id = KafkaID(topic.listedID)
           }
-          guard self.broker.gate.allows(.seeTopicSettings, on: wanted.name, to: call.caller) else {
-            response.topics[index].configError = Number(KafkaErrorCode.topicAuthorizationFailed.rawValue)
-            continue
+          if index < Self.maximumDescribedTopics {
+            self.describe(wanted, in: &result, cluster, call)
+          } else {
+            result.configError = Number(KafkaErrorCode.policyViolation.rawValue)
           }
-          response.topics[index].partitions = Int32(clamping: self.partitions(of: wanted))
-          let settings = (try? self.settings(of: wanted)) ?? TopicSettings()
-          response.topics[index].replicationFactor = Int16(
-            clamping: cluster.replicas(factor: settings.listedReplicas).count)
-          response.topics[index].configs = self.configs(of: settings).map { config in
-            CreateTopicsRequest.CreatedConfig.with {
-              ($0.entry.name, $0.entry.value, $0.source) = (config.name, config.value, config.source.code)
-            }
-          }
+          return result
+        } then: { topics in
+          call.answer(CreateTopicsRequest.self, .with { $0.topics = topics })
         }
-        call.answer(CreateTopicsRequest.self, response)
       })
+  }
+
+  private func describe(
+    _ topic: CreateTopicsRequest.Topic, in result: inout CreateTopicsRequest.TopicResult, _ cluster: KafkaCluster,
+    _ call: KafkaCall
+  ) {
+    guard broker.gate.allows(.seeTopicSettings, on: topic.name, to: call.caller) else {
+      result.configError = Number(KafkaErrorCode.topicAuthorizationFailed.rawValue)
+      return
+    }
+    result.partitions = Int32(clamping: partitions(of: topic))
+    let settings = (try? settings(of: topic)) ?? TopicSettings()
+    result.replicationFactor = Int16(clamping: cluster.replicas(factor: settings.listedReplicas).count)
+    result.configs = configs(of: settings).map { config in
+      CreateTopicsRequest.CreatedConfig.with {
+        ($0.entry.name, $0.entry.value, $0.source) = (config.name, config.value, config.source.code)
+      }
+    }
   }
 
   private func checkAssignments(of topic: CreateTopicsRequest.Topic, _ call: KafkaCall) throws(KafkaFailure) {
@@ -75,7 +93,10 @@ extension KafkaHandlers {
     if isStrict, let config = topic.configs.first(where: { $0.value == nil }) {
       throw .noValue(.invalidConfig, of: config.name)
     }
-    for config in topic.configs { try set(config.name, config.value, in: &settings) }
+    // The last value of a setting counts. Applying each of thousands would hold the event loop.
+    for config in topic.configs.reversed().uniqued(on: \.name).reversed() {
+      try set(config.name, config.value, in: &settings)
+    }
     let factor = topic.assignments.first?.brokers.count ?? Int(topic.replicationFactor)
     if keepsSettings, factor > 0 { settings.listedReplicas = factor }
     return settings
