@@ -42,7 +42,7 @@ package struct GroupMemberService: Sendable {
       var response = Log_V2_FetchOffsetsResponse()
       do throws(BrokerError) {
         let offsets = try admin.offsets(of: request.group, requiresStable: true)
-        for index in Set(request.partitions) {
+        for index in request.distinctPartitions {
           // Kafka's clients may commit a negative offset, which stands for none.
           response.offsets[index] = try offsets.offset(in: PartitionName(topic: request.topic, index: Int(index)))
             .flatMap { UInt64(exactly: $0.offset) }
@@ -107,6 +107,14 @@ package struct GroupMemberService: Sendable {
 
   private func fail(_ call: RPCCall, _ error: BrokerError) {
     if !call.isEnded { call.finish(RPCStatus(error)) }
+  }
+}
+
+extension Log_V2_FetchOffsetsRequest {
+  /// One partition stands for all that cannot exist, so that the caller's rights are still checked.
+  fileprivate var distinctPartitions: Set<UInt32> {
+    let end = topic.utf8.count > TopicName.maximumLength ? 0 : UInt32(TopicTable.maximumPartitionsOfTopic)
+    return Set(partitions.lazy.map { min($0, end) })
   }
 }
 

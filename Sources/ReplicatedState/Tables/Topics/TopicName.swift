@@ -3,6 +3,8 @@ import LogFormat
 /// The user-visible name of a topic. The rules are Kafka's, so that each name can be used by each kind of client.
 package struct TopicName: Comparable, Hashable, Sendable, CustomStringConvertible {
   package static let maximumLength = 249
+  /// Requests look a name up for each partition, so the cost must not grow with a name that is far too long.
+  private static let maximumExaminedBytes = 512
   /// The topic that every cluster has. It is never created, changed or deleted.
   package static let log = TopicName(unchecked: "log")
 
@@ -10,7 +12,11 @@ package struct TopicName: Comparable, Hashable, Sendable, CustomStringConvertibl
 
   package init(_ text: String) throws(TopicNameError) {
     guard text != "." && text != ".." else { throw .dots(text) }
-    for (index, scalar) in text.unicodeScalars.enumerated() where !Self.isAllowed(scalar) {
+    for (index, byte) in text.utf8.enumerated() {
+      guard index < Self.maximumExaminedBytes else { break }
+      guard !Self.isAllowed(Unicode.Scalar(byte)) else { continue }
+      // All before it is ASCII, so a character begins here.
+      let scalar = text.unicodeScalars[text.utf8.index(text.startIndex, offsetBy: index)]
       throw .character(scalar, position: index + 1, name: text)
     }
     guard !text.isEmpty else { throw .empty }
