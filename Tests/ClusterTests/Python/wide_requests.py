@@ -1,10 +1,11 @@
-"""Produce and Fetch with more partitions than a node handles in one step, against one node that this script starts on loopback.
+"""Requests with longer lists than a node handles in one step, against one node that this script starts on loopback.
 
 usage: wide_requests.py LOGD LOGCTL [unittest's arguments]
 """
 
 import io
 import itertools
+import re
 import struct
 import unittest
 
@@ -15,7 +16,8 @@ from greedy_clients import string
 from logins import FOLDER, TIMEOUT, eventually
 
 PARTITIONS = 4500
-UNKNOWN_PARTITION = 3
+UNKNOWN_PARTITION, UNKNOWN_MEMBER, NO_REASSIGNMENT = 3, 25, 85
+NULL_TEXT = b"\xff\xff"
 # A batch's records follow its header.
 HEADER_BYTES = 61
 
@@ -24,6 +26,10 @@ def topics(parts):
     """Encodes (topic, bytes) pairs, with one element for each run of a topic."""
     runs = [(name, [fields for _, fields in run]) for name, run in itertools.groupby(parts, lambda part: part[0])]
     return struct.pack(">i", len(runs)) + b"".join(string(name) + struct.pack(">i", len(run)) + b"".join(run) for name, run in runs)
+
+
+def array(elements):
+    return struct.pack(">i", len(elements)) + b"".join(elements)
 
 
 def unpack(file, layout):
@@ -54,6 +60,11 @@ class WideRequests(unittest.TestCase):
     def send(self, connection, api, version, body):
         connection.write(clients.kafka_request(api, version, body))
         connection.flush()
+
+    def ask(self, api, version, body):
+        with clients.connect(self.node, "kafka", None) as connection:
+            connection.sendall(clients.kafka_request(api, version, body))
+            return clients.kafka_answer(connection)
 
     def produce(self, connection, parts):
         self.send(connection, 0, 3, struct.pack(">hhi", -1, -1, 30_000)
@@ -126,6 +137,49 @@ class WideRequests(unittest.TestCase):
             return self.node.metric("proglog_kafka_read_ahead_hits_total", default=0)
 
         eventually("a read ahead is used", is_served_from_a_read_ahead)
+
+    def test_group_requests_with_long_lists(self):
+        # A choice among these in quadratic time would hold the event loop for many seconds.
+        offers = array([string(f"{number:x}") + bytes(4) for number in range(50_000)])
+        joined = self.ask(11, 0, string("group") + struct.pack(">i", 600_000) + string("") + string("consumer") + offers)
+        self.assertEqual(joined[:9], struct.pack(">hi", 0, 1) + string("0"))
+        member = joined[9:11 + joined[10]]
+        strangers = [string(str(number)) for number in range(PARTITIONS)]
+        assignments = [name + bytes(4) for name in strangers] + [member + array([b"1"]), member + array([b"2"])]
+        self.assertEqual(self.ask(14, 0, string("group") + struct.pack(">i", 1) + member + array(assignments)), bytes(2) + array([b"1"]))
+        leaving = [*((name, UNKNOWN_MEMBER) for name in strangers), (member, 0), (member, UNKNOWN_MEMBER)]
+        self.assertEqual(self.ask(13, 3, string("group") + array([name + NULL_TEXT for name, _ in leaving])),
+                         bytes(6) + array([name + NULL_TEXT + struct.pack(">h", error) for name, error in leaving]))
+
+    def test_cancelled_waits_leave_the_others_waiting(self):
+        self.create("quiet", 1)
+        reader = self.connect()
+        self.fetch(reader, [("quiet", 0, 0)] * 1000)
+        for count in PARTITIONS, 10:
+            self.ask(1, 4, struct.pack(">iiiib", -1, 200, 1, 1, 0) + topics([("quiet", struct.pack(">iqi", 0, 0, 1))] * count))
+        self.produce(self.connect(), [("quiet", 0, batch(b"late"))])
+        self.assertEqual([found[HEADER_BYTES:] for found in self.fetched(reader)], [batch(b"late")[HEADER_BYTES:]] * 1000)
+
+    def test_overlong_name_with_many_partitions_is_refused(self):
+        def commit(count):
+            return self.ask(8, 2, string("group") + struct.pack(">ihq", -1, 0, -1) + topics([("a" * 32_000, bytes(14))] * count))
+
+        self.assertEqual(commit(16)[-2:], struct.pack(">h", UNKNOWN_PARTITION))
+        self.assertRaises(ConnectionResetError, commit, 17)
+        eventually("the reason is logged", lambda: "the topic name has 32000 characters" in self.node.output())
+
+    def test_topic_requests_with_long_lists(self):
+        wanted = b"".join(b"\7t%05d" % number + struct.pack(">ih", 1, -1) + b"\1\1\0" for number in range(10_001))
+        checked = self.ask(19, 5, b"\0" + clients.varint(10_002) + wanted + struct.pack(">i?x", 30_000, True))
+        self.assertEqual(re.findall(rb"\x07t(\d{5})\0\0\0", checked), [b"%05d" % number for number in range(10_001)])
+        self.assertEqual(checked.count(b"cleanup.policy"), 10_000)
+
+        settings = [string("retention.ms") + string(str(1_000_000 + number)) for number in range(PARTITIONS)]
+        self.ask(19, 1, array([string("one") + struct.pack(">ihi", 1, -1, 0) + array(settings)]) + struct.pack(">i?", 30_000, False))
+        self.assertIn(settings[-1], self.ask(32, 1, array([b"\2" + string("one") + array([string("retention.ms")])]) + b"\0"))
+
+        cancellations = b"\2\4one" + clients.varint(PARTITIONS + 1) + bytes(6) * PARTITIONS
+        self.assertEqual(self.ask(45, 0, bytes(5) + cancellations + bytes(2)).count(struct.pack(">ih", 0, NO_REASSIGNMENT)), PARTITIONS)
 
 
 if __name__ == "__main__":
