@@ -72,10 +72,11 @@ package struct GroupHandle {
       return completion(PartitionErrors(shared: .coordinator(refusal)))
     }
     var (valid, errors) = ([PartitionNumber: CommittedOffset](), PartitionErrors())
+    var lookup = PartitionLookup(in: groups.catalog, to: .readTopic, for: caller)
     for (position, (partition, offset)) in offsets.enumerated() {
       do throws(BrokerError) {
         guard offset.metadata.utf8.count <= Self.maximumMetadataBytes else { throw .coordinator(.metadataTooLarge) }
-        valid[try number(of: partition)] = offset
+        valid[try lookup.number(of: partition)] = offset
       } catch { errors.byPosition[position] = error }
     }
     guard !valid.isEmpty else { return completion(errors) }
@@ -92,9 +93,10 @@ package struct GroupHandle {
     guard let group = coordinator.group(named: name) else { throw .coordinator(.groupNotFound) }
     guard let subscribed = group.subscribedTopics else { throw .coordinator(.groupNotEmpty) }
     var (forgotten, topics, errors) = ([PartitionNumber](), Set<String>(), PartitionErrors())
+    var lookup = PartitionLookup(in: groups.catalog, to: .readTopic, for: caller)
     for (position, partition) in partitions.enumerated() {
       do throws(BrokerError) {
-        let number = try number(of: partition)
+        let number = try lookup.number(of: partition)
         guard !subscribed.contains(partition.topic) else { throw .coordinator(.subscribedToTopic) }
         forgotten.append(number)
         topics.insert(partition.topic)
@@ -105,10 +107,6 @@ package struct GroupHandle {
     groups.submit(.forget(forgotten), of: name, for: caller, auditing: operation) { [errors] in
       completion(errors.sharing($0))
     }
-  }
-
-  private func number(of partition: PartitionName) throws(BrokerError) -> PartitionNumber {
-    try groups.catalog.partition(partition.index, of: partition.topic, to: .readTopic, for: caller).number
   }
 }
 

@@ -50,7 +50,9 @@ package final class Catalog: Sendable {
   ///
   /// - Parameter next: gets why a topic that is missing here may exist all the same.
   package func awaitTopics(_ names: [String], _ next: @escaping (BrokerError?) -> Void) {
-    if names.allSatisfy({ lookUp($0) != nil }) { next(nil) } else { confirmEnd(next) }
+    // Some callers repeat a name for each of its partitions.
+    let areKnown = names.indices.allSatisfy { ($0 > 0 && names[$0] == names[$0 - 1]) || lookUp(names[$0]) != nil }
+    if areKnown { next(nil) } else { confirmEnd(next) }
   }
 
   // MARK: Topics

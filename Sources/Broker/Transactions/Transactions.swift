@@ -46,9 +46,10 @@ package final class Transactions: Sendable {
     if let denial = denial(of: name, to: caller) { return completion(PartitionErrors(shared: denial)) }
     catalog.awaitTopics(partitions.map(\.topic)) { [self] _ in
       var (numbers, errors) = (Set<PartitionNumber>(), PartitionErrors())
+      var lookup = PartitionLookup(in: catalog, to: .writeTopic, for: caller)
       for (position, wanted) in partitions.enumerated() {
         do throws(BrokerError) {
-          let number = try catalog.partition(wanted.index, of: wanted.topic, to: .writeTopic, for: caller).number
+          let number = try lookup.number(of: wanted)
           // Its offsets have no holes, so it cannot have markers.
           guard number != .log else { throw .coordinator(.topicWithoutTransactions) }
           numbers.insert(number)

@@ -26,42 +26,12 @@ extension ExplainedResult {
 
 extension KafkaFailure {
   init(_ error: BrokerError) {
-    let code: KafkaErrorCode =
-      switch error {
-      case .unauthenticated, .denied, .noAccessRule: .topicAuthorizationFailed
-      case .overLimit(.rate), .memory: .requestTimedOut
-      case .overLimit, .version: .policyViolation
-      case .needs: .unsupportedVersion
-      case .invalid, .unexpectedEnds, .undelete: .invalidRequest
-      case .table(let refusal):
-        switch refusal.kind {
-        case .invalid, .invalidBatch, .outdated: .invalidRequest
-        case .full, .tooLarge: .policyViolation
-        case .notFound: .resourceNotFound
-        case .securityDisabled: .securityDisabled
-        }
-      case .invalidName: .invalidTopic
-      case .topic(.unknownName), .topic(.unknownID), .topic(.unknownPartition), .unknownPartition, .unsupported,
-        .partitionDeleted:
-        .unknownTopicOrPartition
-      case .topic(.exists), .topic(.idTaken): .topicAlreadyExists
-      case .topic(.partitionsOfTopic), .topic(.partitionsOfCluster), .topic(.fewerPartitions), .topic(.numbersUsedUp):
-        .invalidPartitions
-      case .topic(.reserved), .topic(.startPastEnd): .invalidRequest
-      case .unconfirmed: .notLeaderOrFollower
-      case .valuesOnly: .invalidRecord
-      case .coordinator(let error): KafkaErrorCode(error)
-      case .notWritten(let error): KafkaFailure(error).code
-      case .outOfRange: .offsetOutOfRange
-      case .unreadable, .timeNotFound: .storageError
-      case .batch(let refusal): KafkaErrorCode(refusal)
-      }
     let records: [Int32] =
       switch error {
       case .batch(.keysMissing(let indexes)), .batch(.timestampsOutOfRange(let indexes, _, _)): indexes
       default: []
       }
-    self.init(code, error.description, records: records)
+    self.init(KafkaErrorCode(error), error.description, records: records)
   }
 
   init(_ error: ProduceError) {
@@ -192,5 +162,40 @@ extension KafkaErrorCode {
   /// Whether a producer sends its batch again.
   var isRetriable: Bool {
     [.corruptMessage, .unknownTopicOrPartition, .notLeaderOrFollower, .requestTimedOut, .storageError].contains(self)
+  }
+}
+
+extension KafkaErrorCode {
+  init(_ error: BrokerError) {
+    self =
+      switch error {
+      case .unauthenticated, .denied, .noAccessRule: .topicAuthorizationFailed
+      case .overLimit(.rate), .memory: .requestTimedOut
+      case .overLimit, .version: .policyViolation
+      case .needs: .unsupportedVersion
+      case .invalid, .unexpectedEnds, .undelete: .invalidRequest
+      case .table(let refusal):
+        switch refusal.kind {
+        case .invalid, .invalidBatch, .outdated: .invalidRequest
+        case .full, .tooLarge: .policyViolation
+        case .notFound: .resourceNotFound
+        case .securityDisabled: .securityDisabled
+        }
+      case .invalidName: .invalidTopic
+      case .topic(.unknownName), .topic(.unknownID), .topic(.unknownPartition), .unknownPartition, .unsupported,
+        .partitionDeleted:
+        .unknownTopicOrPartition
+      case .topic(.exists), .topic(.idTaken): .topicAlreadyExists
+      case .topic(.partitionsOfTopic), .topic(.partitionsOfCluster), .topic(.fewerPartitions), .topic(.numbersUsedUp):
+        .invalidPartitions
+      case .topic(.reserved), .topic(.startPastEnd): .invalidRequest
+      case .unconfirmed: .notLeaderOrFollower
+      case .valuesOnly: .invalidRecord
+      case .coordinator(let error): KafkaErrorCode(error)
+      case .notWritten(let error): KafkaFailure(error).code
+      case .outOfRange: .offsetOutOfRange
+      case .unreadable, .timeNotFound: .storageError
+      case .batch(let refusal): KafkaErrorCode(refusal)
+      }
   }
 }

@@ -113,6 +113,10 @@ class WideRequests(unittest.TestCase):
         self.fetch(reader, [("wide", index, 0) for index in range(PARTITIONS)])
         self.assertEqual([found[HEADER_BYTES:] for found in self.fetched(reader)], [sent[HEADER_BYTES:] for sent in batches[:-1]])
 
+        self.fetch(reader, [("narrow", 0, 22) if index % 2 else ("wide", index, 0) for index in range(PARTITIONS)])
+        self.assertEqual([found[HEADER_BYTES:] for found in self.fetched(reader)],
+                         [b"" if index % 2 else batches[index][HEADER_BYTES:] for index in range(PARTITIONS)])
+
         self.fetch(reader, [("wide", index, 1) for index in range(PARTITIONS)])
         # This takes more steps than the Fetch needs to begin waiting.
         self.produce(writer, [narrow] * PARTITIONS + [("wide", last, batch(b"late"))])

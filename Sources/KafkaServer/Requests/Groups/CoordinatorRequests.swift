@@ -37,7 +37,7 @@ extension KafkaErrorCode {
       case .requestTimedOut, .storageError, .unknownTopicOrPartition: self = .coordinatorNotAvailable
       case let code: self = code
       }
-    case let error?: self = KafkaFailure(error).code
+    case let error?: self = KafkaErrorCode(error)
     }
   }
 

@@ -49,7 +49,20 @@ extension KafkaHandlers {
     _ request: FetchRequest, _ call: KafkaCall, _ turn: FetchSession.Turn?, unconfirmed: BrokerError?
   ) {
     guard !call.isEnded else { return }
-    let sources = request.topics.flatMap { self.sources(of: $0, in: request, call, unconfirmed: unconfirmed) }
+    guard request.topics.count > FetchCall.partitionsPerStep else {
+      let sources = request.topics.flatMap { self.sources(of: $0, in: request, call, unconfirmed: unconfirmed) }
+      return start(request, sources, call, turn)
+    }
+    call.inTurn(request.topics) { topic, done in
+      done(self.sources(of: topic, in: request, call, unconfirmed: unconfirmed))
+    } then: { (sources: [[FetchCall.Source]]) in
+      self.start(request, Array(sources.joined()), call, turn)
+    }
+  }
+
+  private func start(
+    _ request: FetchRequest, _ sources: [FetchCall.Source], _ call: KafkaCall, _ turn: FetchSession.Turn?
+  ) {
     let fetch = FetchCall(request, sources, turn, handlers: self, call)
     guard mayReadFromFollower(request, call) else { return fetch.start() }
     let factors = request.topics.map { broker.catalog.lookUp($0.name)?.settings.listedReplicas }

@@ -17,7 +17,7 @@ final class FetchCall {
   private static let leastReadBytes = 1 << 20
 
   /// A request with more partitions lets other work run between its steps, and reads or watches at most so many in each.
-  private static let partitionsPerStep = 4000
+  static let partitionsPerStep = 4000
 
   struct Source {
     var offset: Offset
@@ -103,7 +103,7 @@ final class FetchCall {
     }
   }
 
-  private var isWide: Bool { sources.count > Self.partitionsPerStep }
+  private var isWide: Bool { max(sources.count, request.topics.count) > Self.partitionsPerStep }
 
   private func later(_ step: @escaping () -> Void) {
     hasWaited = true

@@ -12,9 +12,11 @@ package struct TopicName: Comparable, Hashable, Sendable, CustomStringConvertibl
 
   package init(_ text: String) throws(TopicNameError) {
     guard text != "." && text != ".." else { throw .dots(text) }
-    for (index, byte) in text.utf8.enumerated() {
-      guard index < Self.maximumExaminedBytes else { break }
-      guard !Self.isAllowed(Unicode.Scalar(byte)) else { continue }
+    var contiguous = text
+    let wrong = contiguous.withUTF8 {
+      $0.prefix(Self.maximumExaminedBytes).firstIndex { !Self.isAllowed(Unicode.Scalar($0)) }
+    }
+    if let index = wrong {
       // All before it is ASCII, so a character begins here.
       let scalar = text.unicodeScalars[text.utf8.index(text.startIndex, offsetBy: index)]
       throw .character(scalar, position: index + 1, name: text)
