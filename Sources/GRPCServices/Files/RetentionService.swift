@@ -78,7 +78,8 @@ package struct RetentionService: Sendable {
     }
     guard current == hold, status.knowsHold, environment.now < deadline else {
       let message =
-        "a quorum has not stored the change: members are down, have a full disk, or run a release without holds"
+        "a quorum has not stored the change, which may still take effect later: the leader has changed, or members are down, "
+        + "have a full or stalled disk, or run a release without holds"
       return finish(call, operation, .failure(.admin(.aborted, .lostLeadership, message)))
     }
     environment.eventLoop.assumeIsolated().scheduleTask(in: Self.pollInterval) {

@@ -33,9 +33,13 @@ struct ClusterHoldCommand: AsyncParsableCommand {
 
   func run() async throws {
     try await self.connection.withLeader { leader in
-      let (retention, uninformed) = try await leader { try await $0.setHold(seconds: UInt32(self.seconds), at: $1) }
+      let (retention, uninformed) = try await repeatingIfUnknown {
+        try await leader { try await $0.setHold(seconds: UInt32(self.seconds), at: $1) }
+      }
       for name in uninformed {
-        Terminal.complain("\(name) has not stored the hold: it is down, or its release ignores holds when it leads")
+        Terminal.complain(
+          "\(name) has not stored the hold: it is down, its disk has stalled, or its release ignores holds when it leads"
+        )
       }
       try Terminal.say(retention.holdInForce?.sentence ?? "the hold is over already")
     }
@@ -58,8 +62,18 @@ struct ClusterResumeCommand: AsyncParsableCommand {
 
   func run() async throws {
     try await self.connection.withLeader { leader in
-      _ = try await leader { try await $0.endHold(at: $1) }
+      _ = try await repeatingIfUnknown { try await leader { try await $0.endHold(at: $1) } }
       try Terminal.say("retention and merges go on")
     }
+  }
+}
+
+/// A leader whose disk stalls keeps a change of the hold to itself, and passes it on when it recovers. Making the same change at its
+/// successor keeps the status from showing the opposite until then.
+func repeatingIfUnknown<Value>(_ change: () async throws -> Value) async throws -> Value {
+  do { return try await change() } catch {
+    // If the second attempt fails, the outcome of the first is still unknown.
+    guard case AdminError.outcomeUnknown = error, let value = try? await change() else { throw error }
+    return value
   }
 }
