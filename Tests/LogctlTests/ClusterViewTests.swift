@@ -72,6 +72,16 @@ struct ClusterViewTests {
     #expect(view.isWorking)
   }
 
+  @Test("a member that has acknowledged nothing to a new leader does not lack the whole log")
+  func lagOfStalledMember() throws {
+    let members = [member("a", isLeader: true), member("b", lag: 5000, isActive: false)]
+    let view = ClusterView([
+      try answer(report("a", members, state: .leader, leader: "a", lastIndex: 5000)),
+      try answer(report("b", [], leader: "a", lastIndex: 4850)),
+    ])
+    #expect(view.text.contains(" 4850  150  b:8400"))
+  }
+
   @Test("the cluster's version is shown when there is something to say")
   func version() throws {
     func view(_ version: UInt32) throws -> ClusterView {

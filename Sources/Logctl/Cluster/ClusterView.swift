@@ -73,12 +73,19 @@ struct ClusterView {
     return reports.filter { seen.insert($0.identity).inserted }
   }
 
+  private static func lag(of member: ClusterMember, own: NodeReport?, best: NodeReport?) -> UInt64? {
+    guard let progress = member.progress else { return best?.state == .leader && member.isLeader ? 0 : nil }
+    // A leader counts its whole log until the member has acknowledged an entry. Committed entries are the same everywhere.
+    guard progress.matchIndex == 0, let own else { return progress.lag }
+    return progress.lag - min(progress.lag, own.commitIndex, own.lastIndex)
+  }
+
   private static func row(_ member: ClusterMember, best: NodeReport?, reports: [NodeReport]) -> Row {
     let own = reports.first { $0.identity == member.identity }
     return Row(
       name: member.identity.name, incarnation: member.identity.incarnation, role: member.role, state: own?.state,
       term: own?.term, commitIndex: own?.commitIndex, lastIndex: own?.lastIndex,
-      lastTerm: own?.lastTerm, lag: member.progress?.lag ?? (best?.state == .leader && member.isLeader ? 0 : nil),
+      lastTerm: own?.lastTerm, lag: self.lag(of: member, own: own, best: best),
       address: member.address,
       isLeader: member.isLeader)
   }

@@ -274,6 +274,9 @@ struct NodeService: Service {
         metadata: [
           "data_dir": "\(configuration.dataDirectory)", "start_offset": "\(log.startOffset)",
           "end_offset": "\(log.flushedEnd.nextOffset)", "seconds": "\((ContinuousClock.now - start).inSeconds)",
+          // The offsets are those of topic `log`, and their zeros alone would look like lost data.
+          "offsets_of": "topic log", "next_index": "\(log.flushedEnd.nextIndex)",
+          "topics": "\(log.derivedState.topics.topicsByName.count)",
         ])
       return log
     }

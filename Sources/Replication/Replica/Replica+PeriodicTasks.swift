@@ -55,7 +55,7 @@ extension Replica {
         metadata: [
           "member": "\(member)",
           "what_to_do":
-            "see 'logctl cluster status' and its log: its disk is full, or its version or settings do not accept them",
+            "see 'logctl cluster status' and its log: its disk is full or stalled, or its version or settings do not accept them",
         ])
     }
     state.reports.refusing = refusing

@@ -94,6 +94,7 @@ extension Replica: ReplicatedLog {
       switch failure {
       case nil: return again()
       case .noLeader?, .overloaded?: return retry(why)
+      case .behind(_, let cause?)?: return eventLoop.makeFailedFuture(LogError.elsewhere(why: "\(why): \(cause)"))
       case .behind?, .shuttingDown?: return eventLoop.makeFailedFuture(LogError.elsewhere(why: why))
       }
     }
@@ -300,7 +301,7 @@ extension Replica {
       confirmEnd { _ in }
     }
     let cause = state.disk.cause
-    if state.readers.checkForStall(cause: cause) { reportHealth() }
+    if state.readers.checkForStall(cause: state.disk.isStalled ? Self.stall : cause) { reportHealth() }
     state.readers.timeOutConfirmedReads(cause: cause)
     state.readers.sendWaitersAwayIfStalled(leaderlessSince: state.cluster.leaderlessSince, cause: cause)
     state.deliveries.run()
