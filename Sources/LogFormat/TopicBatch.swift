@@ -17,11 +17,11 @@ package struct TopicBatch: Hashable, Sendable {
   /// Length of the encoded batch in bytes.
   package var byteCount: Int { buffer.readableBytes }
 
-  @specialized(where T == Int64)
+  @inline(__always) @specialized(where T == Int64)
   package func field<T: FixedWidthInteger & BitwiseCopyable>(at offset: Int, as type: T.Type = T.self) -> T {
     buffer.withUnsafeReadableBytes { bytes in
       guard offset + MemoryLayout<T>.size <= bytes.count else {
-        preconditionFailure("topic batch of \(bytes.count) bytes has no field at \(offset)")
+        preconditionFailure("the topic batch ends before a field of its header")
       }
       return T(bigEndian: bytes.loadUnaligned(fromByteOffset: offset, as: type))
     }

@@ -28,6 +28,8 @@ final class KafkaConnection: ChannelDuplexHandler {
   private static let idleTimeout = TimeAmount.minutes(10)
   /// TLS encrypts an answer when it is flushed. From this many bytes on, that takes long enough to wait for the scheduler.
   private static let largeAnswerBytes = 256 << 10
+  /// An answer to a Produce request with a few dozen partitions.
+  private static let smallAnswerBytes = 1 << 10
 
   private let handlers: KafkaHandlers
   private let session: KafkaSession
@@ -37,8 +39,8 @@ final class KafkaConnection: ChannelDuplexHandler {
   /// Whether the connection counts against its caller's share.
   private var isLeaseActive = false
   private var isFlushScheduled = false
-  /// Whether small answers wait for the end of this turn.
-  private var isGathering = false
+  /// Small answers that wait for the end of this turn. Their requests were bounded by `order`.
+  private var gathered: [ByteBuffer] = []
   private var assembler: FrameAssembler
   private var context: ChannelHandlerContext?
   private var order = RequestOrder<Answer>()
@@ -223,8 +225,15 @@ final class KafkaConnection: ChannelDuplexHandler {
     if answer.closes { isClosing = true }
     let ready = order.answer(number, answer)
     for answer in ready { if let pause = answer.pause { begin(pause, context) } }
-    write(ready.count == 1 ? ready[0].parts ?? [] : ready.flatMap { $0.parts ?? [] }, context)
-    account(madeProgress: false)
+    let parts = ready.count == 1 ? ready[0].parts ?? [] : ready.flatMap { $0.parts ?? [] }
+    // One commit answers all Produce requests that a client has pipelined, and their answers can share a system call.
+    if scheduler != nil, !order.isEmpty, parts.count == 1, parts[0].readableBytes <= Self.smallAnswerBytes {
+      if gathered.isEmpty { context.eventLoop.assumeIsolated().execute { self.writeGathered() } }
+      gathered += parts
+    } else {
+      write(gathered.isEmpty ? parts : exchange(&gathered, with: []) + parts, context)
+      account(madeProgress: false)
+    }
     if isClosing { closeWhenDone(context) } else { advance() }
   }
 
@@ -242,9 +251,7 @@ final class KafkaConnection: ChannelDuplexHandler {
 
   private func flush(_ context: ChannelHandlerContext, isLarge: Bool) {
     guard !isFlushScheduled else { return }
-    guard let scheduler, let lease else { return context.flush() }
-    if !isLarge, !order.isEmpty { return gatherAnswers(context) }
-    guard isLarge, !scheduler.hasTime else { return context.flush() }
+    guard isLarge, let scheduler, let lease, !scheduler.hasTime else { return context.flush() }
     isFlushScheduled = true
     scheduler.schedule(for: lease.owner) { [self] in
       isFlushScheduled = false
@@ -253,13 +260,10 @@ final class KafkaConnection: ChannelDuplexHandler {
     }
   }
 
-  /// One commit answers all Produce requests that a client has pipelined, and their answers can share a system call.
-  private func gatherAnswers(_ context: ChannelHandlerContext) {
-    guard !exchange(&isGathering, with: true) else { return }
-    context.eventLoop.assumeIsolated().execute { [self] in
-      isGathering = false
-      if !isFlushScheduled { self.context?.flush() }
-    }
+  private func writeGathered() {
+    guard let context, !gathered.isEmpty else { return }
+    write(exchange(&gathered, with: []), context)
+    account(madeProgress: false)
   }
 
   private func closeWhenDone(_ context: ChannelHandlerContext) {
@@ -319,8 +323,8 @@ final class KafkaConnection: ChannelDuplexHandler {
     guard let context else { return }
     isClosing = true
     handlers.report(reason, label, context.channel.remoteAddress)
+    writeGathered()
     end()
-    if isGathering { context.flush() }
     context.close(promise: nil)
   }
 

@@ -8,7 +8,8 @@ struct StallWatch: Hashable, Sendable {
 
   /// - Returns: whether the disk counts as stalled from now on.
   mutating func wait(for elapsed: Duration, _ settings: Settings) -> Bool {
-    waited += min(elapsed, settings.diskTimeout / 2)
+    // This runs for each event, and dividing a duration is slow.
+    waited += elapsed + elapsed <= settings.diskTimeout ? elapsed : settings.diskTimeout / 2
     return waited >= settings.diskTimeout * 2 && declareStall()
   }
 
