@@ -77,7 +77,7 @@ package struct GroupHandle {
       do throws(BrokerError) {
         guard offset.metadata.utf8.count <= Self.maximumMetadataBytes else { throw .coordinator(.metadataTooLarge) }
         valid[try lookup.number(of: partition)] = offset
-      } catch { errors.byPosition[position] = error }
+      } catch { errors.set(error, at: position, of: offsets.count) }
     }
     guard !valid.isEmpty else { return completion(errors) }
     if let refusal = groups.admit(valid, of: name, by: client) { return completion(errors.sharing(refusal)) }
@@ -100,7 +100,7 @@ package struct GroupHandle {
         guard !subscribed.contains(partition.topic) else { throw .coordinator(.subscribedToTopic) }
         forgotten.append(number)
         topics.insert(partition.topic)
-      } catch { errors.byPosition[position] = error }
+      } catch { errors.set(error, at: position, of: partitions.count) }
     }
     let operation =
       topics.isEmpty ? nil : "delete offsets of group \(name) in \(topics.sorted().joined(separator: ", "))"

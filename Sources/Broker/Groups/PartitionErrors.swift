@@ -15,6 +15,12 @@ package struct PartitionErrors: Sendable {
 
   package init(shared: BrokerError? = nil) { self.shared = shared }
 
+  /// Errors are large and come for whole topics, so growing the dictionary would take most of a wide request's time.
+  mutating func set(_ error: BrokerError, at position: Int, of count: Int) {
+    if byPosition.isEmpty { byPosition.reserveCapacity(count - position) }
+    byPosition[position] = error
+  }
+
   func sharing(_ error: BrokerError?) -> Self {
     var errors = self
     errors.shared = error

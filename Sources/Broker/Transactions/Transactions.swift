@@ -53,7 +53,7 @@ package final class Transactions: Sendable {
           // Its offsets have no holes, so it cannot have markers.
           guard number != .log else { throw .coordinator(.topicWithoutTransactions) }
           numbers.insert(number)
-        } catch { errors.byPosition[position] = error }
+        } catch { errors.set(error, at: position, of: partitions.count) }
       }
       guard errors.byPosition.isEmpty else { return completion(errors.sharing(.coordinator(.notAttempted))) }
       change(.add(producer, numbers), of: name, for: caller) { completion(PartitionErrors(shared: $0)) }

@@ -10,6 +10,8 @@ final class Turns {
   static let slice = TimeAmount.milliseconds(5)
   /// Long enough not to be over before the loop asks whether a task is due.
   private static let pause = TimeAmount.milliseconds(1)
+  /// On a loop that is always busy, every pause ends late.
+  private static let maximumPauses = 3
 
   private let environment: any NodeEnvironment
   /// At most one for each request in flight.
@@ -37,7 +39,15 @@ final class Turns {
     }
     used = .zero
     // The pause begins behind the tasks that the steps have left.
-    schedule(in: .zero) { [self] in schedule(in: Self.pause, run) }
+    schedule(in: .zero) { self.pause(attempts: Self.maximumPauses) }
+  }
+
+  /// A pause that ends late was probably filled by other tasks, such as the commit of what the steps have appended.
+  private func pause(attempts: Int) {
+    let late = environment.now + Self.pause * 2
+    schedule(in: Self.pause) { [self] in
+      if environment.now > late, attempts > 1 { pause(attempts: attempts - 1) } else { run() }
+    }
   }
 
   private func schedule(in delay: TimeAmount, _ task: @escaping () -> Void) {
