@@ -1,3 +1,4 @@
+import Basics
 import FoundationEssentials
 import JWTKit
 
@@ -73,7 +74,7 @@ struct KeySet {
   private(set) var ignored: [String] = []
 
   init(_ json: [UInt8]) throws(KeysError) {
-    guard let items = try? JSONDecoder().decode(Document.self, from: Data(json)).keys else {
+    guard let items = try? CheckedJSON.decode(Document.self, from: Data(json)).keys else {
       throw KeysError(
         description: "this is not a JWKS, which is a JSON object with an array \"keys\"; "
           + "an OpenID provider names its own as \"jwks_uri\" in /.well-known/openid-configuration")

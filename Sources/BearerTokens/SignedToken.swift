@@ -1,3 +1,4 @@
+import Basics
 import FoundationEssentials
 
 /// The signature algorithms of RFC 7518, RFC 8037 and RFC 9864 that have public keys. With the others, whoever can verify can also sign.
@@ -61,7 +62,7 @@ struct SignedToken {
   private static func decode<Value: Decodable>(
     _ type: Value.Type, _ json: Data, _ part: String
   ) throws(TokenRefusal) -> Value {
-    do { return try JSONDecoder().decode(type, from: json) } catch {
+    do { return try CheckedJSON.decode(type, from: json) } catch {
       let field = (error as? DecodingError)?.field
       throw TokenRefusal(
         .malformed,

@@ -55,7 +55,7 @@ struct JSONReader {
     _ field: @autoclosure () -> String
   ) throws(BadBody) -> Number {
     let text = String(buffer: try value())
-    guard let number = Number(text) ?? (try? JSONDecoder().decode(Number.self, from: Data(text.utf8))) else {
+    guard let number = Number(text) ?? (try? CheckedJSON.decode(Number.self, from: Data(text.utf8))) else {
       throw BadBody(description: "\(field()) is not a whole number from \(Number.min) to \(Number.max)")
     }
     return number

@@ -1,3 +1,4 @@
+import Basics
 import Broker
 import FoundationEssentials
 import LogFormat
@@ -190,7 +191,7 @@ enum RecordMessages {
   ) throws(BadBody) -> Body {
     guard body.readableBytes > 0 else { throw BadBody(description: "the body is empty; send \(expected)") }
     do {
-      return try JSONDecoder().decode(type, from: Data(body.readableBytesView))
+      return try CheckedJSON.decode(type, from: Data(body.readableBytesView))
     } catch let error as DecodingError {
       throw BadBody(description: "\(describe(error, in: body)); send \(expected)")
     } catch {

@@ -116,7 +116,7 @@ struct ExecCredential: Sendable, Hashable {
   /// Reads an `ExecCredential` of the plugin's standard output.
   init(_ output: [UInt8], of plugin: ExecPlugin) throws(KubernetesError) {
     func wrong(_ what: String) -> KubernetesError { .configuration("\(plugin.origin): \(plugin.command) \(what)") }
-    guard let json = try? JSONDecoder().decode(JSONValue.self, from: Data(output)) else {
+    guard let json = try? CheckedJSON.decode(JSONValue.self, from: Data(output)) else {
       throw wrong("wrote \(output.count) bytes that are not JSON")
     }
     guard json["kind"]?.string == "ExecCredential", json["apiVersion"]?.string == plugin.apiVersion else {

@@ -1,3 +1,4 @@
+import Basics
 import FoundationEssentials
 import NIOCore
 
@@ -82,7 +83,8 @@ extension JSONValue: Codable {
     } else if let value = try? container.decode(Int64.self) {
       self = .integer(value)
     } else if let value = try? container.decode(Double.self) {
-      self = .number(value)
+      // A fraction may round to a whole number, which is written as one.
+      self = Int64(exactly: value).map(Self.integer) ?? .number(value)
     } else if let value = try? container.decode([JSONValue].self) {
       self = .array(value)
     } else {
@@ -108,7 +110,7 @@ extension JSONValue: Codable {
 enum JSONCoding {
   static func decode(_ buffer: ByteBuffer) throws(KubernetesError) -> JSONValue {
     do {
-      return try JSONDecoder().decode(JSONValue.self, from: Data(buffer.readableBytesView))
+      return try CheckedJSON.decode(JSONValue.self, from: Data(buffer.readableBytesView))
     } catch {
       let start = String(decoding: buffer.readableBytesView.prefix(80), as: UTF8.self)
       throw .malformed("\(buffer.readableBytes) bytes that are not JSON: \(start)")

@@ -63,7 +63,7 @@ extension IssuedCredentials {
   /// - Parameter version: what the field `Version` must be, if anything.
   init(json: ByteBuffer, version: Int? = nil, from issuer: String) throws(ArchiveError) {
     // The decoder's own error may quote the text.
-    guard let fields = try? JSONDecoder().decode(Fields.self, from: Data(json.readableBytesView)) else {
+    guard let fields = try? CheckedJSON.decode(Fields.self, from: Data(json.readableBytesView)) else {
       throw ArchiveError("\(issuer) gave \(json.readableBytes) bytes that are not credentials in JSON")
     }
     if let version, fields.version != version {

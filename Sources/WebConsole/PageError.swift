@@ -1,3 +1,4 @@
+import Basics
 import HTTPTypes
 import ProgLogClient
 
@@ -14,7 +15,7 @@ struct PageError: Error, CustomStringConvertible {
   init(_ error: any Error, host: any ConsoleHost) {
     switch error {
     case let error as PageError: self = error
-    case is DecodingError: self.init(.badRequest, "the request is malformed: \(error)")
+    case is DecodingError, is CheckedJSON.NumberTooLong: self.init(.badRequest, "the request is malformed: \(error)")
     case ProgLogError.server(let error), AdminError.failed(.server(let error)):
       self.init(code: error.code, error.message)
     case AdminError.refused(let refusal): self.init(code: refusal.code, refusal.message)

@@ -1,3 +1,4 @@
+import Basics
 import FoundationEssentials
 import Glibc
 import HTTPTypes
@@ -101,7 +102,7 @@ struct PageServer {
         do { body = try await request.body.collect(upTo: Self.maximumRequestBytes) } catch is NIOTooManyBytesError {
           throw PageError(.contentTooLarge, "the console takes at most 8 MiB: use 'logctl produce' for large records")
         }
-        return try await answer(JSONDecoder().decode(Question.self, from: Data(body.readableBytesView)))
+        return try await answer(CheckedJSON.decode(Question.self, from: Data(body.readableBytesView)))
       }
     }
   }

@@ -22,7 +22,7 @@ package enum KeyringFile {
   }
 
   package static func parse(_ bytes: [UInt8], path: String) throws(Unusable) -> Keyring {
-    guard let texts = try? JSONDecoder().decode([String].self, from: Data(bytes)) else {
+    guard let texts = try? CheckedJSON.decode([String].self, from: Data(bytes)) else {
       throw Unusable(path: path, reason: #"it is not a JSON array of base64 keys, such as ["…", "…"]"#)
     }
     guard texts.count <= WireLimits.keys else {

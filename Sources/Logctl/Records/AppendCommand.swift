@@ -1,4 +1,5 @@
 import ArgumentParser
+import Basics
 import FoundationEssentials
 import ProgLogClient
 
@@ -179,7 +180,7 @@ struct AppendCommand: AsyncParsableCommand {
       case .text: TopicRecord(key: self.key.map { Array($0.utf8) }, value: line.bytes, headers: self.headers)
       case .json: try JSONTopicRecord.record(line: line.bytes, number: line.place.line)
       }
-    guard let place = self.target ?? (try? JSONDecoder().decode(PartitionOffset.Place.self, from: Data(line.bytes)))
+    guard let place = self.target ?? (try? CheckedJSON.decode(PartitionOffset.Place.self, from: Data(line.bytes)))
     else {
       throw InvalidRecordLine(
         line: line.place.line, column: line.place.column, reason: "it needs a topic and a partition",

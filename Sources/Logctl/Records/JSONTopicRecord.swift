@@ -1,3 +1,4 @@
+import Basics
 import FoundationEssentials
 import ProgLogClient
 
@@ -96,7 +97,7 @@ struct JSONTopicRecord: Codable {
   /// - Parameter number: of the line in which the record begins, from 1.
   static func record(line: [UInt8], number: Int) throws(InvalidRecordLine) -> TopicRecord {
     do {
-      return try JSONDecoder().decode(JSONTopicRecord.self, from: Data(line)).record
+      return try CheckedJSON.decode(JSONTopicRecord.self, from: Data(line)).record
     } catch _ where String(validating: line, as: UTF8.self) == nil {
       throw InvalidRecordLine(
         line: number, reason: "it is not UTF-8", advice: "save the input as UTF-8, or give bytes as value_base64")

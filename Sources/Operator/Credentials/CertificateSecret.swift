@@ -1,3 +1,4 @@
+import Basics
 import Certificates
 import FoundationEssentials
 import KubernetesClient
@@ -65,7 +66,7 @@ enum GossipKeyring {
   }
 
   static func isUsable(_ text: String?) -> Bool {
-    guard let text, let keys = try? JSONDecoder().decode([String].self, from: Data(text.utf8)) else { return false }
+    guard let text, let keys = try? CheckedJSON.decode([String].self, from: Data(text.utf8)) else { return false }
     return !keys.isEmpty && keys.allSatisfy { Data(base64Encoded: $0).map { usableSizes.contains($0.count) } ?? false }
   }
 }

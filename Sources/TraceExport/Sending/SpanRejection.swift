@@ -1,3 +1,4 @@
+import Basics
 import FoundationEssentials
 
 /// Spans that the collector rejected although the request succeeded: `ExportTraceServiceResponse.partial_success`.
@@ -35,7 +36,7 @@ struct SpanRejection: Hashable, CustomStringConvertible {
         value = try text.map { Int($0) ?? 0 } ?? container.decode(Int.self)
       }
     }
-    guard let answer = try? JSONDecoder().decode(Answer.self, from: Data(bytes)),
+    guard let answer = try? CheckedJSON.decode(Answer.self, from: Data(bytes)),
       let count = answer.partialSuccess?.rejectedSpans?.value, count != 0
     else { return nil }
     spans = count
