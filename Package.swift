@@ -296,7 +296,7 @@ let allTargets: [Target] =
     .target(
       name: "KubernetesClient",
       dependencies: [
-        "Basics", asyncHTTPClient, nioCore, nioPosix, nioHTTP1, nioSSL, yams, logging, metrics, tracing,
+        "Basics", "ConfigFiles", asyncHTTPClient, nioCore, nioPosix, nioHTTP1, nioSSL, yams, logging, metrics, tracing,
       ],
       swiftSettings: swiftSettings),
     // Files of settings that may change while a node runs.
@@ -411,7 +411,8 @@ let allTargets: [Target] =
     .target(
       name: "Logctl",
       dependencies: [
-        "Archive", "Authorization", "Basics", "Certificates", "CommitLog", "KafkaClient", "KafkaProtocol",
+        "Archive", "Authorization", "Basics", "Certificates", "CommitLog", "ConfigFiles", "KafkaClient",
+        "KafkaProtocol",
         "KubernetesClient", "LogFormat", "Mirror", "MirrorMessages", "ProgLogAPI", "ProgLogClient", "ReplicatedState",
         "S3", "Schemas", "Telemetry", "TraceExport", "WebConsole", nioCore, argumentParser, logging, tracing, yams,
       ], swiftSettings: swiftSettings),
@@ -419,7 +420,7 @@ let allTargets: [Target] =
       name: "Operator",
       dependencies: [
         "Basics", "KubernetesClient", "ProgLogAPI", "ProgLogClient", "Certificates", "Authorization", "Telemetry",
-        "TraceExport",
+        "TraceExport", "ConfigFiles",
         "KafkaProtocol", x509,
         argumentParser, logging, metrics, tracing, serviceLifecycle, unixSignals, hummingbird, yams,
       ], swiftSettings: swiftSettings),

@@ -13,6 +13,9 @@ package enum EditedYAML {
 
   /// - Returns: nil for a text without anything but comments.
   package static func root(of text: String) throws(Problem) -> Node? {
+    do { try YAMLLimits.check(text) } catch {
+      throw Problem(line: error.line, text: error.problem, remedy: error.remedy)
+    }
     let root: Node?
     do { root = try Yams.compose(yaml: text) } catch { throw Problem(error, in: text) }
     guard let root else { return nil }

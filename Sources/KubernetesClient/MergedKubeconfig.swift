@@ -1,4 +1,5 @@
 import Basics
+import ConfigFiles
 import FoundationEssentials
 import Yams
 
@@ -52,7 +53,9 @@ struct MergedKubeconfig {
   private static func parse(_ file: String) throws(KubernetesError) -> Kubeconfig {
     let bytes = try Credential.contents(ofFile: file)
     do {
-      return try YAMLDecoder().decode(Kubeconfig.self, from: EditedText(decoding: bytes).text)
+      let text = try EditedText(decoding: bytes).text
+      try YAMLLimits.check(text)
+      return try YAMLDecoder().decode(Kubeconfig.self, from: text)
     } catch DecodingError.typeMismatch(_, let context), DecodingError.dataCorrupted(let context),
       DecodingError.keyNotFound(_, let context), DecodingError.valueNotFound(_, let context)
     {

@@ -1,5 +1,6 @@
 import Basics
 import Certificates
+import ConfigFiles
 import Yams
 
 /// An error in the configuration file, with its location and remedy.
@@ -72,6 +73,9 @@ struct ContextFile: Equatable {
   /// - Parameter text: YAML.
   init(path: String, text: String) throws(ContextError) {
     self.path = path
+    do { try YAMLLimits.check(text) } catch {
+      throw ContextError(description: "\(path):\(error.line): \(error.problem): \(error.remedy)")
+    }
     let root: Node?
     do {
       root = try Yams.compose(yaml: text)

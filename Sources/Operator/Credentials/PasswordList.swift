@@ -1,5 +1,6 @@
 import Authorization
 import Basics
+import ConfigFiles
 import FoundationEssentials
 import KubernetesClient
 import Yams
@@ -50,6 +51,7 @@ extension PasswordList {
 
   private static func root(of bytes: [UInt8]) throws(Problem) -> Node.Mapping {
     guard let yaml = try? EditedText(decoding: bytes).text else { throw Problem(text: "it is not UTF-8") }
+    do { try YAMLLimits.check(yaml) } catch { throw Problem(text: "line \(error.line): \(error.problem)") }
     let root: Node?
     do { root = try Yams.compose(yaml: yaml) } catch { throw Problem(yaml: error) }
     guard case .mapping(let mapping)? = root else {

@@ -124,6 +124,11 @@ import Testing
       ("", "it is empty"), ("sesame", "it is not a mapping"), ("ann: sesame", "line 1: this key is unknown"),
       ("users: [sesame]", "line 1: this is not a mapping"),
       ("users:\n  ann: *sesame", "line 2: this is not valid YAML"),
+      (
+        (1...40).reduce("[&0 sesame") { "\($0), &\($1) [*\($1 - 1), *\($1 - 1)]" } + ", {*40 : a}]",
+        "line 1: aliases repeat more than 4 MiB"
+      ),
+      ((1...64).reduce("[&0 sesame") { "\($0), &\($1) [*\($1 - 1)]" } + "]", "line 1: there are more than 64 levels"),
       ("users: {sesame: a, sesame: b}", "a name appears more than once"),
       ("users: {\"\": sesame}", "line 1: this is not a valid user name"),
       ("users: {ann: \"ses\u{A0}ame\"}", "line 1: it contains a no-break space (U+00A0)"),
