@@ -7,6 +7,11 @@ package struct KubernetesObject: Sendable, Hashable {
   /// An object as the API server sent it, but for `managedFields`: they are the larger half of most objects. They stay only
   /// where they have a claim made through the `scale` subresource, which a controller may want to release.
   init(received content: JSONValue) {
+    guard content["metadata"]?.object != nil else {
+      // Callers set members of the content and of its metadata, which traps on other kinds of values.
+      self.content = content.object.map { .object($0.filter { $0.key != "metadata" }) } ?? .null
+      return
+    }
     self.content = content
     let managers = content[path: "metadata", "managedFields"]?.array ?? []
     if !managers.contains(where: { $0["subresource"]?.string == "scale" }) {
