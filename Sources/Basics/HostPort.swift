@@ -17,7 +17,9 @@ package struct HostPort: Sendable, Hashable, CustomStringConvertible {
     } else if host.contains(":") {
       return nil  // An IPv6 address without brackets: where does it end?
     }
-    guard !host.isEmpty, !host.contains(where: \.isWhitespace) else { return nil }
+    guard !host.isEmpty, !host.contains(where: \.isWhitespace), !host.utf8.contains(where: "[]".utf8.contains) else {
+      return nil
+    }
     self.init(host: String(host), port: Int(port))
   }
 

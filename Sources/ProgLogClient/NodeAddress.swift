@@ -1,4 +1,5 @@
 import GRPCNIOTransportHTTP2Posix
+import NIOCore
 
 /// The address of a node's gRPC API: `HOST:PORT`. The host is a name, an IPv4 address, or an IPv6 address in brackets;
 /// without a host, as in `:8400`, it is this machine.
@@ -26,7 +27,7 @@ public struct NodeAddress: Sendable, Hashable, CustomStringConvertible {
     }
     // As Go's programs take it.
     if colon == text.startIndex { host = "localhost" }
-    guard !host.isEmpty, !host.contains(where: \.isWhitespace) else {
+    guard !host.isEmpty, !host.contains(where: \.isWhitespace), !host.utf8.contains(where: "[]\0".utf8.contains) else {
       throw .invalidAddress(text, reason: "give a host name or address, as in 127.0.0.1:8400")
     }
     let digits = text[text.index(after: colon)...]
@@ -35,6 +36,10 @@ public struct NodeAddress: Sendable, Hashable, CustomStringConvertible {
     }
     self.host = String(host)
     self.port = port
+    // gRPC's transport asserts this.
+    guard !self.isNumeric || (try? NIOCore.SocketAddress(ipAddress: self.host, port: port)) != nil else {
+      throw .invalidAddress(text, reason: "give a valid IP address, as in 127.0.0.1:8400 or [::1]:8400")
+    }
   }
 
   /// `HOST:PORT` of `http://HOST:PORT/path`; the port of gRPC where there is none.
