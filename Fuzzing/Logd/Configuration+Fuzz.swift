@@ -85,6 +85,8 @@ extension FuzzTarget {
   }
 
   private static func checkText(of error: ConfigurationError) throws {
-    try require(!error.problem.isEmpty && !error.allowed.isEmpty, "\(error) does not say what to do")
+    // The advice may be a part of the problem, as it is for the URL of an archive.
+    let advises = !error.allowed.isEmpty || error.problem.contains("; write ")
+    try require(!error.problem.isEmpty && advises, "\(error) does not say what to do")
   }
 }
