@@ -385,7 +385,7 @@ class PoliteTeam:
                 try:
                     problem = None if attempt() else "it was refused"
                 except Exception as error:  # Each library has its own.
-                    problem = type(error).__name__
+                    problem = f"{type(error).__name__}: {error}"
                 self.connections[name].append(time.monotonic() - began)
                 if problem:
                     self.failures.append(f"a new connection over {name} failed: {problem}")

@@ -161,12 +161,16 @@ enum JSONRecords {
         let byte = bytes[index]
         index += 1
         guard byte < 0x20 || byte == quote || byte == backslash else { continue }
-        buffer.writeBytes(UnsafeRawBufferPointer(rebasing: bytes[start..<index - 1]))
+        if start < index - 1 { buffer.writeBytes(UnsafeRawBufferPointer(rebasing: bytes[start..<index - 1])) }
         start = index
         switch byte {
         case quote, backslash: buffer.writeMultipleIntegers(backslash, byte)
         case newline: buffer.writeString(#"\n"#)
-        default: buffer.writeString((byte < 0x10 ? #"\u000"# : #"\u00"#) + String(byte, radix: 16))
+        default:
+          // Without a string, because a value of a megabyte may have nothing but such bytes.
+          let (zero, low) = (UInt8(ascii: "0"), byte & 0xF)
+          let last = low < 10 ? zero + low : UInt8(ascii: "a") + low - 10
+          buffer.writeMultipleIntegers(backslash, UInt8(ascii: "u"), zero, zero, zero + byte >> 4, last)
         }
       }
       buffer.writeBytes(UnsafeRawBufferPointer(rebasing: bytes[start...]))

@@ -91,7 +91,14 @@ import Testing
     var queue = FairQueue<Int>()
     let jobs: [(Int, String?)] = [(1, "a"), (2, "a"), (3, "a"), (4, nil), (5, "b"), (6, nil)]
     for (job, user) in jobs { queue.append(job, of: user) }
-    let order = (0...6).map { _ in queue.removeFirst() }
+    let order = (0...6).map { _ in queue.removeFirst(beside: [])?.element }
     #expect(order == [1, 4, 5, 2, 6, 3, nil])
+  }
+
+  @Test func `A user whose job runs waits for all jobs of one that has none running`() {
+    var queue = FairQueue<Int>()
+    for (job, user) in [(1, "a"), (2, "a"), (3, "b"), (4, "b")] { queue.append(job, of: user) }
+    let order = (0..<4).map { _ in queue.removeFirst(beside: ["a"])?.element }
+    #expect(order == [3, 4, 1, 2])
   }
 }

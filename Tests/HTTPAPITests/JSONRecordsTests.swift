@@ -67,6 +67,7 @@ struct JSONRecordsTests {
     arguments: [
       (nil, #""value":null"#), ("{\"a\":\r\n1.0}", #""value":{"a":  1.0}"#), (" null", #""value_text":" null""#),
       ("", #""value_text":"""#), ("a\n\r\"", #""value_text":"a\n\u000d\"""#),
+      ("\0\u{19}\u{1A}", #""value_text":"\u0000\u0019\u001a""#),
       (#"1,"offset":0"#, #""value_text":"1,\"offset\":0""#),
     ] as [(String?, String)])
   func written(value: String?, expected: String) {

@@ -20,10 +20,18 @@ package final class Decompressions: Sendable {
   }
 
   private struct State {
-    var freeTurns: Int
+    let turns: Int
+    /// The user of each turn that is taken.
+    var running: [String?] = []
     var queue = FairQueue<Int>()
     var jobs: [Int: Job] = [:]
     var lastNumber = 0
+
+    mutating func takeFreeTurn(for user: String?) -> Bool {
+      guard running.count < turns else { return false }
+      running.append(user)
+      return true
+    }
   }
 
   private let state: Mutex<State>
@@ -33,7 +41,7 @@ package final class Decompressions: Sendable {
   private let environment: any NodeEnvironment
 
   init(atOnce: Int, memory: ClientMemory, environment: any NodeEnvironment) {
-    state = Mutex(State(freeTurns: atOnce))
+    state = Mutex(State(turns: atOnce))
     self.memory = memory
     self.environment = environment
   }
@@ -44,37 +52,33 @@ package final class Decompressions: Sendable {
   package func run<Value: Sendable>(
     for user: String?, holding bytes: Int, _ work: @escaping @Sendable () throws -> Value
   ) -> EventLoopFuture<Value> {
-    if takeFreeTurn() { return compute(work) }
+    if takeFreeTurn(for: user) { return compute(for: user, work) }
     let promise = environment.eventLoop.makePromise(of: Value.self)
     awaitTurn(for: user, holding: bytes) { hasTurn in
-      if hasTurn { self.compute(work).cascade(to: promise) } else { promise.fail(MemoryShortage()) }
+      if hasTurn { self.compute(for: user, work).cascade(to: promise) } else { promise.fail(MemoryShortage()) }
     }
     return promise.futureResult
   }
 
-  private func compute<Value: Sendable>(_ work: @escaping @Sendable () throws -> Value) -> EventLoopFuture<Value> {
+  private func compute<Value: Sendable>(
+    for user: String?, _ work: @escaping @Sendable () throws -> Value
+  ) -> EventLoopFuture<Value> {
     // The next job starts from the worker's thread, and does not wait for the event loop.
     let done = environment.runComputing {
-      defer { self.endTurn() }
+      defer { self.endTurn(of: user) }
       return Result { try work() }
     }
     // A pool that has shut down runs nothing.
-    done.whenFailure { _ in self.environment.eventLoop.execute { self.endTurn() } }
+    done.whenFailure { _ in self.environment.eventLoop.execute { self.endTurn(of: user) } }
     return done.flatMapResult { $0 }
   }
 
   // MARK: Turns
 
-  /// After true, call ``endTurn()`` once.
-  func takeFreeTurn() -> Bool {
-    state.withLock { state in
-      guard state.freeTurns > 0 else { return false }
-      state.freeTurns -= 1
-      return true
-    }
-  }
+  /// After true, call ``endTurn(of:)`` once.
+  func takeFreeTurn(for user: String?) -> Bool { state.withLock { $0.takeFreeTurn(for: user) } }
 
-  /// - Parameter start: runs once, on any thread. After true, call ``endTurn()`` once.
+  /// - Parameter start: runs once, on any thread. After true, call ``endTurn(of:)`` once.
   func awaitTurn(for user: String?, holding bytes: Int, _ start: @escaping @Sendable (_ hasTurn: Bool) -> Void) {
     let number = state.withLock { state in
       state.lastNumber += 1
@@ -85,10 +89,7 @@ package final class Decompressions: Sendable {
       self.environment.eventLoop.execute { self.state.withLock { $0.jobs.removeValue(forKey: number) }?.start(false) }
     }
     let isQueued = state.withLock { state in
-      guard state.freeTurns == 0 else {
-        state.freeTurns -= 1
-        return false
-      }
+      guard !state.takeFreeTurn(for: user) else { return false }
       state.jobs[number] = Job(hold: hold, start: start)
       state.queue.append(number, of: user)
       return true
@@ -96,12 +97,14 @@ package final class Decompressions: Sendable {
     if isQueued { hold.note(max(bytes, Self.leastJobBytes), for: user, madeProgress: false) } else { start(true) }
   }
 
-  func endTurn() {
+  func endTurn(of user: String?) {
     let next = state.withLock { state -> Job? in
-      while let number = state.queue.removeFirst() {
-        if let job = state.jobs.removeValue(forKey: number) { return job }
+      if let index = state.running.firstIndex(of: user) { state.running.remove(at: index) }
+      while let (user, number) = state.queue.removeFirst(beside: state.running) {
+        guard let job = state.jobs.removeValue(forKey: number) else { continue }
+        state.running.append(user)
+        return job
       }
-      state.freeTurns += 1
       return nil
     }
     next?.start(true)

@@ -22,5 +22,12 @@ struct FairQueue<Element> {
     return element
   }
 
-  mutating func removeFirst() -> Element? { users.isEmpty ? nil : removeFirst(of: users[0]) }
+  /// Serves the user with the fewest elements in progress, so that its short jobs do not alternate with another user's long ones.
+  ///
+  /// - Parameter running: the user of each element in progress.
+  mutating func removeFirst(beside running: [String?]) -> (user: String?, element: Element)? {
+    func load(_ user: String?) -> Int { running.count { $0 == user } }
+    guard let user = users.min(by: { load($0) < load($1) }) else { return nil }
+    return removeFirst(of: user).map { (user, $0) }
+  }
 }

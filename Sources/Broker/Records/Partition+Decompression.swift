@@ -14,14 +14,14 @@ extension Partition {
     let decompressions = gate.decompressions
     func start(hasTurn: Bool) {
       append(.batch(bytes), trace: trace) {
-        if hasTurn { decompressions.endTurn() }
+        if hasTurn { decompressions.endTurn(of: caller.user) }
         handedOver()
       } completion: {
         completion($0.mapError { .notWritten($0) })
       }
     }
     // Asked first, because only decoding tells whether the batch is compressed, and the log decodes it again.
-    if decompressions.takeFreeTurn() { return start(hasTurn: true) }
+    if decompressions.takeFreeTurn(for: caller.user) { return start(hasTurn: true) }
     guard let batch = try? ProducerBatch.decode(bytes, limits: log.batchLimits), batch.codec != .none else {
       return start(hasTurn: false)
     }
