@@ -59,7 +59,12 @@ final class PartitionFetcher {
   }
 
   private func take(_ result: FetchRequest.PartitionResult, of key: PartitionKey) {
-    guard result.preferredReplica < 0 else { return follower = client.address(ofBroker: result.preferredReplica) }
+    guard result.preferredReplica < 0 else {
+      follower = client.address(ofBroker: result.preferredReplica)
+      // Java's consumer asks for metadata too when it is sent to a broker that it does not know.
+      if follower == nil { client.forgetLeader() }
+      return
+    }
     guard let fetched = client.decode(result, of: key, from: positions[key] ?? 0, readsCommitted: readsCommitted) else {
       return
     }
