@@ -141,6 +141,22 @@ struct SlowDiskTests {
     #expect(cluster.violations == [])
   }
 
+  @Test("a follower that waits for reads from the leader's slow disk does not keep that leader")
+  func followerWaitsForSlowDisk() {
+    var cluster = makeCluster()
+    cluster.isolate("c")
+    cluster.propose("one", at: "a")
+    cluster.deliver()
+    cluster.nodes["a"]?.isFetchSlow = true
+    cluster.heal()
+    cluster.step("a", .disconnected(TestCluster.peer("c")))
+    cluster.run(for: .milliseconds(500))
+    #expect(cluster.nodes["a"]?.fetches.isEmpty == false)
+    write(to: &cluster, for: 4) { name, _ in name == "a" ? 500 : 5 }
+    #expect(handovers(in: cluster) == ["a: hands over to b: slow_disk"])
+    #expect(leader(of: cluster) == "b" && cluster.violations == [])
+  }
+
   @Test("one long sync among quick ones changes nothing")
   func hiccup() {
     var (cluster, syncs) = (makeCluster(), 0)

@@ -15,7 +15,8 @@ extension RaftCore {
   mutating func compareDisks() {
     guard leadership?.disks.sample != nil, !has(.slowLeaderStays) else { return }
     let flushed = flushedIndex
-    let isSlow = leadership?.disks.advance(committed: commitIndex, flushed: flushed, at: now.instant, settings)
+    let elsewhere = sampleHeldUpByReads ?? commitIndex
+    let isSlow = leadership?.disks.advance(committed: elsewhere, flushed: flushed, at: now.instant, settings)
     if isSlow == true, let target = successor(having: min(commitIndex, flushed)),
       handoverBackoff.take(at: now.instant, settings)
     {
@@ -29,6 +30,15 @@ extension RaftCore {
     // Its readers must leave with the leadership, and not a second later.
     if durability.isWriting, stallWatch.declareStall() { actions.append(.diskStalled) }
     handOver(to: target, because: .stalledDisk)
+  }
+
+  /// The sampled entry, if the others would have committed it but for voters that wait for a read from this node's disk. A disk that
+  /// crawls keeps them behind, and they must not make it look as good as theirs.
+  private var sampleHeldUpByReads: LogIndex? {
+    guard leadership?.followers.contains(where: { $0.fetch != nil }) == true,
+      let index = leadership?.disks.sample?.index
+    else { return nil }
+    return successor(having: index) == nil ? nil : index
   }
 
   /// Followers that wait for a read from a stalled disk cannot catch up, so none can be handed the leadership. They can still elect
