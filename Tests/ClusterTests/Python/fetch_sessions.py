@@ -44,7 +44,8 @@ class Session:
         partitions = [dict(partition=index, fetch_offset=offset) for index, offset in (offsets or {}).items()]
         self.client.send("Fetch", self.version, **{
             "session_id": self.id, "session_epoch": self.epoch, "partition_max_bytes": 1 << 20, "min_bytes": 1,
-            "topics": [dict(self.topic, partitions=partitions)] if partitions else [],
+            # An overlong name may come with 16 partitions at a time.
+            "topics": [dict(self.topic, partitions=partitions[first:first + 16]) for first in range(0, len(partitions), 16)],
             "forgotten_topics_data": [dict(self.topic, partitions=list(forget))] if forget else [], **self.options, **given})
 
     def wait(self):
