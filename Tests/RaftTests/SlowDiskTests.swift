@@ -157,6 +157,27 @@ struct SlowDiskTests {
     #expect(leader(of: cluster) == "b" && cluster.violations == [])
   }
 
+  @Test("a slow leader hands over although its newest entry is still on its way to a follower's disk")
+  func followerIsOneEntryBehind() {
+    var cluster = makeCluster()
+    cluster.nodes["a"]?.isDiskSlow = true
+    for _ in 0..<2 {
+      cluster.propose("sampled", at: "a")
+      cluster.deliver()
+      cluster.run(for: .milliseconds(900))
+      cluster.nodes["c"]?.isDiskSlow = true
+      cluster.propose("newest", at: "a")
+      cluster.deliver()
+      // One sync completes both writes.
+      if let (_, write) = cluster.nodes["a"]?.writes.removeFirst() { cluster.nodes["a"]?.disk.carryOut(write) }
+      cluster.finishWrites(of: "a")
+      cluster.nodes["c"]?.isDiskSlow = false
+      cluster.finishWrites(of: "c")
+      cluster.deliver()
+    }
+    #expect(handovers(in: cluster) == ["a: hands over to b: slow_disk"])
+  }
+
   @Test("one long sync among quick ones changes nothing")
   func hiccup() {
     var (cluster, syncs) = (makeCluster(), 0)

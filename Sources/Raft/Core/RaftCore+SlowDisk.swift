@@ -13,19 +13,20 @@ extension RaftCore {
   }
 
   mutating func compareDisks() {
-    guard leadership?.disks.sample != nil, !has(.slowLeaderStays) else { return }
+    guard let sampled = leadership?.disks.sample?.index, !has(.slowLeaderStays) else { return }
     let flushed = flushedIndex
     let elsewhere = sampleHeldUpByReads ?? commitIndex
     let isSlow = leadership?.disks.advance(committed: elsewhere, flushed: flushed, at: now.instant, settings)
-    if isSlow == true, let target = successor(having: min(commitIndex, flushed)),
+    // The same sync may have committed later entries that are still on their way to a sound follower.
+    if isSlow == true, let target = successor(having: min(commitIndex, sampled)),
       handoverBackoff.take(at: now.instant, settings)
     {
       return handOver(to: target, because: .slowDisk)
     }
-    guard leadership?.disks.isStalled(at: now.instant, settings) == true, let index = leadership?.disks.sample?.index,
+    guard leadership?.disks.isStalled(at: now.instant, settings) == true,
       // Producers are refused during a transfer, so they get a turn between two attempts.
       leadership?.failedTransfer.map({ now.instant >= $0.time + settings.heartbeatInterval }) ?? true,
-      let target = successor(having: index)
+      let target = successor(having: sampled)
     else { return }
     // Its readers must leave with the leadership, and not a second later.
     if durability.isWriting, stallWatch.declareStall() { actions.append(.diskStalled) }
