@@ -23,21 +23,14 @@ from typing import NamedTuple
 
 from confluent_kafka.admin import NewTopic
 
-from perf_clients import Java, Librdkafka, megabytes
-from mirror_clusters import KAFKAS_OWN_JVM, LOGD, TIMEOUT, Cluster, Kafka, ProgLog, Program, Site, eventually, issue_certificates, results
+from kafka_peer import BROKER, delete_topics
+from mirror_clusters import KAFKAS_OWN_JVM, LOGD, Cluster, Kafka, ProgLog, Program, Site, issue_certificates
+from perf_clients import LARGE, Java, Librdkafka, megabytes
+from processor_time import seconds_by_thread
 
 FOLDER, WORK, ROUNDS = sys.argv[1], re.compile(os.environ.get("WORK", "")), int(os.environ.get("ROUNDS") or 5)
 EARLIER_LOGD = os.environ.get("EARLIER_LOGD")
-LARGE = {"batch.size": "262144", "linger.ms": "10"}
 ZSTD = {**LARGE, "compression.type": "zstd"}
-# Kafka's defaults where mirror_clusters.py has others, and deleted topics that leave the disk at once.
-BROKER = """
-    broker.heartbeat.interval.ms=2000
-    broker.session.timeout.ms=9000
-    log.cleaner.backoff.ms=15000
-    log.index.size.max.bytes=10485760
-    log.segment.delete.delay.ms=0
-    """
 
 
 class Work(NamedTuple):
@@ -89,12 +82,7 @@ class Round(NamedTuple):
 
 def thread_seconds(node: Program) -> dict[str, float]:
     """Of a node's threads, by their job. NIO numbers its groups of event loops as they are created, the main one first."""
-    seconds: dict[str, float] = collections.defaultdict(float)
-    for task in pathlib.Path(f"/proc/{node.process.pid}/task").iterdir():
-        try:
-            seconds[(task / "comm").read_text().strip()] += int((task / "schedstat").read_text().split()[0]) / 1e9
-        except OSError:
-            continue  # It has ended.
+    seconds = seconds_by_thread(node.process.pid)
     main = min(name for name in seconds if name.startswith("NIO-ELT"))
     jobs = {main: "main loop", "NIO-ELT": "I/O threads", "log-storage": "storage thread", "TP-": "readers, workers and merges"}
     by_job: dict[str, float] = collections.defaultdict(float)
@@ -151,9 +139,7 @@ def measure_kafka(cluster: Kafka, work: Work, clients: tuple[Java, Librdkafka]) 
     """On the same brokers each time, so that their code is compiled."""
     topic = uuid.uuid4().hex
     rounds = measure(work, prepare(work, clients, cluster, topic), cluster.nodes)
-    results(cluster.admin.delete_topics([topic], operation_timeout=TIMEOUT, request_timeout=TIMEOUT))
-    folder = cluster.nodes[0].log.parent
-    eventually("the topic has left the disk", lambda: not any(folder.glob(f"kafka-?/{topic}*")))
+    delete_topics(cluster, [topic])
     return rounds
 
 

@@ -9,13 +9,23 @@ from collections.abc import Mapping
 
 from mirror_clusters import KAFKAS_OWN_JVM, Cluster, Site
 
+SOURCES = pathlib.Path(__file__).parent.parent / "KafkaLoad"
 RECORD_BYTES = 1024
+LARGE = {"batch.size": "262144", "linger.ms": "10"}
 # Seconds for one load.
 TIMEOUT = 900
 
 
 def megabytes(records: float) -> float:
     return records * RECORD_BYTES / 1e6
+
+
+def compile_with_librdkafka(site: Site, name: str) -> pathlib.Path:
+    # The one of Python's package, which is newer than Debian's.
+    library = next(pathlib.Path(sys.prefix).glob("lib/python3*/site-packages/confluent_kafka.libs/librdkafka*"))
+    program = site.folder / name
+    subprocess.run(["cc", "-O2", "-pthread", "-o", program, SOURCES / f"{name}.c", library, f"-Wl,-rpath,{library.parent}"], check=True)
+    return program
 
 
 class Java:
@@ -62,11 +72,7 @@ class Java:
 
 class Librdkafka:
     def __init__(self, site: Site) -> None:
-        # The one of Python's package, which is newer than Debian's.
-        library = next(pathlib.Path(sys.prefix).glob("lib/python3*/site-packages/confluent_kafka.libs/librdkafka*"))
-        self.program = site.folder / "load"
-        source = pathlib.Path(__file__).parent.parent / "KafkaLoad/load.c"
-        subprocess.run(["cc", "-O2", "-o", self.program, source, library, f"-Wl,-rpath,{library.parent}"], check=True)
+        self.program = compile_with_librdkafka(site, "load")
 
     def run(self, cluster: Cluster, settings: Mapping[str, str], *arguments: object) -> float:
         words = [self.program, *arguments, *(f"{name}={value}" for name, value in {**cluster.settings(), **settings}.items())]
