@@ -2,7 +2,7 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help deps dev build package run stop check test test-kind test-install test-release test-long test-package test-upgrade test-openapi test-schemas crash cluster-faults kafka-faults disk-faults greedy-test mirror-test tier-test test-monitoring scale simulate fuzz sanitize bench proto manifests format lint image build-docker kube-up kube-down clean
+.PHONY: help deps dev build package run stop check test test-kind test-install test-release test-long test-package test-upgrade test-openapi test-schemas crash cluster-faults kafka-faults disk-faults greedy-test mirror-test tier-test test-monitoring scale simulate fuzz sanitize bench bench-plot proto manifests format lint image build-docker kube-up kube-down clean
 
 # The parts of `make test`, in order.
 PARTS ?= unit scripts kube
@@ -119,6 +119,10 @@ bench: ## Build and run the benchmarks; BENCH="NAME..." chooses
 	hack/build proglog EchoServer Benchmarks
 	sync # what the build has left for the disk to write would be measured
 	.build/release/Benchmarks $(BENCH)
+
+bench-plot: deps ## Draw docs/images/latency.svg from the RESULTS of 'make bench BENCH=steady'
+	.venv/bin/python3 -m pip install --quiet matplotlib==3.10.3
+	.venv/bin/python3 -B Benchmarks/Python/steady_plot.py $(or $(RESULTS),.build/steady.jsonl) docs/images/latency.svg
 
 fuzz: ## Fuzz the decoders with libFuzzer; RUNS=10000000 each, TARGETS="gzip ..." chooses
 	@hack/fuzz --runs $(RUNS) $(TARGETS)

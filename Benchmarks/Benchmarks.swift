@@ -15,7 +15,7 @@ enum Benchmarks {
     TopicsBenchmark.self, PartitionsBenchmark.self, KafkaBenchmark.self, EarlierReleaseBenchmark.self,
     ColdReadBenchmark.self, ManifestBenchmark.self,
     IOThreadsBenchmark.self, MergeBenchmark.self, ScrapeBenchmark.self, LargeStateBenchmark.self,
-    MirrorBenchmark.self,
+    MirrorBenchmark.self, SteadyBenchmark.self,
   ]
 
   static func main() async throws {
