@@ -17,9 +17,9 @@ extension AssignedGroup {
     // Until then it is not known which member reads what.
     guard group.phase == .stable, group.members.allSatisfy({ $0.joining == nil }) else { throw .coordinatorLoading }
     (header.epoch, header.targetEpoch, header.leftTopics) = (group.generation, group.generation, group.leftTopics)
-    var taken: Set<AssignedPartition> = []
+    var taken: PartitionSet = []
     let assignments = group.members.map { topics.partitions(in: ConsumerProtocol.assignment(in: $0.assignment)) }
-    let allAssigned = Set(assignments.joined())
+    let allAssigned = assignments.reduce(into: PartitionSet()) { $0.formUnion($1) }
     for (old, assignment) in zip(group.members, assignments) {
       // An assignor that passes its own data to the members, as that of Kafka Streams does, cannot be replaced.
       guard !ConsumerProtocol.hasUserData(inAssignment: old.assignment) else { throw .groupNotFound }
@@ -29,14 +29,11 @@ extension AssignedGroup {
       (member.epoch, member.previousEpoch) = (group.generation, group.generation)
       // Between the two rounds of a cooperative rebalance, it may still read what is assigned to nobody.
       let reported = topics.partitions(in: ConsumerProtocol.ownedPartitions(inSubscription: metadata))
-      for partition in assignment where taken.insert(partition).inserted {
-        member.assigned[partition] = group.generation
-      }
-      for partition in reported.subtracting(allAssigned) where taken.insert(partition).inserted {
-        member.revoking[partition] = group.generation
-      }
+      member.assigned.add(assignment.subtracting(taken), epoch: group.generation)
+      member.revoking.add(reported.subtracting(allAssigned).subtracting(taken), epoch: group.generation)
+      taken.formUnion(member.owned)
       update(old.id, to: member, now: now)
-      setTarget(of: old.id, to: Set(member.assigned.keys))
+      setTarget(of: old.id, to: member.assigned.partitions)
     }
   }
 
@@ -117,7 +114,7 @@ extension AssignedGroup {
       return .with { $0.error = .inconsistentGroupProtocol }
     }
     (response.protocolType, response.protocolName) = (ConsumerProtocol.type, member.classicProtocol ?? "")
-    response.assignment = ConsumerProtocol.bytes(of: topics.assignment(of: member.assigned.keys))
+    response.assignment = ConsumerProtocol.bytes(of: topics.assignment(of: member.assigned.partitions))
     return response
   }
 
@@ -151,7 +148,7 @@ extension AssignedGroup {
   package func asClassicGroup(_ topics: GroupTopics) -> ConsumerGroup {
     let members = members.sorted { $0.key < $1.key }.map { id, member in
       var classic = member.asClassicMember(id, protocolName: UniformAssignor.name)
-      classic.assignment = ConsumerProtocol.bytes(of: topics.assignment(of: member.assigned.keys))
+      classic.assignment = ConsumerProtocol.bytes(of: topics.assignment(of: member.assigned.partitions))
       return classic
     }
     return ConsumerGroup(

@@ -2,7 +2,7 @@ package import KafkaProtocol
 
 extension AssignedGroup {
   package func description(named name: String, _ topics: GroupTopics) -> ConsumerGroupDescribeRequest.Group {
-    func describe(_ partitions: some Sequence<AssignedPartition>) -> ConsumerGroupDescribeRequest.Assignment {
+    func describe(_ partitions: PartitionSet) -> ConsumerGroupDescribeRequest.Assignment {
       let topics = topics.named(partitions).map { id, name, indices in
         ConsumerGroupDescribeRequest.Topic.with {
           ($0.id, $0.name, $0.partitions) = (KafkaID(id), name, indices.map { Number($0) })
@@ -21,9 +21,7 @@ extension AssignedGroup {
           member.subscription.topics.sorted().map { Text($0) }, member.subscription.pattern ?? ""
         )
         // Until it has released a partition, tools show it as the one that reads it.
-        ($0.assignment, $0.target) = (
-          describe(Set(member.assigned.keys).union(member.revoking.keys)), describe(targets[id] ?? [])
-        )
+        ($0.assignment, $0.target) = (describe(member.owned), describe(targets[id] ?? []))
       }
     }
     return group

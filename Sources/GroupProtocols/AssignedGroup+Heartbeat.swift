@@ -11,13 +11,13 @@ extension AssignedGroup {
   package mutating func heartbeat(
     _ request: Request, client: String, host: String, matches: Set<String>, _ topics: GroupTopics, now: NIODeadline
   ) -> Request.Response {
-    let (id, reported) = (request.member, request.owned.map(Set<AssignedPartition>.init))
+    let (id, reported) = (request.member, request.owned.map { PartitionSet($0) })
     if let refusal = request.epoch == Request.joinEpoch ? admit(request) : check(request, reported) { return refusal }
     var response = Request.Response()
     (response.member, response.epoch) = (id, request.epoch)
     var member = members[id] ?? Member()
     guard request.epoch >= Request.joinEpoch else {
-      (member.epoch, member.revoking) = (request.epoch, [:])
+      (member.epoch, member.revoking) = (request.epoch, Grants())
       deadlines[id]?.release = nil
       if request.epoch == Request.pauseEpoch { update(id, to: member, now: now) } else { remove(id) }
       return response
@@ -40,8 +40,8 @@ extension AssignedGroup {
     let isWaiting = header.targetEpoch < header.epoch || !hasTarget(member, id)
     response.intervalMilliseconds = Int32(
       (isWaiting ? timing.waitingInterval : timing.heartbeatInterval).nanoseconds / 1_000_000)
-    if isFull || member.assigned != before || reported.map({ $0 != Set(member.assigned.keys) }) == true {
-      response.assignment = member.assigned.keys.asHeartbeatTopics
+    if isFull || member.assigned != before || reported.map({ $0 != member.assigned.partitions }) == true {
+      response.assignment = member.assigned.partitions.asHeartbeatTopics
     }
     return response
   }
@@ -59,7 +59,7 @@ extension AssignedGroup {
     return nil
   }
 
-  private func check(_ request: Request, _ reported: Set<AssignedPartition>?) -> Request.Response? {
+  private func check(_ request: Request, _ reported: PartitionSet?) -> Request.Response? {
     if let holder = member(withInstance: request.instance), holder != request.member {
       return .init(.fencedInstanceID, "member \(holder) has taken over this instance ID")
     }
@@ -69,7 +69,7 @@ extension AssignedGroup {
     guard request.epoch > Request.joinEpoch, request.epoch != member.epoch else { return nil }
     let hasMissedAnswer =
       request.epoch == member.previousEpoch && member.epoch > Request.joinEpoch
-      && reported?.allSatisfy { member.assigned[$0] != nil || member.revoking[$0] != nil } == true
+      && reported?.isSubset(of: member.owned) == true
     return hasMissedAnswer
       ? nil : .init(.fencedMemberEpoch, "the member's epoch is \(member.epoch), not \(request.epoch)")
   }
@@ -96,16 +96,16 @@ extension AssignedGroup {
   ///
   /// A member's epoch rises without its doing, so an earlier one will do for partitions that it has had since then (KIP-1251).
   package func checkCommit(
-    by claimed: GroupMember, in partitions: @autoclosure () -> Set<AssignedPartition>
+    by claimed: GroupMember, in partitions: @autoclosure () -> PartitionSet
   ) -> KafkaErrorCode {
     if claimed.generation < 0, members.isEmpty { return .none }
     guard let member = members[claimed.id] else { return .unknownMemberID }
     guard claimed.generation != member.epoch || member.epoch < 0 else { return .none }
     guard member.classicProtocol == nil else { return .illegalGeneration }
-    let isOwner =
-      claimed.generation < member.epoch
-      && partitions().allSatisfy { (member.assigned[$0] ?? member.revoking[$0] ?? .max) <= claimed.generation }
-    return isOwner ? .none : .staleMemberEpoch
+    guard claimed.generation < member.epoch else { return .staleMemberEpoch }
+    let held = member.assigned.partitions(since: claimed.generation)
+      .union(member.revoking.partitions(since: claimed.generation))
+    return partitions().isSubset(of: held) ? .none : .staleMemberEpoch
   }
 }
 

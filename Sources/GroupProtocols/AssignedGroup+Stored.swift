@@ -50,7 +50,7 @@ extension AssignedGroup {
           session: now + member.sessionTimeout, release: member.revoking.isEmpty ? nil : now + member.rebalanceTimeout)
       } else if key.utf8.starts(with: Self.targetPrefix.utf8) {
         guard !PlantedNodeFault.newLeaderReassigns.isPlanted else { continue }
-        setTarget(of: id, to: Set(try Self.decode(StoredTarget.self, from: bytes).topics))
+        setTarget(of: id, to: PartitionSet(try Self.decode(StoredTarget.self, from: bytes).topics))
       } else {
         throw MalformedFields("a record of the group is unknown")
       }
@@ -154,12 +154,12 @@ extension FieldCoder {
     timeout = .milliseconds(Int64(milliseconds))
   }
 
-  fileprivate mutating func code(partitions: inout [AssignedPartition: Int32]) throws(MalformedFields) {
-    var grants = Dictionary(grouping: partitions, by: \.value).sorted { $0.key < $1.key }
-      .map { StoredGrant(epoch: $0, topics: $1.map(\.key).asHeartbeatTopics) }
+  fileprivate mutating func code(partitions: inout Grants) throws(MalformedFields) {
+    var grants = partitions.byEpoch.sorted { $0.key < $1.key }
+      .map { StoredGrant(epoch: $0, topics: $1.asHeartbeatTopics) }
     try code(&grants)
-    // A reader begins with no partitions. A writer need not build tens of thousands again.
+    // A reader begins with no partitions. A writer need not build them again.
     guard partitions.isEmpty else { return }
-    partitions = Dictionary(grants.flatMap { grant in Set(grant.topics).map { ($0, grant.epoch) } }) { $1 }
+    for grant in grants { partitions.add(PartitionSet(grant.topics), epoch: grant.epoch) }
   }
 }

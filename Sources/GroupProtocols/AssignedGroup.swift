@@ -28,10 +28,12 @@ package struct AssignedGroup {
     package var epoch = Request.joinEpoch
     /// A member whose answer was lost still has this one.
     var previousEpoch = Request.joinEpoch
-    /// Each with the epoch in which the member got it.
-    var assigned: [AssignedPartition: Int32] = [:]
+    var assigned = Grants()
     /// It was told to give these up, and has not said that it did.
-    var revoking: [AssignedPartition: Int32] = [:]
+    var revoking = Grants()
+
+    /// No other member may get these partitions.
+    var owned: PartitionSet { assigned.partitions.union(revoking.partitions) }
   }
 
   /// All of a member that its target depends on.
@@ -68,10 +70,10 @@ package struct AssignedGroup {
   package var timing = GroupTiming()
   package var header = Header()
   package private(set) var members: [String: Member] = [:]
-  private(set) var targets: [String: Set<AssignedPartition>] = [:]
+  private(set) var targets: [String: PartitionSet] = [:]
   package var deadlines: [String: Deadlines] = [:]
   /// Assigned or being revoked.
-  private var owned: Set<AssignedPartition> = []
+  private var owned: PartitionSet = []
   /// The number of subscribers of each topic.
   private var subscribers: [String: Int] = [:]
   private var instances: [String: String] = [:]
@@ -104,16 +106,13 @@ package struct AssignedGroup {
   }
 
   func hasTarget(_ member: Member, _ id: String) -> Bool {
-    let target = targets[id] ?? []
-    return member.revoking.isEmpty && member.assigned.count == target.count
-      && target.allSatisfy { member.assigned[$0] != nil }
+    member.revoking.isEmpty && member.assigned.partitions == targets[id] ?? []
   }
 
   /// Whether the member has anything to release, or could get a partition now.
   func canAdvance(_ member: Member, _ id: String) -> Bool {
     let target = targets[id] ?? []
-    return !member.revoking.isEmpty || member.assigned.keys.contains { !target.contains($0) }
-      || target.contains { !owned.contains($0) }
+    return !member.revoking.isEmpty || !member.assigned.partitions.isSubset(of: target) || !target.isSubset(of: owned)
   }
 
   // MARK: Changing members
@@ -124,16 +123,12 @@ package struct AssignedGroup {
   mutating func set(_ id: String, to member: Member?) {
     let old = members[id]
     guard member != old else { return }
-    if let old {
-      owned.subtract(old.assigned.keys)
-      owned.subtract(old.revoking.keys)
-      if let instance = old.instance { instances[instance] = nil }
+    if old?.assigned != member?.assigned || old?.revoking != member?.revoking {
+      owned.subtract(old?.owned ?? [])
+      owned.formUnion(member?.owned ?? [])
     }
-    if let member {
-      owned.formUnion(member.assigned.keys)
-      owned.formUnion(member.revoking.keys)
-      if let instance = member.instance { instances[instance] = id }
-    }
+    if let instance = old?.instance { instances[instance] = nil }
+    if let instance = member?.instance { instances[instance] = id }
     if old?.subscription != member?.subscription {
       for topic in old?.subscription.all ?? [] {
         subscribers[topic] = subscribers[topic].flatMap { $0 > 1 ? $0 - 1 : nil }
@@ -144,7 +139,7 @@ package struct AssignedGroup {
     changedMembers.insert(id)
   }
 
-  mutating func setTarget(of id: String, to target: Set<AssignedPartition>) {
+  mutating func setTarget(of id: String, to target: PartitionSet) {
     guard target != targets[id] ?? [] else { return }
     targets[id] = target.isEmpty ? nil : target
     changedTargets.insert(id)
@@ -168,7 +163,7 @@ package struct AssignedGroup {
   mutating func rename(_ old: String, to new: String) {
     guard var member = members[old] else { return }
     let target = targets[old] ?? []
-    (member.epoch, member.previousEpoch, member.revoking) = (Request.joinEpoch, Request.joinEpoch, [:])
+    (member.epoch, member.previousEpoch, member.revoking) = (Request.joinEpoch, Request.joinEpoch, Grants())
     set(old, to: nil)
     setTarget(of: old, to: [])
     deadlines[old] = nil
@@ -227,24 +222,20 @@ package struct AssignedGroup {
   /// - Parameters:
   ///   - reported: the partitions that it reads; nil: it has not said.
   ///   - isSettled: no earlier assignment is on its way to the member, so a partition that it does not report is released.
-  mutating func reconcile(_ id: String, reported: Set<AssignedPartition>?, isSettled: Bool, now: NIODeadline) {
+  mutating func reconcile(_ id: String, reported: PartitionSet?, isSettled: Bool, now: NIODeadline) {
     guard var member = members[id], member.epoch != header.targetEpoch || canAdvance(member, id) else { return }
-    guard member.revoking.isEmpty || reported?.isDisjoint(with: member.revoking.keys) == true else { return }
+    guard member.revoking.isEmpty || reported?.isDisjoint(with: member.revoking.partitions) == true else { return }
     let target = targets[id] ?? []
-    let lost = member.assigned.filter { !target.contains($0.key) }
-    member.assigned = member.assigned.filter { target.contains($0.key) }
-    member.revoking = isSettled && reported?.isDisjoint(with: lost.keys) == true ? [:] : lost
+    let lost = member.assigned.subtracting(target)
+    member.assigned = member.assigned.subtracting(lost.partitions)
+    member.revoking = isSettled && reported?.isDisjoint(with: lost.partitions) == true ? Grants() : lost
     deadlines[id]?.release = member.revoking.isEmpty ? nil : now + member.rebalanceTimeout
     // Partitions that the member has released may be in its target again.
     set(id, to: member)
     guard member.revoking.isEmpty else { return }
     if member.epoch != header.targetEpoch { (member.previousEpoch, member.epoch) = (member.epoch, header.targetEpoch) }
-    member.assigned.reserveCapacity(target.count)
-    for partition in target where member.assigned[partition] == nil {
-      if !owned.contains(partition) || PlantedNodeFault.assignedBeforeRelease.isPlanted {
-        member.assigned[partition] = member.epoch
-      }
-    }
+    let free = PlantedNodeFault.assignedBeforeRelease.isPlanted ? target : target.subtracting(owned)
+    member.assigned.add(free, epoch: member.epoch)
     set(id, to: member)
   }
 

@@ -1,4 +1,5 @@
 import LogFormat
+import ReplicatedState
 
 /// Kafka's assignor `uniform`: members get as equal numbers of partitions as their subscriptions allow, and keep those that they have
 /// wherever that does not upset the balance.
@@ -9,7 +10,7 @@ struct UniformAssignor {
 
   struct Subscriber {
     var topics: Set<String>
-    var current: Set<AssignedPartition>
+    var current: PartitionSet
   }
 
   /// The partitions of the topics that have the same subscribers, so that any of those may read any of them.
@@ -26,35 +27,42 @@ struct UniformAssignor {
   private var loads: [Int]
 
   /// - Returns: for each subscriber, in their order, which also decides ties.
-  static func assign(_ subscribers: [Subscriber], _ topics: GroupTopics) -> [Set<AssignedPartition>] {
+  static func assign(_ subscribers: [Subscriber], _ topics: GroupTopics) -> [PartitionSet] {
     var assignor = UniformAssignor(subscribers, topics)
     for pool in assignor.pools.indices { assignor.fill(pool) }
     for _ in 0..<maximumRounds {
       guard assignor.pools.indices.count(where: { assignor.balance($0) }) > 0 else { break }
     }
-    var assignments = subscribers.map { _ in Set<AssignedPartition>() }
+    var assignments = subscribers.map { _ in PartitionSet() }
     for pool in assignor.pools {
-      for (member, held) in zip(pool.members, pool.held) { assignments[member].formUnion(held) }
+      for (member, held) in zip(pool.members, pool.held) {
+        assignments[member].formUnion(PartitionSet(partitions: held))
+      }
     }
     return assignments
   }
 
   private init(_ subscribers: [Subscriber], _ topics: GroupTopics) {
     loads = subscribers.map { _ in 0 }
-    var (readers, owners) = ([String: [Int]](), [AssignedPartition: Int]())
+    var readers: [String: [Int]] = [:]
     for (member, subscriber) in subscribers.enumerated() {
       for topic in subscriber.topics { readers[topic, default: []].append(member) }
-      for partition in subscriber.current { owners[partition] = member }
     }
     // Topics with few subscribers first: the others can make up for them.
     let names = Dictionary(grouping: readers.keys.sorted()) { readers[$0] ?? [] }
       .sorted { ($0.key.count, $0.value[0]) < ($1.key.count, $1.value[0]) }
     for (members, names) in names {
       var pool = Pool(members: members, held: members.map { _ in [] })
-      let positions = Dictionary(uniqueKeysWithValues: zip(members, members.indices))
       for (id, count) in names.compactMap(topics.shape) {
-        for partition in (0..<Int32(count)).map({ AssignedPartition(topic: id, index: $0) }) {
-          guard let position = owners[partition].flatMap({ positions[$0] }) else {
+        var owners = [Int?](repeating: nil, count: count)
+        for (position, member) in members.enumerated() {
+          for index in subscribers[member].current.indices[id] ?? [] where owners.indices.contains(Int(index)) {
+            owners[Int(index)] = position
+          }
+        }
+        for (index, owner) in owners.enumerated() {
+          let partition = AssignedPartition(topic: id, index: Int32(index))
+          guard let position = owner else {
             pool.free.append(partition)
             continue
           }

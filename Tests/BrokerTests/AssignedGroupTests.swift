@@ -31,7 +31,7 @@ import Testing
           settings: .init()))
     }
 
-    func partitions(_ indices: [Int]) -> Set<AssignedPartition> { topics.partitions(in: ["a": indices]) }
+    func partitions(_ indices: [Int]) -> PartitionSet { topics.partitions(in: ["a": indices]) }
 
     private func store() {
       lastChange = group.takeChange()
@@ -337,13 +337,13 @@ import Testing
   @Test func `One more member of 200 takes its share, and no other partition moves`() {
     let world = World(partitions: 700)
     world.create("b", 305)
-    func assign(_ current: [Set<AssignedPartition>]) -> [Set<AssignedPartition>] {
+    func assign(_ current: [PartitionSet]) -> [PartitionSet] {
       UniformAssignor.assign(current.map { .init(topics: ["a", "b"], current: $0) }, world.topics)
     }
     let before = assign(Array(repeating: [], count: 200))
     let after = assign(before + [[]])
     #expect(assign(before) == before && Set(before.map(\.count)) == [5, 6] && Set(after.map(\.count)) == [5])
-    #expect(zip(before, after).allSatisfy { $0.isSuperset(of: $1) })
+    #expect(zip(before, after).allSatisfy { $1.isSubset(of: $0) })
   }
 
   @Test(arguments: 0..<50 as Range<UInt64>)
@@ -351,7 +351,7 @@ import Testing
     var random = SeededGenerator(seed: seed)
     let (world, names) = (World(), ["a", "b", "c", "d"])
     for name in names.dropFirst() { world.create(name, .random(in: 1...20, using: &random)) }
-    var current = Array(repeating: Set<AssignedPartition>(), count: .random(in: 1...8, using: &random))
+    var current = Array(repeating: PartitionSet(), count: .random(in: 1...8, using: &random))
     for _ in 0..<3 {
       let subscribers = current.map {
         UniformAssignor.Subscriber(topics: Set(names.filter { _ in .random(using: &random) }), current: $0)

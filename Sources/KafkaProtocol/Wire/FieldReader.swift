@@ -46,6 +46,8 @@ package struct FieldReader: FieldCoder {
     records.parts = [slice]
   }
 
+  /// An assignment has a number for each of up to 65,536 partitions.
+  @_specialize(where Element == Number<Int32>)
   package mutating func code<Element: Fields>(_ list: inout [Element]) throws(MalformedFields) {
     guard let read: [Element] = try readList() else {
       throw MalformedFields("an array is null but not nullable\(place)")

@@ -56,6 +56,8 @@ package struct FieldWriter: FieldCoder {
     }
   }
 
+  /// An assignment has a number for each of up to 65,536 partitions.
+  @_specialize(where Element == Number<Int32>)
   package mutating func code<Element: Fields>(_ list: inout [Element]) throws(MalformedFields) {
     elementsLeft -= list.count
     guard elementsLeft >= 0 else { throw MalformedFields("its lists have too many elements") }
