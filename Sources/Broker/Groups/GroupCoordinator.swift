@@ -47,12 +47,27 @@ final class GroupCoordinator {
     }
   }
 
+  /// A new leader reads the groups in slices. In one turn, a full table could cost it its leadership, and the next leader too.
+  private final class Load {
+    let term: Term
+    var names: ArraySlice<String>
+    /// There is at most one for each request in flight.
+    var waiters: [(Readiness) -> Void]
+
+    init(term: Term, names: [String], waiter: @escaping (Readiness) -> Void) {
+      (self.term, self.names, waiters) = (term, names[...], [waiter])
+    }
+  }
+
   let log: any ReplicatedLog
   private let control: any ClusterControl
   private let quota: GroupQuota
   private let logger: Logger
   /// In which this node leads, and knows all that the leaders before it had committed.
   private var term: Term?
+  private var load: Load?
+  private let turns: Turns
+  private var isExpiringMembers = false
   var groups: [String: ConsumerGroup] = [:]
   let assigned: AssignedGroups
   let patterns: TopicPatterns
@@ -74,6 +89,7 @@ final class GroupCoordinator {
     quota = GroupQuota(log: log, limiter: limiter, logger: logger)
     assigned = AssignedGroups(log: log, quota: quota, timing: timing, logger: logger)
     patterns = TopicPatterns(environment: log.environment)
+    turns = Turns(log.environment)
     self.control = control
     self.logger = logger
   }
@@ -90,12 +106,12 @@ final class GroupCoordinator {
     }
     log.confirmEnd { result in
       guard case .success = result, self.log.termAsLeader == leading else { return next(.loading) }
-      if self.term != leading {
-        self.reset()
-        self.term = leading
-        self.load()
-      }
-      next(.ready)
+      guard self.term != leading else { return next(.ready) }
+      if let load = self.load, load.term == leading { return load.waiters.append(next) }
+      self.reset()
+      let load = Load(term: leading, names: (self.log.groups?.groups ?? [:]).keys.sorted(), waiter: next)
+      self.load = load
+      self.advance(load)
     }
   }
 
@@ -109,8 +125,11 @@ final class GroupCoordinator {
 
   var now: NIODeadline { log.environment.now }
 
-  private func load() {
-    for name in (log.groups?.groups ?? [:]).keys.sorted() {
+  private func advance(_ load: Load) {
+    guard self.load === load else { return }
+    guard log.termAsLeader == load.term else { return reset() }
+    let end = now + Turns.slice
+    while now < end, let name = load.names.popFirst() {
       if let group = assignedGroup(named: name) {
         quota[ownerOf: name] = group.header.owner
         if !group.members.isEmpty { assigned.adopt(group, named: name) }
@@ -120,9 +139,12 @@ final class GroupCoordinator {
         timers.check(name, by: stored.group.deadline)
       }
     }
+    guard load.names.isEmpty else { return turns.later { self.advance(load) } }
+    (term, self.load) = (load.term, nil)
     takeBackClassicGroups()
     quota.count(groups, now: self.now)
     startTimer()
+    for waiter in load.waiters { waiter(.ready) }
   }
 
   /// Continues the groups that their last member of the consumer protocol has left as classic ones (KIP-848's online downgrade).
@@ -148,7 +170,9 @@ final class GroupCoordinator {
 
   /// Members ask for the coordinator again, and go on there.
   private func reset() {
-    guard term != nil else { return }
+    let unfinished = load.take()
+    guard term != nil || unfinished != nil else { return }
+    defer { for waiter in unfinished?.waiters ?? [] { waiter(.loading) } }
     term = nil
     (groups, timers) = ([:], GroupTimers())
     assigned.reset()
@@ -428,7 +452,7 @@ final class GroupCoordinator {
       guard let deadline = groups[name]?.deadline else { continue }
       if deadline <= now { use(name) { $0.tick(now) } } else { timers.check(name, by: deadline) }
     }
-    assigned.tick()
+    if !isExpiringMembers { expireAssignedMembers() }
     takeBackClassicGroups()
     if now >= nextExpiry {
       nextExpiry = now + Self.expiryInterval
@@ -441,6 +465,11 @@ final class GroupCoordinator {
       quota.count(groups, now: now)
     }
     startTimer()
+  }
+
+  private func expireAssignedMembers() {
+    isExpiringMembers = term != nil && log.termAsLeader == term && assigned.tick()
+    if isExpiringMembers { turns.later { self.expireAssignedMembers() } }
   }
 
   /// Deletes the groups that nobody has used for the retention, and the offsets in topics that a group left as long ago.

@@ -27,6 +27,9 @@ struct GroupUsage {
     case memory
   }
 
+  /// Members have this much even beside the smallest table.
+  private static let leastMemoryBytes = 32 << 20
+
   private(set) var limits = UsageLimits()
   /// The table's limit.
   var tableBytes = StateLimits.version2.groupBytes
@@ -44,8 +47,8 @@ struct GroupUsage {
     return limits.team(of: name, user: owners[group] ?? user).map(Team.named) ?? .anonymous
   }
 
-  /// In bytes.
-  func capacity(of store: Store) -> Int { store == .log ? tableBytes : 8 * tableBytes }
+  /// In bytes. The log has one of a member's protocols, and clients usually offer two.
+  func capacity(of store: Store) -> Int { store == .log ? tableBytes : max(Self.leastMemoryBytes, 2 * tableBytes) }
 
   /// In bytes.
   func share(of team: Team, in store: Store) -> Int {

@@ -194,6 +194,35 @@ import Testing
     }
   }
 
+  @Test func `A new leader does other work while it loads large groups, and answers when it has all`() async throws {
+    try await withLeader(version: .version3) { leader in
+      let (replica, count) = (leader.replica, 30)
+      let id = replica.environment.randomTopicID()
+      _ = try await leader.submit(
+        .topic(.create(id: id, name: try TopicName("wide"), partitions: 10_000, settings: TopicSettings())))
+      let request = ConsumerGroupHeartbeatRequest.with {
+        ($0.group, $0.member, $0.epoch) = ("g0", "m", ConsumerGroupHeartbeatRequest.joinEpoch)
+        ($0.topics, $0.owned, $0.rebalanceTimeoutMilliseconds) = ([Text("wide")], [], 600_000)
+      }
+      let change: GroupChange? = try await leader.ask { coordinator, answer in
+        var group = AssignedGroup()
+        _ = group.heartbeat(request, client: "", host: "", matches: [], coordinator.assigned.topics, now: .now())
+        answer(group.takeChange())
+      }
+      for number in 0..<count { _ = try await leader.submit(.group("g\(number)", try #require(change))) }
+      let loaded: [Int] = try await leader.ask { _, answer in
+        let next = GroupCoordinator(log: replica, control: replica, logger: Logger(label: "test"))
+        var counts: [Int] = []
+        next.prepare { _ in counts.append(next.assigned.groups.count) }
+        replica.confirmEnd { _ in
+          counts.append(next.assigned.groups.count)
+          next.prepare { answer(counts + [$0 == .ready ? next.assigned.groups.count : 0]) }
+        }
+      }
+      #expect(loaded[0] < count && loaded.dropFirst() == [count, count])
+    }
+  }
+
   @Test(arguments: [false, true])
   func `A group returns to the classic protocol after a passing member, also at the next leader`(
     changesLeader: Bool

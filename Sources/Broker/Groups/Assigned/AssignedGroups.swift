@@ -42,6 +42,8 @@ final class AssignedGroups {
   private var returning: Set<String> = []
   private var lastWrites: [String: Write] = [:]
   private var timers = GroupTimers()
+  /// Groups that were taken from `timers`, and wait for ``tick()``.
+  private var expired: ArraySlice<String> = []
 
   init(log: any ReplicatedLog, quota: GroupQuota, timing: GroupTiming, logger: Logger) {
     (self.log, self.quota, self.timing, self.logger) = (log, quota, timing, logger)
@@ -56,6 +58,7 @@ final class AssignedGroups {
     returning = []
     lastWrites = [:]
     timers = GroupTimers()
+    expired = []
   }
 
   /// nil: it is a classic group.
@@ -146,6 +149,8 @@ final class AssignedGroups {
   ) {
     do throws(GroupRefusal) { try quota.admit(change, of: name, by: client) } catch {
       stale.insert(name)
+      // The refused change counts towards no share, so the next tick frees its memory.
+      if client != nil { timers.check(name, by: now) }
       return finish(.overQuota(error))
     }
     let (write, term) = (Write(), log.termAsLeader)
@@ -171,8 +176,14 @@ final class AssignedGroups {
       metadata: ["group": "\(name)", "why": "\(error)", "left_out": "\(leftOut)"])
   }
 
-  func tick() {
-    for name in timers.takeExpired(at: now) where has(name) {
+  /// Removes members whose timeouts have expired, for one slice of time: those of all groups may expire together.
+  ///
+  /// - Returns: whether groups are left for the next call.
+  func tick() -> Bool {
+    let end = now + Turns.slice
+    if expired.isEmpty { expired = timers.takeExpired(at: now)[...] }
+    while now < end, let name = expired.popFirst() {
+      guard has(name) else { continue }
       let before = groups[name]?.deadlines
       use(name) { group, _ in
         group.tick(now)
@@ -182,5 +193,6 @@ final class AssignedGroups {
       groups[name]?.deadlines = before ?? [:]
       timers.check(name, by: now + Self.retryInterval)
     }
+    return !expired.isEmpty
   }
 }
