@@ -67,7 +67,10 @@ package struct FetchRequest: KafkaRequest, Hashable {
 
     package init(_ topic: TopicPartitions<Element>) { (name, partitions) = (topic.name, topic.partitions) }
 
-    package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
+    /// A server runs these two for every partition of every request of a client without sessions.
+    @_specialize(where Element == FetchRequest.Partition, Coder == FieldReader)
+    @_specialize(where Element == FetchRequest.PartitionResult, Coder == FieldWriter)
+    package mutating func code<Coder: FieldCoder>(with coder: inout Coder) throws(MalformedFields) {
       if coder.version < FetchRequest.firstVersionWithTopicIDs { try coder.code(&name) } else { try coder.code(&id) }
       try coder.code(&partitions)
     }

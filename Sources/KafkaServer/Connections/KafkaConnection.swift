@@ -99,6 +99,7 @@ final class KafkaConnection: ChannelDuplexHandler {
     let open = openCalls
     calls = [:]
     for call in open { call.end() }
+    handlers.fetchSessions.value.connectionEnded(session.number)
   }
 
   private var openCalls: [KafkaCall] { calls.sorted { $0.key < $1.key }.map(\.value) }

@@ -50,6 +50,8 @@ final class FetchSession {
   var replicationFactor: Int?
   /// Tells the present request that a partition has become active or its turn is over; with a reason if the client is to go elsewhere.
   var onChange: ((EndUnconfirmed?) -> Void)?
+  /// nil unless the session is implicit: its client knows nothing of it.
+  var translator: FullFetchTranslator?
   private var conditions: Conditions?
   private var lastReview = NIODeadline.distantPast
   /// Its topics at the last review. One that is deleted and restored under another name in one step keeps its offsets, and wakes nobody.
@@ -63,10 +65,10 @@ final class FetchSession {
     state = State(usesTopicIDs: usesTopicIDs)
   }
 
-  func begin(_ request: FetchRequest) -> Turn {
+  func begin(_ request: FetchRequest, isOpening: Bool = false) -> Turn {
     cancel(state.begin(request))
     onChange.take()?(nil)
-    return Turn(session: self, isOpening: request.isFull, nextEpoch: state.epoch)
+    return Turn(session: self, isOpening: isOpening, nextEpoch: state.epoch)
   }
 
   func close() {
@@ -98,10 +100,14 @@ final class FetchSession {
   ///
   /// - Parameter partition: finds the partition of a result by its position in the response.
   func reduce(_ response: inout FetchRequest.Response, readsCommitted: Bool, partition: (Int) -> Partition?) {
-    response.sessionID = id
     response.topics = state.answer(response.topics, readsCommitted: readsCommitted) { key, position in
       guard let partition = partition(position) else { return nil }
       return (partition, partition.whenChanged { [weak self] in self?.changed(key, sendingAway: $0) })
+    }
+    if let expanded = translator?.expand(response.topics) {
+      response.topics = expanded
+    } else {
+      response.sessionID = id
     }
   }
 

@@ -8,6 +8,8 @@ import ReplicaInterface
 final class FetchSessions {
   /// This holds about 100,000 partitions. A client that gets no session sends full requests, and loses nothing else.
   private static let maximumBytes = 64 << 20
+  /// Implicit sessions are opened only up to this total. The others save more, so they must not be crowded out.
+  private static let implicitBytes = maximumBytes / 2
 
   enum Admission {
     case sessionless
@@ -15,7 +17,14 @@ final class FetchSessions {
     case refused(KafkaErrorCode)
   }
 
+  private struct SessionlessClient {
+    var streak = FullFetchStreak()
+    weak var session: FetchSession?
+  }
+
   private let broker: Broker
+  /// The keys are the numbers of their connections.
+  private var clients: [Int: SessionlessClient] = [:]
   private var sessions: [Int32: FetchSession] = [:]
   private var budget = FetchSessionBudget(capacity: maximumBytes)
   private let countGauge = Gauge(label: "proglog_kafka_fetch_sessions")
@@ -34,10 +43,10 @@ final class FetchSessions {
   }
 
   func admit(_ request: FetchRequest, _ call: KafkaCall) -> Admission {
-    let named = session(request.sessionID, of: call.caller)
+    let named = session(request.sessionID, of: call.caller).flatMap { $0.translator == nil ? $0 : nil }
     if request.isFull {
       if let named { close(named.id) }
-      return request.sessionEpoch == FetchRequest.openingEpoch ? open(request, call) : .sessionless
+      return request.sessionEpoch == FetchRequest.openingEpoch ? open(request, call) : admitImplicitly(request, call)
     }
     guard let session = named else { return .refused(.fetchSessionNotFound) }
     if let error = session.state.refusal(ofEpoch: request.sessionEpoch, usesTopicIDs: call.fetchesByTopicID) {
@@ -50,6 +59,38 @@ final class FetchSessions {
     }
     recordSize()
     return .session(turn)
+  }
+
+  /// Serves a client that wants no session from one all the same, for as long as it asks for the same partitions.
+  private func admitImplicitly(_ request: FetchRequest, _ call: KafkaCall) -> Admission {
+    let connection = call.session.number
+    if let session = clients[connection]?.session, session === self.session(session.id, of: call.caller),
+      let reduced = session.translator?.reduce(request)
+    {
+      budget.touch(session.id, at: broker.environment.now)
+      return .session(session.begin(reduced))
+    }
+    closeImplicitSession(of: connection)
+    guard !call.isEnded, clients[connection, default: SessionlessClient()].streak.note(request) else {
+      return .sessionless
+    }
+    let session = makeSession(for: request, call)
+    let bytes = FetchSession.State.byteCount(for: request) + request.partitionCount * FullFetchTranslator.partitionBytes
+    guard budget.bytes + bytes <= Self.implicitBytes, let translator = FullFetchTranslator(request),
+      reserve(bytes, for: session)
+    else { return .sessionless }
+    session.translator = translator
+    clients[connection]?.session = session
+    return begin(session, with: request)
+  }
+
+  func connectionEnded(_ connection: Int) {
+    closeImplicitSession(of: connection)
+    clients[connection] = nil
+  }
+
+  private func closeImplicitSession(of connection: Int) {
+    if let session = clients[connection]?.session, sessions[session.id] === session { close(session.id) }
   }
 
   /// Ends the sessions that clients have left behind. Call it every few seconds.
@@ -68,17 +109,25 @@ final class FetchSessions {
     guard request.topics.contains(where: { !$0.partitions.isEmpty }) else { return .sessionless }
     // A client that knows nothing of sessions may leave the epoch at 0, and so open one with each request.
     if let last = session(call.session.lastFetchSession, of: call.caller), last.state.epoch == 1 { close(last.id) }
-    let session = FetchSession(
+    let session = makeSession(for: request, call)
+    guard reserve(FetchSession.State.byteCount(for: request), for: session) else { return .sessionless }
+    call.session.lastFetchSession = session.id
+    return begin(session, with: request)
+  }
+
+  private func makeSession(for request: FetchRequest, _ call: KafkaCall) -> FetchSession {
+    FetchSession(
       id: unusedID(), owner: call.caller.user.map(UsageScope.user), team: team(of: request, call.caller),
       usesTopicIDs: call.fetchesByTopicID)
-    guard reserve(FetchSession.State.byteCount(for: request), for: session) else { return .sessionless }
+  }
+
+  private func begin(_ session: FetchSession, with request: FetchRequest) -> Admission {
     sessions[session.id] = session
-    call.session.lastFetchSession = session.id
     recordSize()
     var opening = request
     // Kafka ignores them in a full request.
     opening.forgotten = []
-    return .session(session.begin(opening))
+    return .session(session.begin(opening, isOpening: true))
   }
 
   /// A session counts for the team of its first topic, but only if its user may read that: nobody else can use up a team's share.

@@ -4,6 +4,7 @@ usage: fetch_sessions.py LOGD LOGCTL [unittest's arguments]
 """
 
 import os
+import random
 import unittest
 import uuid
 
@@ -48,10 +49,10 @@ class Session:
             "topics": [dict(self.topic, partitions=partitions[first:first + 16]) for first in range(0, len(partitions), 16)],
             "forgotten_topics_data": [dict(self.topic, partitions=list(forget))] if forget else [], **self.options, **given})
 
-    def wait(self):
+    def wait(self, offsets=None):
         """Sends a request that only a change ends, and returns when the node has it."""
         before = requests()
-        self.send(max_wait_ms=2000 * TIMEOUT)
+        self.send(offsets, max_wait_ms=2000 * TIMEOUT)
         eventually("the request has arrived", lambda: requests() > before)
 
     def receive(self):
@@ -81,8 +82,8 @@ class Sessions(unittest.TestCase):
         self.create()
         self.rule("ann", ALLOW)
 
-    def create(self):
-        created = self.admin.must("CreateTopics", 7, name=self.name, num_partitions=3, replication_factor=1, assignments=[],
+    def create(self, partitions=3):
+        created = self.admin.must("CreateTopics", 7, name=self.name, num_partitions=partitions, replication_factor=1, assignments=[],
                                   configs=[dict(name="retention.ms", value="-1")])
         self.topic = dict(topic=self.name, topic_id=created.topics[0].topic_id)
 
@@ -225,6 +226,40 @@ class Sessions(unittest.TestCase):
         self.assertGreater(session.throttle, 0)
         self.assertEqual(session.fetch(), {0: ONE_RECORD})
 
+    def open_implicitly(self, user="ann"):
+        """Returns a client without sessions, and its offsets, once the node has opened one for it."""
+        self.delete()
+        self.create(70)
+        session, offsets = Session(self.topic, user=user, session_epoch=-1), dict.fromkeys(range(2, 70), 0)
+        for _ in range(8):
+            self.assertEqual((session.fetch(offsets), session.id), (dict.fromkeys(offsets, EMPTY), 0))
+        self.assertGreater(rights_support.node().metric("proglog_kafka_fetch_session_bytes"), 60_000)
+        return session, offsets
+
+    def test_a_client_without_sessions_gets_the_answers_of_a_first_request(self):
+        (session, offsets), dice = self.open_implicitly(), random.Random(1)
+        for step in range(40):
+            self.write(dice.randrange(6))
+            if step == 10:
+                self.admin.must("DeleteRecords", 2, name=self.name, partition_index=3, offset=-1)
+            if step == 20:
+                offsets[0] = offsets.pop(69)
+            if step == 38:
+                self.rule("ann", DENY)
+            offsets = dict(dice.sample(list(offsets.items()), len(offsets)))
+            answer = session.fetch(offsets)
+            self.assertEqual(list(answer.items()), list(Session(self.topic, session_epoch=-1).fetch(offsets).items()), step)
+            offsets |= {index: dice.choice([result[0], result[2], result[2]]) for index, result in answer.items() if isinstance(result, tuple)}
+
+    def test_a_client_without_sessions_is_woken(self):
+        session, offsets = self.open_implicitly()
+        session.wait(offsets)
+        self.write(9)
+        self.assertEqual(session.receive(), dict.fromkeys(offsets, EMPTY) | {9: ONE_RECORD})
+        session.wait(offsets | {9: 1})
+        self.delete()
+        self.assertEqual(session.receive(), dict.fromkeys(offsets, UNKNOWN_ID))
+
     def test_a_user_at_the_limit_gives_way_to_another(self):
         # A long name counts for each partition, so that few of them fill the limit.
         def fill(user, partitions):
@@ -232,12 +267,18 @@ class Sessions(unittest.TestCase):
             self.assertEqual(len(session.fetch(dict.fromkeys(range(partitions), 0))), partitions)
             return session
 
+        self.rule("eve", ALLOW)
+        implicit, offsets = self.open_implicitly("eve")
+        implicit.wait(offsets)
         large, declined, small = fill("eve", 2000), fill("eve", 300), fill("ann", 300)
         self.assertEqual([bool(session.id) for session in (large, declined, small)], [True, False, True])
         self.assertEqual(large.fetch(), NOT_FOUND)
+        # The oldest session was evicted first, and its client does not notice.
+        self.write(9)
+        self.assertEqual(implicit.receive(), dict.fromkeys(offsets, EMPTY) | {9: ONE_RECORD})
         self.assertEqual(small.fetch(dict.fromkeys(range(2300), 0)), NOT_FOUND)
         metric = rights_support.node().metric
-        self.assertEqual([metric(f'proglog_kafka_fetch_session_shortages_total{{outcome="{outcome}"}}') for outcome in ("declined", "evicted")], [2, 1])
+        self.assertEqual([metric(f'proglog_kafka_fetch_session_shortages_total{{outcome="{outcome}"}}') for outcome in ("declined", "evicted")], [2, 2])
         self.assertLess(metric("proglog_kafka_fetch_session_bytes"), 1 << 20)
 
 

@@ -134,11 +134,16 @@ final class FetchCall {
     }
   }
 
-  /// - Returns: whether the request has lost its session, and was answered so.
+  /// - Returns: whether the request has lost its session, which ends this call's work.
   private func answerIfRefused() -> Bool {
     guard let error = turn?.refusal else { return false }
     hold = nil
-    call.answer(FetchRequest.self, .with { $0.error = error })
+    if let full = turn?.session.translator?.request {
+      // The client knows of no session, so its request begins again without one.
+      handlers.fetch(full, call)
+    } else {
+      call.answer(FetchRequest.self, .with { $0.error = error })
+    }
     return true
   }
 
