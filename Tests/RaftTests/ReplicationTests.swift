@@ -149,6 +149,33 @@ struct ReplicationTests {
     #expect(cluster.transcript { $0.run(for: .milliseconds(10)) } == [])
   }
 
+  @Test("followers without readers learn of records late, but of other entries and for a new reader promptly")
+  func relaxedCommitNotice() {
+    var cluster = TestCluster(voters: ["a", "b", "c"], settings: Settings())
+    cluster.elect("a")
+    for name in ["b", "c"] { cluster.step(name, .relaxCommitNotices(true)) }
+    cluster.run(for: .milliseconds(110))
+    func millisecondsUntilNotice(after action: (inout TestCluster) -> Void) -> Int {
+      action(&cluster)
+      cluster.deliver()
+      return (0..<100).first { _ in
+        if cluster.commit(of: "b") == cluster.commit(of: "a") { return true }
+        cluster.run(for: .milliseconds(1))
+        return false
+      } ?? .max
+    }
+    let record = millisecondsUntilNotice { $0.propose("one", at: "a") }
+    let other = millisecondsUntilNotice {
+      $0.step("a", .propose([.noOperation(timestamp: Timestamp(microseconds: 0))], $0.makeRequest()))
+    }
+    let read = millisecondsUntilNotice {
+      $0.propose("two", at: "a")
+      $0.deliver()
+      $0.step("b", .relaxCommitNotices(false))
+    }
+    #expect([record, other, read] == [20, 1, 1])
+  }
+
   @Test("thesis §4.2: who is removed hears at once that it is, for it is no follower then")
   func noticeOfRemoval() {
     var cluster = TestCluster(voters: ["a", "b", "c"], settings: Settings())

@@ -68,7 +68,10 @@ extension RaftCore {
       return
     }
     guard settings.commitNoticeDelay > .zero else { return tellCommitIndex() }
-    if leadership?.commitNoticeAt == nil { leadership?.commitNoticeAt = now.instant + settings.commitNoticeDelay }
+    let isPrompt = leadership?.needsPromptNotice(of: commitIndex) == true
+    let deadline = now.instant + (isPrompt ? settings.commitNoticeDelay : settings.relaxedCommitNoticeDelay)
+    let scheduled = leadership?.commitNoticeAt ?? deadline
+    leadership?.commitNoticeAt = min(scheduled, deadline)
   }
 
   mutating func tellCommitIndex() {

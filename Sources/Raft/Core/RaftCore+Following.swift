@@ -115,12 +115,24 @@ extension RaftCore {
     // for each entry. A lost answer is made good by the next round.
     if heartbeat.round > following.answeredRound {
       following.answeredRound = heartbeat.round
-      send(.heartbeatResponse(HeartbeatResponse(term: term, round: heartbeat.round)), to: sender)
+      answerRound(to: sender)
     }
     // The leader names no more than what this node acknowledged. A disk that was put back may have less, or other entries there.
     let named = heartbeat.commitIndex
     if named > log.lastIndex { noteLoss(through: EntryID(index: named, term: term)) }
     commit(through: log.term(at: named) == term ? named : min(named, following.matched))
+  }
+
+  private mutating func answerRound(to leader: Peer) {
+    send(.heartbeatResponse(HeartbeatResponse(term: term, round: following.answeredRound)), to: leader)
+    guard relaxesCommitNotices else { return }
+    send(.heartbeatResponse(HeartbeatResponse(term: term, round: HeartbeatResponse.relaxingRound)), to: leader)
+  }
+
+  mutating func relaxCommitNotices(_ isRelaxed: Bool) {
+    relaxesCommitNotices = isRelaxed
+    // A new reader does not wait for the next round.
+    if !isRelaxed, role == .follower, let leader, following.answeredRound > 0 { answerRound(to: leader) }
   }
 
   /// One cumulative acknowledgement for all that came to the disk at once.

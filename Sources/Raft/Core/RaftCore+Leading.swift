@@ -85,6 +85,7 @@ extension RaftCore {
   mutating func handle(_ response: HeartbeatResponse, from sender: Peer) {
     guard let position = leadership?.position(of: sender) else { return }
     leadership?.followers[position].heard = now.instant
+    leadership?.followers[position].isRelaxed = response.round == HeartbeatResponse.relaxingRound
     let known = leadership?.followers[position].acknowledgedRound ?? 0
     guard response.round > known, response.round <= leadership?.round ?? 0 else { return }
     leadership?.followers[position].acknowledgedRound = response.round

@@ -7,7 +7,7 @@ extension RaftCore {
     if let refusal = proposalRefusal(batches) { return actions.append(.refusedProposal(request, refusal)) }
     let end = log.end
     actions.append(.accepted(request, index: end.nextIndex, baseOffset: end.nextOffset, term: term))
-    appendAsLeader(batches)
+    appendAsLeader(consume batches)
   }
 
   private func proposalRefusal(_ batches: [RecordBatch]) -> ProposalRefusal? {

@@ -39,6 +39,7 @@ package struct RaftCore: Sendable {
   var stallWatch = StallWatch()
   var handoverBackoff = HandoverBackoff()
   var isStopping = false
+  var relaxesCommitNotices = false
   /// It led, a quorum took nothing of its log, and nothing was committed since.
   var wasNotFollowed = false
   /// The snapshot that is to replace the log once there is disk space.
@@ -123,7 +124,7 @@ package struct RaftCore: Sendable {
     self.now = now
     // First what is due: a node that was paused finds that its time is over before it answers anybody.
     runTimers()
-    handle(event)
+    handle(consume event)
     settle()
     checkAll()
     defer { actions = [] }
@@ -131,14 +132,18 @@ package struct RaftCore: Sendable {
   }
 
   private mutating func handle(_ event: consuming Event) {
-    switch consume event {
+    switch event {
     case .timer: break
     case .received(let message, let sender): receive(message, from: sender)
     case .disconnected(let peer): connectionLost(to: peer)
-    case .propose(let batches, let request): propose(consume batches, request)
+    case .propose(let batches, let request):
+      // Stamping would copy the batches while the event holds them too.
+      event = .timer
+      propose(consume batches, request)
     case .change(let change, let request): begin(change, request)
     case .transferLeadership(let target, let request): beginTransfer(to: target, request)
     case .stopping: beginStopping()
+    case .relaxCommitNotices(let isRelaxed): relaxCommitNotices(isRelaxed)
     case .read(let request): beginRead(request)
     case .bootstrap(let clusterID, let address, let request): bootstrap(clusterID, address: address, request)
     case .forceNewCluster(let clusterID, let address, let request):

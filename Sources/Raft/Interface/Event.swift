@@ -29,6 +29,8 @@ package enum Event: Sendable {
   case transferLeadership(to: NodeID?, RequestID)
   /// The process is about to end, so the node no longer asks for votes.
   case stopping
+  /// Whether this node may learn of committed records late, because nobody reads them here.
+  case relaxCommitNotices(Bool)
   /// Up to where must a read wait to be linearizable?
   case read(RequestID)
   /// Begin a cluster of this node alone.

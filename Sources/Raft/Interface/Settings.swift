@@ -7,6 +7,8 @@ package struct Settings: Hashable, Sendable {
   /// How long a leader waits for something to send before it tells followers the commit index alone. What their readers wait
   /// more at the most; several times what a caller nearby takes between an answer and its next call.
   package var commitNoticeDelay: Duration = .milliseconds(1)
+  /// The same for records, if the follower has no readers. From 50 entries a second on, the next append comes sooner.
+  package var relaxedCommitNoticeDelay: Duration = .milliseconds(20)
   /// Bytes of batches on their way to one follower and not yet acknowledged: what a slow one costs. At 100 MB/s, 80 ms.
   package var maximumInflightBytes = 8 << 20
   /// The maximum size of the batches in one message, unless a single batch is larger.

@@ -31,6 +31,8 @@ struct Leadership: Sendable {
   private(set) var uncommittedBytes = 0
   /// Its newest entry that says from where on records are kept.
   private(set) var retention: LogIndex?
+  /// Its newest entry that has more than records. A follower acts on topics, ACLs and members even if it has no readers.
+  private var lastChange = LogIndex(0)
 
   init(firstIndex: LogIndex, at now: Instant, settings: Settings) {
     self.firstIndex = firstIndex
@@ -45,11 +47,16 @@ struct Leadership: Sendable {
 
   func position(of peer: Peer) -> Int? { followers.firstIndex { $0.peer == peer } }
 
+  func needsPromptNotice(of commit: LogIndex) -> Bool {
+    followers.contains { $0.lacksCommit(commit) && (!$0.isRelaxed || $0.toldCommit < lastChange) }
+  }
+
   mutating func proposed(_ batches: [RecordBatch]) {
     for batch in batches {
       uncommitted.append((batch.index, batch.byteCount))
       uncommittedBytes += batch.byteCount
       if batch.kind == .retention { retention = batch.index }
+      if batch.kind != .records || batch.holdsChanges { lastChange = batch.index }
     }
   }
 

@@ -41,6 +41,8 @@ struct Progress: Sendable {
   var acknowledgedRound: UInt64 = 0
   /// The commit index that it was last told.
   var toldCommit = LogIndex(0)
+  /// Whether it may learn of committed records late.
+  var isRelaxed = false
 
   init(peer: Peer, next: LogIndex) {
     self.peer = peer

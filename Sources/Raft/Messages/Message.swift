@@ -82,6 +82,10 @@ package struct Heartbeat: Hashable, Sendable {
 }
 
 package struct HeartbeatResponse: Hashable, Sendable {
+  /// No round has this number. A second response with it says that the sender needs no prompt notices of commits, until its next
+  /// response. Earlier releases take it for a stale one.
+  static let relaxingRound: UInt64 = 0
+
   package var term: Term
   package var round: UInt64
 }

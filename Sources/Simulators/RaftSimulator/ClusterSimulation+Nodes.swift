@@ -235,6 +235,7 @@ extension Event {
     case .forceNewCluster(_, _, let request): "new cluster by force, request \(request.number)"
     case .written(let write): "write \(write.number) is on disk"
     case .refused(let end): "writes refused, the log ends before \(end.nextIndex)"
+    case .relaxCommitNotices(let isRelaxed): isRelaxed ? "it has no readers" : "it has readers"
     case .stopping: "it is about to stop"
     case .spaceReturned: "there is room again"
     case .fetched(let fetch, let batches): "fetched \(fetch.number): \(batches.count) batches"
