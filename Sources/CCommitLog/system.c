@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <pthread.h>
 #include <string.h>
+#include <time.h>
 
 int ccommitlog_fallocate(int descriptor, off_t offset, off_t length) {
 #if defined(__linux__)
@@ -16,6 +17,29 @@ int ccommitlog_fallocate(int descriptor, off_t offset, off_t length) {
   return result == 0 ? 0 : errno;
 #else
   (void)descriptor, (void)offset, (void)length;
+  return EOPNOTSUPP;
+#endif
+}
+
+int ccommitlog_set_direct(int descriptor, int is_on) {
+#if defined(__linux__)
+  return fcntl(descriptor, F_SETFL, is_on ? O_DIRECT : 0) == 0 ? 0 : errno;
+#else
+  (void)descriptor, (void)is_on;
+  return EOPNOTSUPP;
+#endif
+}
+
+int ccommitlog_wait(sem_t *semaphore, long nanoseconds) {
+#if defined(__linux__)
+  const long second = 1000000000;
+  struct timespec end;
+  clock_gettime(CLOCK_MONOTONIC, &end);
+  end.tv_sec += (end.tv_nsec + nanoseconds) / second;
+  end.tv_nsec = (end.tv_nsec + nanoseconds) % second;
+  return sem_clockwait(semaphore, CLOCK_MONOTONIC, &end) == 0 ? 0 : errno;
+#else
+  (void)semaphore, (void)nanoseconds;
   return EOPNOTSUPP;
 #endif
 }

@@ -9,9 +9,9 @@ import NIOCore
 final class TemporaryDirectory: Sendable {
   let path: String
 
-  init() throws {
+  init(isOnDisk: Bool = false) throws {
     // In memory where possible: thousands of syncs would make the suite as slow as the disk.
-    let parent = access("/dev/shm", W_OK) == 0 ? "/dev/shm" : "/tmp"
+    let parent = !isOnDisk && access("/dev/shm", W_OK) == 0 ? "/dev/shm" : "/tmp"
     var template = Array("\(parent)/commitlog-XXXXXX\0".utf8CString)
     guard let made = mkdtemp(&template) else { throw LogError.failed("mkdtemp", "/tmp", errno: errno) }
     path = String(cString: made)

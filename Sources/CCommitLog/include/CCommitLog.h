@@ -2,6 +2,7 @@
 #ifndef CCOMMITLOG_H
 #define CCOMMITLOG_H
 
+#include <semaphore.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -15,6 +16,12 @@ uint32_t ccommitlog_crc32c_portable(uint32_t crc, const void *bytes, size_t coun
 
 /// Allocates blocks for a range that read as zeros, growing the file. Returns 0 or an errno value.
 int ccommitlog_fallocate(int descriptor, off_t offset, off_t length);
+
+/// Turns O_DIRECT on or off for an open file. Returns 0 or an errno value.
+int ccommitlog_set_direct(int descriptor, int is_on);
+
+/// Waits for a semaphore for less than a second, by the monotonic clock. Returns 0 or an errno value.
+int ccommitlog_wait(sem_t *semaphore, long nanoseconds);
 
 /// Names the calling thread for debuggers and `top -H`; at most 15 bytes are kept.
 void ccommitlog_name_thread(const char *name);

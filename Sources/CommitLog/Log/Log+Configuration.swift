@@ -25,6 +25,8 @@ extension Log {
     /// Larger tables of producers, groups and transactions are left out of checkpoints, from cluster version 3 on. Whoever writes
     /// such a log must call ``Log/saveState(forStartBefore:)``, or it keeps its oldest segments. 1 MiB is synced in milliseconds.
     package var maximumInlineTableBytes = 1 << 20
+    /// Direct writes cover whole blocks of this size. 4 KiB suits disks with either size of sector; simulations have smaller ones.
+    package var blockBytes = 4096
     /// The limits of the cache for records that are read from object storage.
     package var remoteCache = ChunkCache.Limits()
     /// The offset of the first record of a new log. A log that exists keeps its own.

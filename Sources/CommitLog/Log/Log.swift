@@ -21,6 +21,7 @@ package final class Log: Sendable {
   private let published: Mutex<View>
   private let tail: Mutex<TailCache>
   private let appended = Atomic<UInt64>(0)
+  private let isDirect = Atomic(false)
   let cache: SegmentCache
   /// By the first index of the segment.
   let notedDamage = Mutex<[LogIndex: LogError]>([:])
@@ -116,6 +117,17 @@ package final class Log: Sendable {
   /// The state derived from all accepted batches.
   package var derivedState: DerivedState { writer.withLock { $0.derived } }
 
+  /// Replaces the derived state by an equal one, so that both share their memory. Does nothing unless the log ends at `last`.
+  func share(_ derived: DerivedState, asOf last: LogIndex) {
+    writer.withLock { if $0.accepted.nextIndex == last.advanced(by: 1) { $0.derived = derived } }
+  }
+
+  /// Whether appends bypass the page cache. That takes less processor time, but a reader behind the tail cache then waits for the disk.
+  package var writesDirectly: Bool {
+    get { isDirect.load(ordering: .relaxed) }
+    set { isDirect.store(newValue, ordering: .relaxed) }
+  }
+
   /// Whether nothing can be written any more.
   package var hasFailed: Bool { published.withLock { $0.failure != nil } }
 
@@ -134,6 +146,7 @@ package final class Log: Sendable {
   @discardableResult
   package func append(_ batches: [RecordBatch]) throws(LogError) -> Accepted {
     try change { (state) throws(LogError) in
+      state.writesDirectly = writesDirectly
       let accepted = try state.append(batches)
       tail.withLock { $0.append(batches) }
       appended.add(UInt64(batches.reduce(0) { $0 + $1.byteCount }), ordering: .relaxed)

@@ -134,20 +134,37 @@ extension LogState {
     if owesMark { buffers.append(active.store.mark(at: end)) }
     for batch in run.batches { buffers.append(batch.buffer) }
     let zeroedEnd = zeroedEnd(ahead: run)
-    try active.store.file.write(buffers, at: end.rawValue)
-    try writeZeros(from: run.end, to: zeroedEnd)
+    try extend(by: buffers, to: run.end, zeroingTo: zeroedEnd)
     wrote(to: zeroedEnd)
     for entry in run.entries where !active.index.append(entry) {
       preconditionFailure("\(active.store.file.path): its index is too full for \(entry), though the run fitted")
     }
     addLocations(of: run)
     indexBuilder = run.indexBuilder
-    end = run.end
     owesMark = false
     for batch in run.batches {
       accepted = accepted.after(batch)
       derived.apply(batch)
     }
+  }
+
+  /// Writes at the end of the last store, and moves the end.
+  private mutating func extend(
+    by buffers: [ByteBuffer], to next: FilePosition, zeroingTo zeroedEnd: FilePosition
+  ) throws(LogError) {
+    let (file, blockBytes) = (active.store.file, configuration.blockBytes)
+    // The zeros that fill the last block must not make the file longer.
+    guard writesDirectly, next.advanced(by: blockBytes) <= allocated else {
+      try file.write(buffers, at: end.rawValue)
+      try writeZeros(from: next, to: zeroedEnd)
+      end = next
+      return
+    }
+    var appender =
+      if let directAppender { directAppender } else { try DirectAppender(file, end: end, blockBytes: blockBytes) }
+    try appender.append(buffers, zeroingTo: zeroedEnd)
+    end = next
+    directAppender = appender
   }
 
   private func addLocations(of run: Run) {
@@ -192,7 +209,7 @@ extension LogState {
   }
 
   /// Few enough to stay in a processor's cache.
-  private static let zeros = ByteBuffer(repeating: 0, count: 64 << 10)
+  static let zeros = ByteBuffer(repeating: 0, count: 64 << 10)
 
   /// Reserves blocks ahead; only as many as needed when the disk has no more, or little.
   private mutating func allocate(to needed: FilePosition) throws(LogError) {
@@ -349,8 +366,7 @@ extension LogState {
     let next = end.advanced(by: SyncMark.bytes)
     guard failure == nil, owesMark, flushed == accepted else { return }
     do throws(LogError) {
-      try active.store.file.write([active.store.mark(at: end)], at: end.rawValue)
-      end = next
+      try extend(by: [active.store.mark(at: end)], to: next, zeroingTo: next)
       // A log that was opened and got no batch since has no space reserved behind its last one.
       allocated = max(allocated, next)
       owesMark = false
@@ -369,5 +385,6 @@ extension LogState {
     }
     failure = .closed
     lock = nil
+    directAppender = nil
   }
 }

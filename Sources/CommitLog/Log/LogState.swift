@@ -12,9 +12,13 @@ struct LogState {
   /// In order, without gaps; the last one takes the appends.
   var segments: [Segment]
   /// The files of the last one.
-  var active: OpenSegment
+  var active: OpenSegment {
+    didSet { directAppender = nil }
+  }
   /// Where the last store goes on.
-  var end: FilePosition
+  var end: FilePosition {
+    didSet { directAppender = nil }
+  }
   /// Everything before `end` is synced and no mark says so yet: the next write begins with one.
   var owesMark: Bool
   /// Up to here the last store has blocks.
@@ -38,6 +42,11 @@ struct LogState {
   var endMark: EndMark?
   /// The header and state of a segment that was just begun, for its ``StateFile``.
   var unsavedState: (header: StoreHeader, state: DerivedState)?
+
+  /// Whether appends are to bypass the page cache.
+  var writesDirectly = false
+  /// It continues the last store at `end`; nil unless the last change was a direct write.
+  var directAppender: DirectAppender?
 
   /// A write has reached this far.
   mutating func wrote(to position: FilePosition) {

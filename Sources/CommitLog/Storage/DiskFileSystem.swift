@@ -71,6 +71,7 @@ package final class DiskFile: File {
   package let path: String
   private let descriptor: Int32
   private let isLocked = Atomic(false)
+  private let isDirect = Atomic(false)
 
   package init(_ path: String, _ mode: FileMode) throws(LogError) {
     let descriptor = retrying { open(path, mode.flags, 0o640) }
@@ -78,6 +79,8 @@ package final class DiskFile: File {
     self.path = path
     self.descriptor = descriptor
   }
+
+  private init(path: String, descriptor: Int32) { (self.path, self.descriptor) = (path, descriptor) }
 
   deinit {
     // A child between fork and exec has the descriptor too, and with it the lock, until it is taken off (flock(2)).
@@ -114,8 +117,49 @@ package final class DiskFile: File {
     return buffer
   }
 
+  package func forDirectWrites() -> any File {
+    // O_DIRECT holds for all copies of a descriptor, and the file's name may have changed.
+    let second = retrying { open("/proc/self/fd/\(descriptor)", O_WRONLY | O_CLOEXEC) }
+    guard second >= 0 else { return self }
+    let file = DiskFile(path: path, descriptor: second)
+    file.isDirect.store(ccommitlog_set_direct(second, 1) == 0, ordering: .relaxed)
+    return file
+  }
+
+  /// The kernel wants aligned memory for a direct write, so the bytes are copied in pieces of this size: a batch of the default
+  /// size fits with the blocks at its ends.
+  private static let directPieceBytes = 2 << 20
+  private static let directAlignment = 4096
+
+  private func writeAligned(_ buffers: [ByteBuffer], at start: UInt64) throws(LogError) {
+    let piece = UnsafeMutableRawBufferPointer.allocate(
+      byteCount: min(buffers.reduce(0) { $0 + $1.readableBytes }, Self.directPieceBytes),
+      alignment: Self.directAlignment)
+    defer { piece.deallocate() }
+    var (position, filled) = (start, 0)
+    func writePiece() throws(LogError) {
+      var vector = iovec(iov_base: piece.baseAddress, iov_len: filled)
+      try withUnsafeMutablePointer(to: &vector) { (vector) throws(LogError) in
+        try write(UnsafeMutableBufferPointer(start: vector, count: 1), at: position)
+      }
+      (position, filled) = (position + UInt64(filled), 0)
+    }
+    for var buffer in buffers {
+      while buffer.readableBytes > 0 {
+        let free = UnsafeMutableRawBufferPointer(rebasing: piece[filled...])
+        filled += buffer.readWithUnsafeReadableBytes { bytes in
+          free.copyMemory(from: UnsafeRawBufferPointer(rebasing: bytes.prefix(free.count)))
+          return min(bytes.count, free.count)
+        }
+        if filled == piece.count { try writePiece() }
+      }
+    }
+    if filled > 0 { try writePiece() }
+  }
+
   /// As few calls as the kernel allows.
   package func write(_ buffers: [ByteBuffer], at position: UInt64) throws(LogError) {
+    if isDirect.load(ordering: .relaxed) { return try writeAligned(buffers, at: position) }
     // The storage of each buffer is held by `buffers` until the end of this function, so the addresses stay valid.
     defer { withExtendedLifetime(buffers) {} }
     try withUnsafeTemporaryAllocation(of: iovec.self, capacity: buffers.count) { (vectors) throws(LogError) in
@@ -135,6 +179,12 @@ package final class DiskFile: File {
     while first < vectors.count {
       let number = Int32(min(vectors.count - first, Self.maximumVectors))
       let written = retrying { pwritev(descriptor, vectors.baseAddress?.advanced(by: first), number, position) }
+      // Some file systems accept O_DIRECT and refuse the write, or need larger blocks.
+      if written < 0, errno == EINVAL, isDirect.exchange(false, ordering: .relaxed),
+        ccommitlog_set_direct(descriptor, 0) == 0
+      {
+        continue
+      }
       guard written >= 0 else { throw .failed("write", path, errno: errno) }
       position += off_t(written)
       var rest = written

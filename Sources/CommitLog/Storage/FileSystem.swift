@@ -54,6 +54,9 @@ package protocol File: AnyObject, Sendable {
   func evict()
   /// Writes the buffers one after the other.
   func write(_ buffers: [ByteBuffer], at position: UInt64) throws(LogError)
+  /// Returns the same file for writes that bypass the page cache, where that is possible. They must cover whole blocks, and are
+  /// durable only after a sync, like any others.
+  func forDirectWrites() -> any File
   /// Reserves blocks from `start` up to `end`, which read as zeros; the file is `end` long afterwards at least.
   func allocate(from start: UInt64, to end: UInt64) throws(LogError)
   func truncate(to length: UInt64) throws(LogError)
@@ -73,4 +76,5 @@ package protocol MemoryMap: AnyObject, Sendable {
 extension File {
   package func prefetch(at position: UInt64, count: Int) {}
   package func evict() {}
+  package func forDirectWrites() -> any File { self }
 }

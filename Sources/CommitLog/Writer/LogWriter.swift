@@ -13,6 +13,7 @@ package final class LogWriter: Sendable {
     case saveVote(ByteBuffer, WriteTicket?)
     case remove(before: Offset, committed: LogIndex)
     case noteCommitted(LogIndex)
+    case share(DerivedState, asOf: LogIndex)
     case setClusterID(String)
     case beginCluster(String)
     case clusterHasBegun
@@ -37,6 +38,9 @@ package final class LogWriter: Sendable {
 
   /// 64 MiB: what a slow disk takes a second or so to write; more would only be more to wait for.
   package static let defaultMaximumQueuedBytes = 64 << 20
+
+  /// Without the page cache, a sync mark costs a write to the disk. So it waits for 50 ms, in which the next batch usually takes it along.
+  private static let directMarkDelayNanoseconds = 50_000_000
 
   private let log: Log
   private let maximumQueuedBytes: Int
@@ -110,6 +114,11 @@ package final class LogWriter: Sendable {
     try enqueue(.noteCommitted(index), bytes: 0)
   }
 
+  /// Offers the state that follows from all that was submitted, up to the entry `last`, in place of the log's own copy.
+  package func submitShared(_ state: DerivedState, asOf last: LogIndex) throws(LogWriterError) {
+    try enqueue(.share(state, asOf: last), bytes: 0)
+  }
+
   /// Queues what ``Log/setClusterID(_:)`` notes.
   package func submitClusterID(_ id: String) throws(LogWriterError) {
     try enqueue(.setClusterID(id), bytes: 0)
@@ -179,7 +188,7 @@ package final class LogWriter: Sendable {
         drain(work)
       } else if isLast {
         return
-      } else {
+      } else if !log.writesDirectly || !wakeUp.wait(nanoseconds: Self.directMarkDelayNanoseconds) {
         log.mark()
         wakeUp.wait()
       }
@@ -233,6 +242,7 @@ package final class LogWriter: Sendable {
       try log.saveVote(vote)
       onEvent(.voteSaved(ticket))
     case .remove(let offset, let committed): try remove(before: offset, committed: committed)
+    case .share(let state, let last): log.share(state, asOf: last)
     case .noteCommitted(let index): log.noteCommitted(index)
     case .setClusterID(let id):
       try noteCluster({ (log) throws(LogError) in try log.setClusterID(id) }, or: { .clusterIDRefused($0) })

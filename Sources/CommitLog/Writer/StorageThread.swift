@@ -58,6 +58,9 @@ final class Semaphore: Sendable {
     precondition(sem_post(semaphore) == 0, "sem_post failed with errno \(errno)")
   }
 
+  /// - Returns: whether it was posted in time.
+  func wait(nanoseconds: Int) -> Bool { ccommitlog_wait(semaphore, nanoseconds) == 0 }
+
   func wait() {
     while sem_wait(semaphore) != 0 {
       precondition(errno == EINTR, "sem_wait failed with errno \(errno)")

@@ -10,7 +10,7 @@ struct LogWorkload {
   static let directory = "/data/log"
 
   let seed: UInt64
-  let configuration: Log.Configuration
+  private(set) var configuration: Log.Configuration
   let defect: PlantedDefect?
   let transcript: Transcript?
   private(set) var disk: SimulatedDisk
@@ -46,6 +46,8 @@ struct LogWorkload {
       reserveBytes: Int(seed % 4) * 8192,
       tailCacheBytes: Bool.random(using: &random) ? 0 : 8 << 10,
       initialOffset: Offset(Bool.random(using: &random) ? 0 : UInt64.random(in: 1...1 << 40, using: &random)))
+    // A block has two sectors, so that a direct write can be torn within it.
+    configuration.blockBytes = 1024
     generator = BatchGenerator(
       largestValue: isLarge ? 3000 : 400, hasTopics: Bool.random(using: &random))
     model = LogModel(initialOffset: configuration.initialOffset)
@@ -185,6 +187,8 @@ struct LogWorkload {
     modelDuringAction = model
     statistics.actions += 1
     guard let log else { return try open() }
+    // Every second seed changes between both ways of writing, three quarters of the time directly.
+    log.writesDirectly = !seed.isMultiple(of: 2) && statistics.actions % 12 < 9
     if Int.random(in: 0..<10, using: &random) == 0 { disk.capacityBytes = nil }
     do throws(LogError) {
       try act(on: log)
