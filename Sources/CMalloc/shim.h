@@ -1,2 +1,2 @@
-// Swift's Glibc module lacks mallopt.
+// Swift's Glibc module lacks mallopt and malloc_trim.
 #include <malloc.h>

@@ -24,7 +24,7 @@ import Testing
     case .httpPort: "9080"
     case .httpValues: "text"
     case .opsPort: "9402"
-    case .bootstrap, .allowPlaintextOnNetwork, .kafkaFollowerReads: "true"
+    case .bootstrap, .allowPlaintextOnNetwork, .kafkaFollowerReads, .noDirectIO: "true"
     case .initialClusterVersion: "1"
     case .development: "true"
     case .electionTimeout: "2s"

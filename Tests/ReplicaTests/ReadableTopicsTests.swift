@@ -49,6 +49,26 @@ import Testing
     #expect(topics.moved(readable: end(5)) == .none)
   }
 
+  @Test(arguments: [false, true])
+  func `A shared state is taken over at its entry, unless that is truncated`(isTruncated: Bool) throws {
+    let topics = ReadableTopics(DerivedState(), end: end(1))
+    let entries = [version(1), try creation(2), records(3, at: 0)]
+    var shared = DerivedState()
+    // The view skips entries of `log` and those without effect, so only the shared state knows this term.
+    let last = RecordBatch.noOperation(timestamp: time)
+      .stamped(index: LogIndex(4), term: Term(2), baseOffset: Offset(0), appendTime: time)
+    for entry in entries + [last] { shared.apply(entry) }
+    topics.appended(entries + [last])
+    #expect(topics.share(shared, asOf: last.index) && !topics.share(shared, asOf: last.index))
+    #expect(topics.moved(readable: end(3)) == .topics && next(topics) == 0)
+    if isTruncated {
+      topics.truncated(from: last.index)
+      topics.appended([records(4, at: 1)])
+    }
+    _ = topics.moved(readable: end(5))
+    #expect((topics.state == shared) != isTruncated && next(topics) == (isTruncated ? 2 : 1))
+  }
+
   @Test func `After a start nothing is known until what was found can be read`() throws {
     var found = DerivedState()
     for entry in [version(1), try creation(2), records(3, at: 0)] { found.apply(entry) }

@@ -44,6 +44,8 @@ struct NodeService: Service {
     let membership = Membership(configuration: configuration, logger: logger)
     let gossip = try membership.gossipConfiguration()
     Allocator.keepMemoryOfBatches()
+    let trimmer = Task { try? await HeapTrimmer.run() }
+    defer { trimmer.cancel() }
     let threads = NodeThreads(ioThreads: configuration.ioThreads, turns: LoopTurns(logger: logger))
     do { try await serve(on: threads, security, membership, gossip) } catch {
       try? await threads.shutDown()
@@ -364,9 +366,11 @@ extension NodeConfiguration {
   }
 
   fileprivate var replica: Replica.Configuration {
-    Replica.Configuration(
+    var replica = Replica.Configuration(
       maximumRecordBytes: maximumRecordBytes, maximumProducerBatchBytes: maximumBatchBytes, raft: raft,
       initialClusterVersion: ClusterVersion(rawValue: UInt32(initialClusterVersion)))
+    replica.allowsDirectWrites = !usesPageCacheOnly
+    return replica
   }
 
   fileprivate func peers(within budget: DescriptorBudget) -> PeerHub.Configuration {

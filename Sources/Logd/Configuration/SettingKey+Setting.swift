@@ -104,6 +104,10 @@ extension SettingKey {
       Setting(
         .size(0...Log.Configuration.largestTailCacheBytes), \.tailCacheBytes,
         "How much of the newest data is kept in memory.")
+    case .noDirectIO:
+      Setting(
+        .toggle, \.usesPageCacheOnly,
+        "Always write through the page cache. By default a busy follower without readers bypasses it.")
     // 1 PiB is there to catch a wrong unit.
     case .retentionBytes:
       Setting(

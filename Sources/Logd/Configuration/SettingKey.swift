@@ -71,6 +71,7 @@ package enum SettingKey: String, CaseIterable, Sendable {
   case localBytes = "local-bytes"
   case maximumInflightBytes = "max-inflight-bytes"
   case kafkaFollowerReads = "kafka-follower-reads"
+  case noDirectIO = "no-direct-io"
 
   package static let environmentPrefix = "LOGD_"
 

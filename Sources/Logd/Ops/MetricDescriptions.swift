@@ -15,6 +15,7 @@ enum MetricDescriptions {
     .init("proglog_log_segments", "Segments."),
     .init("proglog_log_removed_bytes_total", "Bytes of segments removed by retention."),
     .init("proglog_log_rebuilt_indexes_total", "Segment indexes that were missing or wrong, and were rebuilt."),
+    .init("proglog_log_write_only", "1 on a busy follower that nobody reads from."),
     .init("proglog_log_tail_cache_hits_total", "Reads answered from memory."),
     .init("proglog_log_tail_cache_misses_total", "Reads that went to the segments' files."),
     .init("proglog_log_duplicate_batches_total", "Batches that were retries of one already in the log."),

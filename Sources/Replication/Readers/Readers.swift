@@ -79,6 +79,8 @@ final class Readers {
 
   // MARK: Waiting for records
 
+  var hasWaiters: Bool { waiterCount > 0 }
+
   func wait(
     for offset: Offset, in partition: PartitionNumber, _ isolation: Isolation,
     orElse giveUp: ((EndUnconfirmed) -> Void)?, _ action: @escaping () -> Void

@@ -22,6 +22,7 @@ extension Replica {
   private func performPeriodicTasks() {
     guard !state.shutdown.isClosed else { return }
     reviewReaders()
+    reviewFollowerMode()
     reportRefusingMembers()
     reportProducerRefusal()
     recordProgress()
@@ -32,6 +33,7 @@ extension Replica {
     reviewProducerShares()
     confirmTables()
     recordTables()
+    shareState()
   }
 
   private func recordTables() {

@@ -158,7 +158,7 @@ extension Replica {
     let request = state.steps.makeRequest()
     let entries = state.proposals.takeTurn(as: request)
     state.files.space.proposed(bytes: entries.reduce(0) { $0 + $1.byteCount })
-    step(.propose(entries, request))
+    step(.propose(consume entries, request))
     precondition(!state.proposals.awaitsCore, "the core neither accepted nor refused proposal \(request.number)")
   }
 

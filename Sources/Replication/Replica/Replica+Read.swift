@@ -45,6 +45,7 @@ extension Replica: ReplicatedLog {
 
   package func cachedBatches(of partition: PartitionNumber, from offset: Offset, maximumBytes: Int) -> [StoredRecords]?
   {
+    noteReader()
     let batches = readTailCache(of: partition, from: offset, maximumBytes: maximumBytes)
     if batches == nil { metrics.tailCacheMisses.increment() } else { metrics.tailCacheHits.increment() }
     return batches
@@ -149,6 +150,7 @@ extension Replica: ReplicatedLog {
   private func batches(
     of partition: PartitionNumber, from offset: Offset, maximumBytes: Int, waitsForStore: Bool, readsAhead: Bool = true
   ) -> EventLoopFuture<[StoredRecords]> {
+    noteReader()
     let read: @Sendable () -> EventLoopFuture<[StoredRecords]> = { [self] in
       readLog(
         of: partition, from: offset, maximumBytes: maximumBytes, waitsForStore: waitsForStore, readsAhead: readsAhead)
@@ -221,7 +223,8 @@ extension Replica: ReplicatedLog {
     for offset: Offset, in partition: PartitionNumber, _ isolation: Isolation,
     orElse giveUp: ((EndUnconfirmed) -> Void)?, _ action: @escaping () -> Void
   ) -> ReadWaiter {
-    state.readers.wait(for: offset, in: partition, isolation, orElse: giveUp, action)
+    noteReader()
+    return state.readers.wait(for: offset, in: partition, isolation, orElse: giveUp, action)
   }
 
   package func waitForChange(

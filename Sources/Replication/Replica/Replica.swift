@@ -28,6 +28,11 @@ package final class Replica: Sendable {
     package var initialClusterVersion: ClusterVersion
     /// The newest version that this node advertises and accepts. Only tests set one that is not released.
     package var supportedVersion = ClusterVersion.newest
+    package var followerMode = FollowerMode.Settings()
+    /// Whether a write-only follower bypasses the page cache.
+    package var allowsDirectWrites = true
+    /// Smaller tables are held three times, because sharing them would save little.
+    package var leastSharedTableBytes = 8 << 20
 
     /// Bytes that may be proposed and not committed before producers are told to come back later.
     package var maximumUncommittedBytes: Int { raft.maximumUncommittedBytes }
@@ -107,7 +112,8 @@ package final class Replica: Sendable {
       peer: peer, settings: configuration.raft, restored: try .init(from: log), seed: environment.random(),
       at: Moment(environment))
     let state = ReplicaState(
-      core: core, log: log, environment: environment, metrics: metrics, spanBuffer: spanBuffer, logger: logger)
+      core: core, log: log, followerMode: FollowerMode(configuration.followerMode), environment: environment,
+      metrics: metrics, spanBuffer: spanBuffer, logger: logger)
     let replica = Replica(
       log: log, peer: peer, state: state, configuration: configuration, environment: environment, metrics: metrics,
       health: health, logger: logger)
@@ -125,7 +131,7 @@ package final class Replica: Sendable {
   /// Hands an event to the core and carries out what it says. What happens meanwhile waits for its turn.
   func step(_ event: consuming Event) {
     let state = state
-    state.steps.inbox.append(event)
+    state.steps.inbox.append(consume event)
     guard !state.steps.isStepping else { return }
     state.steps.isStepping = true
     while let event = state.nextEvent() {

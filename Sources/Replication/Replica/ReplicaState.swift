@@ -27,6 +27,8 @@ final class ReplicaState {
   /// Bytes of compressed batches that are being checked.
   var admittingBytes = 0
   var disk = Disk()
+  var followerMode: FollowerMode
+  var secondsSinceSharing = 0
   var files = FileState()
   var peers = Peers()
   var affiliation: Affiliation
@@ -35,10 +37,12 @@ final class ReplicaState {
   var observers = TableObservers()
 
   init(
-    core: RaftCore, log: Log, environment: any NodeEnvironment, metrics: ReplicaMetrics, spanBuffer: SpanBuffer?,
+    core: RaftCore, log: Log, followerMode: FollowerMode, environment: any NodeEnvironment, metrics: ReplicaMetrics,
+    spanBuffer: SpanBuffer?,
     logger: Logger
   ) {
     self.core = core
+    self.followerMode = followerMode
     cluster = Cluster(
       role: core.status.role, members: core.status.configuration?.configuration, leaderlessSince: environment.now)
     affiliation = Affiliation(core, log.metadata)

@@ -15,6 +15,8 @@ final class ReadableTopics {
   private(set) var index: LogIndex
   /// Entries that change something and cannot be read yet, in log order.
   private var pending: Deque<RecordBatch> = []
+  /// The state as of an entry that cannot be read yet. It replaces `known` then, so that both share their memory.
+  private var shared: (index: LogIndex, state: DerivedState)?
   /// Behind everything that can be read.
   private var readable = LogIndex(0)
   /// The entry kinds of the tables that may have changed since ``takeChangedTables()``.
@@ -70,9 +72,27 @@ final class ReadableTopics {
     pending.append(contentsOf: batches.lazy.filter(\.changesTopics))
   }
 
+  /// Offers the state as of the last entry that was appended.
+  ///
+  /// - Returns: false if the previous offer still waits, as it does while the disk has stalled.
+  func share(_ state: DerivedState, asOf last: LogIndex) -> Bool {
+    guard isKnown, shared == nil else { return false }
+    shared = (last, state)
+    adoptShared()
+    return true
+  }
+
+  private func adoptShared() {
+    guard let last = shared?.index, last <= readable, pending.first.map({ $0.index > last }) ?? true,
+      let state = shared.take()?.state
+    else { return }
+    (known, index) = (state, last)
+  }
+
   /// Records that the entries from `cut` on were truncated.
   func truncated(from cut: LogIndex) {
     while let last = pending.last, last.index >= cut { pending.removeLast() }
+    shared = nil
     // The log will tell the state of what is left.
     if index >= cut { isLost = true }
   }
@@ -93,6 +113,7 @@ final class ReadableTopics {
     (known, index, readable) = (state, start.lastIndex, start.lastIndex)
     isLost = false
     pending = []
+    shared = nil
     changedTables = Self.allTables
   }
 
@@ -119,6 +140,7 @@ final class ReadableTopics {
     var isChanged = false
     var isOrdered = false
     while let first = pending.first, first.index <= readable {
+      adoptShared()
       pending.removeFirst()
       known.apply(first)
       index = first.index
@@ -143,6 +165,7 @@ final class ReadableTopics {
         isChanged = true
       }
     }
+    adoptShared()
     // A change wakes readers in the order of their partitions, whether it concerns all of them or a few.
     if isOrdered { partitions.sort() }
     return isChanged ? .topics : partitions.isEmpty ? .none : .records(partitions)

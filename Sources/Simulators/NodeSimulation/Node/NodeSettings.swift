@@ -41,6 +41,10 @@ struct NodeSettings {
   var hasBitRot: Bool
   /// The target size of the segments and merged files on one disk; 0: no tiering.
   var localBytes = 0
+  /// Busy followers without readers write directly, and learn of commits later.
+  var allowsWriteOnlyMode = false
+  /// The copies of the state share their memory, however small they are.
+  var sharesState = false
   var raft = Raft.Settings()
   var log: Log.Configuration
   /// The retention policy of topics that have none of their own.

@@ -47,6 +47,9 @@ final class Server {
       maximumRecordBytes: 2048, raft: settings.raft,
       initialClusterVersion: settings.versions.initial)
     configuration.supportedVersion = settings.versions.supported
+    configuration.followerMode.busyEntries = settings.allowsWriteOnlyMode ? 5 : UInt64(UInt32.max)
+    configuration.followerMode.readerSeconds = 1
+    if settings.sharesState { configuration.leastSharedTableBytes = 0 }
     let replica = try Replica.start(
       name: NodeID(Self.name(of: host)), log: log,
       configuration: configuration, environment: process,

@@ -43,6 +43,8 @@ package final class World {
   private static let pollInterval = TimeAmount.milliseconds(20)
   /// From this seed on, every other one has fetch sessions. It is not drawn, so that the seeds that tests name keep their runs.
   package static let firstSeedWithFetchSessions: UInt64 = 10_000
+  /// Lower seeds replay as they did before followers had that mode.
+  private static let firstSeedWithWriteOnlyMode: UInt64 = 20_000
 
   let hasFetchSessions: Bool
   let scheduler: Scheduler
@@ -63,6 +65,9 @@ package final class World {
     scheduler = Scheduler(seed: seed)
     recorder = Recorder(scheduler, transcript: transcript)
     var settings = NodeSettings(&scheduler.dice, isTiered: isTiered)
+    settings.allowsWriteOnlyMode = seed >= Self.firstSeedWithWriteOnlyMode
+    settings.sharesState = settings.allowsWriteOnlyMode && !seed.isMultiple(of: 3)
+    settings.log.blockBytes = 512
     adjust(&settings)
     cluster = Cluster(settings, scheduler, recorder)
     files = FilesScenario(cluster, drill: TieredDrill(seed: seed))

@@ -1,0 +1,42 @@
+private import CMalloc
+import CommitLog
+import Glibc
+import NIOCore
+
+/// Decides when free memory goes back to the kernel.
+///
+/// glibc keeps a freed block for the thread that allocated it. After bursts on several threads, a node would have the sum of their
+/// peaks, and outgrow a container that its budgets fit into.
+struct HeapTrimmer {
+  /// A smaller node keeps its free memory, which saves page faults.
+  private static let leastBytes = 512 << 20
+  /// Trimming locks each heap for milliseconds, so the next time waits for this much growth.
+  private static let growthBytes = 48 << 20
+  /// Clients can fill their budgets within a second, so a large node is checked more often.
+  private static let (idleInterval, busyInterval) = (Duration.seconds(1), Duration.milliseconds(100))
+
+  /// The least resident memory since the last trimming.
+  private var lowestBytes = 0
+
+  mutating func shouldTrim(residentBytes: Int) -> Bool {
+    lowestBytes = min(lowestBytes, residentBytes)
+    guard residentBytes >= max(Self.leastBytes, lowestBytes + Self.growthBytes) else { return false }
+    lowestBytes = residentBytes
+    return true
+  }
+
+  /// Runs until it is cancelled.
+  @concurrent static func run() async throws {
+    let file = try DiskFile("/proc/self/statm", .reading)
+    var trimmer = HeapTrimmer()
+    while true {
+      let pages = String(buffer: try file.read(at: 0, count: 64)).split(separator: " ").dropFirst().first
+      let bytes = (pages.flatMap { Int($0) } ?? 0) * Int(getpagesize())
+      if trimmer.shouldTrim(residentBytes: bytes) {
+        malloc_trim(0)
+      } else {
+        try await Task.sleep(for: bytes < leastBytes / 2 ? idleInterval : busyInterval)  // A period of sampling.
+      }
+    }
+  }
+}
