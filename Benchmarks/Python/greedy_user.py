@@ -53,6 +53,8 @@ LONGEST_PAUSE = 5
 TIMEOUT = 5
 # Floods of connections begin after this part of the time, or they would leave their own user none for the other pushes.
 FLOOD_START = 0.25
+# The longest time for filling one table.
+FILL_SECONDS = 60
 GREEDY, POLITE = "greedy", "polite"
 # Before a login, a node can tell clients apart only by their addresses.
 GREEDY_HOST = "127.0.0.2"
@@ -239,6 +241,43 @@ def join_by_pattern(connection: socket.socket, number: int) -> list[int]:
                 rebalance_timeout_ms=60_000, subscribed_topic_regex=f"greedy\\..*|(a?){{200}}{number}", topic_partitions=[]).error_code]
 
 
+def join_with_large_offer(connection: socket.socket, number: int) -> list[int]:
+    """Only the first protocol is stored, so the second counts against the leader's memory alone."""
+    offers = b"".join(string(f"{length}") + struct.pack(">i", length) + bytes(length) for length in (0, 8_000_000))
+    member = string(f"greedy.classic{number}") + struct.pack(">ii", 1_800_000, 1_800_000) + string("") + string("other")
+    connection.sendall(clients.kafka_request(11, 1, member + struct.pack(">i", 2) + offers))
+    return list(struct.unpack_from(">h", clients.kafka_answer(connection)))
+
+
+def open_session(connection: socket.socket, _: int) -> list[int]:
+    """A second request keeps the next session of the connection from replacing this one."""
+    def fetch(session: int, epoch: int, topics: bytes) -> tuple[int, ...]:
+        limits = struct.pack(">iiiibii", -1, 0, 0, 1, 0, session, epoch)
+        connection.sendall(clients.kafka_request(1, 7, limits + topics + struct.pack(">i", 0)))
+        return struct.unpack_from(">hi", clients.kafka_answer(connection), 4)
+
+    partitions = b"".join(struct.pack(">iqqi", index, 0, -1, 1) for index in range(WIDE_PARTITIONS))
+    code, session = fetch(0, 0, struct.pack(">i", 1) + string(WIDE) + struct.pack(">i", WIDE_PARTITIONS) + partitions)
+    # A session that was declined has the ID 0, which is then not found.
+    return [code or fetch(session, 1, struct.pack(">i", 0))[0]]
+
+
+def fills() -> list[Push]:
+    """These also run beforehand, one after the other: among all the other pushes they would not reach their limits in time."""
+    return [
+        Push("fetch sessions of 1,000 partitions", "kafka", 110, open_session, holds=False),
+        Push("topics of 1,000 partitions", "kafka", 80, holds=False,
+             step=lambda connection, number: [create_topic(connection, f"greedy.{number}".ljust(249, "a"), 1000)]),
+        Push("pairs of producer and partition", "kafka", 300, holds=False,
+             step=lambda connection, number: clients.produce(connection, WIDE, clients.topic_batch([b"x"], 0, number), WIDE_PARTITIONS)),
+        Push("transactional IDs of 30 kB", "kafka", 800, holds=False, step=lambda connection, number: [
+            ask(connection, "InitProducerId", 1, transactional_id=f"greedy.{number}".ljust(30_000, "a"), transaction_timeout_ms=60_000).error_code]),
+        Push("classic members of 8 MB", "kafka", 12, join_with_large_offer, holds=False),
+        Push("groups that read every partition", "kafka", 30, join_by_pattern, holds=False),
+        Push("offsets of groups, 4 KiB each", "kafka", 120, commit_offsets, holds=False),
+    ]
+
+
 def pushes() -> list[Push]:
     dense, bulky = field(1, DENSE.encode()), field(1, BULKY.encode())
     bomb, log_bomb = clients.topic_batch([b"x" * 1_000_000] * 60), clients.log_batch([b"x" * 1_000_000] * 60)
@@ -265,16 +304,10 @@ def pushes() -> list[Push]:
         Push("log.v1 batches that expand to 60 MB", "rpc", 20, calling("/log.v1.Log/Produce", field(3, log_bomb), 1)),
         Push("largest Produce: batches of 1 MB", "kafka", 10, holds=False,
              step=lambda connection, number: clients.produce(connection, WIDE, megabyte, 15 if number % 2 else 99)),
-        Push("pairs of producer and partition", "kafka", 300, holds=False,
-             step=lambda connection, number: clients.produce(connection, WIDE, clients.topic_batch([b"x"], 0, number), WIDE_PARTITIONS)),
-        Push("offsets of groups, 4 KiB each", "kafka", 120, commit_offsets, holds=False),
+        *fills(),
         Push("members that subscribe by pattern", "kafka", 20_000, join_by_pattern, holds=False),
-        Push("transactional IDs of 30 kB", "kafka", 800, holds=False, step=lambda connection, number: [
-            ask(connection, "InitProducerId", 1, transactional_id=f"greedy.{number}".ljust(30_000, "a"), transaction_timeout_ms=60_000).error_code]),
         Push("patterns of ListTransactions", "kafka", 1000, holds=False, step=lambda connection, number: [
             ask(connection, "ListTransactions", 2, transactional_id_pattern=f".*(a?){{{number % 100}}}b").error_code]),
-        Push("topics of 1,000 partitions", "kafka", 80, holds=False,
-             step=lambda connection, number: [create_topic(connection, f"greedy.{number}".ljust(249, "a"), 1000)]),
         Push("Metadata of all topics, 8 each", "kafka", 10, sending(clients.kafka_request(3, 1, struct.pack(">i", -1)) * 8)),
         Push("idle event streams", "http", DESCRIPTORS, sending(http(f"/topics/{BULKY}/events")), is_flood=True),
         Push("idle gRPC connections", "rpc", DESCRIPTORS, calling("", b"", 0), is_flood=True),
@@ -289,9 +322,13 @@ def be_greedy(leader: Node, pipe: multiprocessing.connection.Connection) -> None
     os.setsid()
     with contextlib.suppress(OSError):
         pathlib.Path("/proc/self/autogroup").write_text(os.environ.get("NICE", "10"))
-    chosen = [push for push in pushes() if re.search(os.environ.get("ONLY", ""), push.name)]
+    first, chosen = ([push for push in some if re.search(os.environ.get("ONLY", ""), push.name)] for some in (fills(), pushes()))
     pipe.send("ready")
     pipe.recv()
+    for push in first:
+        push.run(leader, time.monotonic() + FILL_SECONDS)
+        push.name = f"beforehand: {push.name}"
+    pipe.send("filled")
     end = time.monotonic() + SECONDS
     threads = [threading.Thread(target=push.run, args=(leader, end), daemon=True) for push in chosen]
     for thread in threads:
@@ -300,7 +337,7 @@ def be_greedy(leader: Node, pipe: multiprocessing.connection.Connection) -> None
     pipe.recv()
     for thread in threads:
         thread.join(max(0, end + 1 - time.monotonic()) if time.monotonic() >= end - 1 else 0)
-    pipe.send([(push.name, push.most_open, dict(push.outcomes)) for push in chosen])
+    pipe.send([(push.name, push.most_open, dict(push.outcomes)) for push in first + chosen])
 
 
 # The other team.
@@ -437,8 +474,10 @@ def main() -> int:
         pipe.recv()
         team = PoliteTeam(leader)
         stack.callback(team.stop)
-        first_terms, peaks, began = terms(), dict.fromkeys(logins.NODES, 0), time.monotonic()
+        first_terms, peaks = terms(), dict.fromkeys(logins.NODES, 0)
         pipe.send("begin")
+        pipe.recv()
+        began = time.monotonic()
         lost = watch(peaks, began + SECONDS)
         lasted = time.monotonic() - began
         pauses = {"producer": team.produced.pause(), "consumer": team.consumed.pause()}
