@@ -2,7 +2,7 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help deps dev build package run stop check test test-kind test-install test-release test-long test-package test-upgrade test-openapi test-schemas crash cluster-faults kafka-faults disk-faults greedy-test mirror-test tier-test test-monitoring scale simulate fuzz sanitize bench bench-plot proto manifests format lint image build-docker kube-up kube-down clean
+.PHONY: help deps dev build package run stop check test test-kind test-install test-release test-long test-package test-upgrade test-openapi test-schemas crash cluster-faults kafka-faults disk-faults power-faults greedy-test mirror-test tier-test test-monitoring scale simulate fuzz sanitize bench bench-plot proto manifests format lint image build-docker kube-up kube-down clean
 
 # The parts of `make test`, in order.
 PARTS ?= unit scripts kube
@@ -82,6 +82,12 @@ disk-faults: deps ## Freeze and slow the disks of three nodes, and measure the c
 	hack/build
 	LOGD=.build/release/logd LOGCTL=.build/release/logctl PYTHONPATH=Tests/ClusterTests/Python \
 		.venv/bin/python3 -B Benchmarks/Python/half_broken_disk.py
+
+power-faults: ## Shut the file systems of three nodes down without a flush, ROUNDS times each (default 5); needs root
+	@hack/deps --all
+	hack/build
+	LOGD=.build/release/logd LOGCTL=.build/release/logctl PYTHONPATH=Tests/ClusterTests/Python \
+		.venv/bin/python3 -B Benchmarks/Python/power_cuts.py
 
 greedy-test: deps ## Let one user push every limit for SECONDS (default 60) while another team goes on; ONLY=REGEX; LOGS=FOLDER
 	hack/build
