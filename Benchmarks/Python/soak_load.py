@@ -1,8 +1,10 @@
 """Three nodes run for an hour with everything on: mutual TLS, zstd, 1,000 partitions, three groups, merges, the archive and eviction.
 
 The arguments are a folder with 15 GB of disk space, and optionally the minutes. LOGD and LOGCTL name the programs, and WEED SeaweedFS
-unless it is on the PATH. It prints a line a minute. It fails if a group misses a record, or if the rate, the producer's p99, memory or
-open files are worse in the last third of the run than in the second.
+unless it is on the PATH. RATE is in MB/s (default 10). STORE_FOLDER may put the store's 10 GB on another disk than the nodes'.
+
+It prints a line a minute. It fails if a group misses a record, if the producer's p99 reaches 50 ms in more than a twelfth of the minutes,
+or if the rate, that p99, memory or open files are worse in the last third of the run than in the second.
 """
 
 import base64
@@ -13,6 +15,7 @@ import signal
 import statistics
 import sys
 import tempfile
+import threading
 import time
 from multiprocessing.sharedctypes import Synchronized
 from typing import Any, NamedTuple
@@ -24,15 +27,21 @@ from mirror_clusters import TIMEOUT, ProgLog, Site, eventually, issue_certificat
 from tier_rig import ARCHIVE, Store
 
 TOPICS, PARTITIONS = [f"topic-{number}" for number in range(10)], 100
-RECORD_BYTES, RECORDS_A_SECOND = 1024, 2000
+RECORD_BYTES, RECORDS_A_SECOND = 1024, int(float(os.environ.get("RATE") or 10) * 1000)
+SLOW_MILLISECONDS = 50
+RETENTION_MINUTES = 5
 # Records go in batches of this many to one partition after the other.
 BATCH = 30
-# The disks hold about a minute, and topics a sixth of the run, so that nothing has a reason to grow after the first third.
-FLAGS = ["--io-threads=1", "--max-store-bytes=16MiB", "--local-bytes=128MiB", f"--archive-url={ARCHIVE}", "--archive-retention=60s"]
+# The disks hold about a minute, so that nothing has a reason to grow after the first third.
+FLAGS = ["--io-threads=1", f"--local-bytes={max(256, RECORDS_A_SECOND // 20)}MiB", f"--archive-url={ARCHIVE}", "--archive-retention=60s"]
+# All three nodes merge at the same moment. At the default rate, that takes both processors of a small machine for a second.
+FLAGS.append(f"--merge-rate={max(8, 3 * RECORDS_A_SECOND // 1000)}MiB")
 # Seconds that each group pauses once it has caught up. The last one then reads from object storage.
 PAUSES = [0, 0, 150]
 # It catches up at this multiple of the producer's rate. Unthrottled, it and the store would take all processors of a small machine.
 CATCH_UP_SPEED = 3
+# Consumers and the store would have machines of their own, so here they yield to the nodes and the producers.
+NICENESS = 10
 TEXT = base64.b64encode(os.urandom(1 << 20))
 # The counters that show that each feature has been at work.
 COUNTERS = ["proglog_merge_written_bytes_total", "proglog_evicted_bytes_total", "proglog_remote_read_bytes_total"]
@@ -54,7 +63,8 @@ FLAT = {"megabytes_a_second": (0.97, 1.03), "p99_milliseconds": (0, 1.5), "resid
 
 def consume(settings: dict[str, Any], pause: int, start: float, count: "Synchronized[int]") -> None:
     """A record begins with its offset."""
-    consumer = Consumer({**settings, "auto.offset.reset": "earliest", "max.poll.interval.ms": 900_000, "fetch.min.bytes": 100_000,
+    os.nice(NICENESS)
+    consumer = Consumer({**settings, "auto.offset.reset": "earliest", "max.poll.interval.ms": 900_000, "fetch.min.bytes": 50 * RECORDS_A_SECOND,
                          "fetch.queue.backoff.ms": 50, "queued.max.messages.kbytes": 8000})
     consumer.subscribe(TOPICS)
     expected = {(topic, index): 0 for topic in TOPICS for index in range(PARTITIONS)}
@@ -76,7 +86,9 @@ def consume(settings: dict[str, Any], pause: int, start: float, count: "Synchron
 
 class Load:
     def __init__(self, cluster: ProgLog) -> None:
-        self.producer = Producer(cluster.settings(enable_idempotence=True, compression_type="zstd", linger_ms=5))
+        # An idempotent producer of librdkafka has five requests in flight, each with one partition. A single one would need answers
+        # within 15 ms on average, and otherwise queues records for seconds.
+        self.producers = [Producer(cluster.settings(enable_idempotence=True, compression_type="zstd", linger_ms=5)) for _ in TOPICS]
         self.sent, self.start = 0, time.monotonic()
         self.latencies: list[float] = []
 
@@ -88,13 +100,16 @@ class Load:
         """At a fixed rate, for as long as the nodes keep up."""
         while (now := time.monotonic() - self.start) < until:
             if self.sent > now * RECORDS_A_SECOND:
-                self.producer.poll(self.sent / RECORDS_A_SECOND - now + 0.001)
+                time.sleep(self.sent / RECORDS_A_SECOND - now + 0.001)
+                for producer in filter(len, self.producers):
+                    producer.poll(0)
                 continue
             turn, index = divmod(self.sent // BATCH, len(TOPICS) * PARTITIONS)
+            partition, topic = divmod(index, len(TOPICS))
             for number in range(BATCH):
                 position = (self.sent + number) * 7919 % (len(TEXT) - RECORD_BYTES)
                 value = b"%010d" % (turn * BATCH + number) + TEXT[position:position + RECORD_BYTES - 10]
-                self.producer.produce(TOPICS[index % len(TOPICS)], value, partition=index // len(TOPICS), on_delivery=self.delivered)
+                self.producers[topic].produce(TOPICS[topic], value, partition=partition, on_delivery=self.delivered)
             self.sent += BATCH
 
 
@@ -119,13 +134,18 @@ def judge(minutes: list[Minute]) -> None:
         print(f"{name}: {second:.1f} in the second third, {last:.1f} in the last")
         if name in FLAT and not FLAT[name][0] <= last / second <= FLAT[name][1]:
             uneven.append(name)
+    slow = sum(minute.p99_milliseconds >= SLOW_MILLISECONDS for minute in minutes)
+    print(f"p99 under {SLOW_MILLISECONDS} ms in {len(minutes) - slow} of {len(minutes)} minutes")
+    assert 12 * slow <= len(minutes), "too many slow minutes"
     assert not uneven, f"not flat: {', '.join(uneven)}"
 
 
 def run(site: Site, store: Store, duration: int) -> None:
     store.create_bucket()
-    cluster = ProgLog(site, 3, issue_certificates(site.folder / "certificates", nodes=3), FLAGS, environment=store.environment)
-    cluster.create([NewTopic(name, PARTITIONS, config={"retention.ms": str(max(duration // 6, 5) * 60_000)}) for name in TOPICS])
+    # The store's proxy would share Python's interpreter lock with the producer.
+    environment = {**store.environment, "AWS_ENDPOINT_URL": f"http://127.0.0.1:{store.port}"}
+    cluster = ProgLog(site, 3, issue_certificates(site.folder / "certificates", nodes=3), FLAGS, environment=environment)
+    cluster.create([NewTopic(name, PARTITIONS, config={"retention.ms": str(RETENTION_MINUTES * 60_000)}) for name in TOPICS])
     load, minutes = Load(cluster), []
     context = multiprocessing.get_context("spawn")
     counts = [context.Value("q", 0) for _ in PAUSES]
@@ -137,8 +157,9 @@ def run(site: Site, store: Store, duration: int) -> None:
     for number in range(duration):
         minutes.append(measure_minute(cluster, load, number))
         print(number + 1, *(f"{value:.1f}" for value in minutes[-1]), *(load.sent - count.value for count in counts), flush=True)
+        threading.Thread(target=store.vacuum, daemon=True).start()
         assert all(group.is_alive() for group in groups), "a consumer has failed"
-    assert load.producer.flush(TIMEOUT) == 0
+    assert not any(producer.flush(TIMEOUT) for producer in load.producers)
     deadline = time.monotonic() + 2 * max(PAUSES)
     while time.monotonic() < deadline and any(count.value < load.sent for count in counts):
         groups[-1].join(1)
@@ -155,7 +176,8 @@ def main() -> None:
     # So that the store ends too.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
     with tempfile.TemporaryDirectory(dir=sys.argv[1]) as folder, Site(folder) as site:
-        store = Store(f"{site.folder}/store")
+        store_folder = site.enter_context(tempfile.TemporaryDirectory(dir=os.environ.get("STORE_FOLDER") or folder))
+        store = Store(f"{store_folder}/store", NICENESS)
         site.callback(store.process.wait)
         site.callback(store.process.kill)
         run(site, store, int(sys.argv[2]) if sys.argv[2:] else 60)

@@ -36,7 +36,7 @@ class Exchange:
 class Store:
     """SeaweedFS as the nodes reach it. The proxy delays each request, counts it, and can be away."""
 
-    def __init__(self, folder: str) -> None:
+    def __init__(self, folder: str, niceness: int = 0) -> None:
         self.delay, self.is_away = 0.0, False
         self.requests: collections.Counter[str] = collections.Counter()
         # The bytes of requests for merged files and of their answers, by "read" and "written".
@@ -45,6 +45,7 @@ class Store:
         unused = launcher.free_ports(2 * len(SEAWEED_PARTS))
         ports = {part: unused.pop() for part in SEAWEED_PARTS}
         self.port, self.filer = ports["s3"], f"http://127.0.0.1:{ports['filer']}/buckets"
+        self.master = f"http://127.0.0.1:{ports['master']}"
         os.makedirs(folder)
         identity = {"name": "tester", "actions": ["Admin", "Read", "Write", "List"],
                     "credentials": [{"accessKey": KEYS["AWS_ACCESS_KEY_ID"], "secretKey": KEYS["AWS_SECRET_ACCESS_KEY"]}]}
@@ -53,7 +54,7 @@ class Store:
         flags = [flag for part, port in ports.items() for flag in (f"-{part}.port={port}", f"-{part}.port.grpc={unused.pop()}")]
         with open(f"{folder}/log", "w") as log:
             self.process = subprocess.Popen(
-                [os.environ.get("WEED", "weed"), "server", f"-dir={folder}", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-filer", "-s3",
+                ["nice", "-n", str(niceness), os.environ.get("WEED", "weed"), "server", f"-dir={folder}", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-filer", "-s3",
                  f"-s3.config={folder}/s3.json", "-master.telemetry=false", "-s3.port.iceberg=0",
                  "-master.volumeSizeLimitMB=2000", "-volume.max=100", *flags],
                 stdout=log, stderr=log, cwd=folder)
@@ -64,6 +65,10 @@ class Store:
     def create_bucket(self) -> None:
         eventually("SeaweedFS has a bucket", lambda: self.ask_filer("POST", "tiers/") is not None, every=0.5)
         eventually("SeaweedFS serves S3", lambda: socket.create_connection(("127.0.0.1", self.port)), every=0.5).close()
+
+    def vacuum(self) -> None:
+        """Frees the space of deleted objects, which SeaweedFS by itself does only every 15 minutes."""
+        urllib.request.urlopen(f"{self.master}/vol/vacuum?garbageThreshold=0.5").close()
 
     def ask_filer(self, method: str, path: str, body: bytes | None = None) -> bytes:
         """Past S3, as a mistake or a fault of the store would go."""
