@@ -60,8 +60,8 @@ public final class Steady {
         for (var record : consumer.poll(Duration.ofSeconds(1))) {
           ByteBuffer fields = ByteBuffer.wrap(record.value());
           if (fields.getLong() != PROCESS) continue;
-          long number = fields.getLong(), due = fields.getLong();
-          arrivals.write(arrival.clear().putLong(number).putLong(System.nanoTime() - due).array());
+          long number = fields.getLong(), scheduled = fields.getLong();
+          arrivals.write(arrival.clear().putLong(number).putLong(System.nanoTime() - scheduled).array());
           received.incrementAndGet();
         }
       }
@@ -70,27 +70,27 @@ public final class Steady {
     }
   }
 
-  private void send(long due) {
+  private void send(long scheduled) {
     String topic = topics.get((int) (sent % topics.size()));
-    value.clear().putLong(PROCESS).putLong(sent).putLong(due);
+    value.clear().putLong(PROCESS).putLong(sent).putLong(scheduled);
     producer.send(new ProducerRecord<>(topic, Long.toString(sent), value.array()), (metadata, error) -> {
       if (error != null) fail(error);
     });
     sent++;
   }
 
-  private void produce(long rate, long records, long windows, Duration patience) {
+  private void produce(long rate, long records, long windows, Duration maxDelay) {
     long began = System.nanoTime();
     for (long index = 0; ; index++) {
-      long due = rate > 0 ? began + index * 1000 / rate * 1_000_000 : System.nanoTime(), early;
-      while ((early = due - System.nanoTime()) > 0) LockSupport.parkNanos(early);
-      if (-early > patience.toNanos()) return;
+      long scheduled = rate > 0 ? began + index * 1000 / rate * 1_000_000 : System.nanoTime(), early;
+      while ((early = scheduled - System.nanoTime()) > 0) LockSupport.parkNanos(early);
+      if (-early > maxDelay.toNanos()) return;
       if (index % records == 0) {
         if (rate == 0) producer.flush();
         System.out.println(sent);
       }
       if (index == records * windows) return;
-      send(due);
+      send(scheduled);
     }
   }
 
@@ -98,9 +98,9 @@ public final class Steady {
     for (String group : groups) new Thread(() -> consume(group)).start();
     for (Scanner steps = new Scanner(System.in); steps.hasNextLong(); ) {
       long rate = steps.nextLong(), records = steps.nextLong(), windows = steps.nextLong();
-      Duration patience = Duration.ofSeconds(steps.nextLong());
-      produce(rate, records, windows, patience);
-      long deadline = System.nanoTime() + patience.toNanos();
+      Duration maxDelay = Duration.ofSeconds(steps.nextLong());
+      produce(rate, records, windows, maxDelay);
+      long deadline = System.nanoTime() + maxDelay.toNanos();
       while (received.get() < sent * groups.size() && System.nanoTime() < deadline) Thread.sleep(5);
       arrivals.flush();
       System.out.println("done");

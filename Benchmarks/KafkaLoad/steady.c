@@ -8,7 +8,7 @@
 
 typedef struct {
   int64_t process, number;
-  double due;
+  double scheduled;
   char filling[RECORD_BYTES - 24];
 } Record;
 
@@ -29,7 +29,7 @@ static void *consume(void *consumer) {
     } else if (message->len == RECORD_BYTES && !memcmp(message->payload, &outgoing.process, sizeof outgoing.process)) {
       Record record;
       memcpy(&record, message->payload, sizeof record);
-      int64_t arrival[] = {record.number, (now() - record.due) * 1e9};
+      int64_t arrival[] = {record.number, (now() - record.scheduled) * 1e9};
       require(fwrite(arrival, sizeof arrival, 1, arrivals), "noting an arrival");
       received++;
     }
@@ -49,11 +49,11 @@ static void start_consumer(char *brokers, const char *group) {
   groups++;
 }
 
-static void send_record(double due) {
+static void send_record(double scheduled) {
   char key[24];
   size_t key_bytes = snprintf(key, sizeof key, "%ld", sent);
   outgoing.number = sent;
-  outgoing.due = due;
+  outgoing.scheduled = scheduled;
   rd_kafka_resp_err_t failure;
   while ((failure = rd_kafka_producev(
               producer, RD_KAFKA_V_TOPIC(topics->elems[sent % topics->cnt].topic), RD_KAFKA_V_KEY(key, key_bytes),
@@ -65,18 +65,18 @@ static void send_record(double due) {
   sent++;
 }
 
-static void produce(long rate, long records, long windows, long patience) {
+static void produce(long rate, long records, long windows, long max_delay) {
   double began = now();
   for (long index = 0;; index++) {
-    double due = rate ? began + (index * 1000 / rate) / 1e3 : now(), early;
-    while ((early = due - now()) > 0) usleep(early * 1e6 + 1);
-    if (-early > patience) return;
+    double scheduled = rate ? began + (index * 1000 / rate) / 1e3 : now(), early;
+    while ((early = scheduled - now()) > 0) usleep(early * 1e6 + 1);
+    if (-early > max_delay) return;
     if (index % records == 0) {
       if (!rate) require(!rd_kafka_flush(producer, TIMEOUT_MS), "flushing");
       printf("%ld\n", sent);
     }
     if (index == records * windows) return;
-    send_record(due);
+    send_record(scheduled);
   }
 }
 
@@ -94,9 +94,9 @@ int main(int count, char **arguments) {
   }
   for (char *name = strtok_r(arguments[3], ",", &rest); name; name = strtok_r(NULL, ",", &rest)) start_consumer(arguments[4], name);
   producer = open_client(RD_KAFKA_PRODUCER, arguments + 4);
-  for (long rate, records, windows, patience; scanf("%ld %ld %ld %ld", &rate, &records, &windows, &patience) == 4;) {
-    produce(rate, records, windows, patience);
-    for (double deadline = now() + patience; received < sent * groups && now() < deadline;) rd_kafka_poll(producer, 5);
+  for (long rate, records, windows, max_delay; scanf("%ld %ld %ld %ld", &rate, &records, &windows, &max_delay) == 4;) {
+    produce(rate, records, windows, max_delay);
+    for (double deadline = now() + max_delay; received < sent * groups && now() < deadline;) rd_kafka_poll(producer, 5);
     require(!fflush(arrivals), "writing the arrivals");
     puts("done");
   }

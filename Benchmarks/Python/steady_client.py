@@ -2,10 +2,10 @@
 
   PROGRAM ARRIVALS TOPIC,... GROUP,... bootstrap.servers=BROKERS [PRODUCER_SETTING=VALUE...]
 
-Each line of input is a step: RATE RECORDS WINDOWS PATIENCE. The program sends WINDOWS times RECORDS, RATE a second; at rate 0 as fast as it
-can, with a flush after each window. At each edge of a window it prints the number of the next record. It gives up when it is PATIENCE
+Each line of input is a step: RATE RECORDS WINDOWS MAX_DELAY. The program sends WINDOWS times RECORDS, RATE a second; at rate 0 as fast as it
+can, with a flush after each window. At each edge of a window it prints the number of the next record. It gives up when it is MAX_DELAY
 seconds late, waits as long for its consumers, and prints "done". For each record, each consumer appends two native 64-bit integers to the
-file ARRIVALS: the record's number, and the nanoseconds since it was due. Records of other processes are ignored: overloaded brokers
+file ARRIVALS: the record's number, and the nanoseconds since it was scheduled. Records of other processes are ignored: overloaded brokers
 still append those of a client that has ended.
 """
 
@@ -95,11 +95,11 @@ class Client:
         finally:
             watchdog.cancel()
 
-    def step(self, rate: int, records: int, windows: int, patience: int) -> list[Window]:
+    def step(self, rate: int, records: int, windows: int, max_delay: int) -> list[Window]:
         """Returns the windows that the producer has finished."""
         os.truncate(self.arrivals, 0)
-        print(rate, records, windows, patience, file=self.process.stdin, flush=True)
-        edges = list(self.edges((records * windows / rate if rate else TIMEOUT) + 2 * patience + TIMEOUT))
+        print(rate, records, windows, max_delay, file=self.process.stdin, flush=True)
+        edges = list(self.edges((records * windows / rate if rate else TIMEOUT) + 2 * max_delay + TIMEOUT))
         for node in self.servers.nodes:
             node.check()
         latencies: list[list[float]] = [[] for _ in range(windows)]
@@ -123,7 +123,7 @@ def connected(command: list[str], servers: Servers, shape: Shape) -> Iterator[Cl
             ["setpriv", "--pdeathsig", "KILL", *command, *arguments], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors, text=True) as process:
         try:
             client = Client(process, arrivals, log, servers, shape.groups)
-            [first] = client.step(FULL_SPEED, shape.topics, windows=1, patience=60)
+            [first] = client.step(FULL_SPEED, shape.topics, windows=1, max_delay=60)
             assert not first.missing, f"{first.missing} of the first records did not arrive: {log.read_text()[-2000:]}"
             yield client
         finally:

@@ -25,7 +25,7 @@ KAFKA_WARM_UP = float(os.environ.get("KAFKA_WARM_UP") or 900)
 RESULTS = pathlib.Path(os.environ.get("RESULTS") or ".build/steady.jsonl")
 LOCATIONS = {"proglog": LOGD, "earlier": os.environ.get("EARLIER_LOGD", ""), "kafka": os.environ.get("KAFKA_HOME", "")}
 # Seconds that a client may be behind. A warm-up has more, so that its backlog is gone when the measurement begins.
-PATIENCE, WARM_UP_PATIENCE = 5, 15
+MAX_DELAY, WARM_UP_MAX_DELAY = 5, 15
 # Kafka is warm when the compilers of all its brokers take less than this share of a core, for this many seconds.
 QUIET_COMPILERS, QUIET_SECONDS = 0.05, 4
 
@@ -52,7 +52,7 @@ def plan(system: str) -> list[Run]:
 def warm_up(client: Client, work: Work, seconds: float) -> list[Window]:
     # Minutes at full speed would fill the disk.
     rate = work.rate or records_in(40)
-    return client.step(rate, max(round(rate * seconds), 1), 1, WARM_UP_PATIENCE)
+    return client.step(rate, max(round(rate * seconds), 1), 1, WARM_UP_MAX_DELAY)
 
 
 def await_compilers(client: Client, work: Work, seconds: float) -> float:
@@ -90,7 +90,7 @@ def measure(name: str, client: Client, work: Work, warm_up_seconds: float) -> li
     warm_up(client, work, warm_up_seconds)
     say(f"{name} {work.name} starts: pids {','.join(str(node.process.pid) for node in client.servers.nodes)} client {client.process.pid}")
     records = records_in(1000 / WINDOWS) if work.rate == FULL_SPEED else max(round(work.rate * WINDOW), 1)
-    return client.step(work.rate, records, WINDOWS, PATIENCE)
+    return client.step(work.rate, records, WINDOWS, MAX_DELAY)
 
 
 def measure_system(name: str, site: Site, runs: list[Run], report: Report) -> None:

@@ -33,7 +33,7 @@ def draw(results: list[dict[str, Any]]) -> Figure:
         axes.set(title=title, xlabel="MB/s", yscale="log", xticks=sorted({round(result["offered_mb_per_s"]) for result in results}))
         axes.grid(alpha=0.3)
     low, high = panels[0].get_ylim()
-    panels[0].set(ylabel="ms from due to consumed", ylim=(min(low, 1), max(2 * high, 100)))
+    panels[0].set(ylabel="ms from scheduled to consumed", ylim=(min(low, 1), max(2 * high, 100)))
     panels[0].yaxis.set_major_formatter("{x:g}")
     figure.legend(*panels[0].get_legend_handles_labels(), loc="outside lower center", ncols=4, frameon=False)
     return figure
