@@ -258,7 +258,7 @@ class Sessions(unittest.TestCase):
         self.assertEqual(session.receive(), dict.fromkeys(offsets, EMPTY) | {9: ONE_RECORD})
         session.wait(offsets | {9: 1})
         self.delete()
-        self.assertEqual(session.receive(), dict.fromkeys(offsets, UNKNOWN_ID))
+        self.assertEqual(session.receive(), dict.fromkeys(offsets, UNKNOWN_ID) | {9: UNKNOWN_TOPIC})
 
     def test_a_user_at_the_limit_gives_way_to_another(self):
         # A long name counts for each partition, so that few of them fill the limit.

@@ -376,6 +376,14 @@ final class FetchCall {
     }
   }
 
+  /// Another partition of a session may end the wait before these have been looked at again.
+  private func refuseDeletedTopics() {
+    guard hasWaited, turn != nil else { return }
+    for index in sources.indices where plan.partitions[index].batches.isEmpty {
+      if let partition = sources[index].partition, partition.offsets == nil { refuseWrongOffset(index) }
+    }
+  }
+
   /// The caller may have lost a right while the request waited.
   private func refuseWithdrawnRights() {
     guard hasWaited, handlers.broker.gate.hasAccessRules else { return }
@@ -404,6 +412,7 @@ final class FetchCall {
     }
     turn?.current?.review(term: handlers.leaderWatch.value.term)
     takeActivePartitions()
+    refuseDeletedTopics()
     refuseOldEpochs()
     refuseWithdrawnRights()
     readAhead()
