@@ -70,8 +70,6 @@ class Trial:
         self.cluster = (ProgLog(site, 3, flags=["--max-store-bytes=4MiB"]) if syncs
                         else ProgLog(site, 3, flags=["--no-direct-io"], environment={"LD_PRELOAD": str(library)}))
         self.cluster.logctl("topics", "create", TOPIC)
-        for disk in self.disks:
-            run("sync", "--file-system", disk.folder)
         self.random = random.Random(sector_bytes)
         # Checksums by offset.
         self.acknowledged: dict[int, int] = {}
@@ -88,6 +86,9 @@ class Trial:
 
     def cut(self) -> None:
         eventually("all nodes vote", lambda: self.cluster.attempt("cluster", "status", "--format=json").stdout.count('"voter"') == 3)
+        # Even without syncs, the members and the topic have to survive.
+        for disk in self.disks:
+            run("sync", "--file-system", disk.folder)
         leader, nodes = self.cluster.leader(), list(self.cluster.nodes.values())
         followers = [node for node in nodes if node is not leader]
         producer = Producer(self.cluster.settings(enable_idempotence=True, linger_ms=0))

@@ -68,7 +68,7 @@ import Testing
       store()
       guard response.error == .none else { return "\(response.error)" }
       return "\(response.epoch)"
-        + (response.assignment.map { ": " + Set($0).sorted().map { "\($0.index)" }.joined() } ?? "")
+        + (response.assignment.map { ": " + $0.flatMap(\.partitions).map { "\($0.value)" }.joined() } ?? "")
     }
 
     /// Joins and syncs, as a cooperative member of the classic protocol.

@@ -64,6 +64,7 @@ struct NodeSettings {
     log = Log.Configuration(
       maximumStoreBytes: [4096, 8192, 16384][dice.below(3)], maximumIndexBytes: 512, preallocationBytes: 4096,
       zeroedAheadBytes: 0, reserveBytes: 32768, tailCacheBytes: [0, 2048, 1 << 20, 1 << 20][dice.below(4)])
+    log.blockBytes = 512
     diskMicroseconds = 100...[1000, 5000, 20000][dice.below(3)]
     networkMicroseconds = 50...[500, 3000, 10000][dice.below(3)]
     clockErrorMilliseconds = [0, 20, 300][dice.below(3)]

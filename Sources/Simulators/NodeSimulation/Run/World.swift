@@ -67,7 +67,6 @@ package final class World {
     var settings = NodeSettings(&scheduler.dice, isTiered: isTiered)
     settings.allowsWriteOnlyMode = seed >= Self.firstSeedWithWriteOnlyMode
     settings.sharesState = settings.allowsWriteOnlyMode && !seed.isMultiple(of: 3)
-    settings.log.blockBytes = 512
     adjust(&settings)
     cluster = Cluster(settings, scheduler, recorder)
     files = FilesScenario(cluster, drill: TieredDrill(seed: seed))
