@@ -268,7 +268,7 @@ def fills() -> list[Push]:
         Push("fetch sessions of 1,000 partitions", "kafka", 110, open_session, holds=False),
         Push("topics of 1,000 partitions", "kafka", 80, holds=False,
              step=lambda connection, number: [create_topic(connection, f"greedy.{number}".ljust(249, "a"), 1000)]),
-        Push("pairs of producer and partition", "kafka", 300, holds=False,
+        Push("pairs of producer and partition", "kafka", 240, holds=False,
              step=lambda connection, number: clients.produce(connection, WIDE, clients.topic_batch([b"x"], 0, number), WIDE_PARTITIONS)),
         Push("transactional IDs of 30 kB", "kafka", 800, holds=False, step=lambda connection, number: [
             ask(connection, "InitProducerId", 1, transactional_id=f"greedy.{number}".ljust(30_000, "a"), transaction_timeout_ms=60_000).error_code]),
