@@ -29,10 +29,9 @@ from tier_rig import ARCHIVE, Store
 TOPICS, PARTITIONS = [f"topic-{number}" for number in range(10)], 100
 RECORD_BYTES, RECORDS_A_SECOND = 1024, int(float(os.environ.get("RATE") or 10) * 1000)
 SLOW_MILLISECONDS = 50
-RETENTION_MINUTES = 5
 # Records go in batches of this many to one partition after the other.
 BATCH = 30
-# The disks hold about a minute, so that nothing has a reason to grow after the first third.
+# The disks hold about a minute, and topics a sixth of the run, so that nothing has a reason to grow after the first third.
 FLAGS = ["--io-threads=1", f"--local-bytes={max(256, RECORDS_A_SECOND // 20)}MiB", f"--archive-url={ARCHIVE}", "--archive-retention=60s"]
 # All three nodes merge at the same moment. At the default rate, that takes both processors of a small machine for a second.
 FLAGS.append(f"--merge-rate={max(8, 3 * RECORDS_A_SECOND // 1000)}MiB")
@@ -145,7 +144,7 @@ def run(site: Site, store: Store, duration: int) -> None:
     # The store's proxy would share Python's interpreter lock with the producer.
     environment = {**store.environment, "AWS_ENDPOINT_URL": f"http://127.0.0.1:{store.port}"}
     cluster = ProgLog(site, 3, issue_certificates(site.folder / "certificates", nodes=3), FLAGS, environment=environment)
-    cluster.create([NewTopic(name, PARTITIONS, config={"retention.ms": str(RETENTION_MINUTES * 60_000)}) for name in TOPICS])
+    cluster.create([NewTopic(name, PARTITIONS, config={"retention.ms": str(max(duration // 6, 5) * 60_000)}) for name in TOPICS])
     load, minutes = Load(cluster), []
     context = multiprocessing.get_context("spawn")
     counts = [context.Value("q", 0) for _ in PAUSES]
