@@ -269,13 +269,12 @@ class Sessions(unittest.TestCase):
 
         self.rule("eve", ALLOW)
         implicit, offsets = self.open_implicitly("eve")
-        implicit.wait(offsets)
         large, declined, small = fill("eve", 2000), fill("eve", 300), fill("ann", 300)
         self.assertEqual([bool(session.id) for session in (large, declined, small)], [True, False, True])
         self.assertEqual(large.fetch(), NOT_FOUND)
         # The oldest session was evicted first, and its client does not notice.
         self.write(9)
-        self.assertEqual(implicit.receive(), dict.fromkeys(offsets, EMPTY) | {9: ONE_RECORD})
+        self.assertEqual(implicit.fetch(offsets), dict.fromkeys(offsets, EMPTY) | {9: ONE_RECORD})
         self.assertEqual(small.fetch(dict.fromkeys(range(2300), 0)), NOT_FOUND)
         metric = rights_support.node().metric
         self.assertEqual([metric(f'proglog_kafka_fetch_session_shortages_total{{outcome="{outcome}"}}') for outcome in ("declined", "evicted")], [2, 2])
