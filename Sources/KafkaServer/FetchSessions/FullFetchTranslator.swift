@@ -42,8 +42,11 @@ struct FullFetchTranslator {
   ///
   /// - Returns: nil if it has other partitions. The translator is then of no further use.
   mutating func reduce(_ full: FetchRequest) -> FetchRequest? {
-    var reduced = full
-    (reduced.topics, reduced.forgotten, request) = ([], [], full)
+    request = full
+    // A full request ignores them, and the budget of sessions does not count them.
+    request.forgotten = []
+    var reduced = request
+    reduced.topics = []
     requestCount += 1
     order.removeAll(keepingCapacity: true)
     for topic in full.topics {
