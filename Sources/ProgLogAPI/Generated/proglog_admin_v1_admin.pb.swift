@@ -400,6 +400,12 @@ package nonisolated struct Proglog_Admin_V1_GetStatusResponse: @unchecked Sendab
   /// Clears the value of `remote`. Subsequent reads from it will return its default value.
   package mutating func clearRemote() {_uniqueStorage()._remote = nil}
 
+  /// On the leader: a sentence for people about each of the first queues that are blocked.
+  package var queueProblems: [String] {
+    get {_storage._queueProblems}
+    set {_uniqueStorage()._queueProblems = newValue}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -1309,7 +1315,7 @@ nonisolated extension Proglog_Admin_V1_GetStatusRequest: SwiftProtobuf.Message, 
 
 nonisolated extension Proglog_Admin_V1_GetStatusResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GetStatusResponse"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{3}rpc_addr\0\u{3}cluster_id\0\u{1}state\0\u{1}term\0\u{3}leader_id\0\u{3}leader_rpc_addr\0\u{3}first_index\0\u{3}last_index\0\u{3}flushed_index\0\u{3}commit_index\0\u{3}start_offset\0\u{3}end_offset\0\u{1}members\0\u{3}configuration_index\0\u{3}configuration_is_committed\0\u{3}transfer_target\0\u{3}uncommitted_bytes\0\u{3}has_room\0\u{1}version\0\u{1}tls\0\u{3}last_term\0\u{1}problem\0\u{1}settings\0\u{3}log_end_offset\0\u{3}cluster_version\0\u{3}supported_version\0\u{1}archive\0\u{1}retention\0\u{1}remote\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{3}rpc_addr\0\u{3}cluster_id\0\u{1}state\0\u{1}term\0\u{3}leader_id\0\u{3}leader_rpc_addr\0\u{3}first_index\0\u{3}last_index\0\u{3}flushed_index\0\u{3}commit_index\0\u{3}start_offset\0\u{3}end_offset\0\u{1}members\0\u{3}configuration_index\0\u{3}configuration_is_committed\0\u{3}transfer_target\0\u{3}uncommitted_bytes\0\u{3}has_room\0\u{1}version\0\u{1}tls\0\u{3}last_term\0\u{1}problem\0\u{1}settings\0\u{3}log_end_offset\0\u{3}cluster_version\0\u{3}supported_version\0\u{1}archive\0\u{1}retention\0\u{1}remote\0\u{3}queue_problems\0")
 
   fileprivate class _StorageClass {
     var _node: Proglog_Admin_V1_Node? = nil
@@ -1342,6 +1348,7 @@ nonisolated extension Proglog_Admin_V1_GetStatusResponse: SwiftProtobuf.Message,
     var _archive: Proglog_Admin_V1_ArchiveStatus? = nil
     var _retention: Proglog_Admin_V1_RetentionStatus? = nil
     var _remote: Proglog_Admin_V1_RemoteStatus? = nil
+    var _queueProblems: [String] = []
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -1382,6 +1389,7 @@ nonisolated extension Proglog_Admin_V1_GetStatusResponse: SwiftProtobuf.Message,
       _archive = source._archive
       _retention = source._retention
       _remote = source._remote
+      _queueProblems = source._queueProblems
     }
   }
 
@@ -1430,6 +1438,7 @@ nonisolated extension Proglog_Admin_V1_GetStatusResponse: SwiftProtobuf.Message,
         case 28: try { try decoder.decodeSingularMessageField(value: &_storage._archive) }()
         case 29: try { try decoder.decodeSingularMessageField(value: &_storage._retention) }()
         case 30: try { try decoder.decodeSingularMessageField(value: &_storage._remote) }()
+        case 31: try { try decoder.decodeRepeatedStringField(value: &_storage._queueProblems) }()
         default: break
         }
       }
@@ -1532,6 +1541,9 @@ nonisolated extension Proglog_Admin_V1_GetStatusResponse: SwiftProtobuf.Message,
       try { if let v = _storage._remote {
         try visitor.visitSingularMessageField(value: v, fieldNumber: 30)
       } }()
+      if !_storage._queueProblems.isEmpty {
+        try visitor.visitRepeatedStringField(value: _storage._queueProblems, fieldNumber: 31)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -1571,6 +1583,7 @@ nonisolated extension Proglog_Admin_V1_GetStatusResponse: SwiftProtobuf.Message,
         if _storage._archive != rhs_storage._archive {return false}
         if _storage._retention != rhs_storage._retention {return false}
         if _storage._remote != rhs_storage._remote {return false}
+        if _storage._queueProblems != rhs_storage._queueProblems {return false}
         return true
       }
       if !storagesAreEqual {return false}

@@ -76,6 +76,19 @@ package enum Proglog_Admin_V1_Mirrors: Sendable {
                 type: .unary
             )
         }
+        /// Namespace for "CopyQueueStarts" metadata.
+        package enum CopyQueueStarts: Sendable {
+            /// Request type for "CopyQueueStarts".
+            package typealias Input = Proglog_Admin_V1_CopyQueueStartsRequest
+            /// Response type for "CopyQueueStarts".
+            package typealias Output = Proglog_Admin_V1_CopyQueueStartsResponse
+            /// Descriptor for "CopyQueueStarts".
+            package static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "proglog.admin.v1.Mirrors"),
+                method: "CopyQueueStarts",
+                type: .unary
+            )
+        }
         /// Namespace for "PromoteTopics" metadata.
         package enum PromoteTopics: Sendable {
             /// Request type for "PromoteTopics".
@@ -108,6 +121,7 @@ package enum Proglog_Admin_V1_Mirrors: Sendable {
             DeclareTopic.descriptor,
             CopyBatches.descriptor,
             CopyOffsets.descriptor,
+            CopyQueueStarts.descriptor,
             PromoteTopics.descriptor,
             ReportMirror.descriptor
         ]
@@ -216,6 +230,30 @@ extension Proglog_Admin_V1_Mirrors {
             deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_MirrorResponse>,
             options: GRPCCore.CallOptions,
             onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_MirrorResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "CopyQueueStarts" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Moves the starts of queues (share groups), and creates the queues that are missing. It leaves out partitions in which a queue was
+        /// > started or has delivered here. No start is set beyond the copied records. It needs cluster version 4.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_CopyQueueStartsRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_CopyQueueStartsRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_CopyQueueStartsResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func copyQueueStarts<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_CopyQueueStartsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_CopyQueueStartsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_CopyQueueStartsResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_CopyQueueStartsResponse>) async throws -> Result
         ) async throws -> Result where Result: Sendable
 
         /// Call the "PromoteTopics" method.
@@ -414,6 +452,41 @@ extension Proglog_Admin_V1_Mirrors {
             )
         }
 
+        /// Call the "CopyQueueStarts" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Moves the starts of queues (share groups), and creates the queues that are missing. It leaves out partitions in which a queue was
+        /// > started or has delivered here. No start is set beyond the copied records. It needs cluster version 4.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_CopyQueueStartsRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_CopyQueueStartsRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_CopyQueueStartsResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        package func copyQueueStarts<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_CopyQueueStartsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_CopyQueueStartsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_CopyQueueStartsResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_CopyQueueStartsResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Proglog_Admin_V1_Mirrors.Method.CopyQueueStarts.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
         /// Call the "PromoteTopics" method.
         ///
         /// > Source IDL Documentation:
@@ -595,6 +668,36 @@ extension Proglog_Admin_V1_Mirrors.ClientProtocol {
             request: request,
             serializer: GRPCProtobuf.ProtobufSerializer<Proglog_Admin_V1_CopyOffsetsRequest>(),
             deserializer: GRPCProtobuf.ProtobufDeserializer<Proglog_Admin_V1_MirrorResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "CopyQueueStarts" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Moves the starts of queues (share groups), and creates the queues that are missing. It leaves out partitions in which a queue was
+    /// > started or has delivered here. No start is set beyond the copied records. It needs cluster version 4.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Proglog_Admin_V1_CopyQueueStartsRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func copyQueueStarts<Result>(
+        request: GRPCCore.ClientRequest<Proglog_Admin_V1_CopyQueueStartsRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_CopyQueueStartsResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.copyQueueStarts(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Proglog_Admin_V1_CopyQueueStartsRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Proglog_Admin_V1_CopyQueueStartsResponse>(),
             options: options,
             onResponse: handleResponse
         )
@@ -785,6 +888,40 @@ extension Proglog_Admin_V1_Mirrors.ClientProtocol {
             metadata: metadata
         )
         return try await self.copyOffsets(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "CopyQueueStarts" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Moves the starts of queues (share groups), and creates the queues that are missing. It leaves out partitions in which a queue was
+    /// > started or has delivered here. No start is set beyond the copied records. It needs cluster version 4.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func copyQueueStarts<Result>(
+        _ message: Proglog_Admin_V1_CopyQueueStartsRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_CopyQueueStartsResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Proglog_Admin_V1_CopyQueueStartsRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.copyQueueStarts(
             request: request,
             options: options,
             onResponse: handleResponse

@@ -284,40 +284,67 @@ package nonisolated struct Proglog_Admin_V1_DescribeMirrorRequest: Sendable {
   package init() {}
 }
 
-package nonisolated struct Proglog_Admin_V1_DescribeMirrorResponse: Sendable {
+package nonisolated struct Proglog_Admin_V1_DescribeMirrorResponse: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
   /// By name; none if there is no such mirror.
-  package var topics: [Proglog_Admin_V1_MirroredTopic] = []
+  package var topics: [Proglog_Admin_V1_MirroredTopic] {
+    get {_storage._topics}
+    set {_uniqueStorage()._topics = newValue}
+  }
 
-  package var offsets: [Proglog_Admin_V1_MirroredOffset] = []
+  package var offsets: [Proglog_Admin_V1_MirroredOffset] {
+    get {_storage._offsets}
+    set {_uniqueStorage()._offsets = newValue}
+  }
 
   /// The size of the largest batch that CopyBatches takes.
-  package var maximumBatchBytes: UInt64 = 0
+  package var maximumBatchBytes: UInt64 {
+    get {_storage._maximumBatchBytes}
+    set {_uniqueStorage()._maximumBatchBytes = newValue}
+  }
 
   /// Absent until a copier has reported to this leader.
   package var report: Proglog_Admin_V1_MirrorReport {
-    get {_report ?? Proglog_Admin_V1_MirrorReport()}
-    set {_report = newValue}
+    get {_storage._report ?? Proglog_Admin_V1_MirrorReport()}
+    set {_uniqueStorage()._report = newValue}
   }
   /// Returns true if `report` has been explicitly set.
-  package var hasReport: Bool {self._report != nil}
+  package var hasReport: Bool {_storage._report != nil}
   /// Clears the value of `report`. Subsequent reads from it will return its default value.
-  package mutating func clearReport() {self._report = nil}
+  package mutating func clearReport() {_uniqueStorage()._report = nil}
 
   /// The names of topics that were promoted and then deleted, until they are purged. A copier leaves them out.
-  package var deletedTopics: [String] = []
+  package var deletedTopics: [String] {
+    get {_storage._deletedTopics}
+    set {_uniqueStorage()._deletedTopics = newValue}
+  }
 
   /// The size of the largest record that a producer may send, decompressed. 0 from earlier releases.
-  package var maximumRecordBytes: UInt64 = 0
+  package var maximumRecordBytes: UInt64 {
+    get {_storage._maximumRecordBytes}
+    set {_uniqueStorage()._maximumRecordBytes = newValue}
+  }
+
+  /// Whether the cluster serves CopyQueueStarts.
+  package var hasQueues_p: Bool {
+    get {_storage._hasQueues_p}
+    set {_uniqueStorage()._hasQueues_p = newValue}
+  }
+
+  /// With `with_offsets`: the first unfinished offset of each queue in the mirror's topics.
+  package var queueStarts: [Proglog_Admin_V1_MirroredOffset] {
+    get {_storage._queueStarts}
+    set {_uniqueStorage()._queueStarts = newValue}
+  }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
-  fileprivate var _report: Proglog_Admin_V1_MirrorReport? = nil
+  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 package nonisolated struct Proglog_Admin_V1_DeclareTopicRequest: Sendable {
@@ -401,6 +428,34 @@ package nonisolated struct Proglog_Admin_V1_CopyOffsetsRequest: Sendable {
   package var mirror: String = String()
 
   package var offsets: [Proglog_Admin_V1_MirroredOffset] = []
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+package nonisolated struct Proglog_Admin_V1_CopyQueueStartsRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var mirror: String = String()
+
+  /// For at most 100 queues. Metadata is ignored.
+  package var starts: [Proglog_Admin_V1_MirroredOffset] = []
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+package nonisolated struct Proglog_Admin_V1_CopyQueueStartsResponse: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The queues that were left out, each with the reason.
+  package var refusals: Dictionary<String,String> = [:]
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -868,58 +923,118 @@ nonisolated extension Proglog_Admin_V1_DescribeMirrorRequest: SwiftProtobuf.Mess
 
 nonisolated extension Proglog_Admin_V1_DescribeMirrorResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DescribeMirrorResponse"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}topics\0\u{1}offsets\0\u{3}maximum_batch_bytes\0\u{1}report\0\u{3}deleted_topics\0\u{3}maximum_record_bytes\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}topics\0\u{1}offsets\0\u{3}maximum_batch_bytes\0\u{1}report\0\u{3}deleted_topics\0\u{3}maximum_record_bytes\0\u{3}has_queues\0\u{3}queue_starts\0")
+
+  fileprivate class _StorageClass {
+    var _topics: [Proglog_Admin_V1_MirroredTopic] = []
+    var _offsets: [Proglog_Admin_V1_MirroredOffset] = []
+    var _maximumBatchBytes: UInt64 = 0
+    var _report: Proglog_Admin_V1_MirrorReport? = nil
+    var _deletedTopics: [String] = []
+    var _maximumRecordBytes: UInt64 = 0
+    var _hasQueues_p: Bool = false
+    var _queueStarts: [Proglog_Admin_V1_MirroredOffset] = []
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _topics = source._topics
+      _offsets = source._offsets
+      _maximumBatchBytes = source._maximumBatchBytes
+      _report = source._report
+      _deletedTopics = source._deletedTopics
+      _maximumRecordBytes = source._maximumRecordBytes
+      _hasQueues_p = source._hasQueues_p
+      _queueStarts = source._queueStarts
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeRepeatedMessageField(value: &self.topics) }()
-      case 2: try { try decoder.decodeRepeatedMessageField(value: &self.offsets) }()
-      case 3: try { try decoder.decodeSingularUInt64Field(value: &self.maximumBatchBytes) }()
-      case 4: try { try decoder.decodeSingularMessageField(value: &self._report) }()
-      case 5: try { try decoder.decodeRepeatedStringField(value: &self.deletedTopics) }()
-      case 6: try { try decoder.decodeSingularUInt64Field(value: &self.maximumRecordBytes) }()
-      default: break
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 1: try { try decoder.decodeRepeatedMessageField(value: &_storage._topics) }()
+        case 2: try { try decoder.decodeRepeatedMessageField(value: &_storage._offsets) }()
+        case 3: try { try decoder.decodeSingularUInt64Field(value: &_storage._maximumBatchBytes) }()
+        case 4: try { try decoder.decodeSingularMessageField(value: &_storage._report) }()
+        case 5: try { try decoder.decodeRepeatedStringField(value: &_storage._deletedTopics) }()
+        case 6: try { try decoder.decodeSingularUInt64Field(value: &_storage._maximumRecordBytes) }()
+        case 7: try { try decoder.decodeSingularBoolField(value: &_storage._hasQueues_p) }()
+        case 8: try { try decoder.decodeRepeatedMessageField(value: &_storage._queueStarts) }()
+        default: break
+        }
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    if !self.topics.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.topics, fieldNumber: 1)
-    }
-    if !self.offsets.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.offsets, fieldNumber: 2)
-    }
-    if self.maximumBatchBytes != 0 {
-      try visitor.visitSingularUInt64Field(value: self.maximumBatchBytes, fieldNumber: 3)
-    }
-    try { if let v = self._report {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
-    } }()
-    if !self.deletedTopics.isEmpty {
-      try visitor.visitRepeatedStringField(value: self.deletedTopics, fieldNumber: 5)
-    }
-    if self.maximumRecordBytes != 0 {
-      try visitor.visitSingularUInt64Field(value: self.maximumRecordBytes, fieldNumber: 6)
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every if/case branch local when no optimizations
+      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+      // https://github.com/apple/swift-protobuf/issues/1182
+      if !_storage._topics.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._topics, fieldNumber: 1)
+      }
+      if !_storage._offsets.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._offsets, fieldNumber: 2)
+      }
+      if _storage._maximumBatchBytes != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._maximumBatchBytes, fieldNumber: 3)
+      }
+      try { if let v = _storage._report {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
+      } }()
+      if !_storage._deletedTopics.isEmpty {
+        try visitor.visitRepeatedStringField(value: _storage._deletedTopics, fieldNumber: 5)
+      }
+      if _storage._maximumRecordBytes != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._maximumRecordBytes, fieldNumber: 6)
+      }
+      if _storage._hasQueues_p != false {
+        try visitor.visitSingularBoolField(value: _storage._hasQueues_p, fieldNumber: 7)
+      }
+      if !_storage._queueStarts.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._queueStarts, fieldNumber: 8)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: Proglog_Admin_V1_DescribeMirrorResponse, rhs: Proglog_Admin_V1_DescribeMirrorResponse) -> Bool {
-    if lhs.topics != rhs.topics {return false}
-    if lhs.offsets != rhs.offsets {return false}
-    if lhs.maximumBatchBytes != rhs.maximumBatchBytes {return false}
-    if lhs._report != rhs._report {return false}
-    if lhs.deletedTopics != rhs.deletedTopics {return false}
-    if lhs.maximumRecordBytes != rhs.maximumRecordBytes {return false}
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._topics != rhs_storage._topics {return false}
+        if _storage._offsets != rhs_storage._offsets {return false}
+        if _storage._maximumBatchBytes != rhs_storage._maximumBatchBytes {return false}
+        if _storage._report != rhs_storage._report {return false}
+        if _storage._deletedTopics != rhs_storage._deletedTopics {return false}
+        if _storage._maximumRecordBytes != rhs_storage._maximumRecordBytes {return false}
+        if _storage._hasQueues_p != rhs_storage._hasQueues_p {return false}
+        if _storage._queueStarts != rhs_storage._queueStarts {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1104,6 +1219,71 @@ nonisolated extension Proglog_Admin_V1_CopyOffsetsRequest: SwiftProtobuf.Message
   package static func ==(lhs: Proglog_Admin_V1_CopyOffsetsRequest, rhs: Proglog_Admin_V1_CopyOffsetsRequest) -> Bool {
     if lhs.mirror != rhs.mirror {return false}
     if lhs.offsets != rhs.offsets {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Proglog_Admin_V1_CopyQueueStartsRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".CopyQueueStartsRequest"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}mirror\0\u{1}starts\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.mirror) }()
+      case 2: try { try decoder.decodeRepeatedMessageField(value: &self.starts) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.mirror.isEmpty {
+      try visitor.visitSingularStringField(value: self.mirror, fieldNumber: 1)
+    }
+    if !self.starts.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.starts, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: Proglog_Admin_V1_CopyQueueStartsRequest, rhs: Proglog_Admin_V1_CopyQueueStartsRequest) -> Bool {
+    if lhs.mirror != rhs.mirror {return false}
+    if lhs.starts != rhs.starts {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Proglog_Admin_V1_CopyQueueStartsResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".CopyQueueStartsResponse"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}refusals\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeMapField(fieldType: SwiftProtobuf._ProtobufMap<SwiftProtobuf.ProtobufString,SwiftProtobuf.ProtobufString>.self, value: &self.refusals) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.refusals.isEmpty {
+      try visitor.visitMapField(fieldType: SwiftProtobuf._ProtobufMap<SwiftProtobuf.ProtobufString,SwiftProtobuf.ProtobufString>.self, value: self.refusals, fieldNumber: 1)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: Proglog_Admin_V1_CopyQueueStartsResponse, rhs: Proglog_Admin_V1_CopyQueueStartsResponse) -> Bool {
+    if lhs.refusals != rhs.refusals {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
