@@ -73,6 +73,7 @@ let tracing = Target.Dependency.product(name: "Tracing", package: "swift-distrib
 let inMemoryTracing = Target.Dependency.product(name: "InMemoryTracing", package: "swift-distributed-tracing")
 let serviceLifecycle = Target.Dependency.product(name: "ServiceLifecycle", package: "swift-service-lifecycle")
 let collections = Target.Dependency.product(name: "DequeModule", package: "swift-collections")
+let heap = Target.Dependency.product(name: "HeapModule", package: "swift-collections")
 let algorithms = Target.Dependency.product(name: "Algorithms", package: "swift-algorithms")
 let unixSignals = Target.Dependency.product(name: "UnixSignals", package: "swift-service-lifecycle")
 let hummingbird = Target.Dependency.product(name: "Hummingbird", package: "hummingbird")
@@ -163,7 +164,7 @@ struct Library {
 }
 
 let libraries: [Library] = [
-  // A double-ended queue that does not move its elements.
+  // A double-ended queue that does not move its elements, and a heap.
   Library("apple/swift-collections", "1.6.0", product: "DequeModule"),
   // Removes repeated names from requests. The HTTP client needs it anyway.
   Library("apple/swift-algorithms", "1.2.1", product: "Algorithms"),
@@ -324,7 +325,7 @@ let allTargets: [Target] =
       ], swiftSettings: swiftSettings),
     .target(
       name: "GroupProtocols",
-      dependencies: ["KafkaProtocol", "LogFormat", "PlantedFaults", "ReplicatedState", nioCore],
+      dependencies: ["KafkaProtocol", "LogFormat", "PlantedFaults", "ReplicatedState", nioCore, heap],
       swiftSettings: swiftSettings),
     // Every rule that does not depend on the protocol.
     .target(
@@ -332,7 +333,7 @@ let allTargets: [Target] =
       dependencies: [
         "Authorization", "Basics", "CRE2", "Certificates", "CommitLog", "ConfigFiles", "GroupProtocols",
         "KafkaProtocol", "LogFormat", "PlantedFaults", "Raft", "ReplicaInterface", "ReplicatedState", "Telemetry",
-        nioCore, logging, metrics, tracing, yams,
+        nioCore, collections, logging, metrics, tracing, yams,
       ], swiftSettings: swiftSettings),
     // Code shared by a node's ports: TLS, and frames behind a length.
     .target(

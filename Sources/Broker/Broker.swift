@@ -21,6 +21,7 @@ package final class Broker: Sendable {
   package let diskUsage: DiskUsage
   package let appender: Appender
   package let conditionalAppender: ConditionalAppender
+  package let queues: Queues
   package let tableLimits: TableLimits
   package let mirrors: MirrorAdmin
 
@@ -44,6 +45,7 @@ package final class Broker: Sendable {
     appender = Appender(catalog: catalog, topicAdmin: topicAdmin)
     conditionalAppender = ConditionalAppender(
       catalog: catalog, topicAdmin: topicAdmin, groups: groups, appender: appender)
+    queues = Queues(groups: groups, appender: conditionalAppender, logger: logger)
     tableLimits = TableLimits(catalog: catalog)
     mirrors = MirrorAdmin(catalog: catalog, groups: groups)
   }

@@ -1,5 +1,5 @@
 /// The values that Kafka takes for a setting.
-enum ConfigSyntax: Sendable {
+package enum ConfigSyntax: Sendable {
   case integer(ClosedRange<Int64>)
   case ratio
   case flag
@@ -11,7 +11,7 @@ enum ConfigSyntax: Sendable {
   /// Java's `int`.
   static func int(from least: Int64) -> Self { .integer(least...Int64(Int32.max)) }
   /// Java's `long`.
-  static func long(from least: Int64) -> Self { .integer(least...Int64.max) }
+  package static func long(from least: Int64) -> Self { .integer(least...Int64.max) }
 
   /// Kafka ignores white space around a value.
   static func trimmed(_ value: some StringProtocol) -> String {
@@ -19,7 +19,7 @@ enum ConfigSyntax: Sendable {
   }
 
   /// - Returns: the value in its usual spelling; nil: it is not valid.
-  func parse(_ text: String) -> String? {
+  package func parse(_ text: String) -> String? {
     let value = Self.trimmed(text)
     switch self {
     case .integer(let range): return Int64(value).map(range.contains) == true ? value : nil
@@ -36,7 +36,7 @@ enum ConfigSyntax: Sendable {
     return numbers.count == 2 && numbers.allSatisfy { UInt64($0) != nil }
   }
 
-  var valueType: DescribeConfigsRequest.Config.ValueType {
+  package var valueType: DescribeConfigsRequest.Config.ValueType {
     switch self {
     case .integer(let range): range.upperBound == .max ? .long : .int
     case .ratio: .double
@@ -48,7 +48,7 @@ enum ConfigSyntax: Sendable {
   }
 
   /// A description of the valid values, to suggest instead of an invalid one.
-  var advice: String {
+  package var advice: String {
     switch self {
     case .integer(let range) where range.upperBound == .max: "a whole number of at least \(range.lowerBound)"
     case .integer(let range): "a whole number from \(range.lowerBound) to \(range.upperBound)"

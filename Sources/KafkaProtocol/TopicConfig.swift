@@ -23,6 +23,7 @@ package enum TopicConfig: Sendable, Hashable {
     package static let tombstone = "delete.retention.ms"
     package static let cleanup = "cleanup.policy"
     package static let largestBatch = "max.message.bytes"
+    package static let takesDeadLetters = "errors.deadletterqueue.group.enable"
     package static let timestampType = "message.timestamp.type"
     package static let timestampBefore = "message.timestamp.before.max.ms"
     package static let timestampAfter = "message.timestamp.after.max.ms"
@@ -50,6 +51,7 @@ package enum TopicConfig: Sendable, Hashable {
     "compression.gzip.level": .oneOf(["-1"] + (1...9).map { "\($0)" }),
     "compression.lz4.level": .integer(1...17),
     "compression.zstd.level": .integer(-131_072...22),
+    Name.takesDeadLetters: .flag,
     "file.delete.delay.ms": .long(from: 0),
     "flush.messages": .long(from: 0),
     "flush.ms": .long(from: 0),

@@ -80,6 +80,8 @@ package struct BatchKind: RawRepresentable, Hashable, Sendable {
   package static let retentionTable = BatchKind(rawValue: 11)
   /// How large the replicated tables may grow.
   package static let limits = BatchKind(rawValue: 12)
+  /// Queues, their deliveries and acknowledgements, and the settings of groups. Cluster version 4.
+  package static let queueChanges = BatchKind(rawValue: 13)
 }
 
 /// How the payload of a batch is compressed.

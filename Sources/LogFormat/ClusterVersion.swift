@@ -16,12 +16,10 @@ package struct ClusterVersion: RawRepresentable, Comparable, Hashable, Sendable,
   package static let topics = ClusterVersion(rawValue: 2)
   /// Settings, users and limits in the log, Kafka 4's groups and transactions, mirrors, and records in object storage.
   package static let version3 = ClusterVersion(rawValue: 3)
-  /// Holds and erasure in the log. It is not released, and its formats may change: only tests configure a replica for it.
+  /// Queues, settings of groups, and holds and erasure in the log.
   package static let version4 = ClusterVersion(rawValue: 4)
   /// The newest that this program supports.
-  package static let newest = version3
-  /// The newest whose checkpoints can be decoded, released or not.
-  package static let newestDecodable = version4
+  package static let newest = version4
 
   package var description: String { String(rawValue) }
 

@@ -25,6 +25,7 @@ package struct Feature: Hashable, Sendable {
   /// The requests and versions of Kafka 4, and its checks of requests that contradict themselves.
   package static let kafka4 = Feature("the requests of Kafka 4", since: .version3)
   package static let holdsInLog = Feature("holds and erasure in the log", since: .version4)
+  package static let queues = Feature("queues and settings of groups", since: .version4)
 
   /// Returns the feature under the name of one of its parts, for a more exact refusal.
   package func part(_ name: String) -> Feature { Feature(name, since: version) }

@@ -33,6 +33,7 @@ package enum BrokerError: Error, Sendable {
   case undelete(UndeleteRefusal)
   case notWritten(ProduceError)
   case coordinator(CoordinatorError)
+  case queue(QueueRefusal)
   case outOfRange(Offset, LogExtent)
   /// The topic was deleted while it was read.
   case partitionDeleted
@@ -91,6 +92,7 @@ extension BrokerError: CustomStringConvertible {
     case .undelete(let refusal): refusal.description
     case .notWritten(let error): error.description
     case .coordinator(let error): error.description
+    case .queue(let refusal): refusal.description
     case .outOfRange(let offset, let extent):
       LogError.outOfRange(requested: offset, start: extent.start, end: extent.end).description
     case .partitionDeleted: ProduceError.partitionDeleted.description

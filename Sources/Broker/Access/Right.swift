@@ -22,6 +22,8 @@ package enum Right: CaseIterable, Sendable {
   case useGroup
   case seeGroup
   case deleteGroup
+  case seeGroupSettings
+  case changeGroupSettings
   case findGroupCoordinator
 
   case useTransactionalID
@@ -109,6 +111,8 @@ package enum Right: CaseIterable, Sendable {
     case .useGroup: Rule(.group, .read, file: .consume)
     case .seeGroup: Rule(.group, .describe, file: .consume, also: .monitor)
     case .deleteGroup: Rule(.group, .delete, file: .consume)
+    case .seeGroupSettings: Rule(.group, .describeConfigs, file: .consume, also: .monitor)
+    case .changeGroupSettings: Rule(.group, .alterConfigs, file: .consume)
     case .findGroupCoordinator: Rule(.group, .describe, file: .consume, also: .anyLine)
     case .useTransactionalID: Rule(.transactionalID, .write, file: .produce)
     case .seeTransactionalID: Rule(.transactionalID, .describe, file: .produce, also: .any)

@@ -8,6 +8,8 @@ import ReplicatedState
 package final class ConditionalAppender: Sendable {
   /// For each part of the request, in its order: the offset of its first record, which was its end.
   package typealias Completion = (Result<[Offset], BrokerError>) -> Void
+  /// Puts a checked write into the log.
+  typealias Submit = (ConditionalWrite, _ done: @escaping (Result<Command.Answer, BrokerError>) -> Void) -> Void
   private typealias Topics = [String: CatalogTopic]
 
   private let catalog: Catalog
@@ -28,6 +30,12 @@ package final class ConditionalAppender: Sendable {
   /// Checks access itself. `completion` runs when the append is committed or refused, and the caller has waited as long as its
   /// quota requires. Only after ``ProduceError/leadershipLost`` may a failed append be in the log.
   package func append(_ request: ConditionalAppend, by caller: Caller, completion: @escaping Completion) {
+    append(request, by: caller, completion: completion) { [log] write, done in
+      log.submit(.append(write)) { done($0.mapError { BrokerError($0) }) }
+    }
+  }
+
+  func append(_ request: ConditionalAppend, by caller: Caller, completion: @escaping Completion, using submitter: @escaping Submit) {
     if let problem = request.problem { return completion(.failure(.invalid(problem))) }
     let loads = Load.byTopic(of: request)
     let wait: TimeAmount
@@ -39,7 +47,7 @@ package final class ConditionalAppender: Sendable {
       log.environment.eventLoop.assumeIsolated().scheduleTask(in: wait) { completion(result) }
     }
     find(loads[...], for: caller, found: [:]) { [self] found in
-      do throws(BrokerError) { try write(request, to: found.get(), by: caller, finish) } catch {
+      do throws(BrokerError) { try write(request, to: found.get(), by: caller, submitter, finish) } catch {
         finish(.failure(error))
       }
     }
@@ -97,7 +105,7 @@ package final class ConditionalAppender: Sendable {
 
   /// Throws, or calls `completion`.
   private func write(
-    _ request: ConditionalAppend, to topics: Topics, by caller: Caller, _ completion: @escaping Completion
+    _ request: ConditionalAppend, to topics: Topics, by caller: Caller, _ submitter: @escaping Submit, _ completion: @escaping Completion
   ) throws(BrokerError) {
     var (write, numbers) = (ConditionalWrite(writes: [], expectedEnds: [:]), [PartitionNumber]())
     let now = log.environment.time
@@ -112,7 +120,7 @@ package final class ConditionalAppender: Sendable {
         to: &writes, maximumRecordBytes: log.batchLimits.maximumRecordBytes, now: now)
       write.writes += writes
     }
-    guard let commit = request.commit else { return submit(write, of: request, numbers, completion) }
+    guard let commit = request.commit else { return submit(write, of: request, numbers, submitter, completion) }
     // So that a follower names the leader, as for any append.
     if let refusal = log.refusalToProduce { throw .notWritten(refusal) }
     groups.open(commit.group, for: caller, clientID: "") { [self, write, numbers] opened in
@@ -125,7 +133,7 @@ package final class ConditionalAppender: Sendable {
         } write: { admitted, done in
           var write = write
           write.commit = (commit.group, admitted)
-          submit(write, of: request, numbers) { result in
+          submit(write, of: request, numbers, submitter) { result in
             do throws(BrokerError) { offsets = try result.get() } catch { return done(error) }
             done(nil)
           }
@@ -136,14 +144,14 @@ package final class ConditionalAppender: Sendable {
 
   /// - Parameter numbers: of the request's parts.
   private func submit(
-    _ write: ConditionalWrite, of request: ConditionalAppend, _ numbers: [PartitionNumber],
+    _ write: ConditionalWrite, of request: ConditionalAppend, _ numbers: [PartitionNumber], _ submitter: Submit,
     _ completion: @escaping Completion
   ) {
     // Without the records, which the completion would keep until the commit.
     let conditions = zip(request.parts, numbers).compactMap { part, number in
       part.expectedEnd.map { (partition: part.partition, number: number, expected: $0) }
     }
-    log.submit(.append(write)) { result in
+    submitter(write) { result in
       switch result {
       case .success(.appended(let ends)): completion(.success(numbers.compactMap { ends[$0] }))
       case .success(.unexpectedEnds(let ends)):
@@ -154,7 +162,7 @@ package final class ConditionalAppender: Sendable {
         }
         completion(.failure(.unexpectedEnds(UnexpectedEnds(ends: found))))
       case .success(let other): preconditionFailure("\(other) in answer to an append")
-      case .failure(let failure): completion(.failure(BrokerError(failure)))
+      case .failure(let error): completion(.failure(error))
       }
     }
   }

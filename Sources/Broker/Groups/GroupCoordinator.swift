@@ -66,7 +66,7 @@ final class GroupCoordinator {
   /// In which this node leads, and knows all that the leaders before it had committed.
   private var term: Term?
   private var load: Load?
-  private let turns: Turns
+  let turns: Turns
   private var isExpiringMembers = false
   var groups: [String: ConsumerGroup] = [:]
   let assigned: AssignedGroups

@@ -25,12 +25,14 @@ struct GroupUsage {
     case log
     /// The members in the coordinator, with all protocols that they offer.
     case memory
+    /// Queues and settings, in ``QueueTable``. It may be as large as the table of groups.
+    case queues
   }
 
   /// Members have this much even beside the smallest table.
   private static let leastMemoryBytes = 32 << 20
 
-  private(set) var limits = UsageLimits()
+  var limits = UsageLimits()
   /// The table's limit.
   var tableBytes = StateLimits.version2.groupBytes
   /// Users, by the names of their groups.
@@ -48,7 +50,7 @@ struct GroupUsage {
   }
 
   /// In bytes. The log has one of a member's protocols, and clients usually offer two.
-  func capacity(of store: Store) -> Int { store == .log ? tableBytes : max(Self.leastMemoryBytes, 2 * tableBytes) }
+  func capacity(of store: Store) -> Int { store != .memory ? tableBytes : max(Self.leastMemoryBytes, 2 * tableBytes) }
 
   /// In bytes.
   func share(of team: Team, in store: Store) -> Int {
@@ -70,8 +72,13 @@ struct GroupUsage {
 
   /// Space that is freed shows only at the next ``count(_:limits:)``.
   mutating func add(_ bytes: Int, in store: Store, for team: Team) {
-    guard bytes > 0 else { return }
-    used[store, default: [:]][team, default: 0] += bytes
+    if bytes > 0 { adjust(by: bytes, in: store, for: team) }
+  }
+
+  /// Counts growth or freed space, for a caller that knows both exactly.
+  mutating func adjust(by bytes: Int, in store: Store, for team: Team) {
+    let sum = (used[store]?[team] ?? 0) + bytes
+    used[store, default: [:]][team] = sum == 0 ? nil : sum
     totals[store, default: 0] += bytes
   }
 
@@ -107,6 +114,9 @@ enum GroupRefusal: Error, Equatable, CustomStringConvertible {
     case .share(.memory, let wanted, let limit):
       "the consumers of this team would take \(wanted) bytes of the leader's memory, but the limit is \(limit): run fewer "
         + "consumers, or subscribe each to fewer topics"
+    case .share(.queues, let wanted, let limit):
+      "the queues of this team would take \(wanted) bytes, but the limit is \(limit): finish the records that wait for a "
+        + "retry, delete unused queues, or raise 'logctl cluster limits --group-bytes'"
     case .tooLarge(let wanted, let limit):
       "one change of this group would have \(wanted) bytes, but the limit is \(limit): give it fewer members, topics or "
         + "metadata, or raise max-batch-bytes"

@@ -97,7 +97,7 @@ extension TopicConfigs {
 
   package static func hasEffect(_ name: String) -> Bool {
     hasField(name)
-      || [Name.largestBatch, Name.timestampType, Name.timestampBefore, Name.timestampAfter, Name.timestampDifference]
+      || [Name.largestBatch, Name.timestampType, Name.timestampBefore, Name.timestampAfter, Name.timestampDifference, Name.takesDeadLetters]
         .contains(name)
   }
 

@@ -11,6 +11,7 @@ extension Command {
     let numbers = Array(Set(append.writes.map(\.partition)).union(append.expectedEnds.keys))
     guard numbers.allSatisfy({ $0 != .log && state.topics.isLive($0) }) else { throw .notWritten(.partitionDeleted) }
     let changes = try changes(of: append, state)
+    if !append.queueChanges.isEmpty { try state.require(.queues) }
 
     let ends = Dictionary(uniqueKeysWithValues: zip(numbers, state.topics.nextOffsets(of: numbers)))
     guard append.expectedEnds.allSatisfy({ ends[$0.key] == $0.value }) else {
@@ -23,7 +24,7 @@ extension Command {
 
     let written = append.writes.map(\.partition)
     let bases = state.topics.nextOffsets(of: written)
-    let entry = entry(of: append.writes, at: bases, changes, time: context.time)
+    let entry = entry(of: append, at: bases, changes, time: context.time)
     guard entry.byteCount <= context.maximumEntryBytes else {
       throw .notWritten(.batchTooLarge(bytes: entry.byteCount, maximum: context.maximumEntryBytes))
     }
@@ -42,11 +43,12 @@ extension Command {
   }
 
   private static func entry(
-    of writes: [TopicWrite], at bases: [Offset], _ changes: GroupChanges?, time: Timestamp
+    of append: ConditionalWrite, at bases: [Offset], _ changes: GroupChanges?, time: Timestamp
   ) -> RecordBatch {
-    if writes.isEmpty, let changes { return .groupChanges(changes, timestamp: time) }
-    return RecordBatch(
-      topics: writes.map { ($0.partition, $0.batch) }, baseOffsets: bases, changes: changes.map { [.groups($0)] } ?? [])
+    var all: [StateChange] = changes.map { [.groups($0)] } ?? []
+    if !append.queueChanges.isEmpty { all.append(StateChange(QueueChanges(append.queueChanges))) }
+    if append.writes.isEmpty, all.count == 1 { return .change(all[0], timestamp: time) }
+    return RecordBatch(topics: append.writes.map { ($0.partition, $0.batch) }, baseOffsets: bases, changes: all)
   }
 }
 

@@ -8,6 +8,8 @@ package struct ConditionalWrite: Sendable {
   /// The offset that each partition's next record must get. These need not be the partitions that are written.
   package var expectedEnds: [PartitionNumber: Offset]
   package var commit: (group: String, offsets: [PartitionNumber: CommittedOffset])?
+  /// The acknowledgements that take effect with the records.
+  package var queueChanges: [QueueChange] = []
 
   package init(
     writes: [TopicWrite], expectedEnds: [PartitionNumber: Offset],

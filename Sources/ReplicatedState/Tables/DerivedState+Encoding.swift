@@ -115,7 +115,7 @@ extension DerivedState {
     guard let terms = TermHistory(runs: runs), let producers = ProducerTable(from: &buffer) else { return nil }
     if buffer.readableBytes > 0 {
       guard let version = buffer.readInteger(endianness: .little, as: UInt32.self),
-        version >= ClusterVersion.topics.rawValue, version <= ClusterVersion.newestDecodable.rawValue
+        version >= ClusterVersion.topics.rawValue, version <= ClusterVersion.newest.rawValue
       else { return nil }
       clusterVersion = ClusterVersion(rawValue: version)
       do { try decodeTables(from: &buffer, omitsLargeTables: omitsLargeTables) } catch { return nil }

@@ -33,6 +33,7 @@ package struct DerivedState: Hashable, Sendable {
   package internal(set) var access = AccessTable()
   package internal(set) var mirrors = MirrorTable()
   package internal(set) var retention = RetentionTable()
+  package internal(set) var queues = QueueTable()
   package internal(set) var manifest = Manifest()
   /// Each table has a copy of its own limit.
   package internal(set) var limits = StateLimits.version2 {
@@ -46,7 +47,7 @@ package struct DerivedState: Hashable, Sendable {
   package internal(set) var maximumAppendTime = Timestamp(microseconds: .min)
 
   /// The tables that need no code here but this list and a property above. The others take part in every append.
-  package static let tables: [any ReplicatedTable.Type] = [AccessTable.self, MirrorTable.self, RetentionTable.self]
+  package static let tables: [any ReplicatedTable.Type] = [AccessTable.self, MirrorTable.self, RetentionTable.self, QueueTable.self]
 
   package init() {}
 

@@ -151,7 +151,7 @@ final class ReadableTopics {
         for change in first.changes {
           if case .table = change { changedTables.insert(change.kind) }
           switch change.kind {
-          case .groupChanges: break
+          case .groupChanges, .queueChanges: break
           // A transaction moves offsets only by its batches and markers.
           case .transactionChange: isOrdered = true
           default: isChanged = true
@@ -161,8 +161,8 @@ final class ReadableTopics {
         isChanged = true
       } else if Self.allTables.contains(first.kind) {
         changedTables.insert(first.kind)
-        // A table may move the offsets of partitions.
-        isChanged = true
+        // A table may move the offsets of partitions. That of queues never does, and changes as often as records come.
+        if first.kind != .queueChanges { isChanged = true }
       }
     }
     adoptShared()

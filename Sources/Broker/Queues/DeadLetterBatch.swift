@@ -1,0 +1,73 @@
+import LogFormat
+import NIOCore
+import ReplicaInterface
+import ReplicatedState
+
+/// Builds the dead letters of one entry, with the headers of KIP-1191. It is a value.
+struct DeadLetterBatch {
+  private static let headerPrefix = "__dlq.errors."
+  /// Building so many takes about a millisecond of the event loop.
+  private static let maximumLetters = 256
+
+  private let topic: CatalogTopic
+  private let source: PartitionName
+  private let queue: String
+  private let copiesRecords: Bool
+  private let maximumEntryBytes: Int
+  private let time: Timestamp
+  private var builder = TopicBatch.Builder()
+  private(set) var byteCount = 0
+
+  init(
+    to topic: CatalogTopic, from source: PartitionName, queue: String, copiesRecords: Bool, maximumEntryBytes: Int,
+    time: Timestamp
+  ) {
+    (self.topic, self.source, self.queue, self.copiesRecords) = (topic, source, queue, copiesRecords)
+    (self.maximumEntryBytes, self.time) = (maximumEntryBytes, time)
+  }
+
+  /// `max-record-bytes` does not apply, because the headers would keep the largest records out.
+  ///
+  /// - Returns: false if the letter has to go into the next batch.
+  /// - Throws: if no batch of the topic can take it.
+  mutating func add(_ item: QueueWindow.Item, _ state: UnfinishedRange.State) throws(BrokerError) -> Bool {
+    let letter = letter(for: item, state)
+    guard letter.key != nil || !topic.settings.needsKeys else { throw .notWritten(.keysMissing) }
+    let (bytes, count) = (builder.byteCount(appending: letter), Int(builder.count) + 1)
+    let entryBytes =
+      bytes + QueueAdvanceCommand.overheadBytes + QueueChanges.advanceBytes + count * QueueChanges.stepBytes
+    let topicLimit = topic.settings.maximumBatchBytes.map { Int(clamping: $0) } ?? .max
+    guard bytes <= topicLimit, entryBytes <= maximumEntryBytes, count <= Self.maximumLetters else {
+      if count > 1 { return false }
+      throw bytes > topicLimit
+        ? .batch(.overTopicLimit(bytes: bytes, maximum: topicLimit))
+        : .invalid("the dead letter needs \(entryBytes) bytes: raise max-batch-bytes, which is \(maximumEntryBytes)")
+    }
+    builder.append(letter)
+    byteCount = bytes
+    return true
+  }
+
+  /// Returns nil without letters. Those of one partition stay in one partition, and so in order.
+  mutating func finish() -> TopicWrite? {
+    guard builder.count > 0 else { return nil }
+    let batch = builder.finish()
+    return TopicWrite(
+      partition: topic.partitions[source.index % topic.partitions.count],
+      batch: topic.settings.usesAppendTime ? batch.withAppendTime(time) : batch)
+  }
+
+  private func letter(for item: QueueWindow.Item, _ state: UnfinishedRange.State) -> TopicRecord {
+    var letter = copiesRecords ? item.record : TopicRecord(value: nil, timestamp: time)
+    letter.timestamp = time
+    // A producer must not be able to choose the topic to which its record is sent back.
+    letter.headers.removeAll { $0.name.utf8.starts(with: Self.headerPrefix.utf8) }
+    let context = [
+      ("topic", source.topic), ("partition", "\(source.index)"), ("offset", "\(item.offset)"), ("group", queue),
+      ("delivery.count", "\(state.deliveries)"),
+      ("message", state.retirement == .rejected ? "rejected by a worker" : "delivery limit reached"),
+    ]
+    letter.headers += context.map { .init(name: Self.headerPrefix + $0, value: ByteBuffer(string: $1)) }
+    return letter
+  }
+}

@@ -1,0 +1,143 @@
+import GroupProtocols
+import LogFormat
+import ReplicaInterface
+import ReplicatedState
+
+/// Creates, changes and deletes a queue. Each method checks the rights that it needs beyond that of ``Queues/open(_:right:for:_:)``.
+extension QueueHandle {
+  /// It gets nil once the change is committed, and may run within the call.
+  package typealias Completion = (BrokerError?) -> Void
+
+  /// A certificate's subject can be longer, and then stands for its team by its beginning.
+  private static let longestUser = 256
+
+  private var user: String { String((caller.user ?? "").unicodeScalars.prefix(Self.longestUser)) }
+
+  /// Makes the group a queue with the settings that it has, as a first member of Kafka's does.
+  package func declare(completion: @escaping Completion) {
+    submit(auditing: nil, completion) { () throws(BrokerError) in try declaration() }
+  }
+
+  /// Creates a queue with ``GroupSettings/ofNewQueue``, or adds the topics and the edits to the one that exists.
+  package func create(topics: [String], edits: [String: String?], completion: @escaping Completion) {
+    func wanted() throws(BrokerError) -> GroupSettings {
+      guard !topics.isEmpty else { throw .invalid("a queue needs a topic; name at least one") }
+      for topic in topics {
+        try gate.permit(.readTopic, on: topic, to: caller)
+        if queues.catalog.lookUp(topic) == nil { throw queues.catalog.view.absence(of: 0, in: topic) }
+      }
+      let defaults = GroupSettings.ofNewQueue.filter { !exists && settings.written[$0.key.rawValue] == nil }
+      let new = try edited(edits.merging(defaults.map { ($0.rawValue, $1) }) { own, _ in own })
+      if let topic = new.deadLetterTopic { _ = try queues.catalog.deadLetterTopic(named: topic, forTopics: topics) }
+      return new
+    }
+    let first: GroupSettings
+    do throws(BrokerError) { first = try wanted() } catch { return completion(gate.tailor(error, to: caller)) }
+    findStarts(in: topics, first) { found in
+      let operation = "create queue \(name) on \(topics.joined(separator: ", "))"
+      submit(auditing: operation, completion) { () throws(BrokerError) in
+        // Another request may have changed the settings during the search.
+        try declaration() + [.configure(user: user, settings: wanted().written), .start(missing(found.get()), isCopied: false)]
+      }
+    }
+  }
+
+  /// Changes the settings of a group of any type, which need not exist.
+  ///
+  /// - Parameter edits: nil returns a setting to its default.
+  package func configure(_ edits: [String: String?], onlyValidates: Bool = false, completion: @escaping Completion) {
+    submit(auditing: onlyValidates ? nil : "change settings of group \(name)", completion) { () throws(BrokerError) in
+      let new = try edited(edits)
+      return onlyValidates ? [] : [.configure(user: user, settings: new.written)]
+    }
+  }
+
+  private func edited(_ edits: [String: String?]) throws(BrokerError) -> GroupSettings {
+    try queues.groups.permit(name, to: caller, right: .changeGroupSettings)
+    let (old, new): (GroupSettings, GroupSettings)
+    old = settings
+    do { new = try old.editing(edits) } catch { throw .queue(.invalidSetting(error.description)) }
+    if let target = new.deadLetterTopic, target != old.deadLetterTopic || new.copiesDeadLetters && !old.copiesDeadLetters {
+      // The server will copy records on this caller's behalf.
+      try gate.permit(.writeTopic, on: target, to: caller)
+      for topic in topics { try gate.permit(.readTopic, on: topic.name.rawValue, to: caller) }
+    }
+    return new
+  }
+
+  /// Deletes a queue without workers. Its topics stay.
+  package func delete(keepingSettings: Bool, completion: @escaping Completion) {
+    submit(auditing: "delete queue \(name)", completion) { () throws(BrokerError) in
+      try queues.groups.permit(name, to: caller, right: .deleteGroup)
+      try requireQueue()
+      try requireNoWorkers()
+      return keepingSettings ? [.delete] : [.delete, .configure(user: user, settings: [:])]
+    }
+  }
+
+  /// Takes topics out of a queue without workers.
+  package func removeTopics(_ topics: [String], completion: @escaping Completion) {
+    submit(auditing: "remove \(topics.joined(separator: ", ")) from queue \(name)", completion) { () throws(BrokerError) in
+      try queues.groups.permit(name, to: caller, right: .deleteGroup)
+      try requireQueue()
+      try requireNoWorkers()
+      for topic in topics { try gate.permit(.readTopic, on: topic, to: caller) }
+      return [.forget(Set(topics).sorted().compactMap(queues.catalog.lookUp).flatMap(\.partitions))]
+    }
+  }
+
+  // MARK: Checks
+
+  package func requireQueue() throws(BrokerError) {
+    guard exists else { throw .queue(isConsumerGroup ? .isConsumerGroup(name) : .notFound(name)) }
+  }
+
+  func requireNoWorkers() throws(BrokerError) {
+    let isInUse = coordinator.queue(name)?.partitions.values.contains { $0.waiterCount > 0 || $0.core.lockedCount > 0 }
+    if isInUse == true { throw .queue(.hasWorkers) }
+  }
+
+  private var isConsumerGroup: Bool {
+    let groups = queues.groups.coordinator
+    return !groups.isSpelledOtherwise(name) && (groups.group(named: name) != nil || log.proposedGroups?.groups[name] != nil)
+  }
+
+  func declaration() throws(BrokerError) -> [QueueChange.Operation] {
+    if exists { return [] }
+    guard !isConsumerGroup else { throw .queue(.isConsumerGroup(name)) }
+    return [.declare(user: user)]
+  }
+
+  // MARK: Writing
+
+  /// Decides and proposes a change in one step, and brings the leader's memory in line with it.
+  ///
+  /// - Parameter operation: for the administration log; nil: the change leaves no line there.
+  func submit(
+    auditing operation: String?, _ completion: @escaping Completion,
+    _ decide: () throws(BrokerError) -> [QueueChange.Operation]
+  ) {
+    func finish(_ error: BrokerError?) {
+      if let operation { gate.audit(operation, by: caller, refusal: error?.description) }
+      completion(error.map { gate.tailor($0, to: caller) })
+    }
+    // The proposal may answer callers, and what they do then must come before the decision.
+    log.proposeTurn()
+    var (operations, restarted) = ([QueueChange.Operation](), Starts())
+    do throws(BrokerError) {
+      guard coordinator.checkLeadership() else { throw .coordinator(.notCoordinator(coordinator.notLeader)) }
+      operations = try decide()
+      guard !operations.isEmpty else { return finish(nil) }
+      for case .start(let starts, _) in operations { restarted = starts }
+      let queue = coordinator.queue(name)
+      let bytes = (queue == nil ? QueueQuota.groupBytes : 0) + missing(restarted).count * QueueQuota.partitionBytes
+      try coordinator.quota.admit(bytes: bytes, for: name, queue, by: caller)
+    } catch { return finish(error) }
+    log.submit(.table(QueueAdminCommand(changes: operations.map { QueueChange(name, $0) }))) { result in
+      guard case .failure(let failure) = result else { return finish(nil) }
+      coordinator.endIfLogWasCut(after: failure)
+      finish(BrokerError(failure))
+    }
+    for partition in coordinator.reload(name, restarted: Set(restarted.keys))?.sortedPartitions ?? [] { partition.wake() }
+  }
+}

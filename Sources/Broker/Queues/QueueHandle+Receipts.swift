@@ -1,0 +1,138 @@
+package import GroupProtocols
+package import LogFormat
+package import NIOCore
+import PlantedFaults
+import ReplicaInterface
+import ReplicatedState
+
+/// The records that a worker of gRPC or HTTP has received.
+package struct ReceivedRecords: Sendable {
+  package struct Item: Sendable {
+    package var receipt: QueueReceipt
+    package var partition: PartitionName
+    package var offset: Offset
+    /// The first delivery has 1.
+    package var deliveries: Int
+    package var record: TopicRecord
+  }
+
+  package var items: [Item]
+  package var lockDuration: TimeAmount
+  /// The time for which the caller's quota delays the answer.
+  package var throttle: TimeAmount
+}
+
+package struct ReceiptVerdict: Hashable, Sendable {
+  package var receipt: QueueReceipt
+  package var kind: AcknowledgementKind
+
+  package init(_ receipt: QueueReceipt, _ kind: AcknowledgementKind) { (self.receipt, self.kind) = (receipt, kind) }
+}
+
+/// The requests of workers that are no members, and hold receipts.
+extension QueueHandle {
+  /// The most records in a receive, and receipts in an acknowledgement.
+  package static let maximumReceipts = 1000
+  /// Proxies end idle requests after a minute.
+  package static let longestWait = TimeAmount.seconds(50)
+
+  private typealias Parts = [(partition: QueuePartition, transitions: [SharePartition.Transition])]
+
+  /// Locks records of any of the queue's topics, about 1 MiB at most. Larger arguments than the limits above count as the limits.
+  ///
+  /// - Parameter completion: runs in a later step, unless this throws or the request is cancelled.
+  package func receive(
+    maximumRecords: Int, wait: TimeAmount, completion: @escaping (Result<ReceivedRecords, BrokerError>) -> Void
+  ) throws(BrokerError) -> QueueReceive {
+    try requireQueue()
+    let topics = topics
+    guard !topics.isEmpty else { throw .queue(.noTopics(name)) }
+    let worker = queues.makeWorker()
+    var request = AcquireRequest(
+      .init(worker: worker, maximumRecords: min(max(1, maximumRecords), Self.maximumReceipts)),
+      partitions: topics.flatMap(\.partitions), maximumBytes: RecordWindow.maximumBytes, wait: min(wait, Self.longestWait))
+    request.asRecords = true
+    return acquire(request) { delivery in
+      if delivery.parts.isEmpty, let error = delivery.errors.min(by: { $0.key < $1.key })?.value {
+        return completion(.failure(error))
+      }
+      let items = delivery.parts.flatMap { part in
+        zip(part.items, part.ranges.flatMap { repeatElement(Int($0.state.deliveries), count: $0.offsets.length) }).map {
+          ReceivedRecords.Item(
+            receipt: QueueReceipt(worker: worker, partition: part.partition, offset: $0.offset), partition: part.name,
+            offset: $0.offset, deliveries: $1, record: $0.record)
+        }
+      }
+      completion(.success(ReceivedRecords(items: items, lockDuration: delivery.lockDuration, throttle: delivery.throttle)))
+    }
+  }
+
+  /// Acknowledges each record whose lock has not ended.
+  ///
+  /// - Parameter completion: gets the positions of the other verdicts, once the rest is committed.
+  package func acknowledge(_ verdicts: [ReceiptVerdict], completion: @escaping (Result<[Int], BrokerError>) -> Void) {
+    do throws(BrokerError) { try check(verdicts) } catch { return completion(.failure(error)) }
+    let isHeld = verdicts.map(isHeld)
+    let parts = apply(verdicts.indices.filter { isHeld[$0] }.map { verdicts[$0] })
+    var (result, remaining) = (Result<[Int], BrokerError>.success(verdicts.indices.filter { !isHeld[$0] }), parts.count)
+    if parts.isEmpty { return completion(result) }
+    for (partition, transitions) in parts {
+      partition.write(transitions) { error in
+        if let error { result = .failure(gate.tailor(error, to: caller)) }
+        remaining -= 1
+        if remaining == 0 { completion(result) }
+      }
+    }
+  }
+
+  /// Acknowledges and appends in one entry. If a lock has ended, or the append is refused, neither happens.
+  package func acknowledge(
+    _ verdicts: [ReceiptVerdict], appending parts: [ConditionalAppend.Part],
+    completion: @escaping ConditionalAppender.Completion
+  ) {
+    do throws(BrokerError) { try check(verdicts) } catch { return completion(.failure(error)) }
+    guard !verdicts.contains(where: { $0.kind == .renew }) else {
+      return completion(.failure(.invalid("a renewal cannot come with an append, because a retry would append again")))
+    }
+    queues.appender.append(ConditionalAppend(parts: parts), by: caller, completion: completion) { write, done in
+      // The proposal may answer callers, and what they do then must come before the locks are checked.
+      log.proposeTurn()
+      guard coordinator.checkLeadership() else { return done(.failure(coordinator.notLeader)) }
+      guard verdicts.allSatisfy(isHeld) || PlantedQueueFault.resultWithoutLock.isPlanted else {
+        return done(.failure(.queue(.lockEnded)))
+      }
+      coordinator.writer.append(write, with: apply(verdicts)) { done($0.mapError { BrokerError($0) }) }
+    }
+  }
+
+  private func check(_ verdicts: [ReceiptVerdict]) throws(BrokerError) {
+    try requireQueue()
+    guard 1...Self.maximumReceipts ~= verdicts.count else {
+      throw .invalid("there are \(verdicts.count) receipts; send 1 to \(Self.maximumReceipts)")
+    }
+    guard Set(verdicts.map(\.receipt)).count == verdicts.count else { throw .invalid("a receipt is repeated; name each once") }
+    for verdict in verdicts { try check(verdict.kind) }
+    let queue = coordinator.queue(name)
+    for number in Set(verdicts.map(\.receipt.partition)).sorted() where queue?.partitions[number] != nil {
+      guard let topic = coordinator.name(of: number)?.topic else { throw .partitionDeleted }
+      try gate.permit(.readTopic, on: topic, to: caller)
+    }
+  }
+
+  private func isHeld(_ verdict: ReceiptVerdict) -> Bool {
+    let receipt = verdict.receipt
+    return coordinator.queue(name)?.partitions[receipt.partition]?.core
+      .isHeld(Range(only: receipt.offset), by: receipt.worker, at: log.environment.now) == true
+  }
+
+  private func apply(_ verdicts: [ReceiptVerdict]) -> Parts {
+    let (queue, now) = (coordinator.queue(name), log.environment.now)
+    return Dictionary(grouping: verdicts, by: \.receipt.partition).sorted { $0.key < $1.key }.compactMap { number, verdicts in
+      guard let partition = queue?.partitions[number] else { return nil }
+      let transitions = verdicts.flatMap {
+        partition.core.acknowledge(Range(only: $0.receipt.offset), $0.kind, by: $0.receipt.worker, at: now)
+      }
+      return (partition, transitions)
+    }
+  }
+}

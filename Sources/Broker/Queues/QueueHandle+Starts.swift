@@ -1,0 +1,94 @@
+import GroupProtocols
+package import LogFormat
+import NIOCore
+import PlantedFaults
+import ReplicaInterface
+package import ReplicatedState
+
+/// Sets the offsets at which a queue starts.
+extension QueueHandle {
+  package typealias Starts = [PartitionNumber: Offset]
+
+  /// The topics in which the queue has started, by name, without deleted ones.
+  package var topics: [CatalogTopic] {
+    guard let numbers = coordinator.stored(name)?.partitions.keys else { return [] }
+    return log.topics?.names(of: numbers).compactMap { queues.catalog.lookUp($0.topic.rawValue) } ?? []
+  }
+
+  /// Creates the queue if it is missing, and starts it in the partitions of these topics that it does not have yet.
+  func start(in topics: [String], completion: @escaping Completion) {
+    findStarts(in: topics, settings) { found in
+      submit(auditing: nil, completion) { () throws(BrokerError) in
+        try declaration() + [.start(missing(found.get()), isCopied: false)]
+      }
+    }
+  }
+
+  /// Begins anew at these offsets, in a queue without workers. It creates a missing queue, as Kafka does.
+  package func reset(to starts: Starts, completion: @escaping Completion) {
+    let topics = log.topics?.names(of: starts.keys).map(\.topic.rawValue) ?? []
+    findStarts(in: topics, settings) { found in
+      let operation = "reset queue \(name) in \(topics.joined(separator: ", "))"
+      submit(auditing: operation, completion) { () throws(BrokerError) in
+        for topic in topics { try gate.permit(.readTopic, on: topic, to: caller) }
+        try requireNoWorkers()
+        return try declaration() + [.start(missing(found.get()).merging(withinLog(starts)) { $1 }, isCopied: false)]
+      }
+    }
+  }
+
+  /// Moves the start to that of a mirror's source, in the partitions from which this cluster has delivered nothing. The caller
+  /// checks the right to the topics.
+  package func copy(_ starts: Starts, completion: @escaping Completion) {
+    submit(auditing: nil, completion) { () throws(BrokerError) in
+      let (known, queue) = (coordinator.stored(name)?.partitions, coordinator.queue(name))
+      let moved = starts.filter { number, start in
+        known?[number].map { $0.isCopied && $0.next != start } ?? true && queue?.partitions[number]?.core.lockedCount ?? 0 == 0
+      }
+      return moved.isEmpty ? [] : try declaration() + [.start(withinLog(moved), isCopied: true)]
+    }
+  }
+
+  /// A start behind the end would skip records that do not exist yet, and one before the beginning would count records as expired.
+  private func withinLog(_ starts: Starts) -> Starts {
+    var bounded = Starts()
+    for (number, start) in starts {
+      bounded[number] = log.extent(of: number, .readUncommitted).map { min(max(start, $0.start), $0.end) }
+    }
+    return bounded
+  }
+
+  /// Leaves out the partitions that another request has started meanwhile.
+  func missing(_ starts: Starts) -> Starts {
+    let known = coordinator.stored(name)?.partitions
+    return starts.filter { known?[$0.key] == nil }
+  }
+
+  /// A partition that was added to a topic of the queue starts at its beginning, whatever the setting says (KAFKA-20742).
+  func findStarts(
+    in topics: [String], _ settings: GroupSettings, _ next: @escaping (Result<Starts, BrokerError>) -> Void
+  ) {
+    var (starts, searched) = (Starts(), [Partition]())
+    let known = Set(coordinator.stored(name).map { Array($0.partitions.keys) } ?? [])
+    for topic in Set(topics).sorted().compactMap(queues.catalog.lookUp) {
+      let hasStarted = topic.partitions.contains(where: known.contains)
+      let position = hasStarted && !PlantedQueueFault.addedPartitionStartsLate.isPlanted ? .earliest : settings.start
+      for number in topic.partitions where !known.contains(number) {
+        let partition = queues.catalog.partition(number, settings.readsCommitted ? .readCommitted : .readUncommitted)
+        starts[number] = position == .latest ? partition.extent?.end : partition.extent?.start
+        if case .age = position { searched.append(partition) }
+      }
+    }
+    guard case .age(let age) = settings.start else { return next(.success(starts)) }
+    let time = log.environment.time.advanced(by: .zero - age)
+    func searchNext() {
+      guard let partition = searched.popLast() else { return next(.success(starts)) }
+      partition.offset(at: time).assumeIsolated().whenComplete { result in
+        do { starts[partition.number] = try result.get() } catch { return next(.failure(.timeNotFound(error))) }
+        // The search in a deleted topic completes at once, and thousands of them would exhaust the stack.
+        log.environment.eventLoop.assumeIsolated().execute { searchNext() }
+      }
+    }
+    searchNext()
+  }
+}

@@ -1,0 +1,67 @@
+package import LogFormat
+package import NIOCore
+import ReplicatedState
+
+/// A worker's verdict on records that it holds.
+package enum AcknowledgementKind: Hashable, Sendable {
+  case accept
+  /// The records are delivered again after this time, or after the queue's backoff if it is nil.
+  case release(delayMilliseconds: UInt32?)
+  case reject
+  /// The lock begins anew.
+  case renew
+}
+
+extension SharePartition {
+  package func isHeld(_ offsets: Range<Offset>, by worker: WorkerID, at now: NIODeadline) -> Bool {
+    locks.isHeld(offsets, by: worker, at: now)
+  }
+
+  /// Check ``isHeld(_:by:at:)`` first: records that the worker does not hold are ignored.
+  package mutating func acknowledge(
+    _ offsets: Range<Offset>, _ kind: AcknowledgementKind, by worker: WorkerID, at now: NIODeadline
+  ) -> [Transition] {
+    switch kind {
+    case .accept:
+      return locks.remove(offsets, of: worker).map { transition($0.offsets, to: .finished(.accepted), from: .lock($0)) }
+    case .release(let delay): return locks.remove(offsets, of: worker).map { release($0, backoffMilliseconds: delay) }
+    case .reject: return locks.remove(offsets, of: worker).map { retire($0, .rejected) }
+    case .renew:
+      restartLocks(offsets, of: worker, at: now)
+      return []
+    }
+  }
+
+  /// Releases the records of a worker that has left. The deliveries count, because the records may be why it has left.
+  package mutating func releaseAll(of worker: WorkerID) -> [Transition] {
+    let sent = locks[worker].filter { $0.deadline != .distantFuture }
+    return sent.flatMap { locks.remove($0.offsets, of: worker) }.map { release($0, backoffMilliseconds: nil) }
+  }
+
+  /// Takes back a delivery that was never sent, so that it does not count.
+  package mutating func withdraw(_ offsets: Range<Offset>, from worker: WorkerID) -> [Transition] {
+    locks.remove(offsets, of: worker).map { lock in
+      let state = UnfinishedRange.State(deliveries: lock.deliveries - 1)
+      return transition(lock.offsets, to: .unfinished(state), from: .waiting(state))
+    }
+  }
+
+  mutating func restartLocks(_ offsets: Range<Offset>, of worker: WorkerID, at now: NIODeadline) {
+    for var lock in locks.remove(offsets, of: worker) {
+      lock.deadline = now + settings.lockDuration
+      locks.insert(lock)
+    }
+  }
+
+  mutating func release(_ lock: RecordLocks.Lock, backoffMilliseconds: UInt32?) -> Transition {
+    guard lock.deliveries < settings.deliveryLimit else { return retire(lock, .deliveryLimit) }
+    let backoff = backoffMilliseconds ?? settings.backoffMilliseconds(after: lock.deliveries)
+    return transition(
+      lock.offsets, to: .unfinished(.init(deliveries: lock.deliveries, backoffMilliseconds: backoff)), from: .lock(lock))
+  }
+
+  private mutating func retire(_ lock: RecordLocks.Lock, _ reason: UnfinishedRange.Retirement) -> Transition {
+    let waiting = QueueStep.Outcome.unfinished(.init(deliveries: lock.deliveries, retirement: reason))
+    return transition(lock.offsets, to: settings.deadLetterTopic == nil ? .finished(.dropped) : waiting, from: .lock(lock))
+  }
+}

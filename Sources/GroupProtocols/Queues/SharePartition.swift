@@ -1,0 +1,163 @@
+import HeapModule
+package import LogFormat
+package import NIOCore
+import PlantedFaults
+package import ReplicatedState
+
+/// The leader's state of one queue in one partition: a value without clock or I/O.
+///
+/// Each unfinished record is in exactly one of these: ready, locked, in backoff, retired, behind its key, not examined, or in a
+/// ``Transition``. The shell writes every transition to the log, and reports back whether it was committed. Workers are answered
+/// only then, so a leader that was deposed without knowing it delivers nothing.
+package struct SharePartition: Sendable {
+  /// A step that is on its way to the log.
+  package struct Transition: Sendable {
+    enum Origin {
+      /// The step counts a delivery, and the records are locked already.
+      case delivery(RecordLocks.Lock)
+      case lock(RecordLocks.Lock)
+      case waiting(UnfinishedRange.State)
+    }
+
+    package let step: QueueStep
+    let origin: Origin
+  }
+
+  struct Backoff: Comparable {
+    var deadline: NIODeadline
+    var range: UnfinishedRange
+
+    static func < (left: Self, right: Self) -> Bool { left.deadline < right.deadline }
+  }
+
+  /// Key order and isolation cannot change: the shell loads the partition anew for that.
+  package var settings: GroupSettings
+  /// The first offset that this value knows nothing of.
+  package internal(set) var next: Offset
+  /// The unfinished records before ``next``.
+  package internal(set) var unfinishedCount: Int
+  package internal(set) var ready = UnfinishedRanges()
+  /// The records that wait for their dead letters.
+  package private(set) var retired = UnfinishedRanges()
+  package private(set) var backoffCount = 0
+  /// With key order, the records from the table whose keys have not been read yet.
+  var unexamined = UnfinishedRanges()
+  var locks = RecordLocks()
+  var order = KeyOrder()
+  private var backoffs = Heap<Backoff>()
+  /// Both clocks at one moment, to convert the times of the table.
+  private let loadedAt: (now: NIODeadline, time: Timestamp)
+
+  /// The locks of earlier leaders are not known, so their records are offered again.
+  package init(_ progress: QueueProgress, settings: GroupSettings, now: NIODeadline, time: Timestamp) {
+    (self.settings, loadedAt) = (settings, (now, time))
+    (next, unfinishedCount) = (progress.next, progress.unfinished.recordCount)
+    if PlantedQueueFault.startOffsetOnly.isPlanted {
+      (next, unfinishedCount) = (progress.start, 0)
+    } else if settings.hasKeyOrder, !PlantedQueueFault.keysForgotten.isPlanted {
+      unexamined = progress.unfinished
+    } else {
+      for range in progress.unfinished { restore(range) }
+    }
+  }
+
+  package var lockedCount: Int { locks.recordCount }
+
+  /// The time at which ``expire(at:start:)`` has something to do, at the earliest.
+  package var deadline: NIODeadline { min(locks.earliestDeadline, backoffs.min?.deadline ?? .distantFuture) }
+
+  // MARK: Time and retention
+
+  /// Ends the locks and backoffs that are over, and finishes the records that retention has removed. A worker keeps such a record
+  /// until its lock ends.
+  ///
+  /// - Parameter start: the partition's first offset.
+  package mutating func expire(at now: NIODeadline, start: Offset) -> [Transition] {
+    var transitions = locks.removeExpired(at: now).map { release($0, backoffMilliseconds: nil) }
+    while let backoff = backoffs.min, backoff.deadline <= now {
+      backoffs.removeMin()
+      backoffCount -= backoff.range.offsets.length
+      enqueue(backoff.range)
+    }
+    let removed = Offset(0)..<start
+    var expired = retired.remove(removed) + unexamined.remove(removed)
+    if !PlantedQueueFault.expiredStaysOnOffer.isPlanted { expired += ready.remove(removed) }
+    if next < start { expired.append(takeNew(next..<start)) }
+    for range in expired { transitions.append(finish(range, as: .expired)) }
+    if settings.deadLetterTopic == nil { transitions += finishRetired(Offset(0)..<next, as: .dropped) }
+    return transitions
+  }
+
+  /// The shell writes a ``QueueStep/Ending/deadLetter`` in one entry with the dead letters.
+  package mutating func finishRetired(_ offsets: Range<Offset>, as ending: QueueStep.Ending) -> [Transition] {
+    retired.remove(offsets).map { finish($0, as: ending) }
+  }
+
+  // MARK: Outcomes of writes
+
+  package mutating func committed(_ transitions: [Transition], at now: NIODeadline) {
+    for transition in transitions {
+      let offsets = transition.step.offsets
+      switch (transition.origin, transition.step.outcome) {
+      case (.delivery(let lock), _): restartLocks(offsets, of: lock.worker, at: now)
+      case (_, .finished): for range in order.finish(offsets) { restore(range) }
+      case (_, .unfinished(let state)):
+        let backoff = TimeAmount.milliseconds(Int64(state.backoffMilliseconds))
+        enqueue(UnfinishedRange(offsets, state), until: backoff > .zero ? now + backoff : nil)
+      }
+    }
+  }
+
+  /// Undoes transitions that are not in the log, and never will be.
+  package mutating func refused(_ transitions: [Transition]) {
+    for transition in transitions {
+      let offsets = transition.step.offsets
+      if case .finished = transition.step.outcome { unfinishedCount += offsets.length }
+      switch transition.origin {
+      case .lock(let lock): locks.insert(lock)
+      case .waiting(let state): enqueue(UnfinishedRange(offsets, state))
+      case .delivery(let delivery):
+        for lock in locks.remove(offsets, of: delivery.worker) {
+          enqueue(UnfinishedRange(lock.offsets, .init(deliveries: lock.deliveries - 1)))
+        }
+      }
+    }
+  }
+
+  // MARK: Moving records
+
+  mutating func takeNew(_ offsets: Range<Offset>) -> UnfinishedRange {
+    precondition(offsets.lowerBound == next, "new records \(offsets) do not follow \(next)")
+    next = offsets.upperBound
+    unfinishedCount += offsets.length
+    return UnfinishedRange(offsets)
+  }
+
+  mutating func finish(_ range: UnfinishedRange, as ending: QueueStep.Ending) -> Transition {
+    transition(range.offsets, to: .finished(ending), from: .waiting(range.state))
+  }
+
+  mutating func transition(
+    _ offsets: Range<Offset>, to outcome: QueueStep.Outcome, from origin: Transition.Origin
+  ) -> Transition {
+    if case .finished = outcome { unfinishedCount -= offsets.length }
+    return Transition(step: QueueStep(offsets, outcome), origin: origin)
+  }
+
+  /// Enqueues records with the state that the table had for them, and the rest of their backoff.
+  mutating func restore(_ range: UnfinishedRange) {
+    let length = Int128(range.state.backoffMilliseconds) * 1000
+    let passed = max(0, Int128(loadedAt.time.microseconds) - Int128(range.state.backoffStart.microseconds))
+    enqueue(range, until: passed < length ? loadedAt.now + .microseconds(Int64(length - passed)) : nil)
+  }
+
+  private mutating func enqueue(_ range: UnfinishedRange, until deadline: NIODeadline? = nil) {
+    let deliveries = range.state.deliveries
+    let retirement = range.state.retirement ?? (deliveries >= settings.deliveryLimit ? .deliveryLimit : nil)
+    let range = UnfinishedRange(range.offsets, .init(deliveries: deliveries, retirement: retirement))
+    if retirement != nil { return retired.insert(range) }
+    guard let deadline else { return ready.insert(range) }
+    backoffs.insert(Backoff(deadline: deadline, range: range))
+    backoffCount += range.offsets.length
+  }
+}
