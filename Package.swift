@@ -376,9 +376,9 @@ let allTargets: [Target] =
     .target(
       name: "HTTPAPI",
       dependencies: [
-        "Authorization", "Basics", "BearerTokens", "Broker", "Certificates", "CommitLog", "Compression", "LogFormat",
-        "ReplicaInterface", "ReplicatedState", "Telemetry", "Transport", nioCore, logging, tracing, serviceLifecycle,
-        hummingbird,
+        "Authorization", "Basics", "BearerTokens", "Broker", "Certificates", "CommitLog", "Compression",
+        "GroupProtocols", "LogFormat", "ReplicaInterface", "ReplicatedState", "Telemetry", "Transport", nioCore,
+        logging, tracing, serviceLifecycle, hummingbird,
       ], resources: [.embedInCode("openapi.yaml")], swiftSettings: swiftSettings),
     .target(
       name: "Schemas",
@@ -406,14 +406,15 @@ let allTargets: [Target] =
       resources: [
         "console.html", "console.css", "access.js", "api.js", "backups.js", "bytes.js", "changes.js", "cluster.js",
         "console.js", "deleted.js", "dom.js", "download.js", "format.js", "forms.js", "groups.js", "history.js",
-        "mirrors.js", "plot.js", "produce.js", "record.js", "records.js", "scan.js", "settings.js", "table.js",
+        "mirrors.js", "plot.js", "produce.js", "queues.js", "record.js", "records.js", "scan.js", "settings.js",
+        "table.js",
         "topics.js", "transactions.js", "trend.js",
       ].map { .embedInCode("Web/\($0)") }, swiftSettings: swiftSettings),
     .target(
       name: "Logctl",
       dependencies: [
-        "Archive", "Authorization", "Basics", "Certificates", "CommitLog", "ConfigFiles", "KafkaClient",
-        "KafkaProtocol",
+        "Archive", "Authorization", "Basics", "Certificates", "CommitLog", "ConfigFiles", "GroupProtocols",
+        "KafkaClient", "KafkaProtocol",
         "KubernetesClient", "LogFormat", "Mirror", "MirrorMessages", "ProgLogAPI", "ProgLogClient", "ReplicatedState",
         "S3", "Schemas", "Telemetry", "TraceExport", "WebConsole", nioCore, argumentParser, logging, tracing, yams,
       ], swiftSettings: swiftSettings),
@@ -422,7 +423,7 @@ let allTargets: [Target] =
       dependencies: [
         "Basics", "KubernetesClient", "ProgLogAPI", "ProgLogClient", "Certificates", "Authorization", "Telemetry",
         "TraceExport", "ConfigFiles",
-        "KafkaProtocol", x509,
+        "GroupProtocols", "KafkaProtocol", x509,
         argumentParser, logging, metrics, tracing, serviceLifecycle, unixSignals, hummingbird, yams,
       ], swiftSettings: swiftSettings),
     .target(name: "CEmptyICUData"),
@@ -584,7 +585,7 @@ let allTargets: [Target] =
       ], swiftSettings: swiftSettings),
     .testTarget(
       name: "GroupProtocolsTests",
-      dependencies: ["GroupProtocols", "KafkaProtocol", "LogFormat", "ReplicatedState", nioCore],
+      dependencies: ["Basics", "GroupProtocols", "KafkaProtocol", "LogFormat", "ReplicatedState", nioCore],
       swiftSettings: swiftSettings),
     .testTarget(
       name: "BrokerTests",
@@ -595,8 +596,8 @@ let allTargets: [Target] =
     .testTarget(
       name: "KafkaServerTests",
       dependencies: [
-        "Authorization", "Basics", "BearerTokens", "Certificates", "ConfigFiles", "KafkaProtocol", "KafkaServer",
-        "LogFormat", "ReplicaInterface", "ReplicatedState", "TestSupport", nioCore,
+        "Authorization", "Basics", "BearerTokens", "Broker", "Certificates", "ConfigFiles", "GroupProtocols",
+        "KafkaProtocol", "KafkaServer", "LogFormat", "ReplicaInterface", "ReplicatedState", "TestSupport", nioCore,
       ], swiftSettings: swiftSettings),
     .testTarget(
       name: "HTTPAPITests",
@@ -624,7 +625,8 @@ let allTargets: [Target] =
     .testTarget(
       name: "OperatorTests",
       dependencies: [
-        "Basics", "Operator", "KubernetesClient", "ProgLogClient", "Certificates", "Authorization", "Telemetry",
+        "Basics", "GroupProtocols", "Operator", "KubernetesClient", "ProgLogClient", "Certificates", "Authorization",
+        "Telemetry",
         "TestSupport",
         x509, argumentParser, logging, metrics, tracing, serviceLifecycle, yams,
       ], exclude: ["Upgrades/Golden"] + (buildsTraces ? ["Traces"] : []), swiftSettings: swiftSettings),

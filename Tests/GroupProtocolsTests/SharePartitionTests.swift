@@ -1,0 +1,188 @@
+import GroupProtocols
+import LogFormat
+import NIOCore
+import ReplicatedState
+import Testing
+
+private func offsets(_ range: Range<Int>) -> Range<Offset> {
+  Offset(UInt64(range.lowerBound))..<Offset(UInt64(range.upperBound))
+}
+
+/// A leader and its table, with a log that commits at once unless it is told to refuse.
+private final class Leader {
+  var table = QueueProgress(start: Offset(0))
+  var core: SharePartition
+  var layout = RecordLayout(offsets: offsets(0..<10), runs: [offsets(0..<5), offsets(5..<10)])
+  /// One letter for each offset; a hyphen is no key.
+  var keys = ""
+  var refusesWrites = false
+  var freeRecords = Int.max
+  private var milliseconds: Int64 = 0
+
+  init(_ settings: [GroupSetting: String] = [:]) {
+    let written = Dictionary(uniqueKeysWithValues: settings.map { ($0.key.rawValue, $0.value) })
+    core = SharePartition(
+      table, settings: GroupSettings(written), now: .uptimeNanoseconds(0), time: Timestamp(milliseconds: 0))
+  }
+
+  var now: NIODeadline { .uptimeNanoseconds(0) + .milliseconds(milliseconds) }
+
+  func write(_ transitions: [SharePartition.Transition]) {
+    if refusesWrites { return core.refused(transitions) }
+    for transition in transitions { table.apply(transition.step, at: Timestamp(milliseconds: milliseconds)) }
+    core.committed(transitions, at: now)
+  }
+
+  /// Returns ranges such as "0..<3#1", with the count of deliveries.
+  @discardableResult
+  func receive(_ count: Int = 100, by worker: UInt64 = 1, completesBatch: Bool = false) -> String {
+    let intake = SharePartition.Intake(end: layout.offsets.upperBound, records: freeRecords)
+    let hashes: [KeyHash?] = keys.map { $0 == "-" ? nil : KeyHash(ByteBuffer(string: String($0))) }
+    while let range = core.nextToExamine(intake, wanted: count) {
+      write(core.examine(range, in: layout, intake) { hashes[Int($0.rawValue)] })
+    }
+    let (acquired, transitions) = core.acquire(
+      .init(worker: WorkerID(rawValue: worker), maximumRecords: count, completesBatch: completesBatch), from: layout,
+      intake)
+    write(transitions)
+    return acquired.map { "\($0.offsets)#\($0.state.deliveries)" }.joined(separator: " ")
+  }
+
+  func holds(_ range: Range<Int>, by worker: UInt64 = 1) -> Bool {
+    core.isHeld(offsets(range), by: WorkerID(rawValue: worker), at: now)
+  }
+
+  func acknowledge(_ range: Range<Int>, _ kind: AcknowledgementKind = .accept) {
+    #expect(holds(range))
+    write(core.acknowledge(offsets(range), kind, by: WorkerID(rawValue: 1), at: now))
+  }
+
+  func release(_ range: Range<Int>) { acknowledge(range, .release(delayMilliseconds: nil)) }
+
+  func wait(_ time: Int64, start: UInt64 = 0) {
+    milliseconds += time
+    write(core.expire(at: now, start: Offset(start)))
+  }
+
+  func failOver(clockSkew: Int64 = 0) {
+    core = SharePartition(
+      table, settings: core.settings, now: now, time: Timestamp(milliseconds: milliseconds + clockSkew))
+  }
+}
+
+struct SharePartitionTests {
+  @Test func workersGetDisjointRecordsAndHoldOnlyTheirOwn() {
+    let leader = Leader()
+    #expect(leader.receive(3) == "0..<3#1")
+    #expect(leader.receive(3, by: 2) == "3..<6#1")
+    #expect(leader.receive(1, by: 3, completesBatch: true) == "6..<10#1")
+    #expect(leader.holds(0..<3) && !leader.holds(2..<4))
+  }
+
+  @Test func aSlowRecordTakesOneLockAndABatchNeverExceedsTheLimit() {
+    let leader = Leader([.maximumLocks: "3"])
+    #expect(leader.receive(1, completesBatch: true) == "0..<3#1")
+    #expect(leader.receive() == "")
+    for start in [1, 3, 5] {
+      leader.acknowledge(start..<start + 2)
+      #expect(leader.receive() == "\(start + 2)..<\(start + 4)#1")
+    }
+    #expect(leader.table.start == Offset(0) && leader.table.unfinished.recordCount == 3)
+  }
+
+  @Test func aLockExpiresUnlessItIsRenewed() {
+    let leader = Leader()
+    leader.receive()
+    leader.wait(29_999)
+    leader.acknowledge(4..<5, .renew)
+    leader.wait(1)
+    #expect(leader.receive(by: 2) == "0..<4#2 5..<10#2")
+    #expect(leader.holds(4..<5) && !leader.holds(0..<1))
+  }
+
+  @Test func theBackoffDoublesUpToItsMaximum() {
+    let leader = Leader([.backoff: "100", .maximumBackoff: "300"])
+    leader.receive()
+    for (index, backoff) in [100, 200, 300, 300 as Int64].enumerated() {
+      leader.release(0..<1)
+      leader.wait(backoff - 1)
+      #expect(leader.receive() == "")
+      leader.wait(1)
+      #expect(leader.receive() == "0..<1#\(index + 2)")
+    }
+    leader.release(0..<1)
+    #expect(leader.table.totals.dropped == 1)
+  }
+
+  @Test(arguments: [(0, 600), (-86_400_000, 1000)] as [(Int64, Int64)])
+  func aNewLeaderKeepsCountsAndBackoffsWhateverItsClock(skew: Int64, remaining: Int64) {
+    let leader = Leader()
+    leader.receive(3)
+    leader.acknowledge(0..<1, .release(delayMilliseconds: 1000))
+    leader.acknowledge(1..<2)
+    leader.wait(400)
+    leader.failOver(clockSkew: skew)
+    leader.wait(remaining - 1)
+    #expect(leader.receive() == "2..<3#2 3..<10#1")
+    leader.wait(1)
+    #expect(leader.receive() == "0..<1#2")
+  }
+
+  @Test func aRecordThatKillsItsLeadersGetsItsLastAttemptAlone() {
+    let leader = Leader([.deliveryLimit: "3", .deadLetterTopic: "dead"])
+    for expected in ["0..<10#1", "0..<10#2", "0..<1#3"] {
+      #expect(leader.receive() == expected)
+      leader.failOver()
+    }
+    #expect(
+      leader.core.retired.first == UnfinishedRange(offsets(0..<1), .init(deliveries: 3, retirement: .deliveryLimit)))
+    #expect(leader.receive() == "1..<2#3")
+  }
+
+  @Test func aKeyWaitsForItsRetriesAndDeadLettersAlsoUnderANewLeader() {
+    let leader = Leader([.keyOrder: "true", .deadLetterTopic: "dead"])
+    leader.keys = "aab--baaaa"
+    #expect(leader.receive() == "0..<1#1 2..<5#1")
+    leader.acknowledge(2..<5)
+    leader.release(0..<1)
+    #expect(leader.receive() == "0..<1#2 5..<6#1")
+    leader.acknowledge(0..<1, .reject)
+    leader.failOver()
+    #expect(leader.receive() == "5..<6#2")
+    leader.write(leader.core.finishRetired(offsets(0..<1), as: .deadLetter))
+    #expect(leader.receive() == "1..<2#1")
+  }
+
+  @Test func holesAndExpiredRecordsAreFinishedWithoutAWorker() {
+    let leader = Leader()
+    leader.receive(6)
+    leader.release(1..<6)
+    leader.layout.runs = [offsets(4..<5), offsets(8..<9)]
+    leader.wait(0, start: 3)
+    #expect(leader.receive() == "4..<5#2 8..<9#1")
+    for offset in [0, 4, 8] { leader.acknowledge(offset..<offset + 1) }
+    #expect(leader.table.start == Offset(10) && leader.core.unfinishedCount == 0)
+    #expect(leader.table.totals.expired == 2 && leader.table.totals.accepted == 3)
+  }
+
+  @Test func aRefusedWriteChangesNothing() {
+    let leader = Leader()
+    leader.receive(2)
+    leader.refusesWrites = true
+    leader.acknowledge(0..<2)
+    leader.receive(by: 2)
+    leader.refusesWrites = false
+    #expect(leader.holds(0..<2))
+    #expect(leader.receive(by: 3) == "2..<10#1")
+    #expect(leader.core.unfinishedCount == 10)
+  }
+
+  @Test func aFullShareStopsNewRecordsButNotRetries() {
+    let leader = Leader()
+    leader.freeRecords = 7
+    #expect(leader.receive() == "0..<7#1")
+    leader.freeRecords = 0
+    leader.release(2..<4)
+    #expect(leader.receive() == "2..<4#2")
+  }
+}
