@@ -54,6 +54,8 @@ spec:
           env:
             - name: PROGLOG_OPERATOR_MIRRORS
               value: "true"
+            - name: PROGLOG_OPERATOR_QUEUES
+              value: "true"
           ports:
             - name: ops
               containerPort: 8081

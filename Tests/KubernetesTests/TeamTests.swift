@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// Topics and users that a team makes in its own namespace.
+/// Topics, queues and users that a team makes in its own namespace.
 @Suite(
   .serialized, .enabled(if: Cluster.isAvailable, "\(Cluster.reason)"))
 struct TeamTests {
@@ -28,8 +28,27 @@ struct TeamTests {
     try await Self.scenario.value
   }
 
-  /// Runs once. The test of the operator's rights waits for it too: nothing else uses those for topics and users.
+  /// Runs once. The test of the operator's rights waits for it too: nothing else uses those for topics, queues and users.
   static let scenario = Task { try await TeamTests().makeTopicAndClient() }
+
+  private func applyQueues(in shop: String, log: [String: String]) async throws {
+    try await apply(
+      "ProgLogTopic", "shop.dead", in: shop, ["log": log, "config": ["errors.deadletterqueue.group.enable": true]])
+    for (name, target) in [("shop.mail", "shop.dead"), ("shop.leak", "pay.dead")] {
+      try await apply(
+        "ProgLogQueue", name, in: shop, ["log": log, "topics": ["shop.orders"], "deadLetterTopic": target])
+    }
+  }
+
+  /// - Parameter flags: those of a user who has produced a record.
+  private func workOnQueue(in shop: String, _ flags: [String]) async throws {
+    try await becomes("Serving", "plogqueue", "shop.mail", in: shop)
+    try await becomes("NotGranted", "plogqueue", "shop.leak", in: shop)
+    let worker = ["20", Products.path("logctl"), "queues", "work", "shop.mail", "--limit", "1"]
+    try await Cluster.eventually("a worker gets the record") { () -> Void? in
+      try await run("/usr/bin/timeout", worker + flags + ["--", "/bin/cat"]).output.contains("2 chairs") ? () : nil
+    }
+  }
 
   private func makeTopicAndClient() async throws {
     try await Cluster.installOperator()
@@ -47,6 +66,7 @@ struct TeamTests {
         try await apply("ProgLogTopic", "orders", in: shop, ["log": place, "topic": "shop.orders", "partitions": 2])
         try await apply("ProgLogTopic", "pay", in: shop, ["log": place, "topic": "pay.orders"])
         try await apply("ProgLogUser", "till", in: shop, ["log": place, "rules": [["topics": ["shop.*"]]]])
+        try await applyQueues(in: shop, log: place)
         try await log.converges()
         try await becomes("Serving", "plogtopic", "orders", in: shop)
         try await becomes("Serving", "ploguser", "till", in: shop)
@@ -85,7 +105,10 @@ struct TeamTests {
           }
         }
 
-        try await Cluster.kubectl("delete", "plogtopic,ploguser", "--all", "-n", shop)
+        try await workOnQueue(in: shop, Array(flags))
+        withExtendedLifetime(till) {}
+
+        try await Cluster.kubectl("delete", "plogqueue,plogtopic,ploguser", "--all", "-n", shop)
         try await Cluster.eventually("the Secret went with its user") { () -> Void? in
           try await Cluster.get("secret", "till", in: shop) == nil ? () : nil
         }

@@ -303,6 +303,27 @@ import Yams
     for object in everything(schema) { #expect(object["description"] != nil, "\(object)") }
   }
 
+  @Test("the definition of queues has the fields that are read, and the same defaults")
+  func queues() throws {
+    let definition = try Self.document("crd/\(ResourceType.progLogQueue.plural).proglog.io.yaml")
+    let version = try #require(definition[path: "spec", "versions"]?.array?.first)
+    let schema = try #require(version[path: "schema", "openAPIV3Schema", "properties", "spec"])
+    let fields = try #require(schema["properties"]?.object)
+    let samples: [String: JSONValue] = [
+      "queue": "y", "topics": ["b"], "deadLetterTopic": "c", "config": ["share.delivery.count.limit": 2],
+      "whenDeleted": "Delete", "adopt": true,
+    ]
+    #expect(Set(fields.keys) == Set(samples.keys).union(["log"]))
+    func decode(_ spec: JSONValue) throws(InvalidSpec) -> QueueSpec {
+      let least: JSONValue = ["topics": ["a"]]
+      return try QueueSpec(of: KubernetesObject(["metadata": ["name": "x"], "spec": least.merging(spec)]))
+    }
+    #expect(try decode(defaults(of: schema) ?? [:]) == decode([:]))
+    for (name, value) in samples { #expect(try decode([name: value]) != decode([:]), "spec.\(name) is not read") }
+    #expect(fields["topics"]?["maxItems"]?.integer == Int64(QueueSpec.mostTopics))
+    for object in everything(schema) { #expect(object["description"] != nil, "\(object)") }
+  }
+
   @Test("the definition of users takes the rules that are read")
   func users() throws {
     let definition = try Self.document("crd/proglogusers.proglog.io.yaml")
@@ -332,7 +353,7 @@ import Yams
 
   @Test(
     "a new resource has a status whose generation is not observed, so that Helm waits for it",
-    arguments: ["proglogs", "proglogtopics", "proglogusers"])
+    arguments: ["proglogs", "proglogtopics", "proglogusers", "proglogqueues"])
   func defaultStatus(plural: String) throws {
     let version = try Self.document("crd/\(plural).proglog.io.yaml")[path: "spec", "versions"]?.array?.first
     #expect(version?[path: "schema", "openAPIV3Schema", "properties", "status", "default"] == ["observedGeneration": 0])

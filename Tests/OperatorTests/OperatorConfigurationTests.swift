@@ -22,6 +22,15 @@ import Testing
     #expect(configuration.logLevel == .info)
   }
 
+  @Test("queues are watched only on request, because the roles of an earlier release do not allow it")
+  func queues() throws {
+    func serves(_ flags: [String], _ environment: [String: String]) throws -> Bool {
+      try OperatorConfiguration(flags: OperatorFlags.parse(flags), environment: environment).servesQueues
+    }
+    let answers = try [serves([], [:]), serves(["--queues"], [:]), serves([], ["PROGLOG_OPERATOR_QUEUES": "true"])]
+    #expect(answers == [false, true, true])
+  }
+
   @Test("it listens everywhere unless told otherwise, and on IPv4 alone where there is nothing else")
   func listening() throws {
     let everywhere = try OperatorConfiguration(flags: OperatorFlags.parse([]), environment: [:]).opsAddress

@@ -27,9 +27,12 @@ struct OperatorUnderTest {
   init(
     _ cluster: InMemoryCluster, api: (any KubernetesAPI)? = nil, members: (any MemberClient)? = nil,
     installation: Installation? = nil, isElected: Bool = true, defaults: OperatorDefaults = defaults,
-    capabilities: Capabilities = Capabilities(), mirrorClient: (any MirrorClient)? = nil
+    capabilities: Capabilities = Capabilities(), mirrorClient: (any MirrorClient)? = nil,
+    queueClient: (any QueueClient)? = nil
   ) {
-    types = Self.types + ResourceType.ofTeams(capabilities) + (mirrorClient == nil ? [] : [.progLogMirror])
+    let queues: [ResourceType] = queueClient == nil ? [] : [.progLogQueue]
+    let mirrors: [ResourceType] = mirrorClient == nil ? [] : [.progLogMirror]
+    types = Self.types + ResourceType.ofTeams(capabilities) + mirrors + queues
     let time = { @Sendable in cluster.time.withLock { $0 } }
     self.cluster = cluster
     servers = InMemoryServers(cluster)
@@ -45,13 +48,14 @@ struct OperatorUnderTest {
       observer: observer, planner: Planner(defaults: defaults), events: events, installation: installation,
       isElected: isElected,
       neighbours: Neighbours { start + .seconds(time() - Self.time) }, mirrorClient: mirrorClient,
+      queueClient: queueClient,
       now: OperatorClock(seconds: time).text)
   }
 
   /// Lets the caches see everything.
   func sync(_ types: [ResourceType]? = nil) {
     for type in types ?? self.types {
-      let isByPeople = [.progLog, .progLogTopic, .progLogUser, .progLogMirror].contains(type)
+      let isByPeople = [.progLog, .progLogTopic, .progLogUser, .progLogMirror, .progLogQueue].contains(type)
       let objects = cluster.all(type, labelSelector: isByPeople ? nil : Names.childSelector)
       for change in view.stores[type]?.first?.replace(with: objects) ?? [] { view.expectations.saw(change, of: type) }
     }

@@ -14,4 +14,6 @@ struct Capabilities: Sendable, Hashable {
   var hasTeams = false
   /// That of ProgLogMirror is.
   var hasMirrors = false
+  /// That of ProgLogQueue is.
+  var hasQueues = false
 }

@@ -10,7 +10,7 @@ extension ResourceType {
   }
 
   /// The types of objects that a log may have outside its own namespace.
-  static let foreign: Set<ResourceType> = [.progLogTopic, .progLogUser, .secret]
+  static let foreign: Set<ResourceType> = [.progLogTopic, .progLogUser, .progLogQueue, .secret]
 
   /// The types of resources that teams create for a log in their namespaces.
   static func ofTeams(_ capabilities: Capabilities) -> [ResourceType] {

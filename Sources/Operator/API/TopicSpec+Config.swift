@@ -6,12 +6,10 @@ import ProgLogClient
 extension TopicSpec {
   /// Kafka has about 40.
   static let mostSettings = 64
-  /// In bytes. The longest values are lists of throttled replicas.
-  private static let longestValue = 4096
-  /// These have an effect from cluster version 3 on.
+  /// These have an effect from cluster version 3 on. The servers refuse the one for dead letters below version 4.
   private static let version3Settings: Set = [
     TopicConfig.Name.largestBatch, TopicConfig.Name.timestampType, TopicConfig.Name.timestampBefore,
-    TopicConfig.Name.timestampAfter, TopicConfig.Name.timestampDifference,
+    TopicConfig.Name.timestampAfter, TopicConfig.Name.timestampDifference, TopicConfig.Name.takesDeadLetters,
   ]
 
   mutating func readConfig(_ reader: SpecReader) throws(InvalidSpec) {
@@ -21,10 +19,7 @@ extension TopicSpec {
       throw reader.invalid("config", "must have at most \(Self.mostSettings) entries, but has \(entries.count)")
     }
     for name in entries.keys.sorted() {
-      guard let value = config.member(name) else { continue }
-      guard let text = Self.text(of: value, for: name), text.utf8.count <= Self.longestValue else {
-        throw config.invalid(name, "must be a number, true, false, or a string of at most \(Self.longestValue) bytes")
-      }
+      guard let text = try config.setting(name) else { continue }
       let setting: TopicConfig
       do throws(TopicConfig.Refusal) {
         if Self.version3Settings.contains(name) {
@@ -91,17 +86,5 @@ extension TopicSpec {
     case .fixed: break
     }
     return nil
-  }
-
-  /// As a Kafka client would send it. Sizes may be quantities.
-  private static func text(of value: JSONValue, for name: String) -> String? {
-    if let number = value.integer { return "\(number)" }
-    switch value {
-    case .string(let text):
-      return (name.hasSuffix(".bytes") ? SpecReader.byteCount(of: text) : nil).map { "\($0)" } ?? text
-    case .number(let number): return "\(number)"
-    case .bool(let flag): return "\(flag)"
-    default: return nil
-    }
   }
 }

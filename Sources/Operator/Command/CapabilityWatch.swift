@@ -114,6 +114,7 @@ extension Capabilities {
     new.hasPodMonitors = discovery.serves(.podMonitor) ?? hasPodMonitors
     new.hasTeams = [.progLogTopic, .progLogUser].allSatisfy { discovery.serves($0) ?? hasTeams }
     new.hasMirrors = discovery.serves(.progLogMirror) ?? hasMirrors
+    new.hasQueues = discovery.serves(.progLogQueue) ?? hasQueues
     return new
   }
 }

@@ -167,6 +167,8 @@ struct OperatorCommand: AsyncParsableCommand {
       installation: election.installation, isElected: election.service != nil, events: events,
       members: LeaderMembers(AdminMemberClient(), leadership: leadership),
       mirrorClient: configuration.servesMirrors && capabilities.current.hasMirrors ? AdminMemberClient() : nil,
+      queueClient: configuration.servesQueues && capabilities.current.hasQueues
+        ? AdminQueueClient(leadership: leadership) : nil,
       capabilities: { capabilities.current }, metricsFactory: registry,
       logMetrics: logMetrics, logger: logger, clock: .system,
       gate: { try await leadership.waitUntilHeld() },

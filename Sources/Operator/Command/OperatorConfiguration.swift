@@ -22,6 +22,8 @@ struct OperatorConfiguration: Sendable, Hashable {
   var leaseNamespace: String?
   /// Whether ProgLogMirrors are watched. Off by default, since roles made for an earlier release do not allow it.
   var servesMirrors = false
+  /// The same holds for ProgLogQueues.
+  var servesQueues = false
 
   static let defaultLeaseName = "proglog-operator"
   static let defaultLogdImage = "proglog/logd:\(BuildVersion.current)"
@@ -59,6 +61,8 @@ struct OperatorConfiguration: Sendable, Hashable {
       Bool.init)
     leaseName = try setting("lease-name", flags.leaseName, allowed: Self.nameRule)?.read(Self.name) ?? leaseName
     leaseNamespace = try setting("lease-namespace", flags.leaseNamespace, allowed: Self.nameRule)?.read(Self.name)
+    servesQueues =
+      try setting("queues", flags.queues ? "true" : nil, allowed: "true, false")?.read(Bool.init) ?? false
     servesMirrors =
       try setting("mirrors", flags.mirrors ? "true" : nil, allowed: "true, false")?.read(Bool.init) ?? false
   }

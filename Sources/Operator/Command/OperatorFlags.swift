@@ -67,4 +67,7 @@ struct OperatorFlags: ParsableArguments {
 
   @Flag(help: "Serve ProgLogMirrors, if their definition is installed. It needs the rights to them and to Deployments.")
   var mirrors = false
+
+  @Flag(help: "Serve ProgLogQueues, if their definition is installed. It needs the rights to them.")
+  var queues = false
 }

@@ -22,6 +22,22 @@ extension Situation {
     signOfLeader == nil ? "has no leader" : "may be serving, but does not answer the operator"
   }
 
+  /// The leader to ask about a feature that needs a version of the cluster.
+  /// - Parameter feature: a noun in the plural.
+  func leader(serving feature: String, from version: UInt32) throws(TeamRefusal) -> (pod: String, clusterID: String) {
+    guard let pod = cluster.leaderPod, let report = cluster.leader, let clusterID = report.clusterID else {
+      throw TeamRefusal(.logNotReady, "the log \(leaderAbsence) at the moment: see its status")
+    }
+    if report.clusterVersion >= version { return (pod, clusterID) }
+    var when = ", and servers that support it"
+    if let rise = VersionRise(self), rise.next >= version {
+      when = ", which it gets at \(OperatorClock { rise.due }.text())"
+    }
+    throw TeamRefusal(
+      .logNotReady,
+      "\(feature) need version \(version) of the log's cluster\(when): see status.clusterVersion of the ProgLog")
+  }
+
   /// The ProgLog's status remembers the time for its users, so that an election does not write each of theirs.
   func describeTeams(in status: inout JSONValue) {
     let since = builder.inputs.teams.accepted.isEmpty ? nil : leaderlessSince

@@ -24,13 +24,14 @@ final class Controller: Service {
   /// - Parameters:
   ///   - capabilities: what the API server can do, as far as is known now; what it can do when this is called is watched.
   ///   - mirrorClient: nil: ProgLogMirrors are not watched.
+  ///   - queueClient: nil: ProgLogQueues are not watched.
   ///   - gate: returns when the workers may begin: until then the caches are filled and nothing is done.
   ///   - source: where an informer of a type in a namespace (nil: all) gets its objects.
   init(
     api: any KubernetesAPI, namespaces: [String], defaults: OperatorDefaults, installation: Installation? = nil,
     isElected: Bool = true,
     events: EventRecorder,
-    members: any MemberClient, mirrorClient: (any MirrorClient)? = nil,
+    members: any MemberClient, mirrorClient: (any MirrorClient)? = nil, queueClient: (any QueueClient)? = nil,
     capabilities: @escaping @Sendable () -> Capabilities,
     metricsFactory: any MetricsFactory, logMetrics: LogMetrics = LogMetrics(), logger: Logger, clock: OperatorClock,
     gate: @escaping @Sendable () async throws -> Void = {},
@@ -41,7 +42,8 @@ final class Controller: Service {
     let expectations = Expectations()
     var informers: [Informer] = []
     let mirrors: [ResourceType] = mirrorClient == nil ? [] : [.progLogMirror]
-    let byPeople = [ResourceType.progLog] + ResourceType.ofTeams(capabilities()) + mirrors
+    let queues: [ResourceType] = queueClient == nil ? [] : [.progLogQueue]
+    let byPeople = [ResourceType.progLog] + ResourceType.ofTeams(capabilities()) + mirrors + queues
     for type in byPeople + ResourceType.children(capabilities()) {
       for namespace in namespaces.isEmpty ? [nil] : namespaces.map(Optional.some) {
         let selector = byPeople.contains(type) ? nil : Names.childSelector
@@ -69,7 +71,8 @@ final class Controller: Service {
       adminCertificates: AdminCertificates(), capabilities: capabilities, time: clock.seconds)
     reconciler = Reconciler(
       observer: observer, planner: Planner(defaults: defaults), events: events, metrics: logMetrics,
-      installation: installation, isElected: isElected, mirrorClient: mirrorClient, now: clock.text)
+      installation: installation, isElected: isElected, mirrorClient: mirrorClient, queueClient: queueClient,
+      now: clock.text)
   }
 
   /// The collections that have not been listed yet.

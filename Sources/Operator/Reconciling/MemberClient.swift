@@ -104,7 +104,7 @@ struct AdminMemberClient: MemberClient {
     }
   }
 
-  private func ask<Answer: Sendable>(
+  func ask<Answer: Sendable>(
     _ member: MemberEndpoint, _ question: (AdminClient, NodeAddress) async throws -> Answer
   ) async throws(MemberError) -> Answer {
     do {

@@ -27,11 +27,33 @@ extension Reconciler {
   /// Tells those who name a log that does not exist.
   func refuseTeams(of log: ObjectKey, logger: Logger) async throws(KubernetesError) {
     let refusal = TeamRefusal(.logMissing, "there is no ProgLog \(log): create it, or correct spec.log")
-    for type in [ResourceType.progLogTopic, .progLogUser] {
-      for resource in observer.view.children(type, of: log) where !resource.isBeingDeleted {
-        try await write(TeamStatus.status(of: resource, refusal, now: now()), of: resource, type, logger: logger)
-      }
+    for type in [ResourceType.progLogTopic, .progLogUser, .progLogQueue] {
+      try await refuse(type, of: log, refusal, logger: logger)
     }
+  }
+
+  func refuse(
+    _ type: ResourceType, of log: ObjectKey, _ refusal: TeamRefusal, logger: Logger
+  ) async throws(KubernetesError) {
+    for resource in observer.view.children(type, of: log) where !resource.isBeingDeleted {
+      try await write(TeamStatus.status(of: resource, refusal, now: now()), of: resource, type, logger: logger)
+    }
+  }
+
+  /// Asks the API server itself. Returns nil if the operator may not list the namespace.
+  func list(_ type: ResourceType, in namespace: String) async throws(KubernetesError) -> [KubernetesObject]? {
+    do throws(KubernetesError) {
+      return try await observer.api.list(type, namespace: namespace, labelSelector: nil).items
+    } catch {
+      guard error.isForbidden else { throw error }
+      return nil
+    }
+  }
+
+  /// Somebody may have called a deletion off a moment ago. The cache will show that, and start another pass.
+  func isCurrent(_ log: KubernetesObject) async throws(KubernetesError) -> Bool {
+    let present = try await observer.api.list(.progLog, namespace: log.namespace, labelSelector: nil)
+    return TopicPlan.isCurrent(log, among: present.items)
   }
 
   func write(

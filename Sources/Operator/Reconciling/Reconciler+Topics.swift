@@ -52,11 +52,7 @@ extension Reconciler {
       throw error
     }
     pendingDeletions[seenDeleted: log] = plan.seenDeleted
-    if plan.deletesTopics {
-      // Somebody may have called it off a moment ago. The cache will show that, and start another pass.
-      let present = try await observer.api.list(.progLog, namespace: log.namespace, labelSelector: nil)
-      guard TopicPlan.isCurrent(log, among: present.items) else { return Self.foreignObjectInterval }
-    }
+    if plan.deletesTopics, try await !isCurrent(log) { return Self.foreignObjectInterval }
     try await announce(plan, for: log, logger: logger)
     for deletion in plan.calledOff {
       let message = "topic '\(deletion.topic)' will not be deleted, because a ProgLogTopic names it again"
@@ -104,13 +100,7 @@ extension Reconciler {
     var plan = TopicPlan(input)
     while !plan.unconfirmed.isEmpty {
       for namespace in plan.unconfirmed.sorted() {
-        do throws(KubernetesError) {
-          let list = try await observer.api.list(.progLogTopic, namespace: namespace, labelSelector: nil)
-          input.confirm(namespace, list.items)
-        } catch {
-          guard error.isForbidden else { throw error }
-          input.confirm(namespace, nil)
-        }
+        input.confirm(namespace, try await list(.progLogTopic, in: namespace))
       }
       plan = TopicPlan(input)
     }
@@ -150,14 +140,13 @@ extension Reconciler {
   }
 
   /// Tells the log's people, and the team in its own namespace, where it can read events although the resource is gone.
-  private func report(
+  func report(
     _ severity: EventRecorder.Severity, _ reason: String, _ message: String, of resource: ObjectKey,
-    _ log: KubernetesObject, logger: Logger
+    _ log: KubernetesObject, type: ResourceType = .progLogTopic, logger: Logger
   ) async {
     logger.log(level: severity == .warning ? .warning : .notice, "\(message)", metadata: ["reason": "\(reason)"])
     await events.record(severity, reason: reason, message, about: log)
     guard resource.namespace != log.namespace else { return }
-    let type = ResourceType.progLogTopic
     let absent = KubernetesObject([
       "apiVersion": .string(type.apiVersion), "kind": .string(type.kind),
       "metadata": ["name": .string(resource.name), "namespace": .string(resource.namespace)],
@@ -169,15 +158,11 @@ extension Reconciler {
 
   private func topics(_ situation: Situation) async -> Listing {
     func unknown(_ why: String) -> Listing { (.unknown(TeamRefusal(.logNotReady, why)), [], nil) }
-    guard let pod = situation.cluster.leaderPod, let report = situation.cluster.leader,
-      let clusterID = report.clusterID
-    else {
-      return unknown("the log \(situation.leaderAbsence) at the moment: see its status")
+    let (pod, clusterID): (String, String)
+    do throws(TeamRefusal) { (pod, clusterID) = try situation.leader(serving: "topics", from: 2) } catch {
+      return unknown(error.message)
     }
-    guard report.clusterVersion > 1 else {
-      let due = VersionRise(situation).map { rise in ", which it gets at \(OperatorClock { rise.due }.text())" } ?? ""
-      return unknown("topics need version 2 of the log's cluster\(due): see status.clusterVersion of the ProgLog")
-    }
+    let version = situation.cluster.leader?.clusterVersion ?? 0
     do throws(MemberError) {
       let leader = try observer.endpoint(ofPod: pod, situation)
       let topics = try await observer.members.topics(at: leader)
@@ -187,7 +172,7 @@ extension Reconciler {
         || !pendingDeletions[seenDeleted: log].isEmpty || TopicPlan.hasUncheckedMarks(log, clusterID: clusterID)
       // In this order, a topic that is deleted meanwhile is in one of the lists at least.
       let deleted =
-        isConcerned && report.clusterVersion >= 3 ? try await observer.members.deletedTopics(at: leader) : []
+        isConcerned && version >= 3 ? try await observer.members.deletedTopics(at: leader) : []
       return (.known(topics, clusterID: clusterID), deleted, leader)
     } catch { return unknown("the log's leader does not answer: \(error)") }
   }

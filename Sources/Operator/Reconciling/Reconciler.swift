@@ -18,9 +18,12 @@ struct Reconciler: Sendable {
   var neighbours = Neighbours()
   var rollouts = Rollouts()
   var pendingDeletions = PendingDeletions()
+  let queueDeletions = QueueDeletions()
   let journals = Journals()
   /// Nil: ProgLogMirrors are not served.
   var mirrorClient: (any MirrorClient)?
+  /// Nil: ProgLogQueues are not served.
+  var queueClient: (any QueueClient)?
   /// The time as RFC 3339.
   let now: @Sendable () -> String
 
@@ -40,6 +43,7 @@ struct Reconciler: Sendable {
   private var view: ObjectCache { observer.view }
 
   func reconcile(_ key: ObjectKey, logger: Logger) async throws(KubernetesError) -> Outcome {
+    let announced = queueDeletions.take(key)
     guard let seen = view.object(.progLog, key) else {
       metrics.forget(key)
       observer.refusals.forget(key)
@@ -81,9 +85,10 @@ struct Reconciler: Sendable {
     let mirrorsPause = try await serveMirrors(assessment, logger: logger)
     if case .kubernetes(let error) = failure { throw error }
     let teamsPause = try await serveTeams(assessment, steps, logger: logger)
+    let queuesPause = try await serveQueues(assessment, announced: announced, logger: logger)
     let outcome = outcome(steps, assessment, hasActed: !executable.isEmpty)
       .noLater(than: untilLeaderMoves(status, at: assessment.observation.time))
-      .noLater(than: untilOutsideIsPolled(steps)).noLater(than: mirrorsPause)
+      .noLater(than: untilOutsideIsPolled(steps)).noLater(than: mirrorsPause).noLater(than: queuesPause)
     return outcome.noLater(than: observer.refusals.pause(for: key, at: assessment.observation.time))
       .noLater(than: teamsPause).noLater(than: untilVersionRises(assessment)).noLater(
         than: untilArchiveIsDue(assessment))

@@ -28,8 +28,9 @@ extension TeamStatus {
     let reason = ready["reason"]?.string ?? ""
     if reason == outsideSpecReason { return .warning }
     if ready["status"]?.string == "True" || ordinaryReasons.contains(reason) { return .normal }
-    // A resource that is applied together with its log waits for it. One that was served has lost something.
-    let isWaiting = reason == TeamRefusal.Reason.logNotReady.rawValue && previous?["status"]?.string != "True"
+    // A resource that is applied together with its log or its topics waits for them. One that was served has lost something.
+    let awaited: [TeamRefusal.Reason] = [.logNotReady, .topicMissing]
+    let isWaiting = awaited.map(\.rawValue).contains(reason) && previous?["status"]?.string != "True"
     return isWaiting ? .normal : .warning
   }
 }

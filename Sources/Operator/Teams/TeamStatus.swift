@@ -18,13 +18,8 @@ enum TeamStatus {
     var condition: Condition
     switch verdict {
     case .refused(let refusal): condition = Condition("Ready", false, refusal.reason.rawValue, refusal.message)
-    case .changing(let change):
-      condition =
-        failure.map { Condition("Ready", false, TeamRefusal.Reason.refused.rawValue, $0) }
-        ?? Condition("Ready", false, changingReason, "the log is being asked to \(change)")
-    case .held(let change):
-      condition = Condition(
-        "Ready", false, pausedReason, "remove the annotation \(Names.pausedAnnotation) to let the operator \(change)")
+    case .changing(let change): condition = self.condition(making: "\(change)", failure: failure)
+    case .held(let change): condition = self.condition(holding: "\(change)")
     case .served(let topic, let ignored, let outside):
       condition = Condition("Ready", true, "Serving", "topic '\(topic.name)' is as the spec asks")
       if !outside.isEmpty {
@@ -53,6 +48,16 @@ enum TeamStatus {
       condition.message += "; \(loss). To acknowledge this, set the annotation \(Names.lossSeenAnnotation)=\(lostAt)"
     }
     return finish(&status, condition, resource, now: now)
+  }
+
+  static func condition(making change: String, failure: String?) -> Condition {
+    failure.map { Condition("Ready", false, TeamRefusal.Reason.refused.rawValue, $0) }
+      ?? Condition("Ready", false, changingReason, "the log is being asked to \(change)")
+  }
+
+  static func condition(holding change: String) -> Condition {
+    Condition(
+      "Ready", false, pausedReason, "remove the annotation \(Names.pausedAnnotation) to let the operator \(change)")
   }
 
   static let changingReason = "Changing"
@@ -142,7 +147,7 @@ enum TeamStatus {
       &status, Condition("Ready", false, refusal.reason.rawValue, refusal.message), resource, now: now)
   }
 
-  private static func finish(
+  static func finish(
     _ status: inout JSONValue, _ condition: Condition, _ resource: KubernetesObject, now: String
   ) -> JSONValue {
     status["observedGeneration"] = .integer(resource.generation)

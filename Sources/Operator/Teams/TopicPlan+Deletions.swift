@@ -181,11 +181,7 @@ extension TopicPlan {
       return "spec.grants does not grant it to namespace \(key.namespace)"
     }
     if let claim, claim != key { return "ProgLogTopic \(claim) names it" }
-    guard let resource else { return nil }
-    if resource.log != input.log.key { return "ProgLogTopic \(key) names another log" }
-    if resource.isPaused { return "ProgLogTopic \(key) has the annotation \(Names.pausedAnnotation)" }
-    let deletes = resource.spec["whenDeleted"]?.string == ProgLogSpec.Retention.delete.rawValue
-    return deletes ? nil : "ProgLogTopic \(key) says whenDeleted: Retain"
+    return resource?.whyItRetains(in: input.log.key).map { "ProgLogTopic \(key) \($0)" }
   }
 
   /// Whether the resource's status shows that the topic was deleted and is back: it was lost, or it had another name.
@@ -197,6 +193,15 @@ extension TopicPlan {
 
   private static func namesToKeep(_ log: KubernetesObject) -> [String] {
     (log.annotations[Names.keepTopicsAnnotation] ?? "").split { $0 == "," || $0.isWhitespace }.map(String.init)
+  }
+}
+
+extension KubernetesObject {
+  /// Says in a predicate why this resource does not ask for its topic or queue in a log to be deleted with it.
+  func whyItRetains(in log: ObjectKey) -> String? {
+    if self.log != log { return "names another log" }
+    if isPaused { return "has the annotation \(Names.pausedAnnotation)" }
+    return spec["whenDeleted"]?.string == ProgLogSpec.Retention.delete.rawValue ? nil : "says whenDeleted: Retain"
   }
 }
 

@@ -286,7 +286,7 @@ struct TopicPlan {
   }
 
   /// As many bytes as the servers keep.
-  private static let longestOwner = 255
+  static let longestOwner = 255
 
   /// A topic that somebody else made is left alone, unless the resource explicitly adopts it.
   private static func checkOwner(

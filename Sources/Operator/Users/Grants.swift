@@ -43,7 +43,14 @@ struct Grants {
         + "spec.grants")
   }
 
-  private func check(_ kind: String, _ name: String, for namespace: String) throws(TeamRefusal) {
+  /// The namespaces whose resources may use a name.
+  func namespaces(allowed name: String) -> Set<String> {
+    (prefix(of: name).flatMap { owners[$0] } ?? []).union([log.namespace])
+  }
+
+  func allows(_ name: String, to namespace: String) -> Bool { namespaces(allowed: name).contains(namespace) }
+
+  func check(_ kind: String, _ name: String, for namespace: String) throws(TeamRefusal) {
     if namespace == log.namespace { return }
     let longest = prefix(of: name)
     if let longest, isGranted(longest, to: namespace) { return }

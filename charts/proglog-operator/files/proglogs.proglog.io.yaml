@@ -991,7 +991,7 @@ spec:
                         pattern: '^(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])?$'
                 grants:
                   description: >-
-                    Which topics the ProgLogTopics and ProgLogUsers of other namespaces may name. Those in the log's own namespace may name all.
+                    Which topics the ProgLogTopics, ProgLogQueues and ProgLogUsers of other namespaces may name. Those in the log's own namespace may name all.
                     Where prefixes overlap, a name belongs to the longest. A namespace without a grant gets no credentials.
                   type: array
                   maxItems: 256
@@ -1646,7 +1646,7 @@ spec:
                       description: For clients outside. One address in front of all servers if there is one, or else that of each broker.
                       type: string
                 clusterVersion:
-                  description: What the cluster can do. Version 2 has topics, and version 3 mirrors and archive.localBytes.
+                  description: What the cluster can do. Version 2 has topics, version 3 mirrors and archive.localBytes, and version 4 queues.
                   type: object
                   properties:
                     present:

@@ -120,10 +120,10 @@ Roles that somebody else made may allow no other than the one that every release
   verbs: [get]
 {{- end }}
 - apiGroups: [proglog.io]
-  resources: [proglogtopics, proglogusers]
+  resources: [proglogtopics, proglogusers, proglogqueues]
   verbs: [list, watch]
 - apiGroups: [proglog.io]
-  resources: [proglogtopics/status, proglogusers/status]
+  resources: [proglogtopics/status, proglogusers/status, proglogqueues/status]
   verbs: [patch]
 {{- if .Values.rbac.mirrors }}
 - apiGroups: [proglog.io]

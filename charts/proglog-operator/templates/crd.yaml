@@ -1,6 +1,6 @@
 {{- if .Values.crds.install }}
 {{- /* The definitions are kept on uninstall; their files are copies of manifests/crd, which `make manifests` writes. */}}
-{{- range list "proglogs" "proglogtopics" "proglogusers" "proglogmirrors" }}
+{{- range list "proglogs" "proglogtopics" "proglogusers" "proglogmirrors" "proglogqueues" }}
 {{- $text := $.Files.Get (printf "files/%s.proglog.io.yaml" .) }}
 ---
 {{- if semverCompare ">=1.25.0-0" $.Capabilities.KubeVersion.Version }}

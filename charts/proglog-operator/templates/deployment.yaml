@@ -76,6 +76,9 @@ spec:
           {{- /* Not a flag, which the image of an earlier release would refuse. */}}
           {{- $env = append $env (dict "name" "PROGLOG_OPERATOR_MIRRORS" "value" "true") }}
           {{- end }}
+          {{- if .Values.rbac.create }}
+          {{- $env = append $env (dict "name" "PROGLOG_OPERATOR_QUEUES" "value" "true") }}
+          {{- end }}
           {{- with $env }}
           env:
             {{- toYaml . | nindent 12 }}

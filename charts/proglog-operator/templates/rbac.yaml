@@ -78,7 +78,7 @@ rules:
     resources: [proglogs, proglogs/status]
     verbs: [get, list, watch]
   - apiGroups: [proglog.io]
-    resources: [proglogtopics, proglogtopics/status, proglogusers, proglogusers/status]
+    resources: [proglogtopics, proglogtopics/status, proglogusers, proglogusers/status, proglogqueues, proglogqueues/status]
     verbs: [get, list, watch]
   - apiGroups: [proglog.io]
     resources: [proglogmirrors, proglogmirrors/status]
@@ -100,6 +100,6 @@ rules:
     resources: [proglogs/scale]
     verbs: [get, update, patch]
   - apiGroups: [proglog.io]
-    resources: [proglogtopics, proglogusers]
+    resources: [proglogtopics, proglogusers, proglogqueues]
     verbs: [create, update, patch, delete, deletecollection]
 {{- end }}
