@@ -15,7 +15,7 @@ package struct GroupDescription: Sendable {
   }
 
   package let name: String
-  /// Kafka's `classic` or `consumer`.
+  /// Kafka's `classic`, `consumer` or `share`.
   package private(set) var type = "classic"
   package private(set) var state: String
   package let protocolType: String
@@ -35,6 +35,12 @@ package struct GroupDescription: Sendable {
   package init(_ group: AssignedGroup, name: String, _ topics: GroupTopics) {
     self.init(group.asClassicGroup(topics), name: name)
     (type, state, protocolName) = ("consumer", group.state, members.isEmpty ? "" : group.assignor)
+  }
+
+  /// Describes a share group for a list, without its members.
+  package init(_ group: ShareGroup, name: String) {
+    (self.name, state, protocolType, protocolName, members) = (name, group.state, "share", "", [])
+    type = "share"
   }
 
   package init(_ group: ConsumerGroup, name: String) {

@@ -11,4 +11,17 @@ package struct GroupTiming: Sendable {
   package var assignmentInterval = TimeAmount.seconds(1)
 
   package init() {}
+
+  /// Returns the pace of a group for which these settings were written.
+  package func applying(_ written: [String: String]) -> Self {
+    func time(_ setting: GroupSetting) -> TimeAmount? {
+      written[setting.rawValue].flatMap { Int64($0) }.map { TimeAmount.milliseconds($0) }
+    }
+    var timing = self
+    timing.sessionTimeout = time(.consumerSessionTimeout) ?? sessionTimeout
+    if let interval = time(.consumerHeartbeatInterval) {
+      (timing.heartbeatInterval, timing.waitingInterval) = (interval, min(interval, waitingInterval))
+    }
+    return timing
+  }
 }

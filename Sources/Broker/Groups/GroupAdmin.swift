@@ -22,7 +22,7 @@ package struct GroupAdmin {
   private var coordinator: GroupCoordinator { groups.coordinator }
   private var log: any ReplicatedLog { groups.log }
 
-  private func check(_ name: String, _ right: Right) throws(BrokerError) {
+  func check(_ name: String, _ right: Right) throws(BrokerError) {
     try groups.permit(name, to: caller, right: right)
     if let unavailable { throw unavailable }
   }
@@ -64,13 +64,8 @@ package struct GroupAdmin {
     guard try describe(name)?.isAssigned == true,
       let group = coordinator.assignedGroup(named: name)?.description(named: name, coordinator.assigned.topics)
     else { return nil }
-    let topics = Set(group.members.flatMap { $0.assignment.topics + $0.target.topics }.map(\.name))
-    guard topics.contains(where: { !groups.gate.allows(.seeTopic, on: $0, to: caller) }) else { return group }
-    return .with {
-      ($0.name, $0.error, $0.message) = (
-        name, .topicAuthorizationFailed, "the group reads topics that the caller may not see"
-      )
-    }
+    let topics = group.members.flatMap { $0.assignment.topics + $0.target.topics }
+    return group.unlessHidden(topics: topics, from: caller, by: groups.gate)
   }
 
   /// For a member of the consumer protocol that asks for offsets. One that was removed must not begin to read from them.
@@ -116,6 +111,7 @@ package struct GroupAdmin {
 
   private func obstacle(toDeleting name: String) -> BrokerError? {
     do throws(BrokerError) { try check(name, .deleteGroup) } catch { return error }
+    if coordinator.isQueue(name) { return .queue(.isQueue(name)) }
     guard !coordinator.isSpelledOtherwise(name), let group = coordinator.group(named: name) else {
       return .coordinator(.groupNotFound)
     }
@@ -128,7 +124,7 @@ package struct GroupAdmin {
 
   private func checkWithoutMembers(_ name: String, _ right: Right) throws(BrokerError) {
     try check(name, right)
-    try coordinator.checkSpelling(of: name)
+    try coordinator.checkName(name)
     if coordinator.group(named: name)?.members.isEmpty == false { throw .coordinator(.groupNotEmpty) }
   }
 
@@ -208,5 +204,16 @@ package struct GroupAdmin {
     if let refusal = groups.admit(valid, of: name, by: GroupClient(caller)) { throw refusal }
     // Not in the administration log: consumers outside a group commit this way too, as often as they read.
     groups.submit(.offsets(valid), of: name, for: caller, auditing: nil, completion)
+  }
+}
+
+extension DescribedGroup {
+  /// Returns only an error if the caller may not see one of the members' topics.
+  func unlessHidden(topics: [ConsumerGroupDescribeRequest.Topic], from caller: Caller, by gate: Gate) -> Self {
+    guard Set(topics.map(\.name)).contains(where: { !gate.allows(.seeTopic, on: $0, to: caller) }) else { return self }
+    return .with {
+      ($0.name, $0.error) = (name, .topicAuthorizationFailed)
+      $0.message = "the group reads topics that the caller may not see"
+    }
   }
 }

@@ -199,8 +199,12 @@ final class GroupCoordinator {
     return known.map { ExactText($0) != ExactText(name) } ?? false
   }
 
+  /// Consumer groups and queues have one namespace, as in Kafka.
+  func isQueue(_ name: String) -> Bool { log.proposed(QueueTable.self)?[name]?.isQueue == true }
+
   /// Call it in the turn of any change to a group. Most of Kafka's answers have no field for the reason, so it is logged.
-  func checkSpelling(of name: String) throws(BrokerError) {
+  func checkName(_ name: String) throws(BrokerError) {
+    if isQueue(name) { throw .queue(.isQueue(name)) }
     guard isSpelledOtherwise(name) else { return }
     let error = BrokerError.coordinator(.groupSpelledOtherwise)
     if let leftOut = spellingThrottle.admit(at: now) {

@@ -27,6 +27,8 @@ struct GroupUsage {
     case memory
     /// Queues and settings, in ``QueueTable``. It may be as large as the table of groups.
     case queues
+    /// The members of share groups, in the leader's memory.
+    case workers
   }
 
   /// Members have this much even beside the smallest table.
@@ -50,7 +52,9 @@ struct GroupUsage {
   }
 
   /// In bytes. The log has one of a member's protocols, and clients usually offer two.
-  func capacity(of store: Store) -> Int { store != .memory ? tableBytes : max(Self.leastMemoryBytes, 2 * tableBytes) }
+  func capacity(of store: Store) -> Int {
+    store == .log || store == .queues ? tableBytes : max(Self.leastMemoryBytes, 2 * tableBytes)
+  }
 
   /// In bytes.
   func share(of team: Team, in store: Store) -> Int {
@@ -111,7 +115,7 @@ enum GroupRefusal: Error, Equatable, CustomStringConvertible {
     case .share(.log, let wanted, let limit):
       "the consumer groups of this team would have \(wanted) bytes in the log, but the limit is \(limit): delete unused groups "
         + "with 'logctl groups delete', reuse group IDs, or commit less metadata"
-    case .share(.memory, let wanted, let limit):
+    case .share(.memory, let wanted, let limit), .share(.workers, let wanted, let limit):
       "the consumers of this team would take \(wanted) bytes of the leader's memory, but the limit is \(limit): run fewer "
         + "consumers, or subscribe each to fewer topics"
     case .share(.queues, let wanted, let limit):

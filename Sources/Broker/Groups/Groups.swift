@@ -46,7 +46,7 @@ package final class Groups: Sendable {
     do throws(BrokerError) { try permit(name, to: caller, right: right) } catch { return next(.failure(error)) }
     coordinator.prepare { [self] readiness in
       if let error = error(of: readiness, for: caller) { return next(.failure(error)) }
-      do throws(BrokerError) { try coordinator.checkSpelling(of: name) } catch { return next(.failure(error)) }
+      do throws(BrokerError) { try coordinator.checkName(name) } catch { return next(.failure(error)) }
       next(.success(GroupHandle(groups: self, name: name, caller: caller, clientID: clientID)))
     }
   }

@@ -23,16 +23,17 @@ package struct ApiVersionsRequest: KafkaRequest, Hashable {
 
     package init() {}
 
-    /// All that a cluster of version 2 answers.
-    package static let ofVersion2 = Response(servesKafka4: false)
-    package static let all = Response(servesKafka4: true)
+    private static let byLevel = ProtocolLevel.allCases.map { Response($0) }
+    package static var all: Self { at(.queues) }
 
-    private init(servesKafka4: Bool) {
+    /// All that a cluster answers.
+    package static func at(_ level: ProtocolLevel) -> Self { byLevel[level.rawValue] }
+
+    private init(_ level: ProtocolLevel) {
       apis = KafkaAPI.allCases.compactMap { api in
-        api.versions(servesKafka4: servesKafka4).map { Range(api, newest: $0.upperBound) }
+        api.versions(at: level).map { Range(api, newest: $0.upperBound) }
       }
-      // Clients take the features of the highest epoch that they have seen.
-      features = servesKafka4 ? Feature.fields(Feature.ofKafka4, epoch: 1) : Feature.fields(Feature.ofKafka3, epoch: 0)
+      features = Feature.fields(Feature.all(at: level), epoch: Int64(level.rawValue))
     }
 
     /// For a version that is not known here: in the layout of version 0, which every client reads, with what it may ask for instead (KIP-511).
@@ -67,12 +68,20 @@ package struct ApiVersionsRequest: KafkaRequest, Hashable {
     }
 
     /// Consoles take a broker's version from `metadata.version`: level 20 is Kafka 3.8, and 25 is 4.0.
-    static let ofKafka3 = [Feature(name: "metadata.version", level: 20)]
+    private static let ofKafka3 = [Feature(name: "metadata.version", level: 20)]
     /// Without the first and the last, clients keep to the protocols from before Kafka 4.
-    package static let ofKafka4 = [
+    private static let ofKafka4 = [
       Feature(name: "group.version", level: 1), Feature(name: "metadata.version", level: 25),
       Feature(name: "transaction.version", level: 2),
     ]
+
+    package static func all(at level: ProtocolLevel) -> [Feature] {
+      switch level {
+      case .kafka3: ofKafka3
+      case .kafka4: ofKafka4
+      case .queues: ofKafka4 + [Feature(name: "share.version", level: 1)]
+      }
+    }
 
     /// Tags 0 to 2: the supported features, the epoch of the finalized ones, and those.
     static func fields(_ features: [Feature], epoch: Int64) -> [TaggedField] {

@@ -16,6 +16,9 @@ package struct ConfigEntry: Fields, Hashable {
 package struct ConfigResource: Fields, Hashable {
   package static let topic: Int8 = 2
   package static let broker: Int8 = 4
+  package static let brokerLogger: Int8 = 8
+  package static let clientMetrics: Int8 = 16
+  package static let group: Int8 = 32
 
   package var type: Int8 = 0
   package var name = ""
@@ -89,6 +92,7 @@ package struct DescribeConfigsRequest: KafkaRequest, Hashable {
     /// A setting that the broker was started with.
     package static let ofBroker: Int8 = 4
     package static let byDefault: Int8 = 5
+    package static let ofGroup: Int8 = 8
 
     package enum ValueType: Int8, Sendable {
       case unknown = 0
@@ -117,8 +121,8 @@ package struct DescribeConfigsRequest: KafkaRequest, Hashable {
       try entry.code(with: &coder)
       try coder.code(&isReadOnly)
       if coder.version == 0 {
-        // In this version, all that the topic has not set itself is a default.
-        var isDefault = source != Self.ofTopic
+        // In this version, all that the topic or group has not set itself is a default.
+        var isDefault = source != Self.ofTopic && source != Self.ofGroup
         try coder.code(&isDefault)
         source = isDefault ? Self.byDefault : Self.ofTopic
       } else {
@@ -246,4 +250,45 @@ package struct AlterConfigsRequest: KafkaRequest, Hashable {
   }
 
   package typealias Response = IncrementalAlterConfigsRequest.Response
+}
+
+/// Lists the resources that have settings (KIP-1142).
+package struct ListConfigResourcesRequest: KafkaRequest, Hashable {
+  package static let api = KafkaAPI.listConfigResources
+
+  /// The types of ``ConfigResource``; empty: all.
+  package var types: [Number<Int8>] = []
+
+  package init() {}
+
+  package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
+    // Version 0 lists only the subscriptions to clients' metrics.
+    if coder.version >= 1 { try coder.code(&types) } else { types = [Number(ConfigResource.clientMetrics)] }
+  }
+
+  package struct Response: Fields, Hashable {
+    package var throttleMilliseconds: Int32 = 0
+    package var error = KafkaErrorCode.none
+    package var resources: [Resource] = []
+
+    package init() {}
+
+    package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
+      try coder.code(&throttleMilliseconds)
+      try error.code(with: &coder)
+      try coder.code(&resources)
+    }
+  }
+
+  package struct Resource: Fields, Hashable {
+    package var name = ""
+    package var type = ConfigResource.clientMetrics
+
+    package init() {}
+
+    package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
+      try coder.code(&name)
+      if coder.version >= 1 { try coder.code(&type) }
+    }
+  }
 }

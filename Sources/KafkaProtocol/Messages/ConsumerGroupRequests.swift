@@ -108,31 +108,7 @@ package struct ConsumerGroupDescribeRequest: KafkaRequest, Hashable {
     }
   }
 
-  package struct Group: Fields, Hashable, ExplainedResult {
-    package var error = KafkaErrorCode.none
-    package var message: String?
-    package var name = ""
-    package var state = ""
-    package var epoch: Int32 = 0
-    package var targetEpoch: Int32 = 0
-    package var assignor = ""
-    package var members: [Member] = []
-    package var operations = AuthorizedOperations.omitted
-
-    package init() {}
-
-    package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
-      try error.code(with: &coder)
-      try coder.code(&message)
-      try coder.code(&name)
-      try coder.code(&state)
-      try coder.code(&epoch)
-      try coder.code(&targetEpoch)
-      try coder.code(&assignor)
-      try coder.code(&members)
-      try coder.code(&operations.rawValue)
-    }
-  }
+  package typealias Group = DescribedGroup<Member>
 
   package struct Member: Fields, Hashable {
     package var id = ""
@@ -185,5 +161,32 @@ package struct ConsumerGroupDescribeRequest: KafkaRequest, Hashable {
       try coder.code(&name)
       try coder.code(&partitions)
     }
+  }
+}
+
+/// A group whose coordinator assigns the partitions: one of the consumer protocol, or a share group.
+package struct DescribedGroup<Member: Fields & Hashable>: Fields, Hashable, ExplainedResult {
+  package var error = KafkaErrorCode.none
+  package var message: String?
+  package var name = ""
+  package var state = ""
+  package var epoch: Int32 = 0
+  package var targetEpoch: Int32 = 0
+  package var assignor = ""
+  package var members: [Member] = []
+  package var operations = AuthorizedOperations.omitted
+
+  package init() {}
+
+  package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
+    try error.code(with: &coder)
+    try coder.code(&message)
+    try coder.code(&name)
+    try coder.code(&state)
+    try coder.code(&epoch)
+    try coder.code(&targetEpoch)
+    try coder.code(&assignor)
+    try coder.code(&members)
+    try coder.code(&operations.rawValue)
   }
 }

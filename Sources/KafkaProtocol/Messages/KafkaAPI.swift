@@ -52,7 +52,15 @@ package enum KafkaAPI: Int16, CaseIterable, Sendable {
   case listTransactions = 66
   case consumerGroupHeartbeat = 68
   case consumerGroupDescribe = 69
+  case listConfigResources = 74
   case describeTopicPartitions = 75
+  case shareGroupHeartbeat = 76
+  case shareGroupDescribe = 77
+  case shareFetch = 78
+  case shareAcknowledge = 79
+  case describeShareGroupOffsets = 90
+  case alterShareGroupOffsets = 91
+  case deleteShareGroupOffsets = 92
 
   private var row: (name: String, versions: ClosedRange<Int16>, firstFlexible: Int16, request: any KafkaRequest.Type) {
     switch self {
@@ -113,7 +121,15 @@ package enum KafkaAPI: Int16, CaseIterable, Sendable {
     case .listTransactions: ("ListTransactions", 0...2, 0, ListTransactionsRequest.self)
     case .consumerGroupHeartbeat: ("ConsumerGroupHeartbeat", 0...1, 0, ConsumerGroupHeartbeatRequest.self)
     case .consumerGroupDescribe: ("ConsumerGroupDescribe", 0...1, 0, ConsumerGroupDescribeRequest.self)
+    case .listConfigResources: ("ListConfigResources", 0...1, 0, ListConfigResourcesRequest.self)
     case .describeTopicPartitions: ("DescribeTopicPartitions", 0...0, 0, DescribeTopicPartitionsRequest.self)
+    case .shareGroupHeartbeat: ("ShareGroupHeartbeat", 1...1, 0, ShareGroupHeartbeatRequest.self)
+    case .shareGroupDescribe: ("ShareGroupDescribe", 1...1, 0, ShareGroupDescribeRequest.self)
+    case .shareFetch: ("ShareFetch", 1...2, 0, ShareFetchRequest.self)
+    case .shareAcknowledge: ("ShareAcknowledge", 1...2, 0, ShareAcknowledgeRequest.self)
+    case .describeShareGroupOffsets: ("DescribeShareGroupOffsets", 0...1, 0, DescribeShareGroupOffsetsRequest.self)
+    case .alterShareGroupOffsets: ("AlterShareGroupOffsets", 0...0, 0, AlterShareGroupOffsetsRequest.self)
+    case .deleteShareGroupOffsets: ("DeleteShareGroupOffsets", 0...0, 0, DeleteShareGroupOffsetsRequest.self)
     }
   }
 
@@ -123,7 +139,19 @@ package enum KafkaAPI: Int16, CaseIterable, Sendable {
   package var versions: ClosedRange<Int16> { row.versions }
 
   /// Those that a cluster answers; nil: none.
-  package func versions(servesKafka4: Bool) -> ClosedRange<Int16>? { servesKafka4 ? versions : versionsOfVersion2 }
+  package func versions(at level: ProtocolLevel) -> ClosedRange<Int16>? {
+    if needsQueues, level != .queues { return nil }
+    return level == .kafka3 ? versionsOfVersion2 : versions
+  }
+
+  private var needsQueues: Bool {
+    switch self {
+    case .listConfigResources, .shareGroupHeartbeat, .shareGroupDescribe, .shareFetch, .shareAcknowledge,
+      .describeShareGroupOffsets, .alterShareGroupOffsets, .deleteShareGroupOffsets:
+      true
+    default: false
+    }
+  }
 
   /// Those that need no cluster version 3.
   private var versionsOfVersion2: ClosedRange<Int16>? {
@@ -157,4 +185,16 @@ package enum KafkaAPI: Int16, CaseIterable, Sendable {
 
   /// See ``FieldCoder``.
   package func isFlexible(_ version: Int16) -> Bool { version >= row.firstFlexible }
+}
+
+/// The part of Kafka's protocol that a cluster serves, which follows from its version.
+///
+/// The raw value is the epoch of its features. Clients take the features of the highest epoch that they have seen.
+package enum ProtocolLevel: Int, CaseIterable, Sendable {
+  /// Cluster versions 1 and 2.
+  case kafka3
+  /// Cluster version 3.
+  case kafka4
+  /// Cluster version 4 adds share groups and the settings of groups.
+  case queues
 }

@@ -18,7 +18,7 @@ extension AuthorizedOperations {
 
   static func onGroup(_ name: String, for caller: Caller, _ broker: Broker) -> Self {
     var operations: [ACL.Operation] = [.read, .describe, .delete]
-    // Groups have no settings, but ACLs can give the rights to them.
+    // ACLs can give the rights to settings before the cluster's version has those.
     if broker.catalog.clusterVersion.has(.accessInLog) { operations += [.describeConfigs, .alterConfigs] }
     return Self(broker.gate.authorized(operations, on: .group, name, to: caller))
   }

@@ -53,6 +53,7 @@ package final class KafkaHandlers: Sendable {
   let addresses: KafkaAddresses
   let leaderWatch: NIOLoopBound<LeaderWatch>
   let fetchSessions: NIOLoopBound<FetchSessions>
+  let shareSessions: NIOLoopBound<ShareSessions>
   /// nil: a follower answers NOT_CONTROLLER.
   let forwarder: (any KafkaForwarder)?
   let maximumRequestBytes: Int
@@ -87,6 +88,7 @@ package final class KafkaHandlers: Sendable {
     leaderWatch = NIOLoopBound(
       LeaderWatch(broker, electionTimeout: TimeAmount(settings.electionTimeout)), eventLoop: environment.eventLoop)
     fetchSessions = NIOLoopBound(FetchSessions(broker), eventLoop: environment.eventLoop)
+    shareSessions = NIOLoopBound(ShareSessions(broker), eventLoop: environment.eventLoop)
     self.forwarder = forwarder
     // A producer sends a batch of each partition in one request; librdkafka and Java keep such requests to 1 MB unless told otherwise.
     maximumRequestBytes = ClientMemory.Limits.largestRequest(
@@ -102,10 +104,11 @@ package final class KafkaHandlers: Sendable {
   }
 
   var servesKafka4: Bool { broker.catalog.lastKnownVersion.has(.kafka4) }
+  var level: ProtocolLevel { broker.catalog.lastKnownVersion.has(.queues) ? .queues : servesKafka4 ? .kafka4 : .kafka3 }
 
   func handle(_ call: KafkaCall, _ body: ByteBuffer) throws(Refusal) {
     let header = call.header
-    guard let api = KafkaAPI(rawValue: header.api), let versions = api.versions(servesKafka4: servesKafka4) else {
+    guard let api = KafkaAPI(rawValue: header.api), let versions = api.versions(at: level) else {
       throw Refusal(reason: "API \(header.api) of Kafka is not supported\(Self.client(header))", label: "unknown_api")
     }
     metrics.began(api)

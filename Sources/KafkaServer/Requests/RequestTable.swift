@@ -41,6 +41,8 @@ enum RequestTable {
     case .updateFeatures: row(.afterElection) { $0.updateFeatures($1, $2) }
     case .produce: row(.always) { $0.produce($1, $2) }
     case .fetch: row(.local) { $0.fetch($1, $2) }
+    case .shareFetch: row(.local) { $0.shareFetch($1, $2) }
+    case .shareAcknowledge: row(.local) { $0.shareAcknowledge($1, $2) }
     case .listOffsets: row(.local) { $0.listOffsets($1, $2) }
     case .offsetForLeaderEpoch: row(.local) { $0.findEpochEnds($1, $2) }
     case .findCoordinator: row(.afterElectionOrError) { $0.findCoordinators($1, $2) }
@@ -84,6 +86,12 @@ enum RequestTable {
     case .listTransactions: row(.afterElectionOrError) { $0.listTransactions($1, $2) }
     case .consumerGroupHeartbeat: row(.local) { $0.consumerHeartbeat($1, $2) }
     case .consumerGroupDescribe: row(.local) { $0.describeConsumerGroups($1, $2) }
+    case .listConfigResources: row(.afterElection) { $0.listConfigResources($1, $2) }
+    case .shareGroupHeartbeat: row(.local) { $0.shareHeartbeat($1, $2) }
+    case .shareGroupDescribe: row(.local) { $0.describeShareGroups($1, $2) }
+    case .describeShareGroupOffsets: row(.local) { $0.describeShareOffsets($1, $2) }
+    case .alterShareGroupOffsets: row(.local) { $0.alterShareOffsets($1, $2) }
+    case .deleteShareGroupOffsets: row(.local) { $0.deleteShareOffsets($1, $2) }
     }
   }
 }

@@ -1,4 +1,4 @@
-"""librdkafka's consumers with group.protocol=consumer (KIP-848), against three nodes of version 3 that this script starts on loopback.
+"""librdkafka's consumers with group.protocol=consumer (KIP-848), against three nodes that this script starts on loopback.
 
 usage: kafka_assigned_groups.py LOGD LOGCTL
 
@@ -20,7 +20,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 from cluster import SMALL_FILES, Logd
 
-LOGD, LOGCTL = sys.argv[1:]
+LOGD, LOGCTL = sys.argv[1:3]
 # The helpers want the name of a cluster; every call here gives its own.
 os.environ.update(BROKERS="", LOGCTL_CONFIG="/nonexistent")
 from kafka_support import TIMEOUT, eventually, only, run, settings  # noqa: E402

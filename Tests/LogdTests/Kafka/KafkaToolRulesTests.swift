@@ -30,7 +30,7 @@ import Testing
       update.feature = feature
       update.level = level
       update.kind = kind
-      return update.refusal?.message
+      return update.refusal(given: ApiVersionsRequest.Feature.all(at: .kafka4))?.message
     }
     #expect(refusal("metadata.version", 25) == nil && refusal("share.version", 0, kind: 2) == nil)
     #expect(refusal("transaction.version", 1, kind: 3)?.contains("cannot be lowered") == true)

@@ -18,6 +18,10 @@ enum RequestRights {
     all(.writeTopic) + when("or write topic, for a topic with only a condition", .readTopic)
     + when("to commit offsets", .useGroup) + when("for the topics of those offsets", .readTopic)
   private static let listGroups = listing(.seeGroup) + when("to be shown all names", .monitorCluster)
+  private static let queueDetails = listing(.seeOffsets, .seeGroupSettings)
+  private static let deadLetters = when("to name a dead-letter topic", .writeTopic)
+  private static let createQueue = all(.useGroup, .changeGroupSettings, .readTopic) + deadLetters
+  private static let work = all(.useGroup, .readTopic)
 
   /// The methods whose handlers ask. ``MethodPermissions`` has the others.
   static let grpc: [String: [Need]] = [
@@ -42,6 +46,16 @@ enum RequestRights {
     "proglog.admin.v1.Groups/ListAssignments": all(.seeGroup) + listing(.seeOffsets),
     "proglog.admin.v1.Groups/CommitOffsets": all(.useGroup, .readTopic),
     "proglog.admin.v1.Groups/DeleteGroup": all(.deleteGroup),
+    "log.v2.Queues/Receive": work, "log.v2.Queues/Acknowledge": work,
+    "log.v2.Queues/AcknowledgeAndAppend": all(.useGroup, .readTopic, .writeTopic),
+    "proglog.admin.v1.Queues/CreateQueue": createQueue, "proglog.admin.v1.Queues/ResetQueue": work,
+    "proglog.admin.v1.Queues/ListQueues": listing(.seeGroup) + queueDetails,
+    "proglog.admin.v1.Queues/DescribeQueue": all(.seeGroup) + queueDetails,
+    "proglog.admin.v1.Queues/DeleteQueue": all(.deleteGroup),
+    "proglog.admin.v1.Queues/RemoveTopics": all(.deleteGroup, .readTopic),
+    "proglog.admin.v1.Queues/GetGroupSettings": all(.seeGroupSettings),
+    "proglog.admin.v1.Queues/AlterGroupSettings": all(.changeGroupSettings) + deadLetters
+      + when("for the queue's topics, to name a dead-letter topic", .readTopic),
     "proglog.admin.v1.Transactions/ListOpenTransactions": listing(.seeTransactionalID, .seeTopic),
     "proglog.admin.v1.Access/ListAcls": all(.monitorCluster), "proglog.admin.v1.Access/ListUsers": all(.monitorCluster),
     "proglog.admin.v1.Access/CheckAccess": all(.monitorCluster),
@@ -66,6 +80,9 @@ enum RequestRights {
     ("GET /topics/{topic}/records", all(.readTopic)), ("GET /topics/{topic}/events", all(.readTopic)),
     ("POST /append", append), ("POST /", all(.writeTopic)), ("GET /", all(.readTopic)),
     ("GET /offsets", all(.readTopic)), ("GET /openapi.yaml", []),
+    ("GET /queues", listing(.seeGroup) + queueDetails), ("PUT /queues/{queue}", createQueue),
+    ("GET /queues/{queue}", all(.seeGroup) + queueDetails), ("DELETE /queues/{queue}", all(.deleteGroup)),
+    ("POST /queues/{queue}/receive", work), ("POST /queues/{queue}/acknowledge", work + when("to append", .writeTopic)),
   ]
 
   static func kafka(_ api: KafkaAPI) -> [Need] {
@@ -73,6 +90,7 @@ enum RequestRights {
     case .apiVersions, .saslHandshake, .saslAuthenticate, .describeCluster: []
     case .produce: all(.writeTopic) + when("in a transaction", .useTransactionalID)
     case .fetch, .describeProducers: all(.readTopic)
+    case .shareFetch, .shareAcknowledge: all(.useGroup, .readTopic)
     case .listOffsets: all(.seeOffsets)
     case .offsetForLeaderEpoch: all(.seeEpochs)
     case .metadata: listing(.seeTopic) + when("to create it", .createTopicOnFirstUse)
@@ -80,20 +98,27 @@ enum RequestRights {
     case .findCoordinator:
       when("for a group", .findGroupCoordinator) + when("for a transaction", .findTransactionCoordinator)
     case .joinGroup, .syncGroup, .heartbeat, .leaveGroup: all(.useGroup)
-    case .consumerGroupHeartbeat: all(.useGroup, .seeTopic)
-    case .offsetCommit: all(.useGroup, .readTopic)
-    case .offsetFetch: all(.seeGroup, .seeOffsets)
-    case .offsetDelete: all(.deleteGroup, .readTopic)
+    case .consumerGroupHeartbeat, .shareGroupHeartbeat: all(.useGroup, .seeTopic)
+    case .offsetCommit, .alterShareGroupOffsets: all(.useGroup, .readTopic)
+    case .offsetFetch, .describeShareGroupOffsets: all(.seeGroup, .seeOffsets)
+    case .offsetDelete, .deleteShareGroupOffsets: all(.deleteGroup, .readTopic)
     case .listGroups: listGroups
     case .describeGroups: all(.seeGroup)
-    case .consumerGroupDescribe: all(.seeGroup) + when("for the members' topics", .seeTopic)
+    case .consumerGroupDescribe, .shareGroupDescribe: all(.seeGroup) + when("for the members' topics", .seeTopic)
     case .deleteGroups: all(.deleteGroup)
     case .createTopics: all(.createTopic) + listing(.seeTopicSettings)
     case .deleteTopics: all(.deleteTopic)
     case .deleteRecords: all(.deleteRecords)
     case .createPartitions: all(.addPartitions)
-    case .describeConfigs: when("for a topic", .seeTopicSettings) + when("for a broker", .seeBrokerSettings)
-    case .alterConfigs, .incrementalAlterConfigs: all(.changeTopicSettings)
+    case .describeConfigs:
+      when("for a topic", .seeTopicSettings) + when("for a broker", .seeBrokerSettings)
+        + when("for a group", .seeGroupSettings)
+    case .listConfigResources:
+      all(.seeBrokerSettings) + listing(.seeTopicSettings, .seeGroupSettings)
+        + when("to be shown all names", .seeQuotas)
+    case .alterConfigs, .incrementalAlterConfigs:
+      when("for a topic", .changeTopicSettings) + when("for a group", .changeGroupSettings)
+        + when("to name it for dead letters", .writeTopic) + when("then also, for the queue's topics", .readTopic)
     case .alterPartitionReassignments, .electLeaders: all(.placeTopic)
     case .listPartitionReassignments, .describeQuorum: all(.seeReplicas)
     case .describeLogDirs: all(.seeReplicas) + when("to be shown all topics, and the disk", .monitorCluster)

@@ -77,7 +77,6 @@ final class AssignedGroups {
   /// From now on the group is of this kind.
   func adopt(_ group: AssignedGroup, named name: String) {
     groups[name] = group
-    groups[name]?.timing = timing
     if group.hasOnlyClassicMembers { returning.insert(name) }
     timers.check(name, by: group.deadline)
   }
@@ -126,6 +125,7 @@ final class AssignedGroups {
     guard !stale.contains(name), log.topics != nil, var group = groups.removeValue(forKey: name) else {
       return completion(.failure(.notStored))
     }
+    group.timing = timing.applying(log.committed(QueueTable.self)?[name]?.settings ?? [:])
     let answer = body(&group, topics)
     group.header.owner = quota[ownerOf: name]
     // A group that nobody has ever joined leaves nothing behind.

@@ -13,7 +13,7 @@ extension KafkaHandlers {
     // never ask another member. Only old clients, which give no name, take a closed connection for an older broker.
     if call.session.hasName, leaderWatch.value.contact == .lost { return sendAway(call) }
     if let request, Self.takersOfLiveBrokers.contains(request.software) { call.session.takesLiveBrokers = true }
-    call.answer(ApiVersionsRequest.self, servesKafka4 ? .all : .ofVersion2)
+    call.answer(ApiVersionsRequest.self, .at(level))
   }
 
   /// Clients ask in their newest version, and in an older one after this answer.

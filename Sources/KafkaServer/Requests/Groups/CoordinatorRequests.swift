@@ -19,10 +19,36 @@ extension KafkaHandlers {
       guard !call.isEnded else { return }
       switch result {
       case .success(let group): next(group)
-      case .failure(let error): refuse(KafkaErrorCode(ofCoordinator: error))
+      case .failure(let error):
+        guard case .queue(.isQueue) = error else { return refuse(KafkaErrorCode(ofCoordinator: error)) }
+        // These answers have no field for the reason.
+        self.report(error.description, "group_type", call.address)
+        switch KafkaAPI(rawValue: call.header.api) {
+        case .joinGroup: refuse(.inconsistentGroupProtocol)
+        case .syncGroup, .heartbeat, .leaveGroup: refuse(.unknownMemberID)
+        default: refuse(.groupNotFound)
+        }
       }
     }
   }
+
+  /// The same for a queue, or for the settings of any group.
+  func withShareGroup(
+    _ name: String, right: Right, _ call: KafkaCall, orElse refuse: @escaping (BrokerError) -> Void,
+    _ next: @escaping (QueueHandle) -> Void
+  ) {
+    broker.queues.open(name, right: right, for: call.caller) { result in
+      guard !call.isEnded else { return }
+      switch result {
+      case .success(let queue): next(queue)
+      case .failure(let error): refuse(error)
+      }
+    }
+  }
+}
+
+extension KafkaFailure {
+  init(ofCoordinator error: BrokerError) { self.init(KafkaErrorCode(ofCoordinator: error), error.description) }
 }
 
 extension KafkaErrorCode {

@@ -9,7 +9,7 @@ extension KafkaHandlers {
       return call.answer(ListGroupsRequest.self, .with { $0.error = .coordinatorNotAvailable })
     }
     broker.groups.administer(for: call.caller) { admin in
-      admin.list(as: call.work) { result in
+      ShareGroupAdmin(self.broker.queues, admin).listWithConsumerGroups(as: call.work) { result in
         let rows = ((try? result.get())?.count ?? 0) + request.types.count + request.states.count
         call.answer(ListGroupsRequest.self, rows: rows) {
           let (types, states) = (NameFilter(request.types), NameFilter(request.states))

@@ -1,3 +1,4 @@
+import GroupProtocols
 import KafkaProtocol
 import LogFormat
 import ReplicatedState
@@ -11,6 +12,11 @@ extension KafkaHandlers {
       settings = TopicSettings(owner: settings.owner)
       settings.replicationFactor = factor
       for config in configs { try self.set(config.name, config.value, in: &settings) }
+    } groupEdits: { configs throws(KafkaFailure) in
+      var edits: [String: String?] = [:]
+      for setting in GroupSetting.allCases where setting != .owner { edits.updateValue(nil, forKey: setting.rawValue) }
+      for config in configs { edits.updateValue(config.value, forKey: config.name) }
+      return edits
     } then: {
       call.answer(AlterConfigsRequest.self, $0)
     }

@@ -15,23 +15,35 @@ extension KafkaHandlers {
         var result = DescribeConfigsRequest.Result.with { $0.resource = wanted.resource }
         do throws(KafkaFailure) {
           let names = Set(wanted.names ?? [])
-          result.configs = try configs(of: wanted.resource, in: catalog, call).filter {
-            names.isEmpty || names.contains(Text($0.name))
-          }.map { config in
-            .with {
-              ($0.entry.name, $0.entry.value) = (config.name, config.value)
-              $0.isReadOnly = wanted.resource.type != ConfigResource.topic
-              ($0.type, $0.source) = (config.type, config.source.code)
-              if request.includesDocumentation, keepsSettings, wanted.resource.type == ConfigResource.topic {
-                $0.documentation = TopicConfigs.documentation(of: config.name, largestBatch: broker.largestBatch)
-              }
-              if request.includesSynonyms { $0.listAsOwnSynonym() }
-            }
+          result.configs = try describe(
+            wanted.resource, in: catalog, withDocumentation: request.includesDocumentation, call
+          )
+          .filter { names.isEmpty || names.contains(Text($0.entry.name)) }
+          for index in result.configs.indices where request.includesSynonyms {
+            result.configs[index].listAsOwnSynonym()
           }
         } catch { result.refuse(error) }
         return result
       } then: { results in
         call.answer(DescribeConfigsRequest.self, .with { $0.results = results })
+      }
+    }
+  }
+
+  private func describe(
+    _ resource: ConfigResource, in catalog: CatalogView, withDocumentation: Bool, _ call: KafkaCall
+  ) throws(KafkaFailure) -> [DescribeConfigsRequest.Config] {
+    if hasGroupSettings(resource) {
+      return try configs(ofGroup: resource.name, withDocumentation: withDocumentation, call)
+    }
+    return try configs(of: resource, in: catalog, call).map { config in
+      .with {
+        ($0.entry.name, $0.entry.value) = (config.name, config.value)
+        $0.isReadOnly = resource.type != ConfigResource.topic
+        ($0.type, $0.source) = (config.type, config.source.code)
+        if withDocumentation, keepsSettings, resource.type == ConfigResource.topic {
+          $0.documentation = TopicConfigs.documentation(of: config.name, largestBatch: broker.largestBatch)
+        }
       }
     }
   }
@@ -49,7 +61,7 @@ extension KafkaHandlers {
       return configs(ofBroker: id, call).filter { !isStrict || id != nil || $0.source == .cluster }
     }
     guard resource.type == ConfigResource.topic else {
-      throw KafkaFailure(.invalidRequest, "only topics and brokers have settings")
+      throw KafkaFailure(.invalidRequest, "only topics and brokers have settings, and groups from cluster version 4 on")
     }
     do throws(BrokerError) {
       try broker.gate.permit(.seeTopicSettings, on: resource.name, to: call.caller)

@@ -17,10 +17,19 @@ extension KafkaHandlers {
           let list = TopicConfigs.list(
             config.name, in: settings, operation == .append ? .with : .without, config.value ?? "")
           try self.set(config.name, list, in: &settings)
-        default:
-          throw KafkaFailure(.invalidConfig, "\(config.name) is not a list, so values cannot be appended or subtracted")
+        default: throw .notAList(config.name)
         }
       }
+    } groupEdits: { configs throws(KafkaFailure) in
+      var edits: [String: String?] = [:]
+      for config in configs {
+        switch IncrementalAlterConfigsRequest.Config.Operation(rawValue: config.operation) {
+        case .set: edits.updateValue(config.value, forKey: config.name)
+        case .delete: edits.updateValue(nil, forKey: config.name)
+        default: throw .notAList(config.name)
+        }
+      }
+      return edits
     } then: {
       call.answer(IncrementalAlterConfigsRequest.self, $0)
     }

@@ -19,47 +19,69 @@ extension KafkaHandlers {
     _ wanted: [Wanted], _ call: KafkaCall, onlyChecks: Bool,
     operation: @escaping (Wanted) throws(KafkaFailure) -> TopicOperation, completion: @escaping ([Outcome]) -> Void
   ) {
-    let admin = broker.topicAdmin
+    carryOut(
+      wanted, call,
+      step: { wanted, done throws(KafkaFailure) in
+        try self.perform(operation(wanted), call, onlyChecks: onlyChecks, done)
+      }, completion: completion)
+  }
+
+  private func carryOut<Wanted>(
+    _ wanted: [Wanted], _ call: KafkaCall,
+    step: @escaping (Wanted, _ done: @escaping (Outcome) -> Void) throws(KafkaFailure) -> Void,
+    completion: @escaping ([Outcome]) -> Void
+  ) {
     // Make sure that a topic that was just created is visible.
     broker.catalog.confirmEnd { unconfirmed in
       if let unconfirmed {
         return completion(wanted.map { _ in .failure(KafkaFailure(.notController, unconfirmed.description)) })
       }
       call.inTurn(
-        wanted,
-        { wanted, done in
-          do throws(KafkaFailure) {
-            let operation = try operation(wanted)
-            do throws(BrokerError) { try admin.validate(operation) } catch { throw KafkaFailure(ofChange: error) }
-            guard !onlyChecks else { return done(.success(())) }
-            admin.perform(operation, for: call.caller) { done($0.mapError { KafkaFailure(ofChange: $0) }) }
-          } catch { done(.failure(error)) }
-        }, then: completion)
+        wanted, { wanted, done in do throws(KafkaFailure) { try step(wanted, done) } catch { done(.failure(error)) } },
+        then: completion)
     }
   }
 
-  /// - Parameter entry: the setting's name, and whether it lacks a value that it needs.
+  private func perform(
+    _ operation: TopicOperation, _ call: KafkaCall, onlyChecks: Bool, _ done: @escaping (Outcome) -> Void
+  ) throws(KafkaFailure) {
+    do throws(BrokerError) { try broker.topicAdmin.validate(operation) } catch { throw KafkaFailure(ofChange: error) }
+    guard !onlyChecks else { return done(.success(())) }
+    broker.topicAdmin.perform(operation, for: call.caller) { done($0.mapError { KafkaFailure(ofChange: $0) }) }
+  }
+
+  /// - Parameters:
+  ///   - entry: the setting's name, and whether it lacks a value that it needs.
+  ///   - groupEdits: the new values for a group; nil returns a setting to its default.
   func changeSettings<Config>(
     _ wanted: [(resource: ConfigResource, configs: [Config])], _ call: KafkaCall, onlyChecks: Bool,
     entry: @escaping (Config) -> (name: String, lacksValue: Bool),
     _ change: @escaping ([Config], inout TopicSettings) throws(KafkaFailure) -> Void,
+    groupEdits: @escaping ([Config]) throws(KafkaFailure) -> [String: String?],
     then answer: @escaping (IncrementalAlterConfigsRequest.Response) -> Void
   ) {
     let repeated = isStrict ? wanted.repeated(by: \.resource) : []
     carryOut(
-      wanted, call, onlyChecks: onlyChecks,
-      operation: { wanted throws(KafkaFailure) in
+      wanted, call,
+      step: { wanted, done throws(KafkaFailure) in
         guard !repeated.contains(wanted.resource) else { throw .namedTwice("this resource") }
         let entries = self.isStrict ? wanted.configs.map(entry) : []
         if let name = entries.repeated(by: \.name).min() { throw .namedTwice("\(name.prefix(255))") }
         if let name = entries.first(where: \.lacksValue)?.name { throw .noValue(.invalidRequest, of: name) }
+        if self.hasGroupSettings(wanted.resource) {
+          let edits = try groupEdits(wanted.configs)
+          return self.configure(group: wanted.resource.name, edits, call, onlyChecks: onlyChecks, completion: done)
+        }
         guard wanted.resource.type == ConfigResource.topic else {
+          if wanted.resource.type == ConfigResource.group {
+            throw KafkaFailure(.invalidRequest, BrokerError.needs(.queues).description)
+          }
           throw KafkaFailure(.invalidRequest, "broker settings cannot be changed by this API: see 'logd --help'")
         }
         let topic = try self.administeredTopic(wanted.resource.name, .changeTopicSettings, call)
         var settings = self.broker.topicAdmin.latestSettings(of: topic)
         try change(wanted.configs, &settings)
-        return .configure(topic, settings)
+        try self.perform(.configure(topic, settings), call, onlyChecks: onlyChecks, done)
       },
       completion: { outcomes in
         var response = IncrementalAlterConfigsRequest.Response()
@@ -106,6 +128,10 @@ extension KafkaHandlers {
 
 extension KafkaFailure {
   static func namedTwice(_ what: String) -> Self { Self(.invalidRequest, "the request names \(what) twice") }
+
+  static func notAList(_ setting: String) -> Self {
+    Self(.invalidConfig, "\(setting.prefix(255)) is not a list, so values cannot be appended or subtracted")
+  }
 
   static func noValue(_ code: KafkaErrorCode, of setting: String) -> Self {
     Self(code, "\(setting.prefix(255)) is null: give a value, or leave the setting out")
