@@ -5,6 +5,7 @@ import ProgLogClient
 // the pages, and `hack/test-package` compiles them in a package that sees only the public API.
 
 private func bill(_ record: ConsumedRecord) async throws {}
+private func send(_ address: [UInt8]?) async -> Bool { true }
 
 enum DocumentationExamples {
   static func readme() async throws {
@@ -93,6 +94,22 @@ enum DocumentationExamples {
       end = ranges[0].upperBound
     } catch let error as UnexpectedEndError {
       print("read from \(end) to \(error.mismatches[0].actual), and decide again")
+    }
+  }
+
+  static func work(_ client: ProgLogClient) async throws {
+    while true {
+      for job in try await client.receive(from: "emails") {
+        do {
+          if await send(job.value) {
+            try await client.accept(job, producing: TopicRecord(value: "sent \(job.offset)"), to: "receipts")
+          } else {
+            try await client.release(job, after: .seconds(60))
+          }
+        } catch is QueueLockError {
+          // If the job is unfinished, it is delivered again.
+        }
+      }
     }
   }
 

@@ -37,6 +37,7 @@ extension FakeLog {
         "ConsumeStream", node,
         .serverStreaming(Self.path("ConsumeStream")) { self.consumeStream($0, $1, node: node) }),
     ] + (self.state.hasTopics ? self.topicMethods(of: node) : []) + self.adminMethods(of: node)
+      + self.queueMethods(of: node)
   }
 
   private var servers: Log_V1_GetServersResponse {

@@ -45,6 +45,8 @@ enum LogReason: String {
   case unexpectedEnd = "UNEXPECTED_END"
   case tokenExpired = "TOKEN_EXPIRED"
   case tokenUnverified = "TOKEN_UNVERIFIED"
+  case queueNotFound = "QUEUE_NOT_FOUND"
+  case lockEnded = "LOCK_ENDED"
 }
 
 extension CallFailure {
@@ -99,7 +101,7 @@ extension CallFailure {
       return !(reason.flatMap(LogReason.init).map(known.contains) ?? false)
     case .deadlineExceeded, .protocolViolation, .outcomeUnknown: return true
     case .server(let server):
-      if reason == LogReason.unexpectedEnd.rawValue { return false }
+      if reason == LogReason.unexpectedEnd.rawValue || reason == LogReason.lockEnded.rawValue { return false }
       if reason == LogReason.sequenceTooOld.rawValue || reason == LogReason.tokenExpired.rawValue { return true }
       return ["CANCELLED", "UNKNOWN", "ABORTED", "INTERNAL", "DATA_LOSS"].contains(server.code) && kind != .sequenceGap
     case .notLeader, .unreachable, .outOfRange, .invalidAddress, .invalidTLS, .producerFailed, .closed: return false

@@ -9,14 +9,19 @@ extension ProgLogClient {
   ///   - requested: the offset asked for.
   ///   - appends: how many records it appends.
   ///   - isRepeatable: if not, an attempt that may have had an effect is the last, and so each has all the time that is left.
+  ///   - wait: the time for which the server may hold the call, beyond the timeout. Unless it is nil, an attempt is only given up
+  ///     for another server.
+  ///   - onLostAnswer: runs after each failed attempt that may have had an effect.
   /// - Throws: ``ProgLogError``, or `CancellationError`.
   func routed<Result: Sendable>(
     _ route: ServerDirectory.Route, requested: UInt64? = nil, appends records: Int = 0, isRepeatable: Bool = true,
+    wait: Duration? = nil, onLostAnswer: () -> Void = {},
     _ call: @escaping @Sendable (Node, CallOptions) async throws -> Result
   ) async throws -> Result {
+    let timeout = self.configuration.timeout + (wait ?? .zero)
     var attempts = CallAttempts(
-      backOff: self.configuration.backOff, timeout: self.configuration.timeout,
-      attemptTimeout: isRepeatable ? self.configuration.attemptTimeout : self.configuration.timeout, start: .now)
+      backOff: self.configuration.backOff, timeout: timeout,
+      attemptTimeout: isRepeatable && wait == nil ? self.configuration.attemptTimeout : timeout, start: .now)
     var last: CallFailure?
     while true {
       let node: Node
@@ -39,6 +44,7 @@ extension ProgLogClient {
       } catch let failure as CallFailure {
         let canGoOn = self.cluster.failed(node, failure.kind)
         if failure.leavesOutcomeUnknown, !isRepeatable { throw failure.error.ofAppend(records: records) }
+        if failure.leavesOutcomeUnknown { onLostAnswer() }
         last = failure
         guard let pause = attempts.pause(after: failure, canGoOn: canGoOn, at: .now) else {
           let error = self.lastError(failure)

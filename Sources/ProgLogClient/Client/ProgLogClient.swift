@@ -88,7 +88,7 @@ public final class ProgLogClient: Sendable {
     case .loop(let loop):
       await withFirst(loop) { await self.closing.wait(past: 0) }
     case .connection(let connection):
-      await withFirst {
+      await withFirst { () -> Void in
         // It ends when it is shut down; what its calls failed with they have told.
         try? await connection.runConnections()
       } or: {

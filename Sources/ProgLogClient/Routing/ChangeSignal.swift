@@ -45,7 +45,7 @@ final class ChangeSignal: Sendable {
   /// The same, but not beyond a time.
   func wait(past seen: UInt64, until end: ContinuousClock.Instant?) async {
     guard let end else { return await self.wait(past: seen) }
-    await withFirst {
+    await withFirst { () -> Void in
       await self.wait(past: seen)
     } or: {
       try? await Task.sleep(until: end, clock: .continuous)
@@ -53,14 +53,16 @@ final class ChangeSignal: Sendable {
   }
 }
 
-/// Runs both until one of them ends, and cancels the other.
-func withFirst(
-  _ first: @escaping @Sendable () async -> Void, or second: @escaping @Sendable () async -> Void
-) async {
-  await withTaskGroup(of: Void.self) { group in
+/// Runs both until one of them ends, and cancels the other. Returns the earlier result when both have ended.
+@discardableResult
+package func withFirst<Value: Sendable>(
+  _ first: @escaping @Sendable () async -> Value, or second: @escaping @Sendable () async -> Value
+) async -> Value {
+  await withTaskGroup(of: Value.self) { group in
     group.addTask { await first() }
     group.addTask { await second() }
-    await group.next()
+    guard let value = await group.next() else { preconditionFailure("a group of two tasks has no result") }
     group.cancelAll()
+    return value
   }
 }

@@ -17,6 +17,10 @@ struct Node: Sendable {
   var topics: Log_V2_Log.Client<HTTP2ClientTransport.Posix> { Log_V2_Log.Client(wrapping: self.connection) }
   var members: Log_V2_Groups.Client<HTTP2ClientTransport.Posix> { .init(wrapping: self.connection) }
   var groups: Proglog_Admin_V1_Groups.Client<HTTP2ClientTransport.Posix> { .init(wrapping: self.connection) }
+  var queues: Log_V2_Queues.Client<HTTP2ClientTransport.Posix> { .init(wrapping: self.connection) }
+  var queueAdministration: Proglog_Admin_V1_Queues.Client<HTTP2ClientTransport.Posix> {
+    .init(wrapping: self.connection)
+  }
   var topicAdministration: Proglog_Admin_V1_Topics.Client<HTTP2ClientTransport.Posix> {
     Proglog_Admin_V1_Topics.Client(wrapping: self.connection)
   }

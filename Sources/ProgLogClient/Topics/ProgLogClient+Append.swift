@@ -38,7 +38,7 @@ extension ProgLogClient {
     do {
       return try await self.routed(.leader, appends: records, isRepeatable: false) { [request] node, options in
         do {
-          return try Self.ranges(in: try await node.topics.append(request, options: options), of: partitions)
+          return try Self.ranges(at: try await node.topics.append(request, options: options).offsets, of: partitions)
         } catch let error as RPCError where error.code == .unimplemented {
           throw ProgLogError.server(
             ProgLogError.ServerError(
@@ -54,13 +54,11 @@ extension ProgLogClient {
     }
   }
 
-  private static func ranges(
-    in response: Log_V2_AppendResponse, of partitions: [PartitionAppend]
-  ) throws -> [Range<UInt64>] {
-    guard response.offsets.count == partitions.count, response.offsets.allSatisfy({ $0 <= Int64.max }) else {
+  static func ranges(at offsets: [UInt64], of partitions: [PartitionAppend]) throws -> [Range<UInt64>] {
+    guard offsets.count == partitions.count, offsets.allSatisfy({ $0 <= Int64.max }) else {
       throw ProgLogError.protocolViolation("it did not answer an append with one offset for each partition")
     }
-    return zip(response.offsets, partitions).map { $0..<$0 + UInt64($1.records.count) }
+    return zip(offsets, partitions).map { $0..<$0 + UInt64($1.records.count) }
   }
 
   /// Where to look for an append whose answer was lost; empty if its conditions do not tell.
@@ -89,7 +87,7 @@ extension UnexpectedEndError {
 }
 
 extension PartitionAppend {
-  fileprivate var message: Log_V2_AppendRequest.Partition {
+  var message: Log_V2_AppendRequest.Partition {
     var message = Log_V2_AppendRequest.Partition()
     // No topic has such a partition, so the server refuses it.
     (message.topic, message.partition) = (self.topic, UInt32(exactly: self.partition) ?? .max)

@@ -16,14 +16,13 @@ extension ProgLogClient {
   public func produce(
     _ record: TopicRecord, to topic: String, partition: Int? = nil
   ) async throws -> (partition: Int, offset: UInt64) {
-    let chosen: Int
-    if let partition {
-      chosen = partition
-    } else {
-      let count = try await self.partitionCount(of: topic)
-      chosen = record.key.map { Partitioner.index(of: $0, among: count) } ?? self.catalog.nextTurn() % count
-    }
+    let chosen = if let partition { partition } else { try await self.partition(for: record, in: topic) }
     return (chosen, try await self.produce(records: [record], to: topic, partition: chosen).lowerBound)
+  }
+
+  func partition(for record: TopicRecord, in topic: String) async throws -> Int {
+    let count = try await self.partitionCount(of: topic)
+    return record.key.map { Partitioner.index(of: $0, among: count) } ?? self.catalog.nextTurn() % count
   }
 
   /// Appends records to a partition as one batch, all of them or none, and returns their offsets once they are durable.
