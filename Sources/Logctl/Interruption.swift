@@ -3,16 +3,27 @@ import Glibc
 
 /// SIGINT and SIGTERM as the end of a task.
 enum Interruption {
-  /// Runs `body`; a signal cancels it, and it counts as done then.
-  static func stopping(_ body: @Sendable @escaping () async throws -> Void) async throws {
-    let (signals, continuation) = AsyncStream<Void>.makeStream()
-    let sources = [SIGINT, SIGTERM].map { number in
+  private static func sources(_ handler: @escaping @Sendable () -> Void) -> [any DispatchSourceSignal] {
+    [SIGINT, SIGTERM].map { number in
       signal(number, SIG_IGN)
       let source = DispatchSource.makeSignalSource(signal: number)
-      source.setEventHandler { continuation.yield() }
+      source.setEventHandler { handler() }
       source.resume()
       return source
     }
+  }
+
+  /// Runs `body` to its end, and `handler` for each signal.
+  static func handling(_ handler: @escaping @Sendable () -> Void, during body: () async throws -> Void) async throws {
+    let sources = self.sources(handler)
+    defer { sources.forEach { $0.cancel() } }
+    try await body()
+  }
+
+  /// Runs `body`; a signal cancels it, and it counts as done then.
+  static func stopping(_ body: @Sendable @escaping () async throws -> Void) async throws {
+    let (signals, continuation) = AsyncStream<Void>.makeStream()
+    let sources = self.sources { continuation.yield() }
     defer { sources.forEach { $0.cancel() } }
     try await withThrowingTaskGroup(of: Bool.self) { group in
       group.addTask {

@@ -17,6 +17,7 @@ struct LogctlCommand: AsyncParsableCommand {
         logctl consume --topic orders           print the topic's records
         logctl tail --topic orders              print new records as they arrive
         logctl groups list                      show how far behind consumers are
+        logctl queues work emails -- ./send     run a command for each job
         logctl servers                          show the members and the leader
         logctl cluster status                   show progress and problems of members
         logctl console                          show the cluster in a browser
@@ -36,7 +37,7 @@ struct LogctlCommand: AsyncParsableCommand {
     version: "logctl \(BuildVersion.description)",
     subcommands: [
       TopicsCommand.self, ProduceCommand.self, AppendCommand.self, ConsumeCommand.self, TailCommand.self,
-      GroupsCommand.self,
+      GroupsCommand.self, QueuesCommand.self,
       OffsetsCommand.self, ConsoleCommand.self, ServersCommand.self, MembersCommand.self, ClusterCommand.self,
       BackupCommand.self, RestoreCommand.self, LogCommand.self, ImportCommand.self, MirrorCommand.self,
       BenchCommand.self,

@@ -7,6 +7,7 @@ import ProgLogClient
 extension CompletionKind {
   static var topics: Self { NameCompletion.asking { try await $0.topics().map(\.name) + [logTopic] } }
   static var groups: Self { NameCompletion.asking { try await $0.groups().map(\.name) } }
+  static var queues: Self { NameCompletion.asking { try await $0.queues().map(\.name) } }
   static var contexts: Self {
     .custom { _, _, _ in NameCompletion.offered((try? ContextFile(environment: .process))?.contexts.map(\.name) ?? []) }
   }

@@ -15,10 +15,12 @@ struct GroupsCommand: ParsableCommand {
         logctl groups list
         logctl groups describe billing
         logctl groups reset billing --topic orders --to-time 1h
+        logctl groups alter billing --config consumer.session.timeout.ms=10000
         logctl groups delete billing
       """,
     subcommands: [
       GroupsListCommand.self, GroupsDescribeCommand.self, GroupsResetCommand.self, GroupsDeleteCommand.self,
+      GroupsSettingsCommand.self, GroupsAlterCommand.self,
     ], aliases: ["group"])
 }
 
@@ -108,72 +110,21 @@ struct GroupsResetCommand: AsyncParsableCommand {
   @Option(name: .shortAndLong, help: ArgumentHelp("The topic.", valueName: "name"), completion: .topics)
   var topic: String
 
-  @Option(name: .shortAndLong, help: ArgumentHelp("Only this partition.", valueName: "number"))
-  var partition: UInt32?
-
-  @Option(
-    help: ArgumentHelp("An offset, earliest or latest.", valueName: "position"),
-    transform: ConsumePosition.init(argument:))
-  var to: ConsumePosition?
-
-  @Option(
-    parsing: .unconditional,
-    help: ArgumentHelp("The first record appended at that time or later: \(PointInTime.forms).", valueName: "time"),
-    transform: { try PointInTime(argument: $0) })
-  var toTime: PointInTime?
-
-  @Flag(help: "Only print what would change.")
-  var dryRun = false
-
-  @Option(help: "table: for people; json: one object per line.")
-  var format = ListFormat.table
-
+  @OptionGroup var position: ResetOptions
   @OptionGroup var connection: ConnectionOptions
-
-  func validate() throws {
-    guard (self.to == nil) != (self.toTime == nil) else {
-      throw ValidationError("give the new position with either --to or --to-time")
-    }
-  }
 
   func run() async throws {
     try await self.connection.withClient { client in
       let old = try await client.committedOffsets(group: self.name, topic: self.topic)
       let all = try await client.offsets(topic: self.topic).indices
       var new: [Int: UInt64] = [:]
-      for partition in self.partition.map({ [Int($0)] }) ?? Array(all) {
-        new[partition] = try await self.offset(in: partition, client)
+      for partition in self.position.partition.map({ [Int($0)] }) ?? Array(all) {
+        new[partition] = try await self.position.offset(in: partition, of: self.topic, client)
       }
-      if !self.dryRun { try await client.commit(new, group: self.name, topic: self.topic) }
-      let moves = new.sorted { $0.key < $1.key }.map {
-        Move(partition: $0, old: old[$0], new: $1, dryRun: self.dryRun ? true : nil)
-      }
-      let rows = moves.map { ["\($0.partition)", $0.old.map { "\($0)" } ?? "-", "\($0.new)"] }
-      try self.format.print(moves, TextTable.text([["PARTITION", "OLD", "NEW"]] + rows))
+      if !self.position.dryRun { try await client.commit(new, group: self.name, topic: self.topic) }
+      try self.position.print(
+        new.sorted { $0.key < $1.key }.map { ResetOptions.Move(partition: $0, old: old[$0], new: $1) })
     }
-  }
-
-  private struct Move: Encodable {
-    let partition: Int
-    let old: UInt64?
-    let new: UInt64
-    /// Absent unless it is true.
-    let dryRun: Bool?
-
-    enum CodingKeys: String, CodingKey {
-      case partition, old, new
-      case dryRun = "dry_run"
-    }
-  }
-
-  private func offset(in partition: Int, _ client: ProgLogClient) async throws -> UInt64 {
-    if let time = self.toTime { return try await client.offset(at: time.date, topic: self.topic, partition: partition) }
-    let range = try await client.offsets(topic: self.topic, partition: partition)
-    guard case .offset(let offset) = self.to else { return self.to == .earliest ? range.lowerBound : range.upperBound }
-    guard range.lowerBound...range.upperBound ~= offset else {
-      throw ProgLogError.ofPartition(partition, in: self.topic, requested: offset, range: range)
-    }
-    return offset
   }
 }
 
@@ -280,7 +231,7 @@ struct GroupView: Encodable, Sendable {
   }
 
   /// Clients choose these names, and must not be able to steer an administrator's terminal with them.
-  private static func shown(_ name: String) -> String {
+  static func shown(_ name: String) -> String {
     name.unicodeScalars.map { $0.properties.generalCategory == .control ? $0.escaped(asASCII: true) : String($0) }
       .joined()
   }

@@ -1,0 +1,68 @@
+import GroupProtocols
+import KafkaProtocol
+import ProgLogClient
+
+/// Creates or changes a queue, with the topics that it needs. After a failure, a second run does the rest.
+struct QueueSetup {
+  let name: String
+  /// nil: the queue is new.
+  let present: QueueDescription?
+  var addedTopics: [String]
+  var removedTopics: [String] = []
+  /// The number for topics of jobs that have to be created; nil: a missing one is an error.
+  var partitions: Int?
+  var edits: [String: String?]
+
+  func apply(_ client: ProgLogClient, _ leader: LeaderCall) async throws {
+    var edits = self.edits
+    let deadLetterTopic = GroupSettings(edits.compactMapValues { $0 }).deadLetterTopic
+    if let topic = deadLetterTopic {
+      let kept = (self.present?.topics ?? []).filter { !self.removedTopics.contains($0) }
+      guard !(kept + self.addedTopics).contains(topic) else {
+        throw CommandFailure(
+          "topic \(topic) cannot hold both the queue's jobs and its dead letters: choose another one")
+      }
+      // A queue that Kafka's clients have made would write letters that cannot be sent back.
+      let copies = GroupSetting.copiesDeadLetters.rawValue
+      if let present = self.present, present.settings[copies] == nil, edits[copies] == nil { edits[copies] = "true" }
+    }
+    // A wrong setting must not leave topics behind.
+    if !edits.isEmpty { try await client.alterSettings(edits, ofGroup: self.name, onlyValidates: true) }
+    if !self.removedTopics.isEmpty { try await client.removeTopics(self.removedTopics, fromQueue: self.name) }
+    if let partitions = self.partitions {
+      for topic in self.addedTopics where topic != logTopic {
+        _ = try await Self.topic(topic, partitions: partitions, leader)
+      }
+    }
+    if let topic = deadLetterTopic {
+      let setting = TopicConfig.Name.takesDeadLetters
+      if try await Self.topic(topic, partitions: 1, leader).config?[setting] != "true" {
+        try await leader { try await $0.setConfig([setting: "true"], ofTopic: topic, at: $1) }
+      }
+    }
+    if !self.addedTopics.isEmpty {
+      try await client.createQueue(self.name, topics: self.addedTopics, settings: edits)
+    } else if !edits.isEmpty {
+      try await client.alterSettings(edits, ofGroup: self.name)
+    }
+    let queue = try await client.describeQueue(self.name)
+    let topics = queue.topics.isEmpty ? "no topic" : queue.topics.joined(separator: ", ")
+    let fate = queue.deadLetterTopic.map { "go to \($0)" } ?? "are dropped"
+    try Terminal.say("queue \(self.name) takes jobs from \(topics); those that fail for good \(fate)")
+    if let owner = self.present?.owner {
+      Terminal.complain("\(GroupView.shown(owner)) manages this queue and may undo the change")
+    }
+  }
+
+  /// Returns the topic as it is, or creates it.
+  private static func topic(_ name: String, partitions: Int, _ leader: LeaderCall) async throws -> TopicDescription {
+    do {
+      if let topic = try await leader({ try await $0.topics([name], at: $1) }).first { return topic }
+    } catch AdminError.refused(let refusal) where refusal.code == "NOT_FOUND" {
+      // It is created below.
+    }
+    let topic = try await leader { try await $0.createTopic(name, partitions: partitions, at: $1) }
+    try Terminal.say("topic \(name) is created")
+    return topic
+  }
+}
