@@ -3,7 +3,7 @@ import FuzzSupport
 let logdTargets: [FuzzTarget] = [
   .produceRequest, .consumeRequest, .logResponses, .httpBodies, .configurationFile, .settings,
   .topicProduceRequest, .topicConsumeRequest, .topicResponses, .jsonRecords, .eventID,
-  .appendRequest, .jsonAppend,
+  .appendRequest, .jsonAppend, .queueReceipt, .acknowledgeRequest, .jsonQueue,
   .peerGreeting, .peerFrames,
-  .kafkaLogin, .bearerToken, .keySet, .consumerProtocol, .assignedGroup,
+  .kafkaLogin, .shareFetch, .bearerToken, .keySet, .consumerProtocol, .assignedGroup, .groupSetting,
 ]

@@ -97,7 +97,13 @@ package enum KafkaErrorCode: Int16, Error, Sendable {
   case unsupportedEndpointType = 115
   /// Abort the transaction; the producer can go on.
   case transactionAbortable = 120
+  /// The member does not hold the lock of a record that it acknowledges.
+  case invalidRecordState = 121
+  /// After this error and the next, a share consumer opens a new session.
+  case shareSessionNotFound = 122
+  case invalidShareSessionEpoch = 123
   case invalidRegularExpression = 128
+  case shareSessionLimitReached = 133
 }
 
 /// The result of one part of a request, with an optional error message.

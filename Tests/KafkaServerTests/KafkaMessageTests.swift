@@ -67,6 +67,20 @@ import Testing
     }
   }
 
+  @Test func `The messages of share sessions are read as they are written`() throws {
+    var (fetch, acknowledge) = (ShareFetchRequest(), ShareAcknowledgeRequest())
+    let partition = ShareFetchRequest.Partition(index: 1, acknowledgements: [.init(3...4, [.accept, .reject])])
+    fetch.topics = [.init(id: KafkaID(high: 1, low: 2), partitions: [partition])]
+    fetch.forgotten = [.init(id: KafkaID(high: 1, low: 2), partitions: [7])]
+    acknowledge.topics = fetch.topics
+    var answer = ShareAnswer()
+    answer.failAcknowledgement(in: SharedPartition(topic: .none, index: 1), KafkaFailure(.invalidRecordState, "late"))
+    var fetched = answer.fetchResponse
+    fetched.topics[0].partitions[0].acquired = [.init()]
+    try check(fetch, fetched)
+    try check(acknowledge, answer.acknowledgeResponse)
+  }
+
   @Test func `All messages are read as they are written, in every version`() throws {
     var produce = ProduceRequest()
     var topic = ProduceRequest.Topic()

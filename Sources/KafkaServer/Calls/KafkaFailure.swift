@@ -115,6 +115,19 @@ extension KafkaErrorCode {
     }
   }
 
+  fileprivate init(_ refusal: QueueRefusal) {
+    switch refusal {
+    // Kafka too takes a group of another type for one that is missing.
+    case .notFound, .isConsumerGroup, .isQueue: self = .groupNotFound
+    case .invalidName: self = .invalidGroupID
+    case .invalidSetting: self = .invalidConfig
+    case .hasWorkers: self = .groupNotEmpty
+    case .noTopics: self = .unknownTopicOrPartition
+    case .lockEnded, .renewalDisabled: self = .invalidRecordState
+    case .full: self = .policyViolation
+    }
+  }
+
   init(_ refusal: TransactionRefusal) {
     switch refusal {
     case .unknownProducer: self = .invalidProducerIDMapping
@@ -192,6 +205,7 @@ extension KafkaErrorCode {
       case .unconfirmed: .notLeaderOrFollower
       case .valuesOnly: .invalidRecord
       case .coordinator(let error): KafkaErrorCode(error)
+      case .queue(let refusal): KafkaErrorCode(refusal)
       case .notWritten(let error): KafkaFailure(error).code
       case .outOfRange: .offsetOutOfRange
       case .unreadable, .timeNotFound: .storageError

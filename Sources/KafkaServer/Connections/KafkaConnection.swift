@@ -100,6 +100,7 @@ final class KafkaConnection: ChannelDuplexHandler {
     calls = [:]
     for call in open { call.end() }
     handlers.fetchSessions.value.connectionEnded(session.number)
+    handlers.shareSessions.value.connectionEnded(session.number)
   }
 
   private var openCalls: [KafkaCall] { calls.sorted { $0.key < $1.key }.map(\.value) }
@@ -300,7 +301,7 @@ final class KafkaConnection: ChannelDuplexHandler {
   var hasName: Bool { session.hasName }
 
   func answerWaitingFetches() {
-    for call in openCalls where call.header.api == KafkaAPI.fetch.rawValue { call.drain() }
+    for call in openCalls where call.header.api == KafkaAPI.fetch.rawValue || call.isShareFetch { call.drain() }
   }
 
   func closeIfOverdue(at now: NIODeadline) {

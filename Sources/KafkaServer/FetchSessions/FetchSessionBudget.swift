@@ -1,7 +1,7 @@
 import NIOCore
 import ReplicaInterface
 
-/// Decides which fetch sessions a node keeps. It is a value.
+/// Decides which fetch sessions a node keeps, or which share sessions. It is a value.
 ///
 /// Any team may use free space. When there is none, a team takes it from those that have more than it will have itself, so each can
 /// get an equal share. A team never evicts its own sessions: its clients would push each other out with every request.

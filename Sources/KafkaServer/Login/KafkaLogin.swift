@@ -15,5 +15,8 @@ struct KafkaLogin: Equatable {
   var identity: Identity
   var basis: Basis
 
-  func hasExpired(at now: NIODeadline) -> Bool { if case .token(let end) = basis { now >= end } else { false } }
+  /// nil: the login has no token.
+  var expiry: NIODeadline? { if case .token(let end) = basis { end } else { nil } }
+
+  func hasExpired(at now: NIODeadline) -> Bool { expiry.map { now >= $0 } ?? false }
 }
