@@ -1,4 +1,4 @@
-"""The messages of KIP-848, which kafka-python lacks, for its codec. Kafka's own answers are read with them too, so a mistake here shows."""
+"""The messages of KIP-848 and of share sessions, which kafka-python lacks, for its codec. Kafka's own answers are read with them too, so a mistake here shows."""
 
 from unittest import mock
 
@@ -12,9 +12,9 @@ def field(name, kind, *parts, since=0, default=None, optional=False):
     return {"name": name, "type": kind, "versions": f"{since}+", **more, **({"fields": list(parts)} if parts else {})}
 
 
-def message(name, key, *fields):
+def message(name, key, *fields, versions="0-1"):
     kind = "request" if name.endswith("Request") else "response"
-    definition = dict(name=name, apiKey=key, type=kind, validVersions="0-1", flexibleVersions="0+", fields=list(fields))
+    definition = dict(name=name, apiKey=key, type=kind, validVersions=versions, flexibleVersions="0+", fields=list(fields))
     with mock.patch.object(api_data, "load_json", return_value=definition):
         return name, type(ApiMessage)(name, (ApiMessage,), {})
 
@@ -43,4 +43,33 @@ CONSUMER_MESSAGES = dict([
             field("Groups", "[]Group", *ERROR, field("GroupId", "string"), field("GroupState", "string"), field("GroupEpoch", "int32"),
                   field("AssignmentEpoch", "int32"), field("AssignorName", "string"), field("Members", "[]Member", *MEMBER),
                   field("AuthorizedOperations", "int32"))),
+])
+
+
+def shared_partitions(name, *parts):
+    return field(name, "[]Topic", field("TopicId", "uuid"), field("Partitions", "[]Partition", field("PartitionIndex", "int32"), *parts))
+
+
+def offset_ranges(name, *parts):
+    return field(name, "[]Range", field("FirstOffset", "int64"), field("LastOffset", "int64"), *parts)
+
+
+SESSION = field("GroupId", "string", optional=True), field("MemberId", "string", optional=True), field("ShareSessionEpoch", "int32")
+ACKNOWLEDGEMENTS = (field("IsRenewAck", "bool", since=2),
+                    shared_partitions("Topics", offset_ranges("AcknowledgementBatches", field("AcknowledgeTypes", "[]int8"))))
+LEADER = field("CurrentLeader", "Leader", field("LeaderId", "int32"), field("LeaderEpoch", "int32"))
+ENDPOINTS = field("NodeEndpoints", "[]Endpoint", field("NodeId", "int32"), field("Host", "string"), field("Port", "int32"),
+                  field("Rack", "string", optional=True))
+
+CONSUMER_MESSAGES |= dict([
+    message("ShareFetchRequest", 78, *SESSION, *(field(name, "int32") for name in ("MaxWaitMs", "MinBytes", "MaxBytes", "MaxRecords", "BatchSize")),
+            field("ShareAcquireMode", "int8", since=2), *ACKNOWLEDGEMENTS,
+            field("ForgottenTopicsData", "[]ForgottenTopic", field("TopicId", "uuid"), field("Partitions", "[]int32")), versions="1-2"),
+    message("ShareFetchResponse", 78, THROTTLE, *ERROR, field("AcquisitionLockTimeoutMs", "int32"),
+            shared_partitions("Responses", *ERROR, field("AcknowledgeErrorCode", "int16"), field("AcknowledgeErrorMessage", "string", optional=True),
+                              LEADER, field("Records", "records"), offset_ranges("AcquiredRecords", field("DeliveryCount", "int16"))),
+            ENDPOINTS, versions="1-2"),
+    message("ShareAcknowledgeRequest", 79, *SESSION, *ACKNOWLEDGEMENTS, versions="1-2"),
+    message("ShareAcknowledgeResponse", 79, THROTTLE, *ERROR, field("AcquisitionLockTimeoutMs", "int32", since=2),
+            shared_partitions("Responses", *ERROR, LEADER), ENDPOINTS, versions="1-2"),
 ])

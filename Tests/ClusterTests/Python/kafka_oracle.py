@@ -1,7 +1,8 @@
 """Compares logd's answers to kafka_cases.py with Apache Kafka's. BROKERS names one node that has served no other client.
 
 kafka_answers.txt has what Kafka 4.3 answered. With KAFKA_HOME, a broker is started and asked too, and RECORD=1 writes that file anew.
-With CLUSTER_VERSION=3, the node has that version: kafka_cases_3.py is added, and the answers are in kafka_answers_3.txt."""
+With CLUSTER_VERSION=3, the node has that version: kafka_cases_3.py is added, and the answers are in kafka_answers_3.txt.
+With CLUSTER_VERSION=4, only the cases of share groups run, and their answers are in kafka_answers_4.txt."""
 
 import concurrent.futures
 import contextlib
@@ -18,12 +19,20 @@ import unittest
 import kafka_cases
 import kafka_cases_3
 import kafka_differences
+import kafka_share_cases
+import kafka_share_group_cases
 from kafka_probe import Probe, versions_of
 from kafka_support import BROKERS, HOSTS, eventually, run
 
 HERE = pathlib.Path(__file__).parent
 DOCUMENT = HERE.parents[2] / "docs" / "kafka-differences.md"
-if os.environ.get("CLUSTER_VERSION") == "3":
+KNOWN_OF_SHARE_GROUPS = kafka_share_cases.KNOWN | kafka_share_group_cases.KNOWN
+# Every request whose name has this needs cases.
+COVERED = ""
+if os.environ.get("CLUSTER_VERSION") == "4":
+    SCENARIOS, KNOWN = kafka_share_cases.SCENARIOS + kafka_share_group_cases.SCENARIOS, KNOWN_OF_SHARE_GROUPS
+    RECORDING, COVERED = HERE / "kafka_answers_4.txt", "Share"
+elif os.environ.get("CLUSTER_VERSION") == "3":
     SCENARIOS, KNOWN = kafka_cases.SCENARIOS + kafka_cases_3.SCENARIOS, kafka_differences.KNOWN_AT_VERSION_3
     RECORDING = HERE / "kafka_answers_3.txt"
 else:
@@ -44,6 +53,9 @@ auto.create.topics.enable=false
 group.initial.rebalance.delay.ms=0
 offsets.topic.replication.factor=1
 offsets.topic.num.partitions=1
+share.coordinator.state.topic.replication.factor=1
+share.coordinator.state.topic.min.isr=1
+share.coordinator.state.topic.num.partitions=1
 transaction.state.log.replication.factor=1
 transaction.state.log.min.isr=1
 transaction.state.log.num.partitions=1
@@ -157,10 +169,10 @@ class Oracle(unittest.TestCase):
 
     def test_every_request_has_cases_at_its_oldest_and_newest_version(self):
         tried = {case.partition(":")[0] for case in self.ours}
-        self.assertEqual({f"{api} {version}" for api, pair in self.versions.items() for version in pair} - tried, set())
+        self.assertEqual({f"{api} {version}" for api, pair in self.versions.items() for version in pair if COVERED in api} - tried, set())
 
     def test_the_document_states_the_known_differences(self):
-        self.assertEqual(documented_differences()[0], list(kafka_differences.KNOWN_AT_VERSION_3))
+        self.assertEqual(documented_differences()[0], [*kafka_differences.KNOWN_AT_VERSION_3, *KNOWN_OF_SHARE_GROUPS])
 
     @unittest.skipUnless(KAFKA_HOME, "set KAFKA_HOME to an Apache Kafka 4.3")
     def test_the_recording_is_what_kafka_answers(self):

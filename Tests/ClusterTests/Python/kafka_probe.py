@@ -16,7 +16,7 @@ CLOSED = "the connection is closed"
 # LEADER_NOT_AVAILABLE, NOT_LEADER_OR_FOLLOWER, the coordinator's three, and CONCURRENT_TRANSACTIONS: clients ask again.
 RETRIABLE = {5, 6, 14, 15, 16, 51}
 # Wording and timing are each server's own.
-IGNORED = {"error_message", "batch_index_error_message", "documentation", "throttle_time_ms"}
+IGNORED = {"error_message", "acknowledge_error_message", "batch_index_error_message", "documentation", "throttle_time_ms"}
 # Lists have no order. Their elements are matched by the first of these that they have.
 KEYS = ["name", "topic", "topic_name", "resource_name", "group_id", "transactional_id", "key", "member_id", "partition_index", "index",
         "partition", "api_key", "batch_index", "user", "mechanism", "entity_type"]
@@ -161,6 +161,11 @@ class Probe:
         return known.setdefault(value, f"{kind} {len(known) + 1}")
 
     def _reduce(self, api, field, value):
+        if field == "acquired_records":
+            # Clients rely on the order of this list.
+            return ["{first_offset} to {last_offset}, delivery {delivery_count}".format(**found) for found in value]
+        if field == "current_leader" and api.startswith("Share"):
+            return [value["leader_id"], value["leader_epoch"]]
         if isinstance(value, dict):
             names = [name for name in value if name not in IGNORED and (not value.get("error_code") or name in BESIDE_AN_ERROR)]
             return {name: self._reduce(api, name, value[name]) for name in names}

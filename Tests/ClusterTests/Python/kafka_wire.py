@@ -16,11 +16,12 @@ from kafka.protocol.api_message import ApiMessage
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
 from kafka_messages import CONSUMER_MESSAGES
+from kafka_share_group_messages import SHARE_GROUP_MESSAGES
 from kafka_support import CODECS, HOSTS, TIMEOUT, eventually, logctl, new_topic, run, unique, values
 
 MESSAGES = {name: found for part in ("admin", "consumer", "metadata", "producer", "sasl")
             for name, found in vars(getattr(kafka.protocol, part)).items() if isinstance(found, type) and issubclass(found, ApiMessage)}
-MESSAGES |= CONSUMER_MESSAGES
+MESSAGES |= CONSUMER_MESSAGES | SHARE_GROUP_MESSAGES
 
 
 def fill(kind, fields, given):

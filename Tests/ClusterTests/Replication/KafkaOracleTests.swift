@@ -7,14 +7,14 @@ extension ReplicationTests.KafkaTests {
   @Suite struct Oracle {
     private static let kafkaHome = ProcessInfo.processInfo.environment["KAFKA_HOME"] ?? ""
 
-    @Test(arguments: [2, 3])
+    @Test(arguments: [2, 3, 4])
     func `Answers are those that Kafka was recorded to give, except for the documented differences`(
       version: Int
     ) async throws {
       try await compare(at: version, kafkaHome: "")
     }
 
-    @Test(.enabled(if: !kafkaHome.isEmpty, "set KAFKA_HOME to an Apache Kafka 4.3"), arguments: [2, 3])
+    @Test(.enabled(if: !kafkaHome.isEmpty, "set KAFKA_HOME to an Apache Kafka 4.3"), arguments: [2, 3, 4])
     func `Answers are those of a running Kafka, except for the documented differences`(version: Int) async throws {
       try await compare(at: version, kafkaHome: Self.kafkaHome)
     }
@@ -32,7 +32,7 @@ extension ReplicationTests.KafkaTests {
       let security = try await ClusterSecurity()
       try "p, root, *, admin\n".write(toFile: security.policyFile, atomically: true, encoding: .utf8)
       _ = try await security.authority.issueAdmin("admin")
-      try await LogdCluster.with(1, arguments: ["--initial-cluster-version", "3"], security: security) { cluster in
+      try await LogdCluster.with(1, arguments: ["--initial-cluster-version", "4"], security: security) { cluster in
         try await expectSuccess(
           of: "kafka_rights_oracle.py", cluster,
           ["KAFKA_HOME": kafkaHome, "CERTIFICATES": security.authority.directory.path])
