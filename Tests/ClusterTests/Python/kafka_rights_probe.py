@@ -32,7 +32,7 @@ IGNORED_LISTS = {"brokers", "api_keys", "supported_features", "finalized_feature
 # Only whether these have any content is compared.
 CONTENTS = {"records", "configs", "active_producers", "credential_infos", "values"}
 # Likewise for numbers, which are negative when they are withheld.
-NUMBERS = {"committed_offset", "offset", "end_offset", "high_watermark", "num_partitions", "total_bytes"}
+NUMBERS = {"committed_offset", "offset", "start_offset", "end_offset", "high_watermark", "num_partitions", "total_bytes"}
 OPERATIONS = dict(All=2, Read=3, Write=4, Create=5, Delete=6, Alter=7, Describe=8, ClusterAction=9, DescribeConfigs=10, AlterConfigs=11,
                   IdempotentWrite=12, TwoPhaseCommit=15)
 OPERATION_NAMES = {code: name for name, code in OPERATIONS.items()}
@@ -76,11 +76,14 @@ class Client(Exchange):
         if self.file.closed:
             self._connect()
         self.api, self.version = api, self.versions[api] if version is None else version
+        self.socket.sendall(self.encode(api, self.version, **given))
+
+    def encode(self, api, version, **given):
         kind = MESSAGES[api + "Request"]
         request = build(kind, kind._struct.fields, {"timeout_ms": 30_000, **given})
-        request.API_VERSION = self.version
+        request.API_VERSION = version
         request.with_header(client_id=self.client_id)
-        self.socket.sendall(request.encode(header=True, framed=True))
+        return request.encode(header=True, framed=True)
 
     def ask(self, api, version=None, **given):
         """None: the server has closed the connection. Like a client, it asks again while the error says so."""
