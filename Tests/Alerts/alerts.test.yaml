@@ -244,6 +244,46 @@ tests:
         exp_samples:
           - {labels: '{alertname="ProgLogGroupNearRetention", group="slow"}', value: 1}
           - {labels: '{alertname="ProgLogGroupLostRecords", group="late"}', value: 1}
+  - name: queues with old records, within their delay and beyond it
+    interval: 1m
+    input_series:
+      - {series: 'proglog_queue_oldest_age_seconds{pod="log-0",queue="stuck",topic="jobs"}', values: 700x2 stale}
+      - {series: 'proglog_queue_oldest_age_seconds{pod="log-1",queue="stuck",topic="jobs"}', values: _x3 900x10}
+      - {series: 'proglog_queue_oldest_age_seconds{pod="log-1",queue="stuck",topic="other"}', values: 5x10}
+      - {series: 'proglog_queue_delay_seconds{pod="log-0",queue="stuck"}', values: 0x2 stale}
+      - {series: 'proglog_queue_delay_seconds{pod="log-1",queue="stuck"}', values: _x3 0x10}
+      - {series: 'proglog_queue_oldest_age_seconds{queue="delayed",topic="jobs"}', values: 4800x10}
+      - {series: 'proglog_queue_delay_seconds{queue="delayed"}', values: 3600x10}
+      - {series: 'proglog_queue_oldest_age_seconds{queue="overdue",topic="jobs"}', values: 6100x10}
+      - {series: 'proglog_queue_delay_seconds{queue="overdue"}', values: 3600x10}
+      - {series: 'proglog_queue_oldest_age_seconds{queue="stuck.redrive",topic="dead"}', values: 9000x10}
+      - {series: 'proglog_queue_delay_seconds{queue="stuck.redrive"}', values: 0x10}
+    promql_expr_test:
+      - eval_time: 6m
+        expr: count by (alertname, queue) (ALERTS{alertstate="firing", queue!=""})
+        exp_samples:
+          - {labels: '{alertname="ProgLogQueueBehind", queue="stuck"}', value: 1}
+          - {labels: '{alertname="ProgLogQueueBehind", queue="overdue"}', value: 1}
+  - name: queues that are blocked or give records up, also at a change of leader
+    interval: 1m
+    input_series:
+      - {series: 'proglog_queue_blocked{queue="blocked"}', values: 1x10 0x20}
+      - {series: 'proglog_queue_blocked{queue="well"}', values: 0x4 1 1 0x25}
+      - {series: 'proglog_queue_finished_records_total{queue="well",outcome="accepted"}', values: 0+100x30}
+      - {series: 'proglog_queue_finished_records_total{pod="log-0",queue="well",outcome="dead_letter"}', values: 7x2 stale}
+      - {series: 'proglog_queue_finished_records_total{pod="log-1",queue="well",outcome="dead_letter"}', values: _x3 7x30}
+      - {series: 'proglog_queue_finished_records_total{pod="log-0",queue="failing",outcome="dead_letter"}', values: 7x2 stale}
+      - {series: 'proglog_queue_finished_records_total{pod="log-1",queue="failing",outcome="dead_letter"}', values: _x3 8x30}
+      - {series: 'proglog_queue_finished_records_total{queue="losing",outcome="dropped"}', values: 0x2 1x30}
+      - {series: 'proglog_queue_finished_records_total{queue="losing",outcome="expired"}', values: 0x2 50x30}
+    promql_expr_test:
+      - eval_time: 6m
+        expr: count by (alertname, queue) (ALERTS{alertstate="firing", queue!=""})
+        exp_samples:
+          - {labels: '{alertname="ProgLogQueueBlocked", queue="blocked"}', value: 1}
+          - {labels: '{alertname="ProgLogQueueDeadLetters", queue="failing"}', value: 1}
+          - {labels: '{alertname="ProgLogQueueLostRecords", queue="losing"}', value: 2}
+      - {eval_time: 20m, expr: 'ALERTS{queue!=""}', exp_samples: []}
   - name: metrics that leave something out
     interval: 1m
     input_series:

@@ -1,3 +1,4 @@
+import GroupProtocols
 import ReplicaInterface
 import Testing
 
@@ -52,6 +53,22 @@ import Testing
     tracker.learn(Offset(20)..<Offset(50), of: Self.first, first: time(100), last: time(200))
     #expect(try lag(&tracker, now).seconds == 900)
     #expect(tracker.questions == [])
+  }
+
+  @Test func `A queue's first unfinished record is dated without a group in its topic`() throws {
+    let partition = QueueReport.Partition(
+      number: Self.first, name: PartitionName(topic: "orders", index: 0), start: Offset(20), end: Offset(50),
+      unfinished: 3,
+      totals: .init(), activity: .init())
+    var queue = QueueReport(name: "jobs", settings: GroupSettings(), partitions: [partition])
+    var tracker = LagTracker()
+    tracker.observe(try snapshot(at: 1000, ends: [50, 0], committed: []), queues: [queue])
+    #expect(queue.dated(by: tracker, at: time(1000)).oldestAge == nil)
+    #expect(tracker.questions == [.times(Offset(20)..<Offset(50), Self.first)])
+    tracker.learn(Offset(20)..<Offset(50), of: Self.first, first: time(100), last: time(200))
+    #expect(queue.dated(by: tracker, at: time(1003)).oldestAge == .seconds(903))
+    queue.partitions[0].unfinished = 0
+    #expect(queue.dated(by: nil, at: time(1003)).oldestAge == .zero)
   }
 
   @Test func `A group that lacks only a transaction's marker is not behind`() throws {

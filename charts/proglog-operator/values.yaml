@@ -87,7 +87,9 @@ monitoring:
     runbooks: docs/operations.md
     # How old a consumer group's oldest unread record may be before ProgLogGroupBehind fires.
     groupLagSeconds: 600
-  # Dashboards for Grafana, of logs, topics, groups and the operator, in a ConfigMap. Grafana's chart loads those with this label.
+    # How old a queue's oldest unfinished record may be, beyond the queue's delay, before ProgLogQueueBehind fires.
+    queueAgeSeconds: 600
+  # Dashboards for Grafana, of logs, topics, groups, queues and the operator, in a ConfigMap. Grafana's chart loads those with this label.
   dashboards:
     enabled: false
     labels: {grafana_dashboard: "1"}

@@ -48,7 +48,10 @@ final class GroupReports {
     metadata["subject"] = client?.user.map { "\($0)" }
     if let client, !client.id.isEmpty { metadata["client_id"] = "\(client.id.prefix(100))" }
     if let client, !client.host.isEmpty { metadata["peer"] = "\(client.host.trimmingPrefix("/"))" }
-    logger.warning("consumer groups are refused", metadata: metadata)
+    switch refusal {
+    case .share(.queues, _, _), .share(.workers, _, _): logger.warning("queues are refused", metadata: metadata)
+    default: logger.warning("consumer groups are refused", metadata: metadata)
+    }
   }
 
   func show(_ usage: GroupUsage, now: NIODeadline) {

@@ -3,8 +3,8 @@ import LogFormat
 import ReplicaInterface
 import ReplicatedState
 
-/// Works out how far consumer groups are behind, from snapshots and from the few records that it asks for. A value without I/O.
-struct LagTracker {
+/// Works out how far consumer groups and queues are behind, from snapshots and from the few records that it asks for. A value without I/O.
+struct LagTracker: QueueAges {
   /// Each transaction ends with a marker that takes an offset, and some clients commit the offset in front of it. A group that is
   /// no further than this from the end may have read everything.
   private static let mostTrailingMarkers: UInt64 = 8
@@ -33,15 +33,18 @@ struct LagTracker {
     }
   }
 
-  /// Those in which a group has an offset.
+  /// Those in which a group has an offset, or a queue a start.
   private var partitions: [PartitionNumber: Watched] = [:]
 
-  mutating func observe(_ snapshot: UsageSnapshot) {
+  mutating func observe(_ snapshot: UsageSnapshot, queues: [QueueReport] = []) {
     var committed: [PartitionNumber: Set<Offset>] = [:]
     for group in (snapshot.groups?.groups ?? [:]).values {
       for (number, offset) in group.offsets {
         if let offset = offset.position { committed[number, default: []].insert(offset) }
       }
+    }
+    for partition in queues.lazy.flatMap(\.partitions) {
+      committed[partition.number, default: []].insert(partition.start)
     }
     var before = exchange(&partitions, with: Dictionary(minimumCapacity: committed.count))
     for (number, offsets) in committed {
@@ -84,6 +87,17 @@ struct LagTracker {
 
   // MARK: Lag
 
+  /// Estimates the age of the first record from `position` on. It is zero if no such record was observed, and nil if it is not known.
+  private func seconds(ofRecordFrom position: Offset, in number: PartitionNumber, at now: Timestamp) -> Double? {
+    guard let watched = partitions[number] else { return nil }
+    guard let next = watched.nextRecord(from: position) else { return 0 }
+    return watched.timeline.time(of: next).map { max(0, now.seconds(since: $0)) }
+  }
+
+  func oldestAge(in partition: QueueReport.Partition, at now: Timestamp) -> Duration? {
+    seconds(ofRecordFrom: partition.start, in: partition.number, at: now).map { .seconds($0) }
+  }
+
   /// The oldest unread record of each group in each partition.
   var unreadRecords: [PartitionNumber: Set<Offset>] {
     partitions.compactMapValues { watched in
@@ -105,8 +119,7 @@ struct LagTracker {
         guard let position = committed.position, let extent = snapshot.extent(of: number) else { continue }
         let topic = snapshot.topics.topic(of: number)
         let next = partitions[number]?.nextRecord(from: max(position, extent.start))
-        let age =
-          next.map { partitions[number]?.timeline.time(of: $0).map { max(0, snapshot.time.seconds(since: $0)) } } ?? 0
+        let age = seconds(ofRecordFrom: max(position, extent.start), in: number, at: snapshot.time)
         // A record that the survey lacks has just been appended.
         let ratio =
           next.map { next in outlooks.flatMap { all in age.map { all[number]?[next]?.ratio(atAge: $0) ?? 0 } } } ?? 0

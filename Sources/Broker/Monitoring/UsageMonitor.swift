@@ -3,8 +3,9 @@ import LogFormat
 import NIOCore
 import ReplicaInterface
 import ReplicatedState
+import Synchronization
 
-/// Makes reports of topics and groups. The event loop only hands out its tables; all that takes time for each partition runs here.
+/// Makes reports of topics, groups and queues. The event loop only hands out its tables; all that takes time for each partition runs here.
 package actor UsageMonitor {
   /// Between calls of ``observe()``: how exactly the age of a record is known. Kafka's consumers commit this often.
   package static let interval = Duration.seconds(5)
@@ -14,6 +15,7 @@ package actor UsageMonitor {
   private let broker: Broker
   private let retention: RetentionPolicy
   private var tracker = LagTracker()
+  private var hasQueues = false
 
   /// - Parameter retention: the cluster's.
   package init(broker: Broker, retention: RetentionPolicy) {
@@ -25,16 +27,32 @@ package actor UsageMonitor {
   package func report() async throws -> UsageReport? {
     let survey = try await surveyAsLeader()
     guard let snapshot = try await snapshot() else { return nil }
-    tracker.observe(snapshot)
+    let queues = observe(snapshot)
     let outlooks = survey?.outlooks(of: tracker.unreadRecords, by: retention, now: snapshot.time)
     return UsageReport(
       topics: snapshot.topicUsage(keptBytes: survey?.partitionBytes),
-      groups: tracker.groups(in: snapshot, outlooks: outlooks))
+      groups: tracker.groups(in: snapshot, outlooks: outlooks),
+      queues: queues.map { UsageReport.Queue($0.dated(by: tracker, at: snapshot.time)) })
   }
 
   /// Notes where the partitions end. Call it every ``interval``.
   package func observe() async throws {
-    if let snapshot = try await snapshot() { tracker.observe(snapshot) }
+    if let snapshot = try await snapshot() { _ = observe(snapshot) }
+  }
+
+  private func observe(_ snapshot: UsageSnapshot) -> [QueueReport] {
+    let queues = snapshot.queues.map { $0.names.compactMap($0.report) } ?? []
+    tracker.observe(snapshot, queues: queues)
+    hasQueues = !queues.isEmpty
+    publishAges()
+    return queues
+  }
+
+  /// A tracker that is shared is copied at its next change, which a cluster without queues need not pay for.
+  private func publishAges() {
+    let ages: (any QueueAges)? = hasQueues ? tracker : nil
+    // The old value is freed outside the lock, which the event loop takes too.
+    _ = broker.queues.ages.withLock { exchange(&$0, with: ages) }
   }
 
   /// Reads what observations cannot tell, such as the age of records from before this node led. Call it every ``interval``.
@@ -60,6 +78,7 @@ package actor UsageMonitor {
         tracker.learn(hidden: await hiddenEnd(of: offsets, in: number), of: number)
       }
     }
+    publishAges()
   }
 
   // MARK: On the event loop

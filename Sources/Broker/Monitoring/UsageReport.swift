@@ -1,6 +1,6 @@
 package import ReplicatedState
 
-/// One node's report on topics and groups.
+/// One node's report on topics, groups and queues.
 ///
 /// Each node counts its own clients, and only the leader adds what is true of the whole cluster. So a sum over all
 /// nodes counts nothing twice.
@@ -36,4 +36,5 @@ package struct UsageReport: Sendable {
   package var topics: [Topic] = []
   /// By name; empty unless this node leads.
   package var groups: [Group] = []
+  package var queues: [Queue] = []
 }

@@ -14,6 +14,8 @@ struct UsageSnapshot: Sendable {
   var groups: GroupTable?
   var activities: [String: GroupActivity] = [:]
   var counters: [PartitionNumber: TopicCounters] = [:]
+  /// nil: this node does not lead.
+  var queues: QueueSnapshot?
 
   /// With the records of open transactions. nil: the topic was deleted.
   func extent(of number: PartitionNumber) -> LogExtent? {
@@ -46,6 +48,7 @@ extension Broker {
     guard let topics = log.topics, let logExtent = log.extent(of: .log, .readUncommitted) else { return nil }
     var snapshot = UsageSnapshot(time: environment.time, topics: topics, logExtent: logExtent)
     snapshot.counters = catalog.traffic.all
+    snapshot.queues = queues.snapshot()
     if log.termAsLeader != nil { (snapshot.groups, snapshot.activities) = (log.groups, groups.coordinator.activities) }
     return snapshot
   }

@@ -18,17 +18,20 @@ package struct AdminService: Sendable {
   private let fingerprints: @Sendable () -> NodeFingerprints?
   private let fileVersions: @Sendable () -> [String: String]
   private let gate: Gate
+  private let queues: Queues?
 
   /// - Parameters:
   ///   - fingerprints: of the certificates in use; nil for a node without TLS.
   ///   - fileVersions: further settings of the status, which name the versions of reloaded files.
   package init(
-    control: any ClusterControl, gate: Gate, fingerprints: @escaping @Sendable () -> NodeFingerprints?,
+    control: any ClusterControl, gate: Gate, queues: Queues? = nil,
+    fingerprints: @escaping @Sendable () -> NodeFingerprints?,
     fileVersions: @escaping @Sendable () -> [String: String] = { [:] }
   ) {
     self.fileVersions = fileVersions
     self.control = control
     self.gate = gate
+    self.queues = queues
     self.fingerprints = fingerprints
   }
 
@@ -50,6 +53,7 @@ package struct AdminService: Sendable {
   @Sendable private func getStatus(_ request: Proglog_Admin_V1_GetStatusRequest, _ call: RPCCall) {
     var response = Proglog_Admin_V1_GetStatusResponse(control.nodeStatus, fingerprints())
     response.settings.merge(fileVersions()) { $1 }
+    response.queueProblems = queues?.problems ?? []
     call.respond(with: response)
   }
 

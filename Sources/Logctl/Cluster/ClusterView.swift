@@ -105,7 +105,7 @@ struct ClusterView {
     }
     if let target = best.transferTarget { problems.append("leadership is being handed to \(target)") }
     if let problem = best.archiveProblem { problems.append("the backup has a problem: \(problem)") }
-    return problems
+    return problems + best.queueProblems
   }
 
   private static func problem(ofStranger node: NodeReport, best: NodeReport?) -> String {

@@ -2,7 +2,7 @@ import Broker
 import Logging
 import ServiceLifecycle
 
-/// Watches topics and groups while the node runs, and answers scrapes with their series.
+/// Watches topics, groups and queues while the node runs, and answers scrapes with their series.
 struct UsageMetricsService: Service {
   let monitor: UsageMonitor
   let scrapes: UsageScrapes
@@ -33,12 +33,13 @@ struct UsageMetricsService: Service {
     await scrapes.serve {
       guard let report = try? await monitor.report() else { return [] }
       let series = UsageSeries(report, limit: limit)
-      let isComplete = series.omittedTopics + series.omittedGroups == 0
+      let isComplete = series.omittedTopics + series.omittedGroups + series.omittedQueues == 0
       if wasComplete, !isComplete {
         logger.warning(
           "metrics leave out some topics or groups",
           metadata: [
             "topics": "\(series.omittedTopics)", "groups": "\(series.omittedGroups)",
+            "queues": "\(series.omittedQueues)",
             "what_to_do": "raise \(SettingKey.maximumMetricSeries.rawValue), which is \(limit), or delete unused ones",
           ])
       }

@@ -4,39 +4,63 @@ import NIOCore
 import ReplicatedState
 import Telemetry
 
-/// The series of topics and groups for one scrape, within `max-metric-series`. A value without I/O.
+/// The series of topics, groups and queues for one scrape, within `max-metric-series`. A value without I/O.
 ///
 /// Topics may take half of the limit, the oldest first. That choice depends on nothing but the topics, so all nodes make the same,
-/// and a flood of new topics displaces none. Groups take the rest, by name; each is shown whole or not at all.
+/// and a flood of new topics displaces none. Groups and queues take the rest, by name, and either kind can count on half of it. Each
+/// is shown whole or not at all.
 struct UsageSeries {
   /// The most that a topic can have: its traffic, its size and its refusals.
   static let seriesOfTopic = 5 + RefusalCause.allCases.count
   static let seriesOfGroup = 2
   /// For each topic that a group reads.
   static let seriesOfLag = 4
+  static let seriesOfQueue = 2
+  static let seriesOfQueueTopic = 9
   /// Kafka allows a group's name 32 KiB, which each of its series would repeat.
   private static let longestNameBytes = 200
 
   private(set) var omittedTopics = 0
   private(set) var omittedGroups = 0
+  private(set) var omittedQueues = 0
   private(set) var families: [SeriesFamily] = []
 
   init(_ report: UsageReport, limit: Int) {
     let topics = report.topics.prefix(limit / 2 / Self.seriesOfTopic)
     var remaining = limit - topics.count * Self.seriesOfTopic
-    var (groups, labels): ([(label: String, group: UsageReport.Group)], Set<String>) = ([], [])
-    for group in report.groups {
-      let (count, label) = (Self.seriesOfGroup + group.lags.count * Self.seriesOfLag, Self.label(of: group.name))
-      // Two long names may have the same checksum, and Prometheus must not get a series twice.
-      guard count <= remaining, labels.insert(label).inserted else { continue }
-      remaining -= count
-      groups.append((label, group))
+    let reserved = min(remaining / 2, report.queues.reduce(0) { $0 + Self.count(of: $1) })
+    remaining -= reserved
+    let groups = Self.choose(report.groups, within: &remaining) {
+      ($0.name, Self.seriesOfGroup + $0.lags.count * Self.seriesOfLag)
     }
+    remaining += reserved
+    let queues = Self.choose(report.queues, within: &remaining) { ($0.name, Self.count(of: $0)) }
+    omittedQueues = report.queues.count - queues.count
     (omittedTopics, omittedGroups) = (report.topics.count - topics.count, report.groups.count - groups.count)
     var omitted = SeriesFamily(gauge: "proglog_metrics_omitted")
     omitted.add(Double(omittedGroups), SeriesLabels([("kind", "groups")]))
+    omitted.add(Double(omittedQueues), SeriesLabels([("kind", "queues")]))
     omitted.add(Double(omittedTopics), SeriesLabels([("kind", "topics")]))
-    families = Self.families(of: topics) + Self.families(of: groups) + [omitted]
+    families = Self.families(of: topics) + Self.families(of: groups) + Self.families(of: queues) + [omitted]
+  }
+
+  private static func count(of queue: UsageReport.Queue) -> Int {
+    seriesOfQueue + queue.topics.count * seriesOfQueueTopic
+  }
+
+  /// Returns the items whose series fit, each with its label.
+  private static func choose<Item>(
+    _ items: [Item], within remaining: inout Int, _ describe: (Item) -> (name: String, series: Int)
+  ) -> [(label: String, item: Item)] {
+    var labels = Set<String>()
+    return items.compactMap { item in
+      let (name, count) = describe(item)
+      let label = Self.label(of: name)
+      // Two long names may have the same checksum, and Prometheus must not get a series twice.
+      guard count <= remaining, labels.insert(label).inserted else { return nil }
+      remaining -= count
+      return (label, item)
+    }
   }
 
   /// A long name is cut, and gets the checksum of the whole, so that it stays distinct.
@@ -69,7 +93,7 @@ struct UsageSeries {
     return [recordsIn, bytesIn, recordsOut, bytesOut, refusals, kept]
   }
 
-  private static func families(of groups: [(label: String, group: UsageReport.Group)]) -> [SeriesFamily] {
+  private static func families(of groups: [(label: String, item: UsageReport.Group)]) -> [SeriesFamily] {
     var members = SeriesFamily(gauge: "proglog_group_members")
     var rebalances = SeriesFamily(counter: "proglog_group_rebalances_total")
     var records = SeriesFamily(gauge: "proglog_group_lag_records")
@@ -90,5 +114,28 @@ struct UsageSeries {
       }
     }
     return [members, rebalances, records, seconds, lost, retention]
+  }
+
+  private static func families(of queues: [(label: String, item: UsageReport.Queue)]) -> [SeriesFamily] {
+    var blocked = SeriesFamily(gauge: "proglog_queue_blocked")
+    var delay = SeriesFamily(gauge: "proglog_queue_delay_seconds")
+    var unfinished = SeriesFamily(gauge: "proglog_queue_unfinished_records")
+    var finished = SeriesFamily(counter: "proglog_queue_finished_records_total")
+    var age = SeriesFamily(gauge: "proglog_queue_oldest_age_seconds")
+    for (label, queue) in queues {
+      blocked.add(queue.isBlocked ? 1 : 0, SeriesLabels([("queue", label)]))
+      delay.add(queue.delay / Duration.seconds(1), SeriesLabels([("queue", label)]))
+      for topic in queue.topics {
+        let names = [("queue", label), ("topic", topic.name)]
+        for (state, count) in topic.unfinished {
+          unfinished.add(Double(count), SeriesLabels(names + [("state", state)]))
+        }
+        for (outcome, count) in topic.finished {
+          finished.add(Double(count), SeriesLabels(names + [("outcome", outcome)]))
+        }
+        age.add(topic.oldestAge.map { ($0 / Duration.seconds(1)).rounded() }, SeriesLabels(names))
+      }
+    }
+    return [blocked, delay, unfinished, finished, age]
   }
 }

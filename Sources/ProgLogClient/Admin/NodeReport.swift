@@ -144,6 +144,8 @@ package struct NodeReport: Sendable, Hashable {
   package var remote: RemoteReport?
   /// `nil`: its release has no holds.
   package var retention: RetentionReport?
+  /// The leader has a sentence for each of the first blocked queues.
+  package var queueProblems: [String] = []
 
   package init(identity: NodeIdentity, address: String) {
     self.identity = identity
@@ -252,6 +254,7 @@ extension NodeReport {
     }
     self.retention = status.hasRetention ? RetentionReport(status.retention) : nil
     self.settings = status.settings
+    self.queueProblems = status.queueProblems
     for file in ReloadedFile.allCases { self.fileVersions[file] = self.settings.removeValue(forKey: file.statusKey) }
     self.tls = status.hasTls ? NodeTLSReport(status.tls) : nil
     // A release that knows only version 1 does not say so.

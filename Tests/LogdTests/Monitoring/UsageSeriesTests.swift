@@ -1,3 +1,4 @@
+import GroupProtocols
 import LogFormat
 import NIOCore
 import ReplicatedState
@@ -32,9 +33,53 @@ import Testing
     #expect(
       shown.filter { $0.contains("kept") || $0.contains("members") || $0.contains("omitted") } == [
         #"proglog_group_members{group="a"} 0"#, #"proglog_group_members{group="m"} 0"#,
-        #"proglog_metrics_omitted{kind="groups"} 2"#, #"proglog_metrics_omitted{kind="topics"} 1"#,
+        #"proglog_metrics_omitted{kind="groups"} 2"#, #"proglog_metrics_omitted{kind="queues"} 0"#,
+        #"proglog_metrics_omitted{kind="topics"} 1"#,
         #"proglog_topic_kept_bytes{topic="z"} 1"#, #"proglog_topic_kept_bytes{topic="y"} 1"#,
       ])
+  }
+
+  /// Each of its two partitions has ten unfinished records.
+  private func queue(_ name: String, ages: [Duration?] = [.seconds(7), .seconds(90)]) -> UsageReport.Queue {
+    var totals = QueueProgress.Totals()
+    (totals.accepted, totals.deadLetters, totals.dropped, totals.expired) = (5, 6, 7, 8)
+    let partitions = ages.enumerated().map { index, age in
+      QueueReport.Partition(
+        number: .log, name: PartitionName(topic: "jobs", index: index), start: Offset(0), end: Offset(10),
+        unfinished: 10,
+        totals: totals, activity: .init(locked: 1, inBackoff: 2, retired: 3, problem: index == 1 ? "full" : nil),
+        oldestAge: age)
+    }
+    let settings = GroupSettings([GroupSetting.delay.rawValue: "60000"])
+    return UsageReport.Queue(QueueReport(name: name, settings: settings, partitions: partitions))
+  }
+
+  @Test func `A queue's partitions are summed, and an age that is not known is left out`() {
+    func values(_ queue: UsageReport.Queue) -> Set<String> {
+      let shown = lines(UsageSeries(UsageReport(queues: [queue]), limit: 100).families).filter {
+        $0.hasPrefix("proglog_queue")
+      }
+      return Set(shown.map { String($0.replacing(/proglog_queue_|queue="q"|topic="jobs"|[,"]/, with: "")) })
+    }
+    let known: Set = [
+      "blocked{} 1", "delay_seconds{} 60", "unfinished_records{state=waiting} 8", "unfinished_records{state=locked} 2",
+      "unfinished_records{state=backoff} 4", "unfinished_records{state=retired} 6",
+      "finished_records_total{outcome=accepted} 10",
+      "finished_records_total{outcome=dead_letter} 12", "finished_records_total{outcome=dropped} 14",
+      "finished_records_total{outcome=expired} 16",
+    ]
+    #expect(values(queue("q")) == known.union(["oldest_age_seconds{} 90"]))
+    #expect(values(queue("q", ages: [.seconds(7), nil])) == known)
+  }
+
+  @Test func `Groups and queues cannot displace each other`() throws {
+    var usage = try report(topics: [], groups: ["a": 2, "b": 2, "c": 2, "d": 2])
+    usage.queues = ["a", "b", "c", "d"].map { queue($0) }
+    let series = UsageSeries(usage, limit: 42)
+    #expect(series.omittedGroups == 2 && series.omittedQueues == 2)
+    #expect(lines(series.families).count { !$0.hasPrefix("proglog_metrics_omitted") } == 42)
+    usage.groups = []
+    #expect(UsageSeries(usage, limit: 44).omittedQueues == 0)
   }
 
   @Test func `No two groups share a label`() throws {

@@ -156,8 +156,8 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: {{ `The consumer groups of {{ $labels.team }} have over 80% of their share of the {{ $labels.store }} of {{ $labels.namespace }}/{{ $labels.pod }}.` | quote }}
-            description: {{ `Delete unused groups before new ones are refused.` | quote }}
+            summary: {{ `The groups or queues of {{ $labels.team }} have over 80% of their share ({{ $labels.store }}) on {{ $labels.namespace }}/{{ $labels.pod }}.` | quote }}
+            description: {{ `Delete unused ones before new ones are refused.` | quote }}
             runbook_url: {{ print $runbooks "#progloggroupsharenearlyfull" | quote }}
         - alert: ProgLogGroupsRefused
           expr: |
@@ -166,8 +166,8 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: {{ `The leader {{ $labels.namespace }}/{{ $labels.pod }} refuses consumer groups of {{ $labels.team }}: {{ $labels.reason }}.` | quote }}
-            description: {{ `Its log names a group and a client.` | quote }}
+            summary: {{ `The leader {{ $labels.namespace }}/{{ $labels.pod }} refuses groups or queues of {{ $labels.team }}: {{ $labels.reason }}.` | quote }}
+            description: {{ `Its log names the first one, with the remedy.` | quote }}
             runbook_url: {{ print $runbooks "#progloggroupsrefused" | quote }}
         # The leader alone reports groups. These four name no server and look back, so that a change of leader does not restart them.
         - alert: ProgLogGroupBehind
@@ -208,9 +208,56 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: {{ `The metrics of {{ $labels.job }} leave out topics or consumer groups.` | quote }}
+            summary: {{ `The metrics of {{ $labels.job }} leave out topics, consumer groups or queues.` | quote }}
             description: {{ `No alert can fire for those. Raise max-metric-series, or look for a stalled disk.` | quote }}
             runbook_url: {{ print $runbooks "#proglogmetricsincomplete" | quote }}
+        # The same holds for queues. An estimated age can be a third too high, so a queue's delay counts one and a half times.
+        # A queue NAME.redrive only remembers which dead letters were sent back, and has no workers.
+        - alert: ProgLogQueueBehind
+          expr: |
+            max by (namespace, job, queue, topic) (last_over_time(proglog_queue_oldest_age_seconds{queue!~".*[.]redrive"}[2m]))
+              > on (namespace, job, queue) group_left
+                1.5 * max by (namespace, job, queue) (last_over_time(proglog_queue_delay_seconds[2m])) + {{ dig "queueAgeSeconds" 600 .Values.monitoring.alerts | int }}
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: {{ `Queue {{ $labels.queue }} of {{ $labels.job }} has an unfinished record in topic {{ $labels.topic }} that is {{ $value | humanizeDuration }} old.` | quote }}
+            description: {{ `Its workers are down or too slow, or a record keeps failing. logctl queues describe shows which.` | quote }}
+            runbook_url: {{ print $runbooks "#proglogqueuebehind" | quote }}
+        - alert: ProgLogQueueBlocked
+          expr: |
+            max by (namespace, job, queue) (last_over_time(proglog_queue_blocked[2m])) > 0
+          for: 5m
+          labels:
+            severity: critical
+          annotations:
+            summary: {{ `Queue {{ $labels.queue }} of {{ $labels.job }} cannot deliver records or write dead letters.` | quote }}
+            description: {{ `logctl queues describe shows the cause and the remedy.` | quote }}
+            runbook_url: {{ print $runbooks "#proglogqueueblocked" | quote }}
+        # These counters come from the log, so a new leader goes on with them. increase() would miss the records around an election.
+        - alert: ProgLogQueueDeadLetters
+          expr: |
+            max by (namespace, job, queue, topic) (last_over_time(proglog_queue_finished_records_total{outcome="dead_letter"}[2m]))
+              - min by (namespace, job, queue, topic) (min_over_time(proglog_queue_finished_records_total{outcome="dead_letter"}[15m])) > 0
+          for: 1m
+          labels:
+            severity: warning
+          annotations:
+            summary: {{ `Queue {{ $labels.queue }} of {{ $labels.job }} has given up {{ $value | humanize }} records of topic {{ $labels.topic }} in 15 minutes.` | quote }}
+            description: {{ `They are in its dead-letter topic. Fix the cause, and send them back with logctl queues redrive.` | quote }}
+            runbook_url: {{ print $runbooks "#proglogqueuedeadletters" | quote }}
+        - alert: ProgLogQueueLostRecords
+          expr: |
+            max by (namespace, job, queue, topic, outcome) (last_over_time(proglog_queue_finished_records_total{outcome=~"dropped|expired", queue!~".*[.]redrive"}[2m]))
+              - min by (namespace, job, queue, topic, outcome) (min_over_time(proglog_queue_finished_records_total{outcome=~"dropped|expired", queue!~".*[.]redrive"}[15m])) > 0
+          for: 1m
+          labels:
+            severity: critical
+          annotations:
+            summary: {{ `Queue {{ $labels.queue }} of {{ $labels.job }} has lost {{ $value | humanize }} records of topic {{ $labels.topic }} in 15 minutes: {{ $labels.outcome }}.` | quote }}
+            description: {{ `No worker has accepted them, and they have no dead letters. Give the queue a dead-letter topic, or raise the retention.` | quote }}
+            runbook_url: {{ print $runbooks "#proglogqueuelostrecords" | quote }}
         - alert: ProgLogConnectionsRefused
           expr: |
             sum by (namespace, pod) (increase(proglog_connections_refused_total[2m])) > 0
