@@ -62,6 +62,7 @@ package struct ConsoleSession: Sendable {
       port: Int(self.port), host: self.host, pageGuard: PageGuard(allowsChanges: self.allowsChanges),
       cluster: ClusterMonitor(session: self, client: statusClient),
       topics: topics, groups: GroupsSource(client: client, host: self.host),
+      queues: QueuesSource(client: client, leader: leader),
       backups: BackupsSource(url: self.archiveURL, host: self.host),
       access: AccessSource(leader: leader, host: self.host),
       mirrors: MirrorsSource(leader: leader, topics: topics, host: self.host),

@@ -21,6 +21,7 @@ enum PageFiles {
     "mirrors.js": PackageResources.mirrors_js,
     "plot.js": PackageResources.plot_js,
     "produce.js": PackageResources.produce_js,
+    "queues.js": PackageResources.queues_js,
     "record.js": PackageResources.record_js,
     "records.js": PackageResources.records_js,
     "scan.js": PackageResources.scan_js,

@@ -19,6 +19,7 @@ struct PageServer {
   let cluster: ClusterMonitor
   let topics: TopicsSource
   let groups: GroupsSource
+  let queues: QueuesSource
   let backups: BackupsSource
   let access: AccessSource
   let mirrors: MirrorsSource
@@ -55,6 +56,7 @@ struct PageServer {
     self.get("state", in: page) { try await self.cluster.state() }
     self.get("topics", in: page) { try await self.topics.list() }
     self.get("groups", in: page) { try await self.groups.list() }
+    self.get("queues", in: page) { try await self.queues.list() }
     self.get("transactions", in: page) { try await self.groups.transactions() }
     self.get("backups", in: page) { try await self.backups.archive() }
     self.get("deleted-topics", in: page) { try await self.topics.deleted() }
@@ -66,6 +68,8 @@ struct PageServer {
     self.post("topic", in: page, self.topics.detail)
     self.post("offsets", in: page, self.topics.offsets)
     self.post("group", in: page, self.groups.detail)
+    self.post("queue", in: page, self.queues.detail)
+    self.post("queue-settings", in: page, self.queues.settings)
     self.post("records", in: page, self.search.step)
     self.post("export", in: page, self.export.piece)
     self.post("settings", in: page, self.topics.settings)

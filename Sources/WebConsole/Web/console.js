@@ -8,6 +8,7 @@ import { deletedView } from "./deleted.js";
 import { address, button, currentRoute, empty, h, link, shareButton, update } from "./dom.js";
 import { groupView, groupsView, rememberGroups } from "./groups.js";
 import { mirrorView, mirrorsView } from "./mirrors.js";
+import { queueView, queuesView } from "./queues.js";
 import { rememberTopics, topicView, topicsView } from "./topics.js";
 import { transactionsView } from "./transactions.js";
 
@@ -18,6 +19,7 @@ import { transactionsView } from "./transactions.js";
 const areas = new Map([
   ["topics", ["Topics", topicsView, topicView]],
   ["groups", ["Groups", groupsView, groupView]],
+  ["queues", ["Queues", queuesView, queueView]],
   ["transactions", ["Transactions", transactionsView]],
   ["access", ["Access", accessView]],
   ["mirrors", ["Mirrors", mirrorsView, mirrorView]],

@@ -13,12 +13,14 @@ export function inWords({ name, value }) {
   return write && /^[1-9]\d*$/.test(value) ? write(Number(value)) : null;
 }
 
+export const valueCell = (value, setting) => [format.visible(value), " ", inWords(setting) && h("small", null, `(${inWords(setting)})`)];
+
 /** @returns a function that draws settings. Those that do nothing and that nobody has set come on request. */
 export function settingsTable() {
   let showsAll = false;
   const list = table("Settings", [
     { title: "Name", value: (setting) => setting.name, cell: (name, setting) => [h("code", null, name), !setting.has_effect && [" ", badge("no effect")]] },
-    { title: "Value", value: (setting) => setting.value, cell: (value, setting) => [format.visible(value), " ", inWords(setting) && h("small", null, `(${inWords(setting)})`)] },
+    { title: "Value", value: (setting) => setting.value, cell: valueCell },
     { title: "Set by", value: (setting) => setting.source, cell: (source) => h(source === "topic" ? "b" : "small", null, source) },
     { title: "Note", isMinor: true, value: (setting) => setting.note ?? "", cell: (note) => h("small", null, note) },
   ], (setting) => setting.name);

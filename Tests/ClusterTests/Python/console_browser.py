@@ -263,6 +263,26 @@ class Console(unittest.TestCase):
         page.get_by_role("link", name="Mirrors").first.click()
         expect(page.get_by_role("table", name="Mirrors")).to_contain_text("1,234")
 
+    def test_a_queue_leads_to_its_dead_letters_and_says_why_it_is_blocked(self):
+        logctl("queues", "create", "emails", "--deliveries", "1")
+        logctl("produce", "--topic", "emails", "undeliverable")
+        worker = subprocess.Popen([*command("admin", "queues", "work", "emails"), "--", "false"], stderr=subprocess.DEVNULL)
+        self.addCleanup(worker.wait)
+        self.addCleanup(worker.terminate)
+        self.call("Queues", "CreateQueue", name=f"queue {MARKUP}", topics=["emails"])
+        page = self.open(f"{admin}#/queues")
+        expect(page.get_by_role("row", name=MARKUP).get_by_role("cell").nth(2)).to_have_text("1")
+        page.locator("tr[data-key=emails] a").first.click()
+        expect(page.get_by_role("row", name="share.delivery.count.limit")).to_contain_text("1 queue")
+        page.locator(".stats div", has_text="Dead letters1").get_by_role("link").click()
+        expect(page.locator(".records td.value")).to_have_text(["undeliverable"])
+        self.call("Queues", "AlterGroupSettings", group="emails", settings={"errors.deadletterqueue.topic.name": "missing"})
+        logctl("produce", "--topic", "emails", "stuck")
+        page.go_back()
+        expect(page.locator(".notice")).to_contain_text('the dead-letter topic "missing" does not exist')
+        # Other checks expect a cluster without problems.
+        self.call("Queues", "AlterGroupSettings", group="emails", reset_settings=["errors.deadletterqueue.topic.name"])
+
     def test_a_deleted_topic_comes_back_with_its_settings(self):
         logctl("topics", "create", "lost", "--retention-bytes", str(LARGE))
         logctl("produce", "--topic", "lost", "still here")
