@@ -47,6 +47,6 @@ package final class Broker: Sendable {
       catalog: catalog, topicAdmin: topicAdmin, groups: groups, appender: appender)
     queues = Queues(groups: groups, appender: conditionalAppender, logger: logger)
     tableLimits = TableLimits(catalog: catalog)
-    mirrors = MirrorAdmin(catalog: catalog, groups: groups)
+    mirrors = MirrorAdmin(catalog: catalog, groups: groups, queues: queues)
   }
 }

@@ -28,6 +28,10 @@ package protocol KafkaReader: Sendable {
   func committedOffsets(
     of groups: [String]
   ) async throws -> [String: Result<[KafkaPartition: KafkaCommittedOffset], KafkaClientError>]
+  /// The first unfinished offsets of share groups. An offset is -1 in a partition for which the source has stored no start yet.
+  func startOffsets(
+    ofShareGroups groups: [String]
+  ) async throws -> [String: Result<[KafkaPartition: KafkaCommittedOffset], KafkaClientError>]
   /// The bytes of each partition on its leader's disk. Partitions for which no broker tells are left out.
   func sizes(of partitions: [KafkaPartition]) async throws -> [KafkaPartition: Int64]
   /// All ACLs; none if the cluster has no access control.

@@ -87,11 +87,13 @@ extension MirrorLink {
 
   private func checkGroups(of partitions: [KafkaPartition], _ view: MirrorView, _ check: inout MirrorCheck) async throws
   {
-    let (listed, answers) = try await sourceGroups()
+    let (listed, answers) = try await sourceGroups(for: view)
     // Afterwards, so that no group that keeps up seems to be beyond them.
     let ends = partitions.isEmpty ? [:] : try await source.offsets(.end, of: partitions)
     let copied = Set(partitions.map(\.topic) + view.topics.map(\.name))
-    check.groupProblems = listed.compactMap(GroupSync.problem(ofShareGroup:))
+    let uncopied = UncopiedShareGroups(listed, view)
+    (check.groupProblems, check.groupNotes) = (uncopied.problems, uncopied.problems.isEmpty ? uncopied.notes : [])
+    let shareGroups = Set(listed.filter(\.isShareGroup).map(\.id))
     for (name, answer) in answers.sorted(by: { $0.key < $1.key }) {
       switch answer {
       case .failure(let error): if !error.isTransient { check.groupProblems.append("group \(name): \(error)") }
@@ -99,6 +101,10 @@ extension MirrorLink {
         let count = offsets.keys.count { ends[$0] != nil }
         guard count > 0 else { continue }
         (check.groups, check.offsets) = (check.groups + 1, check.offsets + count)
+        if shareGroups.contains(name) {
+          let unstarted = offsets.filter { ends[$0] != nil && $1.offset < 0 }.keys.sorted().map { "\($0)" }
+          check.groupNotes.append(GroupSync.note(onShareGroup: name, unstarted: unstarted))
+        }
         let others = Set(offsets.keys.map(\.topic)).subtracting(copied).sorted()
         if !others.isEmpty {
           check.groupNotes.append(

@@ -8,6 +8,8 @@ package protocol MirrorTarget: Sendable {
   func declare(_ topic: TopicDeclaration, validatesOnly: Bool) async throws
   func copy(_ copies: [PartitionCopy]) async throws
   func copy(_ offsets: [MirroredOffset]) async throws
+  /// - Returns: the queues that were refused, with the reasons.
+  func copy(queueStarts: [MirroredOffset]) async throws -> [String: String]
   func promote(ends: [TopicID: [Offset]], offsets: [MirroredOffset]) async throws
   func report(_ report: MirrorReport) async throws
   /// nil: the cluster checks no access.

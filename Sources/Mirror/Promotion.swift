@@ -47,17 +47,18 @@ struct Promotion {
   ///
   /// - Parameter sync: read right after the offsets were copied.
   static func obstacle(in sync: GroupSync) -> String? {
-    let unstored = Set(sync.changes.map(\.group))
+    let unstored = Set((sync.changes + sync.queueChanges).map(\.group))
     for group in sync.groups {
       if let problem = group.problem { return "group \(group.name): \(problem); or leave it out with --groups" }
       if let conflict = group.conflict { return "group \(group.name): \(conflict)" }
       if unstored.contains(group.name), !group.hasMembersAtSource {
+        if group.isQueue { return "group \(group.name): its start here is not yet that of the source" }
         return
           "group \(group.name): the offsets here are not those of the source: if it has members here that have not "
-          + "committed yet, stop them; or leave it out with --groups"
+          + "committed yet, stop them; if a queue here has its name, delete that; or leave it out with --groups"
       }
     }
-    return sync.shareGroupProblems.first
+    return sync.uncopied.problems.first
   }
 
   /// All that was proved, a line each.
@@ -72,10 +73,13 @@ struct Promotion {
     for group in groups {
       let state =
         group.hasMoved
-        ? "has committed here, and is no further at the source"
+        ? "has \(group.isQueue ? "started" : "committed") here, and is no further at the source"
         : group.beyondEnd.isEmpty
           ? "gets the source's offsets" : "gets the source's offsets, but the end in \(group.beyondEnd.abridged)"
       lines.append("proved: group \(group.name) \(state)")
+      if group.isQueue, !group.hasMoved {
+        lines.append("note: \(GroupSync.note(onShareGroup: group.name, unstarted: group.unstarted))")
+      }
     }
     if groups.isEmpty { lines.append("proved: no selected group has offsets in these topics") }
     return lines + ["rights: \(rights)"]
@@ -158,14 +162,17 @@ extension Copier {
     case .refuse(let reason): throw MirrorError("nothing was promoted: \(reason)")
     case .wait(let reason): return .waiting(reason)
     case .ready(let ends):
-      let sync = try await link.groups()
+      // The starts of queues have entries of their own, so they go just before the promotion's.
+      let sync = try await link.copyQueueStarts(of: link.groups())
       if ends.isEmpty { return .promoted(topics: 0, sync.groups) }
       if let obstacle = Promotion.obstacle(in: sync) { return .waiting(obstacle) }
       let names = Set(status.partitions.filter { !$0.isPromoted }.map(\.name.topic))
       switch try await link.compareRights(for: Array(names)) {
       case .unproved(let reason): return .waiting(reason)
       case .proved(let rights):
-        show(promotion.proof(status, sync.groups, rights: rights, pattern: link.options.topics.pattern))
+        show(
+          promotion.proof(status, sync.groups, rights: rights, pattern: link.options.topics.pattern)
+            + sync.uncopied.notes.map { "note: \($0)" })
       }
       try await link.target.promote(ends: ends, offsets: sync.changes)
       return .promoted(topics: ends.count, sync.groups)

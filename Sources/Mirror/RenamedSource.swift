@@ -90,6 +90,13 @@ package final class RenamedSource: KafkaReader {
     return try await source.committedOffsets(of: groups).mapValues { $0.map { $0.mapKeys(names.toHere) } }
   }
 
+  package func startOffsets(
+    ofShareGroups groups: [String]
+  ) async throws -> [String: Result<[KafkaPartition: KafkaCommittedOffset], KafkaClientError>] {
+    let names = names
+    return try await source.startOffsets(ofShareGroups: groups).mapValues { $0.map { $0.mapKeys(names.toHere) } }
+  }
+
   package func sizes(of partitions: [KafkaPartition]) async throws -> [KafkaPartition: Int64] {
     let names = names
     return try await source.sizes(of: partitions.map(names.toThere)).mapKeys(names.toHere)

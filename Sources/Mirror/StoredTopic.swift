@@ -121,6 +121,10 @@ package struct StoredTopic: KafkaReader {
     of groups: [String]
   ) -> [String: Result<[KafkaPartition: KafkaCommittedOffset], KafkaClientError>] { [:] }
 
+  package func startOffsets(
+    ofShareGroups groups: [String]
+  ) -> [String: Result<[KafkaPartition: KafkaCommittedOffset], KafkaClientError>] { [:] }
+
   package func sizes(of partitions: [KafkaPartition]) -> [KafkaPartition: Int64] { [:] }
   package func acls() -> [KafkaACL] { [] }
   package func quotas() -> [KafkaQuota] { [] }

@@ -9,6 +9,7 @@ extension MirrorView {
       ($0.topics, $0.offsets) = (topics.map(\.message), offsets.map(\.message))
       $0.maximumBatchBytes = UInt64(clamping: maximumBatchBytes)
       ($0.maximumRecordBytes, $0.deletedTopics) = (UInt64(clamping: maximumRecordBytes ?? 0), deletedTopics)
+      ($0.hasQueues_p, $0.queueStarts) = (queueStarts != nil, (queueStarts ?? []).map(\.message))
     }
   }
 
@@ -18,6 +19,7 @@ extension MirrorView {
       maximumBatchBytes: Int(clamping: message.maximumBatchBytes))
     maximumRecordBytes = message.maximumRecordBytes == 0 ? nil : Int(clamping: message.maximumRecordBytes)
     deletedTopics = message.deletedTopics + message.report.scope.deletedTopics
+    if message.hasQueues_p { queueStarts = try message.queueStarts.map(MirroredOffset.init) }
   }
 }
 

@@ -78,6 +78,36 @@ import Testing
     #expect(try await promote().hasPrefix("group workers is a share group"))
   }
 
+  @Test func `A share group's start is copied first, and a refusal or a start of its own stops it`() async throws {
+    await add("idle", id: 2)
+    await world.perform { [orders] in
+      ($0.shareGroups, $0.shareStarts) = (["workers"], [orders: 2, KafkaPartition("idle", 0): -1])
+      ($0.queueStarts, $0.queueRefusals) = ([], ["workers": "no space"])
+    }
+    #expect(try await promote().hasPrefix("group workers: this cluster refuses its start: no space"))
+    await world.perform { $0.queueRefusals = [:] }
+    try await world.link().copyOffsets()
+    await world.perform { [orders] in
+      $0.queueStarts?[0].isCommittedHere = true
+      $0.shareStarts[orders] = 9
+    }
+    #expect(try await promote().hasPrefix("group workers: it has its own start at offset 2 of orders-0 here, and 9"))
+    await world.perform { $0.queueStarts = [] }
+    let proof = try await promote()
+    #expect(proof.contains("workers gets the source's offsets, but the end in orders-0"), "\(proof)")
+    #expect(proof.contains("no start for it in idle-0"), "\(proof)")
+    let view = await world.view(withOffsets: true)
+    #expect(view.queueStarts?.map(\.offset) == [Offset(3)] && view.offsets.isEmpty)
+    #expect(try await world.link().groups().queueChanges.isEmpty)
+  }
+
+  @Test func `A cluster without queues says which share groups stay behind`() async throws {
+    await world.perform { ($0.shareGroups, $0.shareGroupsHaveMembers) = (["workers"], false) }
+    let note = "share groups are not copied (workers)"
+    #expect(try await world.link().check(readBytes: 0).groupNotes.first?.hasPrefix(note) == true)
+    #expect(try await promote().contains("note: \(note)"))
+  }
+
   @Test func `A promoted topic that is deleted does not come back, not even after its purge and a restart`()
     async throws
   {

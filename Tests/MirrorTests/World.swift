@@ -26,6 +26,11 @@ actor World: KafkaReader, MirrorTarget {
   var clusterID = "kafka"
   var offsets: [String: [KafkaPartition: Int64]] = [:]
   var shareGroups: [String] = []
+  var shareStarts: [KafkaPartition: Int64] = [:]
+  var shareGroupsHaveMembers = true
+  /// The starts in the target; nil: its version has no queues.
+  var queueStarts: [MirroredOffset]?
+  var queueRefusals: [String: String] = [:]
   var sourceACLs: [ACL] = []
   var sourceQuotas: [KafkaQuota] = []
   var isSourceDown = false
@@ -131,13 +136,20 @@ actor World: KafkaReader, MirrorTarget {
 
   func groups() -> [KafkaGroup] {
     offsets.keys.sorted().map { KafkaGroup(id: $0, hasMembers: false) }
-      + shareGroups.map { KafkaGroup(id: $0, hasMembers: true, isShareGroup: true) }
+      + shareGroups.map { KafkaGroup(id: $0, hasMembers: shareGroupsHaveMembers, isShareGroup: true) }
   }
 
   func committedOffsets(
     of groups: [String]
   ) -> [String: Result<[KafkaPartition: KafkaCommittedOffset], KafkaClientError>] {
     offsets.mapValues { .success($0.mapValues { KafkaCommittedOffset(offset: $0, metadata: "m") }) }
+  }
+
+  func startOffsets(
+    ofShareGroups groups: [String]
+  ) -> [String: Result<[KafkaPartition: KafkaCommittedOffset], KafkaClientError>] {
+    let starts = shareStarts.mapValues { KafkaCommittedOffset(offset: $0, metadata: "") }
+    return Dictionary(uniqueKeysWithValues: groups.map { ($0, .success(starts)) })
   }
 
   func sizes(of partitions: [KafkaPartition]) -> [KafkaPartition: Int64] {
@@ -189,6 +201,7 @@ actor World: KafkaReader, MirrorTarget {
     var view = MirrorView(
       of: "old", state.mirrors, state.topics, withOffsets ? state.groups : nil, entryBytes: maximumEntryBytes)
     view.maximumRecordBytes = maximumRecordBytes
+    view.queueStarts = queueStarts
     view.deletedTopics += lastReport.scope?.deletedTopics ?? []
     if fault == .tombstoneUnnoticed {
       for place in view.topics.indices { view.topics[place].tombstoneMilliseconds = nil }
@@ -232,6 +245,15 @@ actor World: KafkaReader, MirrorTarget {
       let change = GroupChange.offsets([topic.partitions[wanted.partition.index]: unbounded])
       try apply(.groupChanges(GroupChanges([(wanted.group, change)]), timestamp: clock.now))
     }
+  }
+
+  func copy(queueStarts starts: [MirroredOffset]) throws -> [String: String] {
+    for var start in starts where queueRefusals[start.group] == nil {
+      start.offset = try state.mirrors.position(of: start, from: "old", in: state.topics).offset
+      queueStarts?.removeAll { $0.group == start.group && $0.partition == start.partition }
+      queueStarts?.append(start)
+    }
+    return queueRefusals
   }
 
   func promote(ends: [TopicID: [Offset]], offsets: [MirroredOffset]) throws {

@@ -22,10 +22,11 @@ package final class MirrorAdmin: Sendable {
 
   private let catalog: Catalog
   private let groups: Groups
+  private let queues: Queues
   private let known: NIOLoopBoundBox<[String: Standing]?>
 
-  init(catalog: Catalog, groups: Groups) {
-    (self.catalog, self.groups) = (catalog, groups)
+  init(catalog: Catalog, groups: Groups, queues: Queues) {
+    (self.catalog, self.groups, self.queues) = (catalog, groups, queues)
     known = .makeEmptyBox(eventLoop: catalog.log.environment.eventLoop)
   }
 
@@ -44,6 +45,7 @@ package final class MirrorAdmin: Sendable {
       }
       let (groups, entryBytes) = (withOffsets ? log.groups : nil, log.batchLimits.maximumBatchBytes)
       let recordBytes = log.batchLimits.maximumRecordBytes
+      let queues = log.clusterVersion.has(.queues) ? log.committed(QueueTable.self) : nil
       let report = known.value?[mirror].flatMap { standing in
         standing.report.map {
           ($0, Duration.microseconds(log.environment.time.microseconds - standing.time.microseconds))
@@ -52,6 +54,7 @@ package final class MirrorAdmin: Sendable {
       log.environment.runBlocking {
         var view = MirrorView(of: mirror, mirrors, topics, groups, entryBytes: entryBytes)
         view.maximumRecordBytes = recordBytes
+        if let queues { view.queueStarts = withOffsets ? view.starts(of: queues, topics) : [] }
         return view
       }.assumeIsolated().whenComplete { view in
         completion(view.map { ($0, report) }.mapError { _ in .unconfirmed(.shuttingDown) })
@@ -185,9 +188,61 @@ package final class MirrorAdmin: Sendable {
     }
   }
 
+  /// Moves the starts of queues to those of the source's share groups.
+  ///
+  /// - Parameter completion: gets the queues that were refused, with the reasons. They do not hold up the others.
+  package func copy(
+    queueStarts: [MirroredOffset], of mirror: String, for caller: Caller,
+    _ completion: @escaping (Result<[String: String], BrokerError>) -> Void
+  ) {
+    confirm(for: caller) { [self] refusal in
+      if let refusal { return completion(.failure(refusal)) }
+      let wanted: [ExactText: QueueHandle.Starts]
+      do throws(BrokerError) { wanted = try byQueue(queueStarts, of: mirror) } catch {
+        return completion(.failure(error))
+      }
+      var (refusals, failure, remaining) = ([String: String](), BrokerError?.none, wanted.count)
+      func finish(_ name: String, _ error: BrokerError?) {
+        if case .queue(let refusal)? = error {
+          refusals[name] = refusal.description
+        } else {
+          failure = failure ?? error
+        }
+        remaining -= 1
+        if remaining == 0 { completion(failure.map { .failure($0) } ?? .success(refusals)) }
+      }
+      if wanted.isEmpty { return completion(.success([:])) }
+      for (name, starts) in wanted.sorted(by: { $0.key < $1.key }) {
+        queues.open(name.text, right: nil, for: caller) { opened in
+          switch opened {
+          case .success(let queue): queue.copy(starts) { finish(name.text, $0) }
+          case .failure(let error): finish(name.text, error)
+          }
+        }
+      }
+    }
+  }
+
+  private func byQueue(
+    _ starts: [MirroredOffset], of mirror: String
+  ) throws(BrokerError) -> [ExactText: QueueHandle.Starts] {
+    guard let mirrors, let topics = log.topics else { throw .unconfirmed(.noLeader) }
+    var found: [ExactText: QueueHandle.Starts] = [:]
+    for start in starts {
+      do throws(MirrorRefusal) {
+        let (number, offset) = try mirrors.position(of: start, from: mirror, in: topics)
+        found[ExactText(start.group), default: [:]][number] = offset
+      } catch { throw .mirror(error) }
+      guard found.count <= MirroredOffset.maximumQueues else {
+        throw .mirror(.invalid("the request has too many queues: name at most \(MirroredOffset.maximumQueues) at once"))
+      }
+    }
+    return found
+  }
+
   /// A group that cannot is left out, so that it does not hold up the others.
   private func takesOffsets(_ group: String) -> Bool {
-    do throws(BrokerError) { try groups.coordinator.checkSpelling(of: group) } catch { return false }
+    do throws(BrokerError) { try groups.coordinator.checkName(group) } catch { return false }
     // Members here would jump over records at their next rebalance.
     return groups.coordinator.group(named: group)?.members.isEmpty ?? true
   }

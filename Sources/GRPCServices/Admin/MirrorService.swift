@@ -21,6 +21,7 @@ package struct MirrorService: Sendable {
       .unary("/\(Self.name)/DescribeMirror", decoding: describe),
       .unary("/\(Self.name)/DeclareTopic", decoding: declare),
       .unary("/\(Self.name)/CopyBatches") { copy($0, $1) }, .unary("/\(Self.name)/CopyOffsets", decoding: copyOffsets),
+      .unary("/\(Self.name)/CopyQueueStarts", decoding: copyQueueStarts),
       .unary("/\(Self.name)/PromoteTopics", decoding: promote), .unary("/\(Self.name)/ReportMirror", decoding: report),
     ]
   }
@@ -71,6 +72,20 @@ package struct MirrorService: Sendable {
   {
     let offsets = try valid { try request.offsets.map(MirroredOffset.init) }
     admin.copy(offsets, of: request.mirror, promoting: nil, for: call.caller, answering(call))
+  }
+
+  @Sendable private func copyQueueStarts(
+    _ request: Proglog_Admin_V1_CopyQueueStartsRequest, _ call: RPCCall
+  ) throws(RPCStatus) {
+    let starts = try valid { try request.starts.map(MirroredOffset.init) }
+    admin.copy(queueStarts: starts, of: request.mirror, for: call.caller) { result in
+      guard !call.isEnded else { return }
+      switch result {
+      case .success(let refusals):
+        call.respond(with: Proglog_Admin_V1_CopyQueueStartsResponse.with { $0.refusals = refusals })
+      case .failure(let error): call.finish(RPCStatus(error))
+      }
+    }
   }
 
   @Sendable private func promote(_ request: Proglog_Admin_V1_PromoteTopicsRequest, _ call: RPCCall) throws(RPCStatus) {

@@ -44,12 +44,32 @@ extension KafkaSource {
   package func committedOffsets(
     of groups: [String]
   ) async throws -> [String: Result<[KafkaPartition: KafkaCommittedOffset], KafkaClientError>] {
+    try await askCoordinators(of: groups) { try await Self.offsets(of: $1, &$0) }
+  }
+
+  /// Kafka's stored start is one write behind, so it is before the end even if all records are finished. A lag of 0 proves that they
+  /// are, up to an end that was read before the lag.
+  package func startOffsets(
+    ofShareGroups groups: [String]
+  ) async throws -> [String: Result<[KafkaPartition: KafkaCommittedOffset], KafkaClientError>] {
+    let stored = try await askCoordinators(of: groups) { try await Self.starts(of: $1, ends: [:], &$0) }
+    let partitions = Set(stored.values.compactMap { try? $0.get() }.flatMap(\.keys))
+    guard !partitions.isEmpty else { return stored }
+    let ends = try await offsets(.end, of: partitions.sorted()).compactMapValues { try? $0.get() }
+    return try await askCoordinators(of: groups) { try await Self.starts(of: $1, ends: ends, &$0) }
+  }
+
+  private func askCoordinators(
+    of groups: [String],
+    _ question:
+      @escaping @Sendable (inout BrokerConnection, [String]) async throws -> [String: Result<Offsets, KafkaClientError>]
+  ) async throws -> [String: Result<Offsets, KafkaClientError>] {
     guard !groups.isEmpty else { return [:] }
     var (shares, homeless) = ([BrokerAddress: [String]](), [String: Result<Offsets, KafkaClientError>]())
     for (group, coordinator) in try await askAnyBroker({ try await Self.coordinators(of: Array(Set(groups)), &$0) }) {
       do { shares[try coordinator.get(), default: []].append(group) } catch { homeless[group] = .failure(error) }
     }
-    return try await ask(shares) { try await Self.offsets(of: $1, &$0) }.merging(homeless) { $1 }
+    return try await ask(shares, question).merging(homeless) { $1 }
   }
 
   private typealias Offsets = [KafkaPartition: KafkaCommittedOffset]
@@ -72,6 +92,37 @@ extension KafkaSource {
             .failure($0)
           }
           ?? .success(BrokerAddress(address: address, id: coordinator.broker))
+      }
+    }
+    return results
+  }
+
+  private static func starts(
+    of groups: [String], ends: [KafkaPartition: Int64], _ connection: inout BrokerConnection
+  ) async throws -> [String: Result<Offsets, KafkaClientError>] {
+    guard (try? connection.version(of: .describeShareGroupOffsets)) != nil else {
+      throw KafkaClientError(
+        code: .unsupportedVersion, isTransient: false,
+        "\(connection.broker) does not tell where share groups start: upgrade it to Kafka 4.1 or later")
+    }
+    var results: [String: Result<Offsets, KafkaClientError>] = [:]
+    for piece in groups.pieces(of: groupsPerRequest) {
+      var request = DescribeShareGroupOffsetsRequest()
+      request.groups = piece.map { name in .with { $0.name = name } }
+      for group in try await connection.send(request).groups {
+        let subject = "the start of share group \(group.name)"
+        var error =
+          group.error == .groupNotFound ? nil : connection.error(group.error, subject, needs: .group(group.name))
+        var starts = Offsets()
+        for topic in group.topics {
+          for part in topic.partitions where part.error != .unknownTopicOrPartition {
+            error = error ?? connection.error(part.error, subject, needs: .topic(topic.name, operation: "Describe"))
+            let partition = KafkaPartition(topic.name, part.index)
+            let end = part.lag == 0 ? ends[partition] : nil
+            starts[partition] = .init(offset: max(part.startOffset, end ?? part.startOffset), metadata: "")
+          }
+        }
+        results[group.name] = error.map { .failure($0) } ?? .success(starts)
       }
     }
     return results

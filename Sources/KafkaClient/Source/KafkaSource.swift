@@ -124,7 +124,7 @@ package final class KafkaSource: KafkaReader {
 
 extension Array {
   /// In order, `size` at a time.
-  func pieces(of size: Int) -> [[Element]] {
+  package func pieces(of size: Int) -> [[Element]] {
     stride(from: 0, to: count, by: size).map { Array(self[$0..<Swift.min($0 + size, count)]) }
   }
 }

@@ -47,6 +47,13 @@ struct MirrorConnection: MirrorTarget {
     _ = try await self.call { try await $0.copyOffsets(request, options: $1) }
   }
 
+  func copy(queueStarts: [MirroredOffset]) async throws -> [String: String] {
+    let request = Proglog_Admin_V1_CopyQueueStartsRequest.with {
+      ($0.mirror, $0.starts) = (self.name, queueStarts.map(\.message))
+    }
+    return try await self.call { try await $0.copyQueueStarts(request, options: $1) }.refusals
+  }
+
   func promote(ends: [TopicID: [Offset]], offsets: [MirroredOffset]) async throws {
     var request = Proglog_Admin_V1_PromoteTopicsRequest()
     (request.mirror, request.offsets) = (self.name, offsets.map(\.message))
@@ -86,7 +93,7 @@ struct MirrorConnection: MirrorTarget {
 
   func change(_ rights: Rights.Changes) async throws {
     func pieces<Element>(_ all: [Element]) -> [[Element]] {
-      stride(from: 0, to: all.count, by: Self.rightsAtOnce).map { Array(all[$0...].prefix(Self.rightsAtOnce)) }
+      all.pieces(of: Self.rightsAtOnce)
     }
     for acls in pieces(rights.added.map(Proglog_Admin_V1_Acl.init)) {
       _ = try await self.callRights { try await $0.createAcls(.with { $0.acls = acls }, options: $1) }

@@ -17,7 +17,7 @@ import threading
 import time
 import unittest
 
-from confluent_kafka import OFFSET_BEGINNING, Consumer, ConsumerGroupTopicPartitions, KafkaError, KafkaException, Producer, TopicPartition
+from confluent_kafka import OFFSET_BEGINNING, Consumer, ConsumerGroupTopicPartitions, KafkaError, KafkaException, Producer, ShareConsumer, TopicPartition
 from confluent_kafka.admin import AclBinding, AclBindingFilter, AclOperation, AclPermissionType, NewTopic, ResourcePatternType, ResourceType
 
 from mirror_clusters import ATTEMPT, KAFKA_HOME, TIMEOUT, Kafka, ProgLog, Site, certificate, eventually, issue_certificates, results
@@ -493,6 +493,51 @@ class WayBack(MirrorTest):
         self.assertEqual(without_offsets(old), expected)
         report(f"MirrorMaker 2 has copied {len(flat(expected))} records back")
         eventually("the group has its offsets", lambda: committed(old, "billing") == old.ends(partitions), every=1)
+
+
+class ShareGroups(MirrorTest):
+    SETTINGS = "\n".join(f"share.coordinator.state.topic.{name}=1" for name in ("replication.factor", "min.isr", "num.partitions"))
+
+    def work(self, cluster, count):
+        """Accepts at least that many records, and returns their partitions and offsets."""
+        worker, offsets = ShareConsumer(cluster.settings(group_id="workers")), []
+        worker.subscribe(["shop.jobs"])
+        while len(offsets) < count:
+            offsets += [(message.partition(), message.offset()) for message in eventually("records come", lambda: worker.poll(1))]
+            self.assertEqual(set(worker.commit_sync(TIMEOUT).values()), {None})
+        worker.close()
+        return offsets
+
+    def test_a_share_group_goes_on_where_it_was(self):
+        old = Kafka(self.site, 1, self.SETTINGS)
+        old.create([NewTopic("shop.jobs", 3)])
+        tool = self.site.start_script("configs", "kafka-configs.sh", "--bootstrap-server", old.brokers, "--alter", "--group", "workers",
+                                      "--add-config", "share.auto.offset.reset=earliest")
+        self.assertEqual(tool.process.wait(TIMEOUT), 0, tool.output())
+
+        def write(cluster, partition):
+            producer = Producer(cluster.settings(linger_ms=60_000, batch_num_messages=5))
+            producer.list_topics("shop.jobs", TIMEOUT)
+            for _ in range(5):
+                producer.produce("shop.jobs", "job", partition=partition)
+            producer.flush(TIMEOUT)
+
+        # Partition 0 is finished, 1 has a lag, and 2 has no start.
+        for partition in 0, 1, 1:
+            write(old, partition)
+            self.work(old, 5)
+        write(old, 1)
+        new = ProgLog(self.site, 1, flags=["--initial-cluster-version=3"])
+        copier = new.copier("old", "--from", old.brokers, "--topics", "shop.*")
+        copier.await_output("share groups are not copied")
+        new.logctl("cluster", "upgrade", "--yes")
+        eventually("the group is ready", lambda: "ready to move" in new.attempt("mirror", "status", "old").stdout)
+        promotion = new.attempt("mirror", "promote", "old")
+        self.assertEqual(promotion.returncode, 0, promotion.stderr)
+        self.assertIn("no start for it in shop.jobs-2", promotion.stderr)
+        write(new, 0)
+        # Kafka's start is one acknowledgement behind, so offsets 5 to 9 of partition 1 come again.
+        self.assertEqual(sorted(self.work(new, 15)), [(0, offset) for offset in range(5, 10)] + [(1, offset) for offset in range(5, 15)])
 
 
 class Rights(MirrorTest):

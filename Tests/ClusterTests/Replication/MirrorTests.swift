@@ -65,6 +65,21 @@ extension ReplicationTests {
       }
     }
 
+    @Test func `Queues move with their starts, and then show in metrics and in the status`() async throws {
+      let directory = try TemporaryDirectory()
+      let source = try await LogdProcess(dataDirectory: directory.file("old"), arguments: Self.anyKafkaPort)
+      let node = try await LogdProcess(dataDirectory: directory.file("new"), arguments: Self.anyKafkaPort)
+      let environment = [
+        "LOGCTL": Products.path("logctl"), "BROKERS": try kafkaAddress(in: source.child.errors),
+        "SOURCE": source.rpcAddress,
+        "TARGET": node.rpcAddress, "OPS": node.opsAddress,
+      ]
+      let result = try await run(
+        Python.path, ["-B", "\(Python.scripts)/mirror_queues.py"], environment: environment, within: .seconds(600))
+      #expect(result.status == 0, "\(result.errors)")
+      #expect(try await [source.stop(), node.stop()] == [0, 0])
+    }
+
     @Test func `A mirror whose only topic is refused says why`() async throws {
       let directory = try TemporaryDirectory()
       let source = try await LogdProcess(dataDirectory: directory.file("old"), arguments: Self.anyKafkaPort)

@@ -66,15 +66,11 @@ package struct MirrorPlanner {
   private func groupChanges(_ offsets: [MirroredOffset]) throws(MirrorRefusal) -> [StateChange] {
     var groups: [String: [PartitionNumber: CommittedOffset]] = [:]
     for wanted in offsets {
-      let ((topic, mirrored), index) = (try topic(wanted.partition.topic), wanted.partition.index)
-      guard mirrored.partitions.indices.contains(index) else { throw .outdated }
+      let (number, offset) = try state.mirrors.position(of: wanted, from: mirror, in: state.topics)
       guard 1...Int(Int16.max) ~= wanted.group.utf8.count, wanted.metadata.utf8.count <= Int16.max else {
         throw .invalid("a group's name or metadata is longer than Kafka's protocol allows")
       }
-      let number = topic.partitions[index]
       guard state.groups.groups[wanted.group]?.offsets[number]?.isCopied != false else { continue }
-      let end = mirrored.isPromoted ? mirrored.partitions[index].promotedEnd : state.topics.nextOffsets(of: [number])[0]
-      let offset = min(wanted.offset, end)
       groups[wanted.group, default: [:]][number] = CommittedOffset(
         offset: Int64(offset.rawValue), leaderEpoch: CommittedOffset.copiedEpoch, metadata: wanted.metadata)
     }
@@ -173,6 +169,19 @@ package struct MirrorPlanner {
 }
 
 extension MirrorTable {
+  /// Finds the partition of a group's offset or a queue's start, and keeps the offset within the copied records.
+  package func position(
+    of wanted: MirroredOffset, from mirror: String, in table: TopicTable
+  ) throws(MirrorRefusal) -> (partition: PartitionNumber, offset: Offset) {
+    let (id, index) = (wanted.partition.topic, wanted.partition.index)
+    guard let topic = table.topic(id), let mirrored = topics[id], mirrored.source.mirror == mirror,
+      mirrored.partitions.indices.contains(index)
+    else { throw .outdated }
+    let number = topic.partitions[index]
+    let end = mirrored.isPromoted ? mirrored.partitions[index].promotedEnd : table.nextOffsets(of: [number])[0]
+    return (number, min(wanted.offset, end))
+  }
+
   /// For ``MirrorRequest/declare(_:partitions:_:_:unusedID:)``.
   package func changes(
     declaring name: TopicName, _ partitions: Int, _ settings: TopicSettings, _ source: MirrorSource,

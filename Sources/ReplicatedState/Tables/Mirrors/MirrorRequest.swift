@@ -51,6 +51,9 @@ package struct PartitionCopy: Sendable {
 }
 
 package struct MirroredOffset: Hashable, Sendable {
+  /// The most queues whose starts one request may move. Each takes an entry of its own.
+  package static let maximumQueues = 100
+
   package var group: String
   package var partition: MirroredPartitionID
   package var offset: Offset

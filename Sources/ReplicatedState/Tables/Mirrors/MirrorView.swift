@@ -40,9 +40,32 @@ package struct MirrorView: Sendable {
   package var maximumRecordBytes: Int?
   /// The names of topics that were promoted and then deleted.
   package var deletedTopics: [String] = []
+  /// The first unfinished offset of each queue, if offsets were asked for; nil: the cluster's version has no queues.
+  package var queueStarts: [MirroredOffset]?
 
   package init(topics: [Topic], offsets: [MirroredOffset], maximumBatchBytes: Int) {
     (self.topics, self.offsets, self.maximumBatchBytes) = (topics, offsets, maximumBatchBytes)
+  }
+
+  /// Returns the starts of all queues in the mirror's topics.
+  package func starts(of queues: QueueTable, _ table: TopicTable) -> [MirroredOffset] {
+    var ids: [PartitionNumber: MirroredPartitionID] = [:]
+    for topic in topics {
+      guard let numbers = table.topic(topic.id)?.partitions else { continue }
+      for (index, number) in zip(topic.partitions.indices, numbers) {
+        ids[number] = MirroredPartitionID(topic.id, index)
+      }
+    }
+    var starts: [MirroredOffset] = []
+    for (name, queue) in queues.groups {
+      for (number, progress) in queue.partitions {
+        guard let id = ids[number] else { continue }
+        var start = MirroredOffset(group: name.text, id, offset: progress.start, metadata: "")
+        start.isCommittedHere = !progress.isCopied
+        starts.append(start)
+      }
+    }
+    return starts
   }
 
   /// - Parameter groups: nil leaves the offsets out.
