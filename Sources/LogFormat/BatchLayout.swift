@@ -36,6 +36,9 @@ package enum BatchLayout {
   static let changesMagic: UInt32 = 0x03_42_4C_50
   /// The length of those changes in bytes; 0 in version 2.
   static let changesLength = 60
+  /// "PLB" and version 4: as version 2, only for the entry that begins cluster version 4. Earlier releases skip the kinds of
+  /// entries that they do not know, so this entry must stop them, whether it comes from a leader or from an archive.
+  static let version4Magic: UInt32 = 0x04_42_4C_50
   static let topicsPrefixBytes = 16
   package static let topicsPayload = headerBytes + topicsPrefixBytes
   /// Before each batch of a partition: a checksum of what the leader writes, and the partition's number.
@@ -61,7 +64,7 @@ package struct BatchKind: RawRepresentable, Hashable, Sendable {
   package static let configuration = BatchKind(rawValue: 2)
   /// Where the log of every replica starts from now on.
   package static let retention = BatchKind(rawValue: 3)
-  /// The cluster's version from now on. It is encoded in format version 2, so that a program without that version's
+  /// The cluster's version from now on. It is encoded in format version 2 or 4, so that a program without that version's
   /// features refuses the log.
   package static let clusterVersion = BatchKind(rawValue: 4)
   /// Topics that are created, changed or deleted, and where their partitions start.

@@ -36,7 +36,10 @@ extension RecordBatch {
   package init(clusterVersion: ClusterVersion) {
     var buffer = Self.version2(capacity: 0)
     self.init(completing: &buffer, BatchAttributes(kind: .clusterVersion), number: clusterVersion.rawValue)
+    if needsVersion4Magic { self.buffer.setInteger(BatchLayout.version4Magic, at: 0, endianness: .little) }
   }
+
+  private var needsVersion4Magic: Bool { clusterVersion.map { $0 >= .version4 } ?? false }
 
   private static func version2(capacity: Int) -> ByteBuffer {
     var buffer = ByteBufferAllocator().buffer(capacity: BatchLayout.topicsPayload + capacity)
@@ -58,7 +61,7 @@ extension RecordBatch {
     self.init(wellFormed: buffer)
   }
 
-  /// Whether the entry has format version 2 or 3.
+  /// Whether the entry has format version 2 or later.
   package var hasTopicLayout: Bool { field(at: 0, as: UInt32.self) != BatchLayout.magic }
 
   /// Whether changes follow its batches, which makes it an entry of version 3.
@@ -136,6 +139,9 @@ extension RecordBatch {
       throw .attributes(rawAttributes)
     }
     guard index.rawValue < .max, count == 0 else { throw .malformedTopicEntry }
+    // No checksum covers the magic number.
+    let magic: UInt32 = field(at: 0)
+    guard (magic == BatchLayout.version4Magic) == needsVersion4Magic else { throw .malformedTopicEntry }
     guard attributes.kind == .records else {
       guard attributes.kind == .clusterVersion, payload.readableBytes == 0, !attributes.isCopied else {
         throw .malformedTopicEntry

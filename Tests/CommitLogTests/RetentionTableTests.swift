@@ -61,7 +61,9 @@ import Testing
     #expect(history.state.retention == RetentionTable())
     let before = history.state.encoded().readableBytes
     history.apply(RecordBatch(clusterVersion: .version4))
-    #expect(history.state.encoded().readableBytes == before + 8 + RetentionTable().encoded().readableBytes)
+    var tables = RetentionTable().encoded()
+    QueueTable().encode(into: &tables)
+    #expect(history.state.encoded().readableBytes == before + 2 * 8 + tables.readableBytes)
   }
 
   @Test func `A repeated or outdated command makes no entry`() {

@@ -258,7 +258,7 @@ import Testing
 }
 
 extension Log {
-  fileprivate func write(_ entry: RecordBatch, term: Term = Term(1)) throws {
+  func write(_ entry: RecordBatch, term: Term = Term(1)) throws {
     let end = acceptedEnd
     try append([
       entry.stamped(
@@ -268,7 +268,7 @@ extension Log {
     try flush()
   }
 
-  fileprivate func write(_ change: StateChange) throws {
+  func write(_ change: StateChange) throws {
     try write(.change(change, timestamp: Timestamp(milliseconds: 0)))
   }
 }

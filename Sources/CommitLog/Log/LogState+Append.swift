@@ -21,7 +21,7 @@ extension LogState {
   /// Begins a segment for entries that the format of the last one does not have.
   private mutating func beginFormat(of batches: [RecordBatch]) throws(LogError) {
     let present = active.store.header.format
-    guard present < .sections else { return }
+    guard present < StoreFormat(.newest) else { return }
     let format = batches.reduce(present) { max($0, $1.storeFormat) }
     guard format > present else { return }
     if accepted.nextIndex > lastSegment.base.nextIndex {

@@ -104,9 +104,13 @@ enum StoreFormat: UInt8, Comparable, Sendable {
   case topics = 2
   /// Those, entries of version 3, and a checkpoint in sections.
   case sections = 3
+  /// Those, and the entries of version 4. An earlier release would skip them, and so forget queues and holds.
+  case queues = 4
 
   init(_ version: ClusterVersion) {
-    self = version.has(.checkpointSections) ? .sections : version >= .topics ? .topics : .log
+    self =
+      version.has(.queues)
+      ? .queues : version.has(.checkpointSections) ? .sections : version >= .topics ? .topics : .log
   }
 
   static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }

@@ -31,8 +31,13 @@ package struct TopicSettings: Hashable, Sendable {
   package var timestampBeforeMilliseconds: UInt64?
   package var timestampAfterMilliseconds: UInt64?
 
+  /// The name in ``written`` of the setting that lets queues write dead letters to the topic.
+  private static let takesDeadLettersName = "errors.deadletterqueue.group.enable"
+
   var feature: Feature? {
-    !written.isEmpty || numbers.contains { $0.key.rawValue > Key.written.rawValue } ? .keptSettings : nil
+    // Releases without queues would keep the setting, but neither show nor accept it.
+    if written[Self.takesDeadLettersName] != nil { return .queues.part(Self.takesDeadLettersName) }
+    return !written.isEmpty || numbers.contains { $0.key.rawValue > Key.written.rawValue } ? .keptSettings : nil
   }
 
   /// All of Kafka's settings with usual values take 1.3 KiB.
