@@ -16,6 +16,8 @@ struct DumpedBatch: Encodable {
   let appendTime: String
   let producer: ProducerFields?
   let records: [RecordFields]?
+  /// The changes of queues, as text for people.
+  let queues: [String]?
   /// Why the records cannot be shown.
   let problem: String?
 
@@ -38,7 +40,7 @@ struct DumpedBatch: Encodable {
   }
 
   private enum CodingKeys: String, CodingKey {
-    case file, position, index, term, count, bytes, kind, codec, producer, records, problem
+    case file, position, index, term, count, bytes, kind, codec, producer, records, queues, problem
     case baseOffset = "base_offset"
     case appendTime = "append_time"
   }
@@ -59,6 +61,8 @@ struct DumpedBatch: Encodable {
     producer =
       batch.producer.id == 0
       ? nil : ProducerFields(id: batch.producer.id, epoch: batch.producer.epoch, sequence: batch.producer.sequence)
+    let queueLines = withRecords ? batch.queueLines : []
+    queues = queueLines.isEmpty ? nil : queueLines
     do throws(BatchError) {
       records = withRecords ? try batch.records.map { Self.fields(of: $0) } : nil
       problem = nil
@@ -80,6 +84,8 @@ struct DumpedBatch: Encodable {
     case .records: "records"
     case .noOperation: "no-op"
     case .configuration: "configuration"
+    case .retentionTable: "holds"
+    case .queueChanges: "queues"
     default: "kind \(kind.rawValue)"
     }
   }
@@ -100,6 +106,8 @@ struct DumpedBatch: Encodable {
     if codec != "none" { head += " \(codec)" }
     if let producer { head += " producer \(producer.id)/\(producer.epoch) sequence \(producer.sequence)" }
     if let problem { head += " (\(problem))" }
-    return [head] + (records ?? []).map { "  \($0.offset)\t\($0.value ?? $0.valueBase64 ?? "")" }
+    let values = (records ?? []).map { "\($0.offset)\t\($0.value ?? $0.valueBase64 ?? "")" }
+    let details: [String] = values + (queues ?? [])
+    return [head] + details.map { "  \($0)" }
   }
 }

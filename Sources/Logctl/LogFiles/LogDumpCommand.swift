@@ -9,7 +9,8 @@ struct LogDumpCommand: ParsableCommand {
     abstract: "Prints the contents of a log's files.",
     discussion: """
       Prints one line per batch: where it is, its index, term and offset, and what it contains. With --records, also \
-      one line per record: its value as text, or in base64 if it is not text. It changes nothing and takes no lock.
+      one line per record: its value as text, or in base64 if it is not text; and one per change of a queue. It \
+      changes nothing and takes no lock.
 
       Examples:
         logctl log dump /var/lib/proglog
