@@ -1,6 +1,6 @@
 import TestSupport
 
-/// Three nodes of cluster version 3, empty and then with a million pairs of producer and partition, 10,000 groups and 500,000 offsets.
+/// Three nodes, empty and then with a million pairs of producer and partition, 10,000 groups and 500,000 offsets.
 struct LargeStateBenchmark: Benchmark {
   static let name = "large-state"
   /// The million, and as many as keep it below the alert.

@@ -12,8 +12,9 @@ struct ClusterUpgradeCommand: AsyncParsableCommand {
       the old release. This command raises the cluster's version to the newest one that its nodes support. From then \
       on, nodes of older releases can no longer be part of the cluster, and there is no way back.
 
-      Version 2 adds topics. The command shows what each member supports, and refuses if one of them is too old or \
-      does not answer. It asks you to type 'yes', unless you give --yes.
+      Version 2 adds topics; version 3 tiering, mirrors, and Kafka's ACLs and users; version 4 queues and settings of \
+      groups. The command shows what each member supports, and refuses if one of them is too old or does not answer. \
+      It asks you to type 'yes', unless you give --yes.
 
       Examples:
         logctl cluster upgrade

@@ -200,7 +200,7 @@ extension SettingKey {
         .count(Int(ClusterVersion.log.rawValue)...Int(ClusterVersion.newest.rawValue)), \.initialClusterVersion,
         """
         The version of a cluster that this node starts. Choose a lower one if nodes of an earlier release are to join: 1 has \
-        no topics.
+        no topics, and queues need 4.
         """)
     case .development:
       Setting(

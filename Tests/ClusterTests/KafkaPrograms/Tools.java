@@ -29,7 +29,8 @@ public class Tools {
       expect(admin.listPartitionReassignments().reassignments().get(), Map.of());
       var election = admin.electLeaders(ElectionType.PREFERRED, Set.of(first)).partitions().get().get(first);
       expect(election.get().getClass(), ElectionNotNeededException.class);
-      expect(admin.describeFeatures().featureMetadata().get().finalizedFeatures().keySet(), Set.of("metadata.version"));
+      expect(admin.describeFeatures().featureMetadata().get().finalizedFeatures().keySet(),
+          Set.of("metadata.version", "group.version", "share.version", "transaction.version"));
       var ids = admin.listTopics().listings().get().stream().map(TopicListing::topicId).toList();
       expect(admin.describeTopics(TopicCollection.ofTopicIds(ids)).allTopicIds().get().size(), ids.size());
     }

@@ -163,7 +163,7 @@ class Kafka(Cluster):
 
 
 class ProgLog(Cluster):
-    """A new cluster of version 3. With `certificates`, a folder of `logctl certs` with node-N.pem and admin.pem, it has TLS."""
+    """A new cluster. With `certificates`, a folder of `logctl certs` with node-N.pem and admin.pem, it has TLS."""
 
     def __init__(self, site: Site, size: int, certificates: pathlib.Path | None = None, flags: Iterable[str] = (), program: str = LOGD,
                  environment: Mapping[str, str] = {}) -> None:

@@ -13,13 +13,15 @@ private func grep(_ text: String, in directories: [String]) async throws -> Stri
 }
 
 private let quick = ["--retention-interval", "100ms", "--max-store-bytes", "128KiB", "--max-record-bytes", "32KiB"]
+/// Version 3 keeps holds and erasure in the members' notes, and version 4 in the log.
+private let versions = ["3", "4"]
 private let ballast = (0..<300).map { "kept \($0) \(String(repeating: "x", count: 1000))\n" }.joined()
 
 @Suite struct HoldTests {
-  @Test func `A hold outlasts a crash of all and a leader that was away, until it is ended`() async throws {
-    try await LogdCluster.with(3, arguments: quick) { cluster in
+  @Test(arguments: versions)
+  func `A hold outlasts a crash of all and a leader that was away, until it is ended`(version: String) async throws {
+    try await LogdCluster.with(3, arguments: quick + ["--initial-cluster-version", version]) { cluster in
       let addresses = cluster.addresses
-      try await logctl("cluster upgrade --yes", at: addresses)
       let away = cluster.others(than: try await cluster.leader())[0]
       try await away.crash()
       try await logctl("cluster hold --for 2h", at: addresses)
@@ -44,7 +46,7 @@ private let ballast = (0..<300).map { "kept \($0) \(String(repeating: "x", count
     }
   }
 
-  @Test(.enabled(if: Python.isInstalled, "run 'make deps'"), arguments: ["1", "3"])
+  @Test(.enabled(if: Python.isInstalled, "run 'make deps'"), arguments: ["1", "3", "4"])
   func `A restored cluster keeps what has expired, until its hold is over`(version: String) async throws {
     let (s3, directory) = (try await S3Server(isFaulty: false), try TemporaryDirectory())
     let old = try await LogdProcess(
@@ -66,12 +68,12 @@ private let ballast = (0..<300).map { "kept \($0) \(String(repeating: "x", count
     withExtendedLifetime((s3, directory)) {}
   }
 
-  @Test(.enabled(if: SmallDisk.isAvailable, "needs root, to mount a small file system"))
-  func `A full member keeps its segments, and a full quorum ends the hold`() async throws {
+  @Test(.enabled(if: SmallDisk.isAvailable, "needs root, to mount a small file system"), arguments: ["1", "4"])
+  func `A full member keeps its segments, and a full quorum ends the hold`(version: String) async throws {
     var disks: [SmallDisk] = []
     for _ in 0..<3 { disks.append(try await SmallDisk(bytes: 44 << 20)) }
     let directories = Dictionary(uniqueKeysWithValues: disks.enumerated().map { ($0, "\($1.path)/data") })
-    let arguments = quick + ["--retention-age", "1s", "--initial-cluster-version", "1"]
+    let arguments = quick + ["--retention-age", "1s", "--initial-cluster-version", version]
     await #expect(throws: Never.self) {
       try await LogdCluster.with(3, directories: directories, arguments: arguments) { cluster in
         let (addresses, full) = (cluster.addresses, cluster.others(than: try await cluster.leader())[0])
@@ -121,10 +123,11 @@ private let ballast = (0..<300).map { "kept \($0) \(String(repeating: "x", count
     try await logctl("produce --quiet --max-batch-bytes 30000 --topic kept", at: addresses, input: ballast)
   }
 
-  @Test func `log merge erases from segments and files, and waits for a member that is down`() async throws {
-    try await LogdCluster.with(3, arguments: quick) { cluster in
+  @Test(arguments: versions)
+  func `log merge erases from segments and files, and waits for a member that is down`(version: String) async throws {
+    try await LogdCluster.with(3, arguments: quick + ["--initial-cluster-version", version]) { cluster in
       let (addresses, directories) = (cluster.addresses, cluster.nodes.map(\.dataDirectory))
-      for command in ["cluster upgrade --yes", "topics create kept"] { try await logctl(command, at: addresses) }
+      try await logctl("topics create kept", at: addresses)
       try await keep(at: addresses)
       try await remove("file", at: addresses) {
         try await keep(at: addresses)
@@ -146,10 +149,13 @@ private let ballast = (0..<300).map { "kept \($0) \(String(repeating: "x", count
     }
   }
 
-  @Test func `An idle node erases within the deadline, and says when a hold keeps it from that`() async throws {
-    try await LogdCluster.with(1, arguments: quick + ["--erase-within", "10s"]) { cluster in
+  @Test(arguments: versions)
+  func `An idle node erases within the deadline, and says when a hold keeps it from that`(version: String) async throws
+  {
+    let arguments = quick + ["--erase-within", "10s", "--initial-cluster-version", version]
+    try await LogdCluster.with(1, arguments: arguments) { cluster in
       let (node, address) = (cluster.nodes[0], cluster.addresses)
-      for command in ["cluster upgrade --yes", "topics create kept", "topics create gone"] {
+      for command in ["topics create kept", "topics create gone"] {
         try await logctl(command, at: address)
       }
       try await keep(at: address)
