@@ -25,6 +25,19 @@ import Testing
     return result.output.split(separator: "\n").map(String.init)
   }
 
+  /// Raises the version, and expects a queue to deliver the oldest record of `orders`, and the hold to have moved into the log.
+  private func raiseVersion(of node: LogdProcess, flags: String = "", data: String) async throws {
+    let address = node.rpcAddress
+    #expect(try await logctl("cluster upgrade --yes \(flags)", at: address).hasSuffix("the cluster has version 4\n"))
+    try await logctl("queues create packers --topic orders \(flags)", at: address)
+    let work = "queues work packers --limit 1 --addr \(address) --timeout 60 \(flags) -- cat"
+    #expect(try await logctl(work).hasPrefix("order 1"))
+    try await eventually("the hold is in the log") {
+      (try? await logctl("log dump \(data)"))?.contains(" holds ") == true ? () : nil
+    }
+    #expect(try await logctl("cluster status \(flags)", at: address).contains("after a restore"))
+  }
+
   /// Closed, and killed in the middle of its last segment. Each has 297 records from offset 64 on, since retention removed the first segment.
   @Test("a log of version 1 is read, written and restarted, and takes topics", arguments: ["closed", "killed"])
   func versionOne(name: String) async throws {
@@ -38,7 +51,7 @@ import Testing
     let rounds: [[(command: String, output: String)]] = [
       [], [],
       [
-        ("cluster upgrade --yes", "the cluster has version 3"), ("topics create orders", "has 1 partition"),
+        ("cluster upgrade --yes", "the cluster has version 4"), ("topics create orders", "has 1 partition"),
         ("produce --topic orders chair", "0\t0"),
       ], [("consume --topic orders", "chair")],
     ]
@@ -77,6 +90,7 @@ import Testing
     #expect(state.count < 40 && state.last == "state 40")
     #expect(try await logctl("groups", "describe", "billing").last?.hasPrefix("orders 0 7 40 33") == true)
     #expect(try await logctl("produce", "--topic", "orders", "more") == ["0 40"])
+    try await raiseVersion(of: node, data: data)
     #expect(try await node.stop() == 0)
   }
 
@@ -121,7 +135,19 @@ import Testing
       try await logctl("produce --topic copied more \(root)", at: node.rpcAddress)
     }
     #expect(refusal?.description.contains("logctl mirror promote old") == true)
+    try await raiseVersion(of: node, flags: root, data: data)
     #expect(try await node.stop() == 0)
+  }
+
+  @Test(
+    "queues go on from a log of version 4, from its archive, and from a new backup",
+    .enabled(if: Python.isInstalled, "run 'make deps'"))
+  func versionFour() async throws {
+    let script = try ChildProcess(
+      Python.path, ["-B", "\(Python.scripts)/stored_queues.py"],
+      environment: ["LOGD": Products.path("logd"), "LOGCTL": Products.path("logctl")])
+    let status = try await script.ended(within: .seconds(300))
+    #expect(status == 0, "\(script.errors.suffix(6000))")
   }
 
   /// Group `wide` has offset 1 in 300 partitions, with so much metadata that the tables are in a file of their own.
