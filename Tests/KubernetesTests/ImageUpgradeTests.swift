@@ -13,7 +13,11 @@ struct ImageUpgradeTests {
     try await Cluster.installOperator()
     try await Cluster.withNamespace("upgrade") { namespace in
       let log = try ProgLogResource(namespace: namespace)
-      try await log.apply(spec: ["replicas": 3, "image": earlier, "imagePullPolicy": "IfNotPresent"])
+      let rules: [[String: Any]] = ["*", "jobs", "packers", "packers.dead"].map {
+        ["subject": ProgLogResource.user, "object": $0, "actions": ["produce", "consume", "admin"]]
+      }
+      try await log.apply(
+        spec: ["replicas": 3, "image": earlier, "imagePullPolicy": "IfNotPresent", "acl": ["rules": rules]])
       try await log.converges()
       var load = try LoadedLog(log)
       try await load.goes(through: "to this release", restarting: .all) {
@@ -25,12 +29,20 @@ struct ImageUpgradeTests {
       try await load.goes(through: "to this release again", restarting: .all) {
         try await log.patch(#"{"spec":{"image":null}}"#)
       }
-      try await load.goes(through: "to version 3", restarting: .none) {
+      try await load.goes(through: "to version 4", restarting: .none) {
         try await log.patch(#"{"spec":{"versionDelay":"1s"}}"#)
         try await Cluster.kubectl(
-          "wait", "proglog", "--all", "--namespace", namespace, "--for=jsonpath={.status.clusterVersion.present}=3",
+          "wait", "proglog", "--all", "--namespace", namespace, "--for=jsonpath={.status.clusterVersion.present}=4",
           "--timeout=110s")
       }
+      let flags = try await log.clientFlags() + ["--timeout", "60"]
+      for command in ["topics create jobs", "produce --topic jobs chair", "queues create packers --topic jobs"] {
+        let result = try await run(Products.path("logctl"), command.split(separator: " ").map(String.init) + flags)
+        #expect(result.status == 0, "\(command): \(result.errors)")
+      }
+      let worked = try await run(
+        Products.path("logctl"), ["queues", "work", "packers", "--limit", "1"] + flags + ["--", "cat"])
+      #expect(worked.output == "chair", "\(worked.errors)")
     }
   }
 }

@@ -51,7 +51,7 @@ struct OperatorUpgradeTests {
 
         try await upgrade(versionDelay: "0s")
         try await Cluster.kubectl(
-          "wait", "proglog", log.name, "-n", home, "--for=jsonpath={.status.clusterVersion.present}=3", "--timeout=110s"
+          "wait", "proglog", log.name, "-n", home, "--for=jsonpath={.status.clusterVersion.present}=4", "--timeout=110s"
         )
         try await progresses(load)
 

@@ -1,0 +1,129 @@
+"""Rolls three nodes with a backup from an earlier release to this one, back and again, under Kafka load, and raises the version.
+The earlier release must then refuse the data, and must not become a voter.
+
+    rolling_upgrade.py EARLIER_LOGD [EARLIER_LOGCTL]     a release with cluster version 3; its logctl must refuse the archive
+
+LOGD and LOGCTL name today's programs."""
+
+import datetime
+import os
+import subprocess
+import sys
+import tempfile
+
+from cluster import SMALL_FILES, TIMEOUT, Logd, eventually, fixed_ports
+from mirror_clusters import LOGD, ProgLog, Site
+from stored_queues import SCRIPTS, logctl, start_s3
+
+EARLIER = sys.argv[1]
+ARCHIVE = "s3://backups/logs"
+# Small segments, so that each release reads checkpoints of the other.
+FLAGS = [SMALL_FILES, "--max-store-bytes=8KiB", "--max-record-bytes=2KiB", "--max-batch-bytes=2KiB", f"--archive-url={ARCHIVE}",
+         "--archive-interval=1s"]
+
+
+def await_progress(load):
+    def read():
+        load.check()
+        return max((int(line) for line in load.output().splitlines() if line.isdigit()), default=0)
+
+    before = read()
+    eventually("more records are read", lambda: read() >= before + 20, every=0.2)
+
+
+def replace(node, program):
+    assert node.stop() == 0
+    node.command[0] = program
+    node.start()
+    node.await_ready()
+
+
+def roll(cluster, load, program):
+    for node in cluster.nodes.values():
+        replace(node, program)
+        await_progress(load)
+        if len({other.command[0] for other in cluster.nodes.values()}) > 1:
+            assert "the cluster keeps version 3" in cluster.attempt("cluster", "upgrade", "--yes").stderr
+    assert "on hold" in cluster.logctl("cluster", "status")
+    print(f"rolled to {program}", flush=True)
+
+
+def expect_refusal_of_data(site, node):
+    def files():
+        # A start deletes the reserves, which have no data, and writes its process ID.
+        return {path: path.read_bytes() for path in (site.folder / node.name).rglob("*")
+                if path.is_file() and path.name != "lock" and path.suffix != ".new"}
+
+    before = files()
+    node.command[0] = EARLIER
+    node.start()
+    assert node.process.wait(TIMEOUT) > 0 and files() == before, node.output()
+    print(f"the earlier release refuses the data: {node.output().splitlines()[-1]}", flush=True)
+    node.command[0] = LOGD
+    node.start()
+    node.await_ready()
+
+
+def expect_refusal_to_follow(site, cluster, load, s3):
+    def role():
+        return next((line.split()[1] for line in cluster.attempt("cluster", "status").stdout.splitlines() if line.startswith("   late")), None)
+
+    node = Logd(EARLIER, site.folder, "late", f"--start-join-addrs=127.0.0.1:{cluster.leader().ports['gossip']}", *FLAGS,
+                ports=fixed_ports(1)[0], environment=s3)
+    site.callback(node.kill)
+    node.start()
+    line = eventually("it refuses the entry", lambda: node.log_lines("not a batch"))[0]
+    await_progress(load)
+    assert role() == "learner"
+    print(f"the earlier release stays a learner: {line}", flush=True)
+    replace(node, LOGD)
+    eventually("it votes", lambda: role() == "voter", every=0.5)
+
+
+def main(site):
+    s3 = start_s3(site)
+    cluster = ProgLog(site, 3, flags=FLAGS, program=EARLIER, environment=s3)
+    cluster.logctl("topics", "create", "orders", "--partitions", "3")
+    cluster.logctl("cluster", "hold")
+    load = site.start("load", sys.executable, "-B", SCRIPTS / "kafka_steady.py", "orders", "readers",
+                      f"bootstrap.servers={cluster.brokers}", "batch.size=1500")
+    await_progress(load)
+    roll(cluster, load, LOGD)
+    for command in "queues create packers --topic orders", "topics alter orders --config errors.deadletterqueue.group.enable=true":
+        refusal = cluster.attempt(*command.split()).stderr
+        assert "cluster version 4" in refusal, refusal
+    roll(cluster, load, EARLIER)
+    before_raising = datetime.datetime.now(datetime.timezone.utc).strftime("%FT%TZ")
+    roll(cluster, load, LOGD)
+    assert cluster.logctl("cluster", "upgrade", "--yes").endswith("the cluster has version 4\n")
+    cluster.logctl("queues", "create", "packers", "--topic", "orders")
+    work = f"queues work packers --concurrency 8 {' '.join(cluster.access)}"
+    done = logctl(f"{work} --limit 50 -- xargs").split()
+
+    for node, end in zip(cluster.nodes.values(), [Logd.stop, Logd.kill]):
+        end(node)
+        expect_refusal_of_data(site, node)
+        await_progress(load)
+    expect_refusal_to_follow(site, cluster, load, s3)
+    assert "on hold" in cluster.logctl("cluster", "status")
+    assert load.stop() == 0, load.output()[-4000:]
+    summary = load.output().splitlines()[-1]
+    done += logctl(f"{work} --until-empty -- xargs").split()
+    assert sorted(map(int, done)) == list(range(int(summary.split()[0])))
+    print(f"{summary}; the queue has delivered each once", flush=True)
+
+    logctl(f"restore {ARCHIVE} --to {before_raising} --data-dir {site.folder / 'restored'}", s3)
+    restored = Logd(EARLIER, site.folder, "restored", SMALL_FILES)
+    site.callback(restored.kill)
+    restored.start()
+    assert logctl(f"consume --topic orders --addr {restored.await_serving()['rpc']} --timeout 60")
+    print("the earlier release serves a restore to a time before the version was raised")
+    for program in sys.argv[2:]:
+        result = subprocess.run([program, "restore", ARCHIVE, "--data-dir", site.folder / "refused"], env=os.environ | s3,
+                                capture_output=True, text=True, timeout=TIMEOUT)
+        assert result.returncode > 0 and ("not a batch" in result.stderr or "newer version" in result.stderr), result
+        print(f"the earlier release refuses the archive: {result.stderr}")
+
+
+with tempfile.TemporaryDirectory() as temporary, Site(temporary) as own:
+    main(own)
