@@ -63,7 +63,15 @@ package struct MethodPermissions: Sendable {
         of: "proglog.admin.v1.Mirrors",
         [
           "DescribeMirror": .status, "DeclareTopic": .admin, "CopyBatches": .admin, "CopyOffsets": .admin,
+          "CopyQueueStarts": .admin,
           "PromoteTopics": .admin, "ReportMirror": .admin,
+        ])
+      + methods(of: "log.v2.Queues", ["Receive": .topic, "Acknowledge": .topic, "AcknowledgeAndAppend": .topic])
+      + methods(
+        of: "proglog.admin.v1.Queues",
+        [
+          "CreateQueue": .topic, "ListQueues": .topic, "DescribeQueue": .topic, "DeleteQueue": .topic,
+          "ResetQueue": .topic, "RemoveTopics": .topic, "GetGroupSettings": .topic, "AlterGroupSettings": .topic,
         ])
       + methods(of: "proglog.admin.v1.Transactions", ["ListOpenTransactions": .topic])
       + methods(

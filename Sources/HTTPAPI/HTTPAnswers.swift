@@ -105,9 +105,16 @@ package struct HTTPAnswers: Sendable {
           + "send less at a time, or raise --max-record-bytes or --max-batch-bytes")
     case let error as BrokerError:
       let error = gate.tailor(error, to: caller)
-      let leader = if case .notWritten(let refusal) = error { refusal.leader } else { LeaderHint?.none }
-      return Refusal(status(of: error), error.description, leader: leader)
+      return Refusal(status(of: error), error.description, leader: leader(in: error))
     default: return Refusal(.internalServerError, "\(error)")
+    }
+  }
+
+  private func leader(in error: BrokerError) -> LeaderHint? {
+    switch error {
+    case .notWritten(let refusal): refusal.leader
+    case .coordinator(.notCoordinator(let cause)), .coordinator(.loading(let cause)): leader(in: cause)
+    default: nil
     }
   }
 
@@ -133,6 +140,14 @@ package struct HTTPAnswers: Sendable {
     case .coordinator(.offsetTooLarge): .badRequest
     case .coordinator(.overQuota): .tooManyRequests
     case .version, .coordinator, .unexpectedEnds, .undelete: .conflict
+    case .queue(let refusal):
+      switch refusal {
+      case .notFound: .notFound
+      case .invalidName, .invalidSetting: .badRequest
+      case .isConsumerGroup, .isQueue, .hasWorkers, .noTopics, .renewalDisabled: .conflict
+      case .lockEnded: .gone
+      case .full: .tooManyRequests
+      }
     case .table(let refusal):
       switch refusal.kind {
       case .invalid, .invalidBatch: .badRequest

@@ -48,7 +48,7 @@ extension HTTP1Channel.Configuration {
     Self(
       additionalChannelHandlers: [
         LeaseHandler(lease, activatesAtOnce: activatesAtOnce), ContinueHandler(), ClientPaceHandler(),
-        HeldBytesHandler(),
+        HeldBytesHandler(), DepartureHandler(),
       ], idleTimeout: idleTimeout)
   }
 }

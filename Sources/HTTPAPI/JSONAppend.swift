@@ -12,21 +12,27 @@ enum JSONAppend {
 
   /// Unknown and repeated names are errors: with a misspelt `expected_end_offset`, the append would be unconditional.
   static func request(_ body: ByteBuffer, now: Timestamp) throws(BadBody) -> ConditionalAppend {
-    guard body.readableBytes > 0 else { throw BadBody(description: "the body is empty; send \(example)") }
-    guard var reader = JSONReader(body) else { throw RecordMessages.notText }
+    var reader = try JSONReader(body, example: example)
     var request = ConditionalAppend()
     try reader.object(at: nil, requiring: ["partitions"]) { reader, name, field throws(BadBody) in
       switch name {
-      case "partitions":
-        try reader.list(field) { reader throws(BadBody) in
-          request.parts.append(try part(&reader, "\(field).\(request.parts.count)", now: now))
-        }
+      case "partitions": request.parts = try parts(&reader, field, now: now)
       case "commit": request.commit = try commit(&reader, field)
       default: throw BadBody(description: "\(field) is unknown; send \(example)")
       }
     }
     try reader.end()
     return request
+  }
+
+  static func parts(
+    _ reader: inout JSONReader, _ path: String, now: Timestamp
+  ) throws(BadBody) -> [ConditionalAppend.Part] {
+    var parts: [ConditionalAppend.Part] = []
+    try reader.list(path) { reader throws(BadBody) in
+      parts.append(try part(&reader, "\(path).\(parts.count)", now: now))
+    }
+    return parts
   }
 
   private static func part(
@@ -125,7 +131,7 @@ extension JSONReader {
   /// - Parameters:
   ///   - path: nil: the body.
   ///   - member: gets each name and its path, and has to read the value.
-  fileprivate mutating func object(
+  mutating func object(
     at path: String?, requiring required: [String],
     _ member: (inout Self, _ name: String, _ field: String) throws(BadBody) -> Void
   ) throws(BadBody) {

@@ -23,6 +23,15 @@ struct JSONReader {
     index = bytes.startIndex
   }
 
+  /// Reads the body of a request.
+  ///
+  /// - Parameter example: for the error if it is empty.
+  init(_ body: ByteBuffer, example: String) throws(BadBody) {
+    guard body.readableBytes > 0 else { throw BadBody(description: "the body is empty; send \(example)") }
+    guard let reader = JSONReader(body) else { throw RecordMessages.notText }
+    self = reader
+  }
+
   /// Whether the bytes are one value, which can stand in another JSON text as it is.
   static func isValue(_ buffer: ByteBuffer) -> Bool {
     guard var reader = JSONReader(buffer) else { return false }

@@ -13,8 +13,7 @@ enum JSONRecords {
   /// be a tombstone.
   static func produceRequest(_ body: ByteBuffer, now: Timestamp) throws(BadBody) -> TopicProduceRequest {
     let example = #"{"records": [{"key": "customer-7", "value": {"item": "lamp"}}]}"#
-    guard body.readableBytes > 0 else { throw BadBody(description: "the body is empty; send \(example)") }
-    guard var reader = JSONReader(body) else { throw RecordMessages.notText }
+    var reader = try JSONReader(body, example: example)
     var request = TopicProduceRequest()
     var given: String?
     try reader.object("the body") { reader, name throws(BadBody) in
@@ -113,6 +112,11 @@ enum JSONRecords {
   /// One object on one line, as an event needs it.
   static func write(_ record: TopicRecord, at offset: Offset, in partition: Int? = nil, to buffer: inout ByteBuffer) {
     buffer.writeString(partition.map { #"{"partition":\#($0),"# } ?? "{")
+    finishObject(with: record, at: offset, in: &buffer)
+  }
+
+  /// Writes the record's members and the closing brace.
+  static func finishObject(with record: TopicRecord, at offset: Offset, in buffer: inout ByteBuffer) {
     buffer.writeString(#""offset":\#(offset),"timestamp":\#(record.timestamp.milliseconds)"#)
     if let key = record.key { write(key, text: "key", base64: "key_base64", to: &buffer) }
     for (number, header) in record.headers.enumerated() {

@@ -16,6 +16,7 @@ security:
   - {}
 tags:
   - {name: topics, description: "Any topic, with keys, headers and partitions."}
+  - {name: queues, description: "Topics as queues of jobs. Only the leader serves them."}
   - {name: log, description: "The topic `log`, as proglog serves it."}
   - {name: description, description: This file.}
 
@@ -226,23 +227,7 @@ paths:
           description: The records are durable.
           content:
             application/json:
-              schema:
-                type: object
-                required: [partitions]
-                additionalProperties: false
-                properties:
-                  partitions:
-                    description: One for each of the request, in its order.
-                    type: array
-                    items:
-                      type: object
-                      required: [topic, partition, end_offset]
-                      additionalProperties: false
-                      properties:
-                        topic: {$ref: "#/components/schemas/TopicName"}
-                        partition: {$ref: "#/components/schemas/UInt32"}
-                        offset: {$ref: "#/components/schemas/Offset", description: "Of the first record, if there was one."}
-                        end_offset: {$ref: "#/components/schemas/Offset", description: After the append.}
+              schema: {$ref: "#/components/schemas/Appended"}
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Denied"}
@@ -251,29 +236,189 @@ paths:
           description: A partition does not end where expected. Nothing was appended.
           content:
             application/json:
-              schema:
-                type: object
-                required: [error, partitions]
-                additionalProperties: false
-                properties:
-                  error: {type: string}
-                  partitions:
-                    description: One for each `expected_end_offset` of the request, in its order.
-                    type: array
-                    items:
-                      type: object
-                      required: [topic, partition, expected_end_offset, end_offset]
-                      additionalProperties: false
-                      properties:
-                        topic: {$ref: "#/components/schemas/TopicName"}
-                        partition: {$ref: "#/components/schemas/UInt32"}
-                        expected_end_offset: {$ref: "#/components/schemas/Offset"}
-                        end_offset: {$ref: "#/components/schemas/Offset", description: The actual end.}
+              schema: {$ref: "#/components/schemas/UnexpectedEnds"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "421": {$ref: "#/components/responses/NotLeader"}
         "429": {$ref: "#/components/responses/OverQuota"}
         "500": {$ref: "#/components/responses/DiskFailed"}
         "501": {$ref: "#/components/responses/NoTopics"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "507": {$ref: "#/components/responses/DiskFull"}
+
+  /queues:
+    get:
+      operationId: listQueues
+      tags: [queues]
+      summary: List the queues that the caller may see
+      responses:
+        "200":
+          description: The queues, by name, without their partitions.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [queues]
+                additionalProperties: false
+                properties:
+                  queues: {type: array, items: {$ref: "#/components/schemas/Queue"}}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Denied"}
+        "421": {$ref: "#/components/responses/NotLeader"}
+        "429": {$ref: "#/components/responses/OverQuota"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+
+  /queues/{queue}:
+    parameters:
+      - $ref: "#/components/parameters/queue"
+    put:
+      operationId: createQueue
+      tags: [queues]
+      summary: Create a queue, or add topics and settings to it
+      description: >-
+        Topics and settings that the request does not name stay as they are.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/QueueRequest"}
+            example: {topics: [orders], settings: {share.delivery.count.limit: 3}}
+      responses:
+        "200":
+          description: The queue has these topics and settings.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [is_new]
+                additionalProperties: false
+                properties:
+                  is_new: {type: boolean}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Denied"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/QueueConflict"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "421": {$ref: "#/components/responses/NotLeader"}
+        "429": {$ref: "#/components/responses/OverQuota"}
+        "500": {$ref: "#/components/responses/DiskFailed"}
+        "501": {$ref: "#/components/responses/NoQueues"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "507": {$ref: "#/components/responses/DiskFull"}
+    get:
+      operationId: describeQueue
+      tags: [queues]
+      summary: Describe a queue
+      responses:
+        "200":
+          description: The queue, with its partitions.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Queue"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Denied"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/QueueConflict"}
+        "421": {$ref: "#/components/responses/NotLeader"}
+        "429": {$ref: "#/components/responses/OverQuota"}
+        "501": {$ref: "#/components/responses/NoQueues"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+    delete:
+      operationId: deleteQueue
+      tags: [queues]
+      summary: Delete a queue without workers, and its settings
+      responses:
+        "200":
+          description: The queue is deleted. Its topics stay.
+          content:
+            application/json:
+              schema: {type: object, additionalProperties: false}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Denied"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/QueueConflict"}
+        "421": {$ref: "#/components/responses/NotLeader"}
+        "429": {$ref: "#/components/responses/OverQuota"}
+        "500": {$ref: "#/components/responses/DiskFailed"}
+        "501": {$ref: "#/components/responses/NoQueues"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "507": {$ref: "#/components/responses/DiskFull"}
+
+  /queues/{queue}/receive:
+    parameters:
+      - $ref: "#/components/parameters/queue"
+    post:
+      operationId: receiveRecords
+      tags: [queues]
+      summary: Lock records for the caller
+      description: >-
+        A lock ends with its acknowledgement, after `lock_milliseconds`, or with a change of leader. Other query parameters are
+        refused.
+      parameters:
+        - name: max_records
+          in: query
+          description: 0 is the same as 1. The server returns at most 1,000 records, and about 1 MiB.
+          schema: {$ref: "#/components/schemas/UInt32", default: 1}
+        - name: wait_milliseconds
+          in: query
+          description: Wait this long for a first record. The server waits at most 50 s.
+          schema: {$ref: "#/components/schemas/UInt32", default: 0}
+      responses:
+        "200":
+          description: The locked records. There are none if the wait has ended without one.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Deliveries"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Denied"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/QueueConflict"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "421": {$ref: "#/components/responses/NotLeader"}
+        "429": {$ref: "#/components/responses/OverQuota"}
+        "500": {$ref: "#/components/responses/DiskFailed"}
+        "501": {$ref: "#/components/responses/NoQueues"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "507": {$ref: "#/components/responses/DiskFull"}
+
+  /queues/{queue}/acknowledge:
+    parameters:
+      - $ref: "#/components/parameters/queue"
+    post:
+      operationId: acknowledgeRecords
+      tags: [queues]
+      summary: Accept, release, reject or renew records, and append their results
+      description: >-
+        With `append`, the acknowledgements and the records are written together or not at all, and no action may be `renew`.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/AcknowledgeRequest"}
+            example: {receipt: 5f3a9c01d2e4b677-1-0, action: accept}
+      responses:
+        "200":
+          description: The acknowledgements are durable. With `append`, the answer is that of `/append`.
+          content:
+            application/json:
+              schema:
+                oneOf:
+                  - $ref: "#/components/schemas/Acknowledged"
+                  - $ref: "#/components/schemas/Appended"
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Denied"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/QueueConflict"}
+        "410": {$ref: "#/components/responses/LockEnded"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "421": {$ref: "#/components/responses/NotLeader"}
+        "429": {$ref: "#/components/responses/OverQuota"}
+        "500": {$ref: "#/components/responses/DiskFailed"}
+        "501": {$ref: "#/components/responses/NoQueues"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "507": {$ref: "#/components/responses/DiskFull"}
 
@@ -401,6 +546,13 @@ components:
       required: true
       schema: {$ref: "#/components/schemas/TopicName"}
       example: orders
+    queue:
+      name: queue
+      in: path
+      required: true
+      description: At most 255 bytes, without control characters.
+      schema: {type: string, minLength: 1, maxLength: 255}
+      example: shipping
     partitionToAppendTo:
       name: partition
       in: query
@@ -462,7 +614,7 @@ components:
       description: No access rule allows the request.
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     NotFound:
-      description: There is no such topic, partition or offset.
+      description: There is no such topic, partition, offset or queue.
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     TooLarge:
       description: The body, a record or the batch is too large.
@@ -471,13 +623,29 @@ components:
       description: This member is not the leader. `leader` names it, if it is known.
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     OverQuota:
-      description: The user or the topic is over its quota, or the caller has its share of connections.
+      description: The user or the topic is over its quota, or the caller has its share of connections, or a limit of queues is reached.
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     DiskFailed:
       description: The disk refused the write, or the log cannot be read.
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     NoTopics:
       description: The cluster has version 1, which has only the topic `log`.
+      content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
+    NoQueues:
+      description: The cluster has a version before 4.
+      content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
+    QueueConflict:
+      description: >-
+        The name belongs to a consumer group; or the queue has workers, has no topic, or allows no renewals; or a partition does
+        not end where `append` expects.
+      content:
+        application/json:
+          schema:
+            oneOf:
+              - $ref: "#/components/schemas/Error"
+              - $ref: "#/components/schemas/UnexpectedEnds"
+    LockEnded:
+      description: The lock of the one `receipt` has ended, or any lock of a request with `append`. Nothing was written.
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     Unavailable:
       description: Overloaded, shutting down, or without a leader. After a `POST`, the records may have been appended.
@@ -557,25 +725,61 @@ components:
       required: [partitions]
       additionalProperties: false
       properties:
+        partitions: {$ref: "#/components/schemas/PartitionsToAppend"}
+    PartitionsToAppend:
+      description: Each partition at most once, and at most 128 with an `expected_end_offset`.
+      type: array
+      maxItems: 10000
+      contains: {required: [records], properties: {records: {minItems: 1}}}
+      items:
+        type: object
+        required: [topic, partition]
+        additionalProperties: false
+        properties:
+          topic: {$ref: "#/components/schemas/TopicName", not: {const: log}}
+          partition: {$ref: "#/components/schemas/UInt32"}
+          expected_end_offset:
+            $ref: "#/components/schemas/Offset"
+            description: The offset that the partition's next record must get. By default, any.
+          records: {type: array, items: {$ref: "#/components/schemas/Record"}}
+        anyOf:
+          - required: [expected_end_offset]
+          - {required: [records], properties: {records: {minItems: 1}}}
+    Appended:
+      type: object
+      required: [partitions]
+      additionalProperties: false
+      properties:
         partitions:
-          description: Each partition at most once, and at most 128 with an `expected_end_offset`.
+          description: One for each of the request, in its order.
           type: array
-          maxItems: 10000
-          contains: {required: [records], properties: {records: {minItems: 1}}}
           items:
             type: object
-            required: [topic, partition]
+            required: [topic, partition, end_offset]
             additionalProperties: false
             properties:
-              topic: {$ref: "#/components/schemas/TopicName", not: {const: log}}
+              topic: {$ref: "#/components/schemas/TopicName"}
               partition: {$ref: "#/components/schemas/UInt32"}
-              expected_end_offset:
-                $ref: "#/components/schemas/Offset"
-                description: The offset that the partition's next record must get. By default, any.
-              records: {type: array, items: {$ref: "#/components/schemas/Record"}}
-            anyOf:
-              - required: [expected_end_offset]
-              - {required: [records], properties: {records: {minItems: 1}}}
+              offset: {$ref: "#/components/schemas/Offset", description: "Of the first record, if there was one."}
+              end_offset: {$ref: "#/components/schemas/Offset", description: After the append.}
+    UnexpectedEnds:
+      type: object
+      required: [error, partitions]
+      additionalProperties: false
+      properties:
+        error: {type: string}
+        partitions:
+          description: One for each `expected_end_offset` of the request, in its order.
+          type: array
+          items:
+            type: object
+            required: [topic, partition, expected_end_offset, end_offset]
+            additionalProperties: false
+            properties:
+              topic: {$ref: "#/components/schemas/TopicName"}
+              partition: {$ref: "#/components/schemas/UInt32"}
+              expected_end_offset: {$ref: "#/components/schemas/Offset"}
+              end_offset: {$ref: "#/components/schemas/Offset", description: The actual end.}
     Record:
       description: Answers use `value` for JSON, `value_text` for other UTF-8, and `value_base64` for the rest.
       type: object
@@ -612,6 +816,132 @@ components:
         records: {type: array, items: {$ref: "#/components/schemas/Record", required: [offset, timestamp]}}
         next_offset: {$ref: "#/components/schemas/NextOffset"}
         end_offset: {$ref: "#/components/schemas/EndOffset"}
+
+    # Queues.
+    QueueRequest:
+      type: object
+      required: [topics]
+      additionalProperties: false
+      properties:
+        topics: {type: array, minItems: 1, maxItems: 10000, items: {$ref: "#/components/schemas/TopicName"}}
+        settings:
+          description: By name. `null` returns a setting to its default.
+          type: object
+          additionalProperties: {type: [string, number, boolean, "null"]}
+    Queue:
+      description: It leaves out the topics and settings that the caller may not see.
+      type: object
+      required: [name, topics, members, counts]
+      additionalProperties: false
+      properties:
+        name: {type: string}
+        topics: {type: array, items: {$ref: "#/components/schemas/TopicName"}}
+        members: {type: integer, description: Kafka's share consumers. Workers over HTTP and gRPC are no members.}
+        settings: {type: object, additionalProperties: {type: string}, description: Those that are set.}
+        counts: {$ref: "#/components/schemas/QueueCounts"}
+        oldest_age_milliseconds: {$ref: "#/components/schemas/OldestAge"}
+        problem: {$ref: "#/components/schemas/QueueProblem"}
+        partitions:
+          type: array
+          items:
+            type: object
+            required: [topic, partition, start_offset, end_offset, counts]
+            additionalProperties: false
+            properties:
+              topic: {$ref: "#/components/schemas/TopicName"}
+              partition: {$ref: "#/components/schemas/UInt32"}
+              start_offset: {$ref: "#/components/schemas/Offset", description: Of the first unfinished record.}
+              end_offset: {$ref: "#/components/schemas/Offset"}
+              counts: {$ref: "#/components/schemas/QueueCounts"}
+              oldest_age_milliseconds: {$ref: "#/components/schemas/OldestAge"}
+              problem: {$ref: "#/components/schemas/QueueProblem"}
+    OldestAge: {type: integer, description: An estimate for the oldest unfinished record. It is missing until the leader knows it.}
+    QueueProblem: {type: string, description: "Why records are not delivered or dead letters are not written, with the remedy."}
+    QueueCounts:
+      type: object
+      required: [unfinished, waiting, locked, in_backoff, retired, accepted, dead_letters, dropped, expired]
+      additionalProperties: false
+      properties:
+        unfinished: {type: integer, description: The sum of the next four.}
+        waiting: {type: integer, description: "For a worker, for the queue's delay, or for an earlier record of their key."}
+        locked: {type: integer}
+        in_backoff: {type: integer, description: They wait for a retry.}
+        retired: {type: integer, description: Their dead letters are not written yet.}
+        accepted: {type: integer}
+        dead_letters: {type: integer}
+        dropped: {type: integer, description: They were retired while the queue had no dead-letter topic.}
+        expired: {type: integer, description: "Retention, or a deletion of records, came first."}
+    Receipt: {type: string, description: Names one delivery of a record. Treat it as opaque.}
+    Deliveries:
+      type: object
+      required: [records, lock_milliseconds]
+      additionalProperties: false
+      properties:
+        lock_milliseconds: {$ref: "#/components/schemas/UInt32"}
+        records:
+          type: array
+          items:
+            description: A `Record` with its receipt and its origin.
+            type: object
+            required: [receipt, delivery_count, topic, partition, offset, timestamp]
+            additionalProperties: false
+            properties:
+              receipt: {$ref: "#/components/schemas/Receipt"}
+              delivery_count: {type: integer, minimum: 1}
+              topic: {$ref: "#/components/schemas/TopicName"}
+              partition: {$ref: "#/components/schemas/UInt32"}
+              offset: {$ref: "#/components/schemas/Offset"}
+              timestamp: {$ref: "#/components/schemas/Timestamp"}
+              key: {type: string}
+              key_base64: {$ref: "#/components/schemas/Base64"}
+              headers: {type: array, items: {$ref: "#/components/schemas/Header"}}
+              value: {}
+              value_text: {type: string}
+              value_base64: {$ref: "#/components/schemas/Base64"}
+    Action: {enum: [accept, release, reject, renew], default: accept}
+    ReleaseDelay:
+      description: Only with `release`. The time until the next delivery; by default, the queue's backoff.
+      type: integer
+      minimum: 0
+      maximum: 1209600000
+    AcknowledgeRequest:
+      oneOf:
+        - type: object
+          required: [receipt]
+          additionalProperties: false
+          properties:
+            receipt: {$ref: "#/components/schemas/Receipt"}
+            action: {$ref: "#/components/schemas/Action"}
+            delay_milliseconds: {$ref: "#/components/schemas/ReleaseDelay"}
+            append: {$ref: "#/components/schemas/PartitionsToAppend"}
+        - type: object
+          required: [acknowledgements]
+          additionalProperties: false
+          properties:
+            acknowledgements:
+              description: Each receipt at most once.
+              type: array
+              minItems: 1
+              maxItems: 1000
+              items:
+                type: object
+                required: [receipt]
+                additionalProperties: false
+                properties:
+                  receipt: {$ref: "#/components/schemas/Receipt"}
+                  action: {$ref: "#/components/schemas/Action"}
+                  delay_milliseconds: {$ref: "#/components/schemas/ReleaseDelay"}
+            append: {$ref: "#/components/schemas/PartitionsToAppend"}
+    Acknowledged:
+      type: object
+      required: [ended_receipts, lock_milliseconds]
+      additionalProperties: false
+      properties:
+        ended_receipts:
+          description: Their locks had ended, so their acknowledgements had no effect.
+          type: array
+          items: {$ref: "#/components/schemas/Receipt"}
+        lock_milliseconds: {$ref: "#/components/schemas/UInt32", description: The time for which renewed records are locked.}
 
     # Server-sent events.
     EventID:

@@ -19,8 +19,6 @@ enum ConsumeCallKind {
 ///
 /// Records that the log has in memory are sent in the same turn of the event loop.
 final class ConsumeCall<Buffer: ConsumeBufferProtocol> {
-  /// A tenth of what is left before the deadline, but not more than this, is kept for the answer's way back.
-  private static var answerTime: TimeAmount { .milliseconds(100) }
   /// After an answer of more bytes than this, it is worth a turn of the event loop to count memory exactly.
   private static var largeAnswerBytes: Int { 64 << 10 }
 
@@ -39,7 +37,7 @@ final class ConsumeCall<Buffer: ConsumeBufferProtocol> {
     _ kind: ConsumeCallKind, _ call: RPCCall, on partition: Partition, of topic: String, into buffer: Buffer,
     wait: TimeAmount?, gate: Gate, pacer: (any RPCPacer)?, tracer: SpanTracer?
   ) {
-    let atEnd = kind == .stream ? .tail : ReadCursor.AtEnd(waitingFor: wait.map { fitting($0, in: call) })
+    let atEnd = kind == .stream ? .tail : ReadCursor.AtEnd(waitingFor: wait.map(call.fitting))
     let session: ReadSession
     do throws(BrokerError) {
       session = try ReadSession(partition, of: topic, atEnd: atEnd, for: call.caller, gate: gate) {
@@ -55,12 +53,6 @@ final class ConsumeCall<Buffer: ConsumeBufferProtocol> {
       }
     }
     ConsumeCall(kind, call, session, buffer, pacer).start(mayWait: atEnd != .fail)
-  }
-
-  private static func fitting(_ wait: TimeAmount, in call: RPCCall) -> TimeAmount {
-    guard let deadline = call.deadline else { return wait }
-    let left = deadline - .now()
-    return min(wait, left - min(answerTime, .nanoseconds(left.nanoseconds / 10)))
   }
 
   private init(

@@ -26,7 +26,7 @@ extension TopicMessages {
   }
 
   /// `Partition{string topic = 1; uint32 partition = 2; optional uint64 expected_end_offset = 3; repeated Record records = 4}`.
-  private static func part(_ message: ByteBuffer, now: Timestamp) throws(MalformedMessage) -> ConditionalAppend.Part {
+  static func part(_ message: ByteBuffer, now: Timestamp) throws(MalformedMessage) -> ConditionalAppend.Part {
     var reader = ProtobufReader(message)
     var part = ConditionalAppend.Part(PartitionName(topic: "", index: 0))
     while let field = try reader.next() {

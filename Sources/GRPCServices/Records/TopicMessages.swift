@@ -160,8 +160,8 @@ enum TopicMessages {
   }
 
   /// One of `ConsumeResponse{repeated Record records = 1}`, with `Record{…; uint64 offset = 5}`.
-  static func writeRecord(_ record: TopicRecord, at offset: Offset, to buffer: inout ByteBuffer) {
-    buffer.writeInteger(UInt8(1 << 3 | 2))
+  static func writeRecord(_ record: TopicRecord, at offset: Offset, field: UInt8 = 1, to buffer: inout ByteBuffer) {
+    buffer.writeInteger(field << 3 | 2)
     buffer.writeVarint(UInt64(recordLength(record, at: offset)))
     if let key = record.key { buffer.writeBytesField(1, key) }
     if let value = record.value { buffer.writeBytesField(2, value) }
@@ -177,7 +177,7 @@ enum TopicMessages {
     buffer.writeVarintField(5, offset.rawValue)
   }
 
-  /// The bytes that ``writeRecord(_:at:to:)`` writes.
+  /// The bytes that ``writeRecord(_:at:field:to:)`` writes.
   static func recordFieldLength(_ record: TopicRecord, at offset: Offset) -> Int {
     let length = recordLength(record, at: offset)
     return 1 + varintLength(UInt64(length)) + length
@@ -196,7 +196,7 @@ enum TopicMessages {
     bytesFieldLength(header.name.utf8.count) + (header.value.map { bytesFieldLength($0.readableBytes) } ?? 0)
   }
 
-  private static func bytesFieldLength(_ count: Int) -> Int { 1 + varintLength(UInt64(count)) + count }
+  static func bytesFieldLength(_ count: Int) -> Int { 1 + varintLength(UInt64(count)) + count }
 
   /// `ConsumeResponse{uint64 next_offset = 2; uint64 end_offset = 3}`.
   static func writeOffsets(next: Offset, end: Offset, to buffer: inout ByteBuffer) {
@@ -218,7 +218,7 @@ extension ByteBuffer {
     writeImmutableBuffer(bytes)
   }
 
-  fileprivate mutating func writeBytesField(_ number: UInt8, _ bytes: some Collection<UInt8>) {
+  mutating func writeBytesField(_ number: UInt8, _ bytes: some Collection<UInt8>) {
     writeInteger(number << 3 | 2)
     writeVarint(UInt64(bytes.count))
     writeBytes(bytes)

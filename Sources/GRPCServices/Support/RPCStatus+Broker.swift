@@ -50,6 +50,17 @@ extension RPCStatus {
       case .undelete(.nameTaken): status(.alreadyExists, "TOPIC_EXISTS")
       case .notWritten(let error): RPCStatus(error)
       case .coordinator(let error): RPCStatus(error)
+      case .queue(let refusal):
+        switch refusal {
+        case .notFound: status(.notFound, "QUEUE_NOT_FOUND")
+        case .isConsumerGroup, .isQueue: status(.failedPrecondition, "WRONG_GROUP_TYPE")
+        case .invalidName, .invalidSetting: RPCStatus(.invalidArgument, error.description)
+        case .hasWorkers: status(.failedPrecondition, "QUEUE_HAS_WORKERS")
+        case .noTopics: status(.failedPrecondition, "QUEUE_HAS_NO_TOPICS")
+        case .lockEnded: status(.aborted, "LOCK_ENDED")
+        case .renewalDisabled: status(.failedPrecondition, "RENEWAL_DISABLED")
+        case .full: status(.resourceExhausted, "QUEUE_FULL")
+        }
       case .outOfRange(let offset, let extent): .outOfRange(offset, extent)
       case .partitionDeleted: .partitionIsGone
       case .unreadable(let offset, let cause?): .readFailure(cause, offset)

@@ -126,6 +126,7 @@ struct NodeService: Service {
     if let tokens = security?.tokens { router.middlewares.add(BearerAuthentication(tokens: tokens, answers: answers)) }
     RecordsAPI(broker: broker, answers: answers).addRoutes(to: router)
     TopicsAPI(broker: broker, answers: answers).addRoutes(to: router)
+    QueuesAPI(broker: broker, answers: answers).addRoutes(to: router)
     DescriptionAPI(answers: answers).addRoutes(to: router)
     let http = HTTPListener(
       responder: router.buildResponder(), tls: security?.tls, keeper: keeper, port: .http,

@@ -25,7 +25,8 @@ struct RPCService: Service {
   private static let soleVoterTimeout = TimeAmount.seconds(30)
   private static let serviceNames = [
     LogService.name, AdminService.name, TopicService.name, TopicAdminService.name, GroupService.name,
-    TransactionService.name, GroupMemberService.name, AccessService.name, MirrorService.name,
+    TransactionService.name, GroupMemberService.name, AccessService.name, MirrorService.name, QueueWorkerService.name,
+    QueueAdminService.name,
   ]
 
   let configuration: NodeConfiguration
@@ -118,7 +119,8 @@ struct RPCService: Service {
       catalog: broker.catalog, appender: broker.appender, gate: broker.gate,
       servers: { replica.nodeStatus.servers }, pacer: scheduler, tracer: tracer)
     let admin = AdminService(
-      control: replica, gate: broker.gate, fingerprints: { [security] in security?.tls.fingerprints },
+      control: replica, gate: broker.gate, queues: broker.queues,
+      fingerprints: { [security] in security?.tls.fingerprints },
       fileVersions: { [mounted] in mounted.status })
     let health = HealthService(
       statuses: Dictionary(uniqueKeysWithValues: ([""] + Self.serviceNames).map { ($0, .serving) }))
@@ -130,7 +132,8 @@ struct RPCService: Service {
     let methods =
       [
         service.methods, admin.methods, RetentionService(broker: broker, retention: files).methods,
-        LimitService(limits: broker.tableLimits).methods, topicMethods,
+        LimitService(limits: broker.tableLimits).methods, topicMethods, QueueWorkerService(broker: broker).methods,
+        QueueAdminService(queues: broker.queues, longWork: broker.longWork).methods,
       ].flatMap(\.self)
     let router = RPCRouter(methods + health.methods + reflection.methods)
     var limits = RPCServer.Configuration.defaults

@@ -1,0 +1,113 @@
+import GroupProtocols
+import LogFormat
+package import NIOCore
+import ReplicaInterface
+import ReplicatedState
+
+/// One receive of gRPC or HTTP. It runs on the log's event loop.
+///
+/// It waits for its caller's quota and memory before it locks records. Reads delay their answers instead, but here that would use up
+/// the locks, and could turn the records of a throttled worker into dead letters.
+package final class QueuePoll {
+  package typealias Completion = (Result<ReceivedRecords, BrokerError>) -> Void
+
+  private let queues: Queues
+  private let name: String
+  private let maximumRecords: Int
+  private let deadline: NIODeadline
+  private let caller: Caller
+  /// nil once the request is answered.
+  private var completion: Completion?
+  private var lockDuration = TimeAmount.zero
+  private var timer: Scheduled<Void>?
+  private var hold: MemoryHold?
+  private var receive: QueueReceive?
+
+  /// - Parameter completion: runs once, perhaps within ``start()``.
+  package init(
+    _ name: String, of queues: Queues, maximumRecords: Int, wait: TimeAmount, for caller: Caller,
+    completion: @escaping Completion
+  ) {
+    (self.name, self.queues, self.maximumRecords, self.caller) = (name, queues, maximumRecords, caller)
+    self.completion = completion
+    deadline = queues.log.environment.now + min(max(wait, .zero), QueueHandle.longestWait)
+  }
+
+  private var loop: any EventLoop { queues.log.environment.eventLoop }
+
+  package func start() {
+    open { [self] queue throws(BrokerError) in
+      let debt = try queue.admitWorker()
+      guard debt > .zero else { return try awaitMemory(queue) }
+      timer = loop.assumeIsolated().scheduleTask(in: debt) { [self] in open(awaitMemory) }
+    }
+  }
+
+  /// Answers with the records that it has, because the server shuts down.
+  package func stopWaiting() {
+    if let receive { receive.stopWaiting() } else { cancel() }
+  }
+
+  /// Answers without records, because the client has left. Those that it has do not count as delivered.
+  package func cancel() { finish(.success(ReceivedRecords(items: [], lockDuration: lockDuration))) }
+
+  /// A handle is good for one turn, so each wait is followed by this.
+  private func open(_ next: @escaping (QueueHandle) throws(BrokerError) -> Void) {
+    queues.open(name, for: caller) { [self] opened in
+      guard completion != nil else { return }
+      do throws(BrokerError) {
+        let queue = try opened.get()
+        lockDuration = queue.settings.lockDuration
+        try next(queue)
+      } catch { finish(.failure(error)) }
+    }
+  }
+
+  private func awaitMemory(_ queue: QueueHandle) throws(BrokerError) {
+    let end = NIOLoopBound<() -> Void>(
+      { [weak self] in self?.finish(.failure(.memory(MemoryShortage()))) }, eventLoop: loop)
+    let hold = queues.gate.memory.makeHold { end.eventLoop.execute { end.value() } }
+    self.hold = hold
+    if hold.reserve(RecordWindow.maximumBytes, for: caller.user) { return try lockRecords(queue) }
+    hold.wait(for: RecordWindow.maximumBytes, of: caller.user, on: loop) { [self] isGranted in
+      if isGranted { open(lockRecords) } else { finish(.failure(.memory(MemoryShortage()))) }
+    }
+  }
+
+  private func lockRecords(_ queue: QueueHandle) throws(BrokerError) {
+    // Thousands of idle workers must not use up the budget.
+    hold?.release()
+    let wait = max(.zero, deadline - queues.log.environment.now)
+    receive = try queue.receive(maximumRecords: maximumRecords, wait: wait) { [self] in finish($0) }
+    var held = 0
+    receive?.onTake = { [weak self] bytes in
+      guard let self else { return }
+      held += bytes
+      hold?.note(held, for: caller.user, madeProgress: true)
+    }
+  }
+
+  private func finish(_ result: Result<ReceivedRecords, BrokerError>) {
+    guard let completion = completion.take() else { return }
+    timer.take()?.cancel()
+    receive.take()?.cancel()
+    // The connection counts the answer from here on.
+    hold.take()?.release()
+    completion(result)
+  }
+}
+
+extension QueueHandle {
+  /// Throws unless the caller may read all topics of the queue now. Otherwise a receive would fail or not by which topic has records.
+  ///
+  /// - Returns: the time until the caller's earlier reads are within its quota.
+  fileprivate func admitWorker() throws(BrokerError) -> TimeAmount {
+    var debt = TimeAmount.zero
+    for topic in topics.lazy.map(\.name.rawValue) {
+      try gate.permitAgain(.readTopic, on: topic, to: caller)
+      try gate.checkUsage(.consume, on: topic, by: caller)
+      debt = max(debt, gate.count(.consume, bytes: 0, on: topic, to: caller))
+    }
+    return debt
+  }
+}

@@ -1,0 +1,161 @@
+import Basics
+import Broker
+import GroupProtocols
+import LogFormat
+import NIOCore
+
+/// Decodes the requests below `/queues`. Unknown names are errors: with a misspelt `action`, a failed job would be accepted.
+enum QueueRequests {
+  typealias BadBody = RecordMessages.BadBody
+
+  /// A queue's name may be any text, so a path has it percent-encoded.
+  static func name(inPath segment: Substring) throws(BadBody) -> String {
+    let malformed = BadBody(description: "the queue's name in the path is not percent-encoded UTF-8")
+    var (rest, bytes) = (segment.utf8, [UInt8]())
+    while var byte = rest.popFirst() {
+      if byte == UInt8(ascii: "%") {
+        guard let high = rest.popFirst()?.hexDigitValue, let low = rest.popFirst()?.hexDigitValue else {
+          throw malformed
+        }
+        byte = high << 4 | low
+      }
+      bytes.append(byte)
+    }
+    guard let name = String(validating: bytes, as: UTF8.self) else { throw malformed }
+    return name
+  }
+
+  /// The body of `PUT /queues/NAME`.
+  struct Creation: Equatable {
+    private static let example = #"{"topics": ["jobs"], "settings": {"share.delivery.count.limit": 3}}"#
+
+    var topics: [String] = []
+    /// nil returns a setting to its default.
+    var edits: [String: String?] = [:]
+
+    init(_ body: ByteBuffer) throws(BadBody) {
+      var reader = try JSONReader(body, example: Self.example)
+      try reader.object(at: nil, requiring: ["topics"]) { reader, name, field throws(BadBody) in
+        switch name {
+        case "topics":
+          try reader.list(field) { reader throws(BadBody) in
+            let position = topics.count
+            topics.append(try reader.string("topics.\(position)"))
+          }
+        case "settings":
+          try reader.object(at: field, requiring: []) { reader, name, field throws(BadBody) in
+            edits.updateValue(try Self.setting(&reader, field), forKey: name)
+          }
+        default: throw BadBody(description: "\(field) is unknown; send \(Self.example)")
+        }
+      }
+      try reader.end()
+    }
+
+    private static func setting(_ reader: inout JSONReader, _ field: String) throws(BadBody) -> String? {
+      if reader.null() { return nil }
+      var start = reader
+      let value = try reader.value()
+      switch value.readableBytesView.first {
+      case UInt8(ascii: "\""): return try start.string(field)
+      case UInt8(ascii: "{"), UInt8(ascii: "["):
+        throw BadBody(description: "\(field) is not a string, a number, true, false or null")
+      default: return String(buffer: value)
+      }
+    }
+  }
+
+  /// The query of `POST /queues/NAME/receive`.
+  struct Receive: Equatable {
+    var maximumRecords: UInt32 = 0
+    var waitMilliseconds: UInt32 = 0
+
+    init(query: [(name: Substring, value: Substring)], body: ByteBuffer) throws(BadBody) {
+      // Some clients cannot send a POST without a body.
+      guard body.readableBytes == 0 || body == ByteBuffer(string: "{}") else {
+        throw BadBody(description: "a receive has no body; put max_records and wait_milliseconds into the query")
+      }
+      for (name, value) in query {
+        switch (name, UInt32(value)) {
+        case ("max_records", let number?): maximumRecords = number
+        case ("wait_milliseconds", let number?): waitMilliseconds = number
+        case ("max_records", nil), ("wait_milliseconds", nil):
+          throw BadBody(description: "\(name) is not a whole number from 0 to \(UInt32.max): \(value)")
+        default: throw BadBody(description: "\(name) is not one of max_records, wait_milliseconds")
+        }
+      }
+    }
+  }
+
+  /// The body of `POST /queues/NAME/acknowledge`.
+  struct Acknowledgement: Equatable {
+    private static let example = #"{"receipt": "…", "action": "accept"}, or {"acknowledgements": […]} with several"#
+
+    var verdicts: [ReceiptVerdict] = []
+    /// Whether the body is one acknowledgement, and not a list.
+    var isSingle = true
+    /// nil: nothing is appended.
+    var parts: [ConditionalAppend.Part]?
+
+    init(_ body: ByteBuffer, now: Timestamp) throws(BadBody) {
+      var reader = try JSONReader(body, example: Self.example)
+      var single = VerdictFields()
+      try reader.object(at: nil, requiring: []) { reader, name, field throws(BadBody) in
+        switch name {
+        case "acknowledgements":
+          isSingle = false
+          try reader.list(field) { reader throws(BadBody) in
+            let path = "\(field).\(verdicts.count)"
+            var fields = VerdictFields()
+            try reader.object(at: path, requiring: []) { reader, name, field throws(BadBody) in
+              try fields.read(name, field, from: &reader, otherNames: "")
+            }
+            verdicts.append(try fields.verdict(prefix: "\(path)."))
+          }
+        case "append": parts = try JSONAppend.parts(&reader, field, now: now)
+        default: try single.read(name, field, from: &reader, otherNames: ", acknowledgements, append")
+        }
+      }
+      try reader.end()
+      if isSingle {
+        verdicts = [try single.verdict(prefix: "")]
+      } else if single != VerdictFields() {
+        throw BadBody(description: "with acknowledgements, put receipt, action and delay_milliseconds into that list")
+      }
+    }
+  }
+
+  private struct VerdictFields: Equatable {
+    var receipt: String?
+    var action: String?
+    var delay: UInt32?
+
+    mutating func read(
+      _ name: String, _ field: String, from reader: inout JSONReader, otherNames: String
+    ) throws(BadBody) {
+      switch name {
+      case "receipt": receipt = try reader.string(field)
+      case "action": action = try reader.string(field)
+      case "delay_milliseconds": delay = try reader.integer(field) as UInt32
+      default: throw BadBody(description: "\(field) is not one of receipt, action, delay_milliseconds\(otherNames)")
+      }
+    }
+
+    func verdict(prefix: String) throws(BadBody) -> ReceiptVerdict {
+      guard let text = receipt else { throw BadBody(description: "\(prefix)receipt is missing") }
+      guard let receipt = QueueReceipt(text) else {
+        throw BadBody(description: "\(prefix)receipt is not one that a receive has returned")
+      }
+      guard delay == nil || action == "release" else {
+        throw BadBody(description: "\(prefix)delay_milliseconds needs the action release")
+      }
+      switch action ?? "accept" {
+      case "accept": return ReceiptVerdict(receipt, .accept)
+      case "release": return ReceiptVerdict(receipt, .release(delayMilliseconds: delay))
+      case "reject": return ReceiptVerdict(receipt, .reject)
+      case "renew": return ReceiptVerdict(receipt, .renew)
+      default: throw BadBody(description: "\(prefix)action is not one of accept, release, reject, renew")
+      }
+    }
+  }
+}
