@@ -24,6 +24,8 @@ def main(logd, logctl, seed, examples):
             for topic in ("orders", "prices"):
                 server.logctl("produce", "--topic", topic, "--partition", "0", "--key-separator", ":", "--header", "source=shop", input=LINES)
             server.logctl("produce", input=LINES)
+            for queue in ("shipping", "billing"):
+                assert server.request("PUT", f"/queues/{queue}", '{"topics": ["orders", "log"]}').status == 200
             # In the server's folder, so that nothing is left that could change the next run.
             status = subprocess.run(
                 [pathlib.Path(sys.executable).with_name("schemathesis"), "--config-file", HERE / "schemathesis.toml", "run",

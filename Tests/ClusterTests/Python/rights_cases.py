@@ -34,7 +34,7 @@ def rpc(row, fields=None, status="OK", **more):
 
 
 def route(row, query="", body=None, **more):
-    method, path = row.replace("{topic}", more.get("topic", Case.topic)).split()
+    method, path = row.replace("{topic}", more.get("topic", Case.topic)).replace("{queue}", more.get("group", "")).split()
     return Case(row, lambda user: web(user, method, path + query, body), **more)
 
 
@@ -46,7 +46,7 @@ def set_up():
     connection, given = kafka(ADMIN), dict(transactional_id="transfer", name="pending")
     producer = connection.ask("InitProducerId", 4, transaction_timeout_ms=600_000, **given).producer_id
     connection.ask("AddPartitionsToTxn", 3, v3_and_below_transactional_id="transfer", v3_and_below_producer_id=producer, partitions=[0], **given)
-    return [*records(), *groups(), *topics(), *cluster(), *http()]
+    return [*records(), *groups(), *queues(), *topics(), *cluster(), *http()]
 
 
 def records():
@@ -90,6 +90,51 @@ def groups():
               prepare=lambda: administer("Groups/CommitOffsets", group="doomed", topic="input", offsets={"0": 0}))
     yield rpc(API + "Transactions/ListOpenTransactions", topic="pending", meets=[SHOWN],
               shows={"see transactional ID": "transfer", "see topic": "pending"})
+
+
+def queues():
+    def create(name, **fields):
+        administer("Queues/CreateQueue", name=name, topics=["orders"], **fields)
+
+    administer("Topics/CreateTopic", name="dead")
+    administer("Topics/SetTopicConfig", name="dead", values={"errors.deadletterqueue.group.enable": "true"})
+    create("jobs", settings={"share.record.lock.duration.ms": "3600000"})
+    create("idle")
+    held = {}
+
+    def lock():
+        succeed(ADMIN, "log.v2.Log/Produce", topic="tasks", records=[RECORD])
+        held["receipt"] = accept["receipt"] = succeed(ADMIN, "log.v2.Queues/Receive", queue="workers", wait_milliseconds=50_000)["deliveries"][0]["receipt"]
+
+    administer("Topics/CreateTopic", name="tasks")
+    administer("Queues/CreateQueue", name="workers", topics=["tasks"])
+    accept, results = dict(action="ACTION_ACCEPT"), [dict(topic="input", partition=0, records=[RECORD])]
+    working = dict(group="workers", topic="tasks", names={"write topic": "input"}, prepare=lock)
+    yield rpc("log.v2.Queues/Receive", dict(queue="jobs"), group="jobs")
+    yield route("POST /queues/{queue}/receive", group="jobs")
+    yield rpc("log.v2.Queues/Acknowledge", dict(queue="workers", acknowledgements=[accept]), **working)
+    yield rpc("log.v2.Queues/AcknowledgeAndAppend", dict(queue="workers", acknowledgements=[accept], partitions=results), **working)
+    yield route("POST /queues/{queue}/acknowledge", body=held, **working)
+    yield route("POST /queues/{queue}/acknowledge", body=dict(acknowledgements=[held], append=results), meets=["to append"], **working)
+
+    row, shows = API + "Queues/", {"see offsets": "orders", "see group settings": "3600000"}
+    yield rpc(row + "DescribeQueue", dict(name="jobs"), group="jobs", meets=[SHOWN], shows=shows)
+    yield route("GET /queues/{queue}", group="jobs", meets=[SHOWN], shows=shows)
+    yield rpc(row + "ListQueues", group="jobs", meets=[SHOWN], shows=shows | {"see group": "jobs"})
+    yield route("GET /queues", group="jobs", meets=[SHOWN], shows=shows | {"see group": "jobs"})
+    yield rpc(row + "GetGroupSettings", dict(group="billing"))
+    yield rpc(row + "AlterGroupSettings", dict(group="idle", settings={"share.delivery.count.limit": "3"}), group="idle")
+
+    naming, dead_letters = "to name a dead-letter topic", {"errors.deadletterqueue.topic.name": "dead"}
+    idle = dict(group="idle", names={naming: "dead"}, prepare=lambda: create("idle", reset_settings=list(dead_letters)))
+    for settings, meets in [({}, []), (dead_letters, [naming])]:
+        yield rpc(row + "CreateQueue", dict(name="idle", topics=["orders"], settings=settings), meets=meets, **idle)
+        yield route("PUT /queues/{queue}", body=dict(topics=["orders"], settings=settings), meets=meets, **idle)
+    yield rpc(row + "AlterGroupSettings", dict(group="idle", settings=dead_letters), meets=[naming, f"for the queue's topics, {naming}"], **idle)
+    yield rpc(row + "ResetQueue", dict(name="idle", starts=[dict(topic="orders")]), **idle)
+    yield rpc(row + "RemoveTopics", dict(name="idle", topics=["orders"]), **idle)
+    yield rpc(row + "DeleteQueue", dict(name="idle"), **idle)
+    yield route("DELETE /queues/{queue}", **idle)
 
 
 def topics():
@@ -147,7 +192,7 @@ def cluster():
         "Access/CheckAccess": (dict(user="nobody", resource_type="RESOURCE_TYPE_CLUSTER"),),
         "Access/SetQuotas": (dict(quotas=[dict(entity=[dict(type="user", name="nobody")], key="producer_byte_rate", value=1000)]),),
         "Mirrors/DescribeMirror": (mirror,), "Mirrors/CopyBatches": (mirror,), "Mirrors/CopyOffsets": (mirror,),
-        "Mirrors/PromoteTopics": (mirror,), "Mirrors/ReportMirror": (mirror,),
+        "Mirrors/PromoteTopics": (mirror,), "Mirrors/ReportMirror": (mirror,), "Mirrors/CopyQueueStarts": (mirror,),
         "Mirrors/DeclareTopic": (dict(name="copy", partitions=1, validate_only=True, source=source),),
         "Files/GetFiles": (), "Files/VerifyFile": (dict(name="none"), "NOT_FOUND"), "Files/VerifyEntries": (dict(first_index=first, end_index=first + 1),),
         "Files/ReadFile": (dict(name="none"), "NOT_FOUND"), "Files/ReadLog": (dict(index=first),),

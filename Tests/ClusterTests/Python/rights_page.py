@@ -109,7 +109,9 @@ def trials(case, users):
         lines = {line for other in choice for line in other.lines()}
         yield f"every ACL but {acls}", users.having(set(itertools.product(OPERATIONS, resources)) - acls - implying), need
         yield f"every ACL, and denials of {acls}", users.having(every_acl, denied=acls), need
-        yield f"every line but {lines}", users.having(lines=every_line - lines), need
+        # The same lines may give another right, without which the request is denied.
+        lost = [other for other in needs if other.right not in case.shows and set(other.lines()) == lines]
+        yield f"every line but {lines}", users.having(lines=every_line - lines), (lost or [need])[0]
 
 
 def setUpModule():

@@ -9,9 +9,8 @@ import ssl
 import unittest
 
 import grpc
-from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
-from grpc_tools import protoc
 
+import grpc_messages
 import logins
 from logins import AUTHORITY, FOLDER, KEY, LOGCTL, TIMEOUT, eventually, run
 
@@ -19,7 +18,6 @@ ROOT = pathlib.Path(__file__).resolve().parents[3]
 DENIED = "PERMISSION_DENIED"
 ADMIN, NODE = "admin.pem", "n1.pem"
 API = "proglog.admin.v1."
-MESSAGES = descriptor_pool.DescriptorPool()
 RECORD = {"value": "eA=="}
 # By user.
 TOKENS = {}
@@ -30,11 +28,6 @@ IDLE = {}
 def start(*flags):
     """Topic `orders` has three records, of which group `billing` has read one, and `log` has one."""
     unittest.addModuleCleanup(logins.TEMPORARY.cleanup)
-    protos = ROOT / "Proto"
-    assert protoc.main(["protoc", f"-I{protos}", f"-o{FOLDER}/protos", "--include_imports",
-                        *(str(path) for path in protos.glob("**/*.proto") if "google" not in path.relative_to(protos).parts)]) == 0
-    for file in descriptor_pb2.FileDescriptorSet.FromString((FOLDER / "protos").read_bytes()).file:
-        MESSAGES.Add(file)
     run(LOGCTL, "certs", "init", "--dir", FOLDER)
     issue("admin", "admin")
     (FOLDER / "model").write_text(logins.MODEL)
@@ -83,18 +76,15 @@ def channel(*files):
 
 def call(user, path, /, **fields):
     """The name of the status, and the first response or the error's message."""
-    method = MESSAGES.FindMethodByName(path.replace("/", "."))
-    request = json_format.ParseDict(fields, message_factory.GetMessageClass(method.input_type)())
     # On the wire, a unary call is a stream of one message.
     responses = channel(*certificate(user)).stream_stream(f"/{path}")(
-        iter([request.SerializeToString()]), metadata=list(authorization(user).items()), timeout=TIMEOUT)
+        iter([grpc_messages.encode_request(path, fields)]), metadata=list(authorization(user).items()), timeout=TIMEOUT)
     try:
-        response = message_factory.GetMessageClass(method.output_type).FromString(next(responses))
-        return "OK", json_format.MessageToDict(response, preserving_proto_field_name=True)
+        return "OK", grpc_messages.decode_response(path, next(responses))
     except grpc.RpcError as error:
         return error.code().name, error.details()
     finally:
-        if method.server_streaming:
+        if grpc_messages.method(path).server_streaming:
             responses.cancel()
 
 

@@ -17,6 +17,10 @@ REASONS = re.compile("|".join([
     r"\.(key|value) is not base64",
     # An ID has to be one that the server has sent.
     r"^Last-Event-ID is not the id of an event|^from is not valid: [0-9a-f]+/|^the event's id has partition",
+    # So has a receipt, and the other fields of an acknowledgement depend on its action.
+    r"receipt is not one that a receive has returned|a receipt is repeated|needs the action release|a renewal cannot come with an append",
+    # The name of a queue is limited in bytes, and each setting has its own values.
+    r"^the group's name has|^groups have no setting|^[a-z.]+ cannot be .*: write",
     # GET / needs any one of its parameters.
     r"^the body is empty; ask for /\?offset=0",
 ]))
