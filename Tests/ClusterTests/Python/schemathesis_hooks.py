@@ -28,4 +28,7 @@ REASONS = re.compile("|".join([
 
 @schemathesis.hook
 def filter_failure(context, failure, case, response):
+    # A receipt that the server has not sent names no lock.
+    if isinstance(failure, RejectedPositiveData) and response.status_code == 410:
+        return False
     return not (isinstance(failure, RejectedPositiveData) and response.status_code == 400 and REASONS.search(response.json()["error"]))
