@@ -26,6 +26,10 @@ OF_TOPIC, OF_BROKER, OF_LOGGER, OF_METRICS, OF_GROUP = 2, 4, 8, 16, 32
 OURS, THEIRS, BRIEF, MISSING = "shop.a", "bank.a", "shop.brief", "shop.missing"
 # A group of the consumer protocol whose member is the administrator, and two that the user joins.
 LIVE, CLASSIC, ASSIGNED = "shop.live", "shop.classic", "shop.assigned"
+# A share group whose member is the administrator, and one without members.
+QUEUE, IDLE = "shop.queue", "shop.idle"
+SHARE_FETCH = dict(max_wait_ms=30_000, min_bytes=1, max_bytes=1 << 20, max_records=1000, batch_size=1000, acknowledgement_batches=[],
+                   forgotten_topics_data=[])
 APPLICABLE = dict(
     Topic=["Read", "Write", "Create", "Delete", "Alter", "Describe", "DescribeConfigs", "AlterConfigs", "All"],
     Group=["Read", "Delete", "Describe", "DescribeConfigs", "AlterConfigs", "All"],
@@ -179,7 +183,15 @@ class Trial:
             producer = admin.must("InitProducerId", transactional_id=name, transaction_timeout_ms=900_000)
             admin.must("Produce", acks=-1, transactional_id=name, topic_data=each("name", OURS, THEIRS), index=1,
                        records=record(producer=producer.producer_id, epoch=producer.producer_epoch, sequence=0, transactional=True))
+            admin.must("IncrementalAlterConfigs", resource_type=OF_GROUP, resource_name=name, name="share.delivery.count.limit", value="3")
+        admin.must("AlterShareGroupOffsets", group_id=QUEUE, topics=each("topic_name", OURS, THEIRS), partitions=each("partition_index", 0, 1))
+        eventually("an assignment", lambda: self.join_queue().assignment.topic_partitions)
+        # Kafka keeps the partition's state loaded while this session is open.
+        eventually("a delivery", lambda: admin.must("ShareFetch", group_id=QUEUE, member_id="admin", topic_id=self.topic_ids[OURS], **SHARE_FETCH).responses)
         self.end = 1
+
+    def join_queue(self):
+        return self.admin.must("ShareGroupHeartbeat", group_id=QUEUE, member_id="admin", subscribed_topic_names=[OURS])
 
     def answers(self, rights):
         """The parts of each answer, by case."""
@@ -187,7 +199,8 @@ class Trial:
         self.user.versions = self.server.oldest if rights.oldest else self.server.newest
         self.number += 1
         grant(self.server, rights.acls)
-        for requests in (self.cluster, self.access, self.topics, self.settings, self.records, self.offsets, self.groups, self.transactions):
+        for requests in (self.cluster, self.access, self.topics, self.settings, self.records, self.offsets, self.share_groups, self.groups,
+                         self.transactions):
             requests()
         self.root.ask("DescribeAcls", **acls_of("User:other"))
         self.found["DescribeAcls: by the administrator"] = parts(self.root.content, {})
@@ -281,6 +294,8 @@ class Trial:
                  name="retention.ms", value="3600000")
         for case, kind, name, key in [("a broker", OF_BROKER, broker, "log.retention.ms"), ("a group", OF_GROUP, OURS, "consumer.session.timeout.ms")]:
             self.ask("IncrementalAlterConfigs", case, resource_type=kind, resource_name=name, name=key, value="50000", validate_only=True)
+        for case, kind in [("topics", OF_TOPIC), ("groups", OF_GROUP)]:
+            self.ask("ListConfigResources", case, since=1, resource_types=[kind], among=[OURS, THEIRS])
 
     def records(self):
         names, plain = (OURS, THEIRS, MISSING), dict(transactional_id=None, records=record())
@@ -313,12 +328,32 @@ class Trial:
         self.ask("OffsetDelete", "three topics", group_id=BRIEF, **topics)
         self.ask("DeleteGroups", "with offsets", groups_names=[BRIEF, MISSING])
 
+    def share_groups(self):
+        self.join_queue()
+        self.ask("ShareGroupDescribe", "with operations", group_ids=[QUEUE, THEIRS, MISSING], include_authorized_operations=True)
+        member = dict(group_id=QUEUE, member_id=f"worker-{self.number}")
+        for case, names in [("one topic", [OURS]), ("two topics", [OURS, THEIRS])]:
+            if self.ask("ShareGroupHeartbeat", case, subscribed_topic_names=names, **member):
+                self.admin.must("ShareGroupHeartbeat", member_epoch=-1, **member)
+        # The administrator has written a record under this set, so the fetch does not wait.
+        session, held = dict(topic_id=self.topic_ids[OURS], acknowledge_types=[1], **member), [{}]
+        if self.ask("ShareFetch", "new records", **SHARE_FETCH, **session):
+            held = self.user.content["responses"][0]["partitions"][0]["acquired_records"]
+        self.ask("ShareAcknowledge", "accepting them", share_session_epoch=-1, acknowledgement_batches=held, **session)
+        topics = dict(topics=each("topic_name", OURS, THEIRS, MISSING))
+        self.ask("DescribeShareGroupOffsets", "three topics", group_id=QUEUE, partitions=[0], **topics)
+        self.ask("DescribeShareGroupOffsets", "all", group_id=QUEUE, topics=None)
+        self.admin.must("AlterShareGroupOffsets", group_id=IDLE, topics=each("topic_name", OURS, THEIRS))
+        self.ask("AlterShareGroupOffsets", "three topics", group_id=IDLE, **topics)
+        self.ask("DeleteShareGroupOffsets", "three topics", group_id=IDLE, **topics)
+        self.ask("DeleteGroups", "a share group", groups_names=[IDLE])
+
     def groups(self):
         joining = dict(member_epoch=0, rebalance_timeout_ms=600_000, topic_partitions=[])
         self.admin.must("ConsumerGroupHeartbeat", group_id=LIVE, member_id="admin", subscribed_topic_names=[OURS], **joining)
         self.ask("FindCoordinator", "a group", key=OURS, coordinator_keys=[OURS, THEIRS])
         self.ask("FindCoordinator", "a transactional ID", since=1, key_type=1, key=OURS, coordinator_keys=[OURS, THEIRS])
-        self.ask("ListGroups", "all", among=[OURS, THEIRS, LIVE])
+        self.ask("ListGroups", "all", among=[OURS, THEIRS, LIVE, QUEUE])
         self.ask("DescribeGroups", "with operations", groups=[OURS, THEIRS, MISSING], include_authorized_operations=True)
         self.ask("ConsumerGroupDescribe", "with operations", group_ids=[LIVE, THEIRS, MISSING], include_authorized_operations=True)
         subscription = struct.pack(">hih", 0, 1, len(THEIRS)) + THEIRS.encode() + struct.pack(">i", 0)

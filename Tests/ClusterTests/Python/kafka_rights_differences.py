@@ -5,7 +5,7 @@ import typing
 from kafka_rights_probe import CLOSED
 
 ABSENT = "absent"
-GROUP_AUTHORIZATION_FAILED, CLUSTER_AUTHORIZATION_FAILED, INVALID_REQUEST = 30, 31, 42
+CLUSTER_AUTHORIZATION_FAILED, INVALID_REQUEST = 31, 42
 
 
 class Rule(typing.NamedTuple):
@@ -24,9 +24,7 @@ def invalid_for_all(api, resource, refusal):
 
 KNOWN = {
     "Settings that do not exist": [
-        *invalid_for_all("DescribeConfigs", "a group", GROUP_AUTHORIZATION_FAILED),
         *invalid_for_all("DescribeConfigs", "a logger", CLUSTER_AUTHORIZATION_FAILED),
-        *invalid_for_all("IncrementalAlterConfigs", "a group", GROUP_AUTHORIZATION_FAILED),
         *invalid_for_all("IncrementalAlterConfigs", "a broker", CLUSTER_AUTHORIZATION_FAILED),
     ],
     "A deleted user": [Rule("Metadata: after the user was deleted", "", 0, CLOSED)],

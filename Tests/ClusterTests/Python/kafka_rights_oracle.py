@@ -1,6 +1,6 @@
 """Compares logd with Apache Kafka under ACLs, quotas and changes of passwords, both with TLS.
 
-BROKERS names one node of cluster version 3 that has served no other client, and whose policy is "p, root, *, admin". CERTIFICATES is the folder of
+BROKERS names one node of cluster version 4 that has served no other client, and whose policy is "p, root, *, admin". CERTIFICATES is the folder of
 its authority, with a certificate `admin` of that profile. kafka_rights_answers.txt has what Kafka 4.3 answered. With KAFKA_HOME, a broker is
 started and asked too, and RECORD=1 writes that file anew. The random sets of ACLs need KAFKA_HOME or PROGLOG_LONG_TESTS=1."""
 
@@ -42,6 +42,7 @@ sasl.enabled.mechanisms=SCRAM-SHA-256
 listener.name.sasl_ssl.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;
 controller.quorum.append.linger.ms=0
 group.coordinator.append.linger.ms=0
+share.coordinator.append.linger.ms=0
 log.index.size.max.bytes=4096
 """
 
