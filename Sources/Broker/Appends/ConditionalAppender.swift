@@ -35,7 +35,9 @@ package final class ConditionalAppender: Sendable {
     }
   }
 
-  func append(_ request: ConditionalAppend, by caller: Caller, completion: @escaping Completion, using submitter: @escaping Submit) {
+  func append(
+    _ request: ConditionalAppend, by caller: Caller, completion: @escaping Completion, using submitter: @escaping Submit
+  ) {
     if let problem = request.problem { return completion(.failure(.invalid(problem))) }
     let loads = Load.byTopic(of: request)
     let wait: TimeAmount
@@ -105,7 +107,8 @@ package final class ConditionalAppender: Sendable {
 
   /// Throws, or calls `completion`.
   private func write(
-    _ request: ConditionalAppend, to topics: Topics, by caller: Caller, _ submitter: @escaping Submit, _ completion: @escaping Completion
+    _ request: ConditionalAppend, to topics: Topics, by caller: Caller, _ submitter: @escaping Submit,
+    _ completion: @escaping Completion
   ) throws(BrokerError) {
     var (write, numbers) = (ConditionalWrite(writes: [], expectedEnds: [:]), [PartitionNumber]())
     let now = log.environment.time

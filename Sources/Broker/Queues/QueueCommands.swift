@@ -20,7 +20,8 @@ struct QueueAdminCommand: TableCommand {
     guard entry.byteCount <= maximumEntryBytes else {
       throw QueueEntryRefusal(
         kind: .tooLarge,
-        description: "the change has more than \(maximumEntryBytes) bytes (max-batch-bytes): name fewer partitions at once")
+        description:
+          "the change has more than \(maximumEntryBytes) bytes (max-batch-bytes): name fewer partitions at once")
     }
     return [entry]
   }

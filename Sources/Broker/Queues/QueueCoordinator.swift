@@ -13,6 +13,9 @@ final class ActiveQueue {
   var settings = GroupSettings()
   var team = GroupUsage.Team.anonymous
   var chargedBytes = 0
+  /// Kafka's share consumers, and the bytes that a team is charged for them.
+  var members = ShareGroup()
+  var memberCharge = (team: GroupUsage.Team.anonymous, bytes: 0)
   /// The partitions that have workers or unfinished records.
   var partitions: [PartitionNumber: QueuePartition] = [:]
   /// Each request begins with another partition, so that none of them starves.
@@ -29,6 +32,7 @@ final class ActiveQueue {
 final class QueueCoordinator {
   /// The sweep finds the work that no worker asks for: dead letters after a change of leader, and records that retention has removed.
   private static let sweepInterval = TimeAmount.seconds(2)
+  private static let sweepSlice = TimeAmount.milliseconds(1)
 
   let term: Term
   let catalog: Catalog
@@ -98,7 +102,8 @@ final class QueueCoordinator {
     let old = queue.settings
     if let written = stored?.settings, written != old.written { queue.settings = GroupSettings(written) }
     queue.user = stored?.user.isEmpty == false ? stored?.user : nil
-    let keepsLocks = (old.hasKeyOrder, old.readsCommitted) == (queue.settings.hasKeyOrder, queue.settings.readsCommitted)
+    let keepsLocks =
+      (old.hasKeyOrder, old.readsCommitted) == (queue.settings.hasKeyOrder, queue.settings.readsCommitted)
     for partition in queue.sortedPartitions {
       if keepsLocks, stored?.partitions[partition.number] != nil, !restarted.contains(partition.number) {
         partition.core.settings = queue.settings
@@ -114,7 +119,9 @@ final class QueueCoordinator {
   /// Returns nil if the queue has not started in the partition, or the topic is deleted.
   func partition(_ number: PartitionNumber, of queue: ActiveQueue) -> QueuePartition? {
     if let known = queue.partitions[number] { return known }
-    guard !hasEnded, let progress = stored(queue.name)?.partitions[number], let name = name(of: number) else { return nil }
+    guard !hasEnded, let progress = stored(queue.name)?.partitions[number], let name = name(of: number) else {
+      return nil
+    }
     let reader = QueueReader(
       catalog.partition(number, queue.settings.readsCommitted ? .readCommitted : .readUncommitted), reads: reads,
       decompressions: catalog.gate.decompressions, user: queue.user)
@@ -185,7 +192,7 @@ final class QueueCoordinator {
   private func sweep(_ names: ArraySlice<String>) {
     guard checkLeadership() else { return }
     var rest = names
-    let end = log.environment.now + Turns.slice / 5
+    let end = log.environment.now + Self.sweepSlice
     while log.environment.now < end, let name = rest.popFirst() {
       if let queue = reload(name) { sweep(queue) }
     }
@@ -195,6 +202,7 @@ final class QueueCoordinator {
   }
 
   private func sweep(_ queue: ActiveQueue) {
+    expireMembers(of: queue)
     for (number, progress) in stored(queue.name)?.partitions.sorted(by: { $0.key < $1.key }) ?? [] {
       guard let extent = log.extent(of: number, .readUncommitted) else { continue }
       let hasWork = !progress.unfinished.isEmpty || progress.next < extent.start && !progress.isCopied
@@ -205,7 +213,9 @@ final class QueueCoordinator {
       }
       partition.reader.dropWindows(before: progress.start)
       partition.wake()
-      guard let problem = partition.problem, queue.problemThrottle.admit(at: log.environment.now) != nil else { continue }
+      guard let problem = partition.problem, queue.problemThrottle.admit(at: log.environment.now) != nil else {
+        continue
+      }
       logger.warning(
         "a queue is blocked",
         metadata: [

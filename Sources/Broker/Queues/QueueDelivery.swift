@@ -1,6 +1,7 @@
 package import GroupProtocols
 package import LogFormat
 package import NIOCore
+import ReplicaInterface
 package import ReplicatedState
 
 /// A worker's request for records of a queue.

@@ -10,6 +10,8 @@ extension QueueHandle {
 
   /// A certificate's subject can be longer, and then stands for its team by its beginning.
   private static let longestUser = 256
+  /// In characters. A request may name megabytes of topics, which the administration log must not repeat.
+  private static let longestOperation = 2000
 
   private var user: String { String((caller.user ?? "").unicodeScalars.prefix(Self.longestUser)) }
 
@@ -22,6 +24,7 @@ extension QueueHandle {
   package func create(topics: [String], edits: [String: String?], completion: @escaping Completion) {
     func wanted() throws(BrokerError) -> GroupSettings {
       guard !topics.isEmpty else { throw .invalid("a queue needs a topic; name at least one") }
+      try checkCount(topics.count, of: "topics")
       for topic in topics {
         try gate.permit(.readTopic, on: topic, to: caller)
         if queues.catalog.lookUp(topic) == nil { throw queues.catalog.view.absence(of: 0, in: topic) }
@@ -37,7 +40,9 @@ extension QueueHandle {
       let operation = "create queue \(name) on \(topics.joined(separator: ", "))"
       submit(auditing: operation, completion) { () throws(BrokerError) in
         // Another request may have changed the settings during the search.
-        try declaration() + [.configure(user: user, settings: wanted().written), .start(missing(found.get()), isCopied: false)]
+        try declaration(for: caller.team(ofQueueOwner: first[.owner])) + [
+          .configure(user: user, settings: wanted().written), .start(missing(found.get()), isCopied: false),
+        ]
       }
     }
   }
@@ -57,7 +62,9 @@ extension QueueHandle {
     let (old, new): (GroupSettings, GroupSettings)
     old = settings
     do { new = try old.editing(edits) } catch { throw .queue(.invalidSetting(error.description)) }
-    if let target = new.deadLetterTopic, target != old.deadLetterTopic || new.copiesDeadLetters && !old.copiesDeadLetters {
+    if let target = new.deadLetterTopic,
+      target != old.deadLetterTopic || new.copiesDeadLetters && !old.copiesDeadLetters
+    {
       // The server will copy records on this caller's behalf.
       try gate.permit(.writeTopic, on: target, to: caller)
       for topic in topics { try gate.permit(.readTopic, on: topic.name.rawValue, to: caller) }
@@ -77,10 +84,12 @@ extension QueueHandle {
 
   /// Takes topics out of a queue without workers.
   package func removeTopics(_ topics: [String], completion: @escaping Completion) {
-    submit(auditing: "remove \(topics.joined(separator: ", ")) from queue \(name)", completion) { () throws(BrokerError) in
+    submit(auditing: "remove \(topics.joined(separator: ", ")) from queue \(name)", completion) {
+      () throws(BrokerError) in
       try queues.groups.permit(name, to: caller, right: .deleteGroup)
       try requireQueue()
       try requireNoWorkers()
+      try checkCount(topics.count, of: "topics")
       for topic in topics { try gate.permit(.readTopic, on: topic, to: caller) }
       return [.forget(Set(topics).sorted().compactMap(queues.catalog.lookUp).flatMap(\.partitions))]
     }
@@ -88,24 +97,35 @@ extension QueueHandle {
 
   // MARK: Checks
 
+  /// Each name in a request costs a lookup on the event loop.
+  func checkCount(_ count: Int, of things: String) throws(BrokerError) {
+    let limit = TopicTable.maximumPartitionsOfTopic
+    guard count <= limit else {
+      throw .invalid("the request names \(count) \(things); name at most \(limit) at a time")
+    }
+  }
+
   package func requireQueue() throws(BrokerError) {
     guard exists else { throw .queue(isConsumerGroup ? .isConsumerGroup(name) : .notFound(name)) }
   }
 
   func requireNoWorkers() throws(BrokerError) {
     let isInUse = coordinator.queue(name)?.partitions.values.contains { $0.waiterCount > 0 || $0.core.lockedCount > 0 }
-    if isInUse == true { throw .queue(.hasWorkers) }
+    if isInUse == true || coordinator.queue(name)?.members.isEmpty == false { throw .queue(.hasWorkers) }
   }
 
   private var isConsumerGroup: Bool {
     let groups = queues.groups.coordinator
-    return !groups.isSpelledOtherwise(name) && (groups.group(named: name) != nil || log.proposedGroups?.groups[name] != nil)
+    return !groups.isSpelledOtherwise(name)
+      && (groups.group(named: name) != nil || log.proposedGroups?.groups[name] != nil
+        || log.proposedTransactions?.pendingSpelling(ofGroup: name) != nil)
   }
 
-  func declaration() throws(BrokerError) -> [QueueChange.Operation] {
+  /// - Parameter team: stands for the user whose share the queue uses; nil: that is the caller.
+  func declaration(for team: String? = nil) throws(BrokerError) -> [QueueChange.Operation] {
     if exists { return [] }
     guard !isConsumerGroup else { throw .queue(.isConsumerGroup(name)) }
-    return [.declare(user: user)]
+    return [.declare(user: team ?? user)]
   }
 
   // MARK: Writing
@@ -118,7 +138,9 @@ extension QueueHandle {
     _ decide: () throws(BrokerError) -> [QueueChange.Operation]
   ) {
     func finish(_ error: BrokerError?) {
-      if let operation { gate.audit(operation, by: caller, refusal: error?.description) }
+      if let text = operation?.unicodeScalars.prefix(Self.longestOperation) {
+        gate.audit(String(text), by: caller, refusal: error?.description)
+      }
       completion(error.map { gate.tailor($0, to: caller) })
     }
     // The proposal may answer callers, and what they do then must come before the decision.
@@ -131,13 +153,17 @@ extension QueueHandle {
       for case .start(let starts, _) in operations { restarted = starts }
       let queue = coordinator.queue(name)
       let bytes = (queue == nil ? QueueQuota.groupBytes : 0) + missing(restarted).count * QueueQuota.partitionBytes
-      try coordinator.quota.admit(bytes: bytes, for: name, queue, by: caller)
+      var charged = caller.user
+      for case .declare(let user) in operations where !user.isEmpty { charged = user }
+      try coordinator.quota.admit(bytes: bytes, for: name, queue, of: charged, by: caller)
     } catch { return finish(error) }
     log.submit(.table(QueueAdminCommand(changes: operations.map { QueueChange(name, $0) }))) { result in
       guard case .failure(let failure) = result else { return finish(nil) }
       coordinator.endIfLogWasCut(after: failure)
       finish(BrokerError(failure))
     }
-    for partition in coordinator.reload(name, restarted: Set(restarted.keys))?.sortedPartitions ?? [] { partition.wake() }
+    for partition in coordinator.reload(name, restarted: Set(restarted.keys))?.sortedPartitions ?? [] {
+      partition.wake()
+    }
   }
 }

@@ -18,8 +18,6 @@ package struct ReceivedRecords: Sendable {
 
   package var items: [Item]
   package var lockDuration: TimeAmount
-  /// The time for which the caller's quota delays the answer.
-  package var throttle: TimeAmount
 }
 
 package struct ReceiptVerdict: Hashable, Sendable {
@@ -50,7 +48,8 @@ extension QueueHandle {
     let worker = queues.makeWorker()
     var request = AcquireRequest(
       .init(worker: worker, maximumRecords: min(max(1, maximumRecords), Self.maximumReceipts)),
-      partitions: topics.flatMap(\.partitions), maximumBytes: RecordWindow.maximumBytes, wait: min(wait, Self.longestWait))
+      partitions: topics.flatMap(\.partitions), maximumBytes: RecordWindow.maximumBytes,
+      wait: min(wait, Self.longestWait))
     request.asRecords = true
     return acquire(request) { delivery in
       if delivery.parts.isEmpty, let error = delivery.errors.min(by: { $0.key < $1.key })?.value {
@@ -63,7 +62,7 @@ extension QueueHandle {
             offset: $0.offset, deliveries: $1, record: $0.record)
         }
       }
-      completion(.success(ReceivedRecords(items: items, lockDuration: delivery.lockDuration, throttle: delivery.throttle)))
+      completion(.success(ReceivedRecords(items: items, lockDuration: delivery.lockDuration)))
     }
   }
 
@@ -101,7 +100,13 @@ extension QueueHandle {
       guard verdicts.allSatisfy(isHeld) || PlantedQueueFault.resultWithoutLock.isPlanted else {
         return done(.failure(.queue(.lockEnded)))
       }
-      coordinator.writer.append(write, with: apply(verdicts)) { done($0.mapError { BrokerError($0) }) }
+      let applied = apply(verdicts)
+      let reserved = applied.map { ($0.partition, $0.transitions.count) }
+      for (partition, count) in reserved { partition.core.reservedLocks += count }
+      coordinator.writer.append(write, with: applied) { result in
+        for (partition, count) in reserved { partition.core.reservedLocks -= count }
+        done(result.mapError { BrokerError($0) })
+      }
     }
   }
 
@@ -110,24 +115,29 @@ extension QueueHandle {
     guard 1...Self.maximumReceipts ~= verdicts.count else {
       throw .invalid("there are \(verdicts.count) receipts; send 1 to \(Self.maximumReceipts)")
     }
-    guard Set(verdicts.map(\.receipt)).count == verdicts.count else { throw .invalid("a receipt is repeated; name each once") }
+    guard Set(verdicts.map(\.receipt)).count == verdicts.count else {
+      throw .invalid("a receipt is repeated; name each once")
+    }
     for verdict in verdicts { try check(verdict.kind) }
     let queue = coordinator.queue(name)
     for number in Set(verdicts.map(\.receipt.partition)).sorted() where queue?.partitions[number] != nil {
-      guard let topic = coordinator.name(of: number)?.topic else { throw .partitionDeleted }
+      guard let topic = coordinator.name(of: number)?.topic else { continue }
       try gate.permit(.readTopic, on: topic, to: caller)
     }
   }
 
   private func isHeld(_ verdict: ReceiptVerdict) -> Bool {
     let receipt = verdict.receipt
+    // An error for a deleted topic would keep the worker's other records from being acknowledged.
+    guard coordinator.name(of: receipt.partition) != nil else { return false }
     return coordinator.queue(name)?.partitions[receipt.partition]?.core
       .isHeld(Range(only: receipt.offset), by: receipt.worker, at: log.environment.now) == true
   }
 
   private func apply(_ verdicts: [ReceiptVerdict]) -> Parts {
     let (queue, now) = (coordinator.queue(name), log.environment.now)
-    return Dictionary(grouping: verdicts, by: \.receipt.partition).sorted { $0.key < $1.key }.compactMap { number, verdicts in
+    return Dictionary(grouping: verdicts, by: \.receipt.partition).sorted { $0.key < $1.key }.compactMap {
+      number, verdicts in
       guard let partition = queue?.partitions[number] else { return nil }
       let transitions = verdicts.flatMap {
         partition.core.acknowledge(Range(only: $0.receipt.offset), $0.kind, by: $0.receipt.worker, at: now)

@@ -37,13 +37,32 @@ extension QueueHandle {
     }
   }
 
+  /// As ``reset(to:completion:)``, but a queue or a partition that does not exist is an error.
+  package func resetExisting(to named: [(PartitionName, Offset)], completion: @escaping Completion) {
+    var starts = Starts()
+    do throws(BrokerError) {
+      try requireQueue()
+      guard !named.isEmpty else { throw .invalid("there are no starts; name at least one partition") }
+      try checkCount(named.count, of: "partitions")
+      for (partition, offset) in named {
+        try gate.permit(.readTopic, on: partition.topic, to: caller)
+        guard let number = log.topics?.number(of: partition.index, in: partition.topic) else {
+          throw queues.catalog.view.absence(of: partition.index, in: partition.topic)
+        }
+        starts[number] = offset
+      }
+    } catch { return completion(error) }
+    reset(to: starts, completion: completion)
+  }
+
   /// Moves the start to that of a mirror's source, in the partitions from which this cluster has delivered nothing. The caller
   /// checks the right to the topics.
   package func copy(_ starts: Starts, completion: @escaping Completion) {
     submit(auditing: nil, completion) { () throws(BrokerError) in
       let (known, queue) = (coordinator.stored(name)?.partitions, coordinator.queue(name))
       let moved = starts.filter { number, start in
-        known?[number].map { $0.isCopied && $0.next != start } ?? true && queue?.partitions[number]?.core.lockedCount ?? 0 == 0
+        known?[number].map { $0.isCopied && $0.next != start } ?? true
+          && queue?.partitions[number]?.core.lockedCount ?? 0 == 0
       }
       return moved.isEmpty ? [] : try declaration() + [.start(withinLog(moved), isCopied: true)]
     }
@@ -64,18 +83,21 @@ extension QueueHandle {
     return starts.filter { known?[$0.key] == nil }
   }
 
-  /// A partition that was added to a topic of the queue starts at its beginning, whatever the setting says (KAFKA-20742).
+  /// A partition that was added to a topic of the queue starts at 0, whatever the setting says (KAFKA-20742). So the records
+  /// that were removed before the first worker came count as expired.
   func findStarts(
     in topics: [String], _ settings: GroupSettings, _ next: @escaping (Result<Starts, BrokerError>) -> Void
   ) {
     var (starts, searched) = (Starts(), [Partition]())
-    let known = Set(coordinator.stored(name).map { Array($0.partitions.keys) } ?? [])
+    let known = coordinator.stored(name)?.partitions.mapValues(\.isCopied) ?? [:]
     for topic in Set(topics).sorted().compactMap(queues.catalog.lookUp) {
-      let hasStarted = topic.partitions.contains(where: known.contains)
+      let hasStarted = topic.partitions.contains { known[$0] != nil }
+      // A mirror may leave out partitions whose first records were never in this cluster.
+      let hasGrown = topic.partitions.contains { known[$0] == false }
       let position = hasStarted && !PlantedQueueFault.addedPartitionStartsLate.isPlanted ? .earliest : settings.start
-      for number in topic.partitions where !known.contains(number) {
+      for number in topic.partitions where known[number] == nil {
         let partition = queues.catalog.partition(number, settings.readsCommitted ? .readCommitted : .readUncommitted)
-        starts[number] = position == .latest ? partition.extent?.end : partition.extent?.start
+        starts[number] = partition.extent.map { position == .latest ? $0.end : hasGrown ? Offset(0) : $0.start }
         if case .age = position { searched.append(partition) }
       }
     }

@@ -33,11 +33,13 @@ package struct QueueHandle {
         guard let topic = coordinator.name(of: number)?.topic else { throw .partitionDeleted }
         if topic != checked {
           try gate.permit(.readTopic, on: topic, to: caller)
-          try gate.checkUsage(.consume, on: topic, by: caller, withQuota: request.asRecords)
+          try gate.checkUsage(.consume, on: topic, by: caller)
           receive.request.maximumBytes = min(receive.request.maximumBytes, gate.readAllowance(on: topic, to: caller))
           checked = topic
         }
-        if queue?.partitions[number] == nil, newTopics.last != topic, coordinator.stored(name)?.partitions[number] == nil {
+        if queue?.partitions[number] == nil, newTopics.last != topic,
+          coordinator.stored(name)?.partitions[number] == nil
+        {
           newTopics.append(topic)
         }
         admitted.append(number)
@@ -91,7 +93,8 @@ package struct QueueHandle {
   func check(_ kind: AcknowledgementKind) throws(BrokerError) {
     if kind == .renew, !settings.allowsRenewal { throw .queue(.renewalDisabled) }
     if case .release(let delay?) = kind, delay > GroupSetting.longestBackoffMilliseconds {
-      throw .invalid("a delay of \(delay) ms is too long: the limit is \(GroupSetting.longestBackoffMilliseconds), or 14 days")
+      throw .invalid(
+        "a delay of \(delay) ms is too long: the limit is \(GroupSetting.longestBackoffMilliseconds), or 14 days")
     }
   }
 }

@@ -85,7 +85,8 @@ extension QueuePartition {
   private func endPass() {
     deadLetters =
       deadLetters.hasPassFailed
-      ? DeadLetterProgress(nextPass: now + Self.deadLetterRetryInterval, problem: deadLetters.problem) : DeadLetterProgress()
+      ? DeadLetterProgress(nextPass: now + Self.deadLetterRetryInterval, problem: deadLetters.problem)
+      : DeadLetterProgress()
   }
 }
 

@@ -175,7 +175,10 @@ final class QueuePartition {
     guard let range = core.nextToExamine(intake, wanted: firstWaiter?.request.demand.maximumRecords ?? 0),
       let window = reader.window(at: range.offsets.lowerBound, isOpen: true, isRetry: false)
     else { return false }
-    write(core.examine(range, in: window.layout, intake) { window.items(in: Range(only: $0)).first?.record.key.map(KeyHash.init) })
+    write(
+      core.examine(range, in: window.layout, intake) {
+        window.items(in: Range(only: $0)).first?.record.key.map(KeyHash.init)
+      })
     return true
   }
 

@@ -1,4 +1,5 @@
 import ConfigFiles
+import GroupProtocols
 import LogFormat
 import Logging
 import NIOCore
@@ -39,7 +40,8 @@ final class QueueQuota {
     let records = stored.partitions.reduce(0) {
       $0 + min(queue.partitions[$1.key]?.chargedRecords ?? $1.value.unfinished.recordCount, usage.tableBytes)
     }
-    charge(bytes: Self.groupBytes + stored.partitions.count * Self.partitionBytes + records * Self.recordBytes, to: queue)
+    charge(
+      bytes: Self.groupBytes + stored.partitions.count * Self.partitionBytes + records * Self.recordBytes, to: queue)
   }
 
   func charge(records: Int, to queue: ActiveQueue) {
@@ -53,8 +55,20 @@ final class QueueQuota {
     usage.adjust(by: bytes, in: .queues, for: queue.team)
   }
 
+  func countMembers(of queue: ActiveQueue) {
+    guard queue.memberCharge != (queue.team, queue.members.byteCount) else { return }
+    usage.adjust(by: -queue.memberCharge.bytes, in: .workers, for: queue.memberCharge.team)
+    queue.memberCharge = (queue.team, queue.members.byteCount)
+    usage.adjust(by: queue.memberCharge.bytes, in: .workers, for: queue.team)
+  }
+
+  func refuseMember(bytes: Int, of queue: ActiveQueue, client: GroupClient) -> BrokerError? {
+    refusal(of: bytes, in: .workers, for: queue.name, queue.team, isNew: false, client: client)
+  }
+
   func freeRecords(for queue: ActiveQueue) -> Int {
-    (usage.share(of: queue.team, in: .queues) - (usage.used[.queues]?[queue.team] ?? 0)) / Self.recordBytes
+    usage.tableBytes = log.limits.groupBytes
+    return (usage.share(of: queue.team, in: .queues) - (usage.used[.queues]?[queue.team] ?? 0)) / Self.recordBytes
   }
 
   func refuseRecord(of queue: ActiveQueue) -> BrokerError? {
@@ -62,16 +76,19 @@ final class QueueQuota {
   }
 
   /// Groups and partitions leave the end of a share to records, so that the queues that exist keep working.
-  func admit(bytes: Int, for name: String, _ queue: ActiveQueue?, by caller: Caller) throws(BrokerError) {
+  func admit(
+    bytes: Int, for name: String, _ queue: ActiveQueue?, of user: String?, by caller: Caller
+  ) throws(BrokerError) {
     usage.tableBytes = log.limits.groupBytes
-    let team = queue?.team ?? usage.team(of: name, user: caller.user)
+    let team = queue?.team ?? usage.team(of: name, user: user)
     if let error = refusal(of: bytes, for: name, team, isNew: true, client: GroupClient(caller)) { throw error }
   }
 
   private func refusal(
-    of bytes: Int, for name: String, _ team: GroupUsage.Team, isNew: Bool, client: GroupClient?
+    of bytes: Int, in store: GroupUsage.Store = .queues, for name: String, _ team: GroupUsage.Team, isNew: Bool,
+    client: GroupClient?
   ) -> BrokerError? {
-    guard let refusal = usage.refusal(of: bytes, in: .queues, for: team, isNewGroup: isNew) else { return nil }
+    guard let refusal = usage.refusal(of: bytes, in: store, for: team, isNewGroup: isNew) else { return nil }
     reports.refuse(refusal, group: name, team: team, client: client, now: log.environment.now)
     return .queue(.full(refusal.description))
   }

@@ -14,6 +14,8 @@ package final class QueueReceive {
   /// Its limits shrink with each part that is taken.
   var request: AcquireRequest
   var delivery = QueueDelivery()
+  /// It gets the bytes of each part that is taken.
+  var onTake: ((Int) -> Void)?
   private let queue: String
   private let caller: Caller
   private let gate: Gate
@@ -78,6 +80,7 @@ package final class QueueReceive {
     taken.append((source, part))
     request.demand.maximumRecords -= part.recordCount
     request.maximumBytes -= part.byteCount
+    onTake?(part.byteCount)
     uncommitted += 1
     return { [self] error in
       uncommitted -= 1
@@ -109,7 +112,8 @@ package final class QueueReceive {
     guard !isWaiting, uncommitted == 0, let completion = completion.take() else { return }
     var answer = delivery
     for (source, part) in taken {
-      let meter = ReadMeter(gate: gate, topic: part.name.topic, caller: caller, counters: source.reader.partition.counters)
+      let meter = ReadMeter(
+        gate: gate, topic: part.name.topic, caller: caller, counters: source.reader.partition.counters)
       answer.throttle = max(answer.throttle, meter.charge(records: part.recordCount, bytes: part.byteCount))
       answer.lockDuration = source.core.settings.lockDuration
       answer.parts.append(part)

@@ -2,6 +2,7 @@ package import GroupProtocols
 package import LogFormat
 import ReplicaInterface
 package import ReplicatedState
+import Synchronization
 
 /// The state of a queue, for people and for metrics.
 package struct QueueReport: Sendable {
@@ -25,6 +26,8 @@ package struct QueueReport: Sendable {
     package var unfinished: Int
     package var totals: QueueProgress.Totals
     package var activity: Activity
+    /// The estimated age of the first unfinished record. It is zero if there is none, and nil while it is not known.
+    package var oldestAge: Duration?
 
     /// The records that wait for a worker, their delay or their key.
     package var waiting: Int { max(0, unfinished - activity.locked - activity.inBackoff - activity.retired) }
@@ -34,6 +37,8 @@ package struct QueueReport: Sendable {
   package var settings: GroupSettings
   /// They are sorted by topic and index. Deleted topics are left out.
   package var partitions: [Partition]
+  /// The number of Kafka's share consumers. Workers of the other protocols are not members.
+  package var members = 0
 }
 
 /// The queues of one moment, for work off the event loop. It checks no rights. Let go of it soon: while it lives, writes copy
@@ -42,7 +47,10 @@ package struct QueueSnapshot: Sendable {
   package let table: QueueTable
   fileprivate let topics: TopicTable
   fileprivate let logExtent: LogExtent
+  fileprivate let time: Timestamp
+  fileprivate let ages: (any QueueAges)?
   fileprivate var activities: [ExactText: [PartitionNumber: QueueReport.Activity]] = [:]
+  fileprivate var members: [ExactText: Int] = [:]
 
   /// The names of the queues, sorted.
   package var names: [String] { table.groups.filter(\.value.isQueue).map(\.key).sorted().map(\.text) }
@@ -51,6 +59,7 @@ package struct QueueSnapshot: Sendable {
   package func report(of name: String) -> QueueReport? {
     guard let group = table[name], group.isQueue else { return nil }
     var report = QueueReport(name: name, settings: GroupSettings(group.settings), partitions: [])
+    report.members = members[ExactText(name)] ?? 0
     let activities = activities[ExactText(name)]
     for topic in topics.names(of: group.partitions.keys).compactMap({ topics.catalogTopic(named: $0.topic.rawValue) }) {
       for (index, number) in topic.partitions.enumerated() {
@@ -66,7 +75,7 @@ package struct QueueSnapshot: Sendable {
             activity: activities?[number] ?? QueueReport.Activity()))
       }
     }
-    return report
+    return report.dated(by: ages, at: time)
   }
 }
 
@@ -78,9 +87,12 @@ extension Queues {
     guard log.termAsLeader != nil, let table = log.committed(QueueTable.self), let topics = log.topics,
       let logExtent = log.extent(of: .log, .readUncommitted)
     else { return nil }
-    var snapshot = QueueSnapshot(table: table, topics: topics, logExtent: logExtent)
+    var snapshot = QueueSnapshot(
+      table: table, topics: topics, logExtent: logExtent, time: log.environment.time, ages: ages.withLock { $0 })
     let active = coordinator?.queues ?? [:]
-    for queue in names?.compactMap({ active[ExactText($0)] }) ?? Array(active.values) where !queue.partitions.isEmpty {
+    for queue in names?.compactMap({ active[ExactText($0)] }) ?? Array(active.values) {
+      if !queue.members.isEmpty { snapshot.members[ExactText(queue.name)] = queue.members.count }
+      guard !queue.partitions.isEmpty else { continue }
       snapshot.activities[ExactText(queue.name)] = queue.partitions.mapValues {
         QueueReport.Activity(
           locked: $0.core.lockedCount, inBackoff: $0.core.backoffCount, retired: $0.core.retired.recordCount,

@@ -109,7 +109,8 @@ struct QueueWindow: Sendable {
     if asRecords {
       end = items(in: start..<end).first { exceeds($0.record.byteCount + TopicRecord.overheadBytes) }?.offset ?? end
     } else {
-      end = batches[batches.sortedIndex { $0.nextOffset <= start }...].first { exceeds($0.byteCount) }?.baseOffset ?? end
+      end =
+        batches[batches.sortedIndex { $0.nextOffset <= start }...].first { exceeds($0.byteCount) }?.baseOffset ?? end
     }
     return RecordLayout(offsets: start..<max(start, end), runs: layout.runs)
   }

@@ -4,6 +4,7 @@ import Logging
 import NIOCore
 import ReplicaInterface
 import ReplicatedState
+import Synchronization
 
 /// Queues, which Kafka calls share groups, and the settings of groups. The leader serves them all.
 package final class Queues: Sendable {
@@ -18,6 +19,8 @@ package final class Queues: Sendable {
   let groups: Groups
   let appender: ConditionalAppender
   let logger: Logger
+  /// The monitor of usage sets this from its own thread.
+  let ages = Mutex<(any QueueAges)?>(nil)
   private let state: NIOLoopBound<State>
 
   init(groups: Groups, appender: ConditionalAppender, logger: Logger) {
@@ -39,12 +42,16 @@ package final class Queues: Sendable {
   package func makeWorker() -> WorkerID { WorkerID(rawValue: log.environment.random()) }
 
   /// Goes on when this node leads and the caller has the right to the group, which need not exist. Usually that is within this call.
+  ///
+  /// - Parameter right: nil for an administrator of the cluster, whose right was checked before.
   package func open(
-    _ name: String, right: Right = .useGroup, for caller: Caller,
+    _ name: String, right: Right? = .useGroup, for caller: Caller,
     _ next: @escaping (Result<QueueHandle, BrokerError>) -> Void
   ) {
     if let problem = QueueTable.problem(ofName: name) { return next(.failure(.queue(.invalidName(problem)))) }
-    do throws(BrokerError) { try groups.permit(name, to: caller, right: right) } catch { return next(.failure(error)) }
+    do throws(BrokerError) { if let right { try groups.permit(name, to: caller, right: right) } } catch {
+      return next(.failure(error))
+    }
     groups.coordinator.prepare { [self] readiness in
       if let error = groups.error(of: readiness, for: caller) { return next(.failure(error)) }
       guard log.clusterVersion.has(.queues) else { return next(.failure(.needs(.queues))) }
@@ -71,7 +78,8 @@ package final class Queues: Sendable {
   private func startCoordinator() -> QueueCoordinator? {
     if let coordinator { return coordinator }
     guard let term = log.termAsLeader, log.proposed(QueueTable.self) != nil else { return nil }
-    state.value.coordinator = QueueCoordinator(term: term, catalog: catalog, turns: groups.coordinator.turns, logger: logger)
+    state.value.coordinator = QueueCoordinator(
+      term: term, catalog: catalog, turns: groups.coordinator.turns, logger: logger)
     coordinator?.sweepPeriodically()
     startTicking()
     return coordinator

@@ -97,8 +97,11 @@ extension TopicConfigs {
 
   package static func hasEffect(_ name: String) -> Bool {
     hasField(name)
-      || [Name.largestBatch, Name.timestampType, Name.timestampBefore, Name.timestampAfter, Name.timestampDifference, Name.takesDeadLetters]
-        .contains(name)
+      || [
+        Name.largestBatch, Name.timestampType, Name.timestampBefore, Name.timestampAfter, Name.timestampDifference,
+        Name.takesDeadLetters,
+      ]
+      .contains(name)
   }
 
   // MARK: Lists

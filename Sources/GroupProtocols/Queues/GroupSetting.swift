@@ -45,7 +45,10 @@ package enum GroupSetting: String, CaseIterable, Sendable {
     case .owner: (.text, "", "The program or resource that manages the queue. The servers only keep the value.")
     case .maximumBackoff: (.integer(0...Self.longestBackoffMilliseconds), "900000", "The backoff stops doubling here.")
     case .backoff:
-      (.integer(0...Self.longestBackoffMilliseconds), "0", "The time before the first retry. It doubles with each retry.")
+      (
+        .integer(0...Self.longestBackoffMilliseconds), "0",
+        "The time before the first retry. It doubles with each retry."
+      )
     case .start: (.text, "latest", "The position at which the queue starts in a new topic.")
     case .deliveryLimit: (.integer(1...Int64(Int16.max)), "5", "The most deliveries of a record.")
     case .isolation:

@@ -59,7 +59,8 @@ package struct GroupSettings: Hashable, Sendable {
   private func require(_ interval: GroupSetting, below timeout: GroupSetting) throws(GroupSetting.Refusal) {
     if (Int(self[interval]) ?? 0) < (Int(self[timeout]) ?? 0) { return }
     throw .init(
-      description: "\(timeout.rawValue) (\(self[timeout])) must be greater than \(interval.rawValue) (\(self[interval]))")
+      description:
+        "\(timeout.rawValue) (\(self[timeout])) must be greater than \(interval.rawValue) (\(self[interval]))")
   }
 
   func backoffMilliseconds(after deliveries: UInt16) -> UInt32 {

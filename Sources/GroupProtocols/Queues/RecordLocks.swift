@@ -76,7 +76,9 @@ struct RecordLocks: Sendable {
     for lock in byWorker.values.joined() {
       if lock.deadline <= now { expired.append(lock) } else { earliestDeadline = min(earliestDeadline, lock.deadline) }
     }
-    return expired.sorted { $0.offsets.lowerBound < $1.offsets.lowerBound }.flatMap { remove($0.offsets, of: $0.worker) }
+    return expired.sorted { $0.offsets.lowerBound < $1.offsets.lowerBound }.flatMap {
+      remove($0.offsets, of: $0.worker)
+    }
   }
 
   private static func indices(overlapping offsets: Range<Offset>, in locks: [Lock]) -> Range<Int> {

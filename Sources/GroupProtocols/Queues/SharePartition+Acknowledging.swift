@@ -57,11 +57,13 @@ extension SharePartition {
     guard lock.deliveries < settings.deliveryLimit else { return retire(lock, .deliveryLimit) }
     let backoff = backoffMilliseconds ?? settings.backoffMilliseconds(after: lock.deliveries)
     return transition(
-      lock.offsets, to: .unfinished(.init(deliveries: lock.deliveries, backoffMilliseconds: backoff)), from: .lock(lock))
+      lock.offsets, to: .unfinished(.init(deliveries: lock.deliveries, backoffMilliseconds: backoff)), from: .lock(lock)
+    )
   }
 
   private mutating func retire(_ lock: RecordLocks.Lock, _ reason: UnfinishedRange.Retirement) -> Transition {
     let waiting = QueueStep.Outcome.unfinished(.init(deliveries: lock.deliveries, retirement: reason))
-    return transition(lock.offsets, to: settings.deadLetterTopic == nil ? .finished(.dropped) : waiting, from: .lock(lock))
+    return transition(
+      lock.offsets, to: settings.deadLetterTopic == nil ? .finished(.dropped) : waiting, from: .lock(lock))
   }
 }

@@ -40,11 +40,15 @@ package struct SharePartition: Sendable {
   /// The records that wait for their dead letters.
   package private(set) var retired = UnfinishedRanges()
   package private(set) var backoffCount = 0
+  /// The records whose verdicts wait for an append. They count as locked, because its refusal gives the locks back.
+  package var reservedLocks = 0
   /// With key order, the records from the table whose keys have not been read yet.
   var unexamined = UnfinishedRanges()
   var locks = RecordLocks()
   var order = KeyOrder()
   private var backoffs = Heap<Backoff>()
+  /// No record in backoff is before this offset, so the heap is searched only once retention has passed it.
+  private var backoffFloor = Offset(.max)
   /// Both clocks at one moment, to convert the times of the table.
   private let loadedAt: (now: NIODeadline, time: Timestamp)
 
@@ -61,7 +65,7 @@ package struct SharePartition: Sendable {
     }
   }
 
-  package var lockedCount: Int { locks.recordCount }
+  package var lockedCount: Int { locks.recordCount + reservedLocks }
 
   /// The time at which ``expire(at:start:)`` has something to do, at the earliest.
   package var deadline: NIODeadline { min(locks.earliestDeadline, backoffs.min?.deadline ?? .distantFuture) }
@@ -79,6 +83,7 @@ package struct SharePartition: Sendable {
       backoffCount -= backoff.range.offsets.length
       enqueue(backoff.range)
     }
+    if backoffFloor < start { endBackoffs(before: start) }
     let removed = Offset(0)..<start
     var expired = retired.remove(removed) + unexamined.remove(removed)
     if !PlantedQueueFault.expiredStaysOnOffer.isPlanted { expired += ready.remove(removed) }
@@ -86,6 +91,18 @@ package struct SharePartition: Sendable {
     for range in expired { transitions.append(finish(range, as: .expired)) }
     if settings.deadLetterTopic == nil { transitions += finishRetired(Offset(0)..<next, as: .dropped) }
     return transitions
+  }
+
+  /// A removed record would otherwise hold up its key, and count against the limits, for up to two weeks.
+  private mutating func endBackoffs(before start: Offset) {
+    let all = backoffs.unordered
+    (backoffs, backoffCount, backoffFloor) = (Heap(), 0, Offset(.max))
+    for backoff in all {
+      let (offsets, state) = (backoff.range.offsets, backoff.range.state)
+      let cut = min(max(start, offsets.lowerBound), offsets.upperBound)
+      if offsets.lowerBound < cut { enqueue(UnfinishedRange(offsets.lowerBound..<cut, state)) }
+      if cut < offsets.upperBound { enqueue(UnfinishedRange(cut..<offsets.upperBound, state), until: backoff.deadline) }
+    }
   }
 
   /// The shell writes a ``QueueStep/Ending/deadLetter`` in one entry with the dead letters.
@@ -159,5 +176,6 @@ package struct SharePartition: Sendable {
     guard let deadline else { return ready.insert(range) }
     backoffs.insert(Backoff(deadline: deadline, range: range))
     backoffCount += range.offsets.length
+    backoffFloor = min(backoffFloor, range.offsets.lowerBound)
   }
 }

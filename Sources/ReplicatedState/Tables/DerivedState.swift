@@ -47,7 +47,9 @@ package struct DerivedState: Hashable, Sendable {
   package internal(set) var maximumAppendTime = Timestamp(microseconds: .min)
 
   /// The tables that need no code here but this list and a property above. The others take part in every append.
-  package static let tables: [any ReplicatedTable.Type] = [AccessTable.self, MirrorTable.self, RetentionTable.self, QueueTable.self]
+  package static let tables: [any ReplicatedTable.Type] = [
+    AccessTable.self, MirrorTable.self, RetentionTable.self, QueueTable.self,
+  ]
 
   package init() {}
 
