@@ -111,13 +111,13 @@ test-monitoring: deps ## Run Prometheus on a cluster until each alert about grou
 scale: ## Measure the operator with RESOURCES ProgLogs (default 1000) at rest for SECONDS (default 600), and after a 410
 	@hack/scale $(or $(RESOURCES),1000) $(or $(SECONDS),600)
 
-simulate: ## Simulate WHAT=log (power lost at every storage operation), cluster, node, merge, gossip or operator; SEEDS=N; FIRST=N
+simulate: ## Simulate WHAT=log (power lost at every storage operation), cluster, node, queues, merge, gossip or operator; SEEDS=N; FIRST=N
 ifeq ($(WHAT),operator)
 	PROGLOG_TRACES=1 swift build -c release -Xswiftc -enable-testing --scratch-path .build/traces --product OperatorTraces
 	.build/traces/release/OperatorTraces $(if $(SEEDS),--seeds $(SEEDS)) $(if $(FIRST),--first $(FIRST))
 else
 	hack/build Simulate
-	.build/release/Simulate $(or $(WHAT),log) $(if $(SEEDS),--seeds $(SEEDS)) $(if $(FIRST),--first $(FIRST))
+	.build/release/Simulate $(patsubst queues,node --queues,$(or $(WHAT),log)) $(if $(SEEDS),--seeds $(SEEDS)) $(if $(FIRST),--first $(FIRST))
 endif
 
 bench: ## Build and run the benchmarks; BENCH="NAME..." chooses

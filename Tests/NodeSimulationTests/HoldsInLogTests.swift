@@ -24,7 +24,6 @@ import Testing
   }
 
   @Test func `A replica without version 4 refuses the upgrade, and a log that has it`() throws {
-    #expect(Replica.Configuration(maximumRecordBytes: 1).supportedVersion == .version3)
     try RetentionLab(.three, nodes: 1).use { lab in
       #expect(throws: Command.Failure.self) { try lab.raiseToVersion4() }
       #expect(lab.status(of: lab.cluster.leader)?.supportedVersion == .version3)

@@ -38,8 +38,14 @@ struct NodeCommand: AsyncParsableCommand {
   @Flag(help: "Old records go to object storage in every run, instead of in one of five.")
   var tiered = false
 
-  @Flag(help: "The cluster begins with version 4, which is not released, or is raised to it from version 3.")
+  @Flag(help: "The cluster begins with version 4, or is raised to it from version 3, in every run.")
   var version4 = false
+
+  @Flag(help: "Short runs of one queue with its producers and workers, in place of the other clients.")
+  var queues = false
+
+  @Option(help: "In a debug build, plant this fault in queues. Implies --queues.")
+  var plantInQueues: PlantedQueueFault?
 
   @Option(help: "In a debug build, plant this fault in the nodes.")
   var plant: PlantedNodeFault?
@@ -64,6 +70,9 @@ struct NodeCommand: AsyncParsableCommand {
     guard !version4 || debugArguments.isEmpty else {
       throw ValidationError("--version4 cannot be combined with --producer-pairs or the options that plant faults")
     }
+    guard !runsQueue || plant == nil && plantInTiers == nil && plantInRaft == nil && producerPairs == nil else {
+      throw ValidationError("--queues takes faults only from --plant-in-queues, and no --producer-pairs")
+    }
     #if !PLANTED_BUGS
     guard debugArguments.isEmpty else {
       throw ValidationError("--producer-pairs and the options that plant faults need a debug build: see hack/quick")
@@ -75,24 +84,37 @@ struct NodeCommand: AsyncParsableCommand {
     if let seed { return try replay(seed) }
     if worker { return work() }
     let tally = try await runWorkers()
-    print(tally.report, tally.pairs.report, separator: "\n")
+    print(tally.report)
+    if !runsQueue { print(tally.pairs.report) }
     for (seed, text) in tally.failures.sorted(by: { $0.seed < $1.seed }) {
-      print("FAILED: \(text)\nreplay with: simulate node --seed \(seed) \(runArguments.joined(separator: " "))")
+      let command = [CommandLine.arguments[0], "node", "--seed", "\(seed)"] + runArguments
+      print("FAILED: \(text)\nreplay with: \(command.joined(separator: " "))")
     }
     if !tally.failures.isEmpty { throw ExitCode.failure }
   }
 
+  private var runsQueue: Bool { queues || plantInQueues != nil }
+
   private var runArguments: [String] {
-    (tiered ? ["--tiered"] : []) + (version4 ? ["--version4"] : []) + debugArguments
+    (tiered ? ["--tiered"] : []) + (version4 ? ["--version4"] : []) + (queues ? ["--queues"] : []) + debugArguments
   }
 
   private var debugArguments: [String] {
-    (plant.map { ["--plant", $0.rawValue] } ?? []) + (plantInTiers.map { ["--plant-in-tiers", $0.rawValue] } ?? [])
-      + (plantInRaft.map { ["--plant-in-raft", $0.rawValue] } ?? [])
-      + (producerPairs.map { ["--producer-pairs", "\($0)"] } ?? [])
+    let options: [(name: String, value: String?)] = [
+      ("--plant", plant?.rawValue), ("--plant-in-tiers", plantInTiers?.rawValue),
+      ("--plant-in-raft", plantInRaft?.rawValue),
+      ("--plant-in-queues", plantInQueues?.rawValue), ("--producer-pairs", producerPairs?.description),
+    ]
+    return options.flatMap { name, value in value.map { [name, $0] } ?? [] }
   }
 
   private func run(seed: UInt64, transcript: Transcript? = nil) throws -> World.Outcome {
+    #if PLANTED_BUGS
+    if let plantInQueues {
+      return try World.runQueue(seed: seed, isTiered: tiered, planting: plantInQueues, transcript: transcript)
+    }
+    #endif
+    if queues { return try World.runQueue(seed: seed, isTiered: tiered, transcript: transcript) }
     if version4 { return try World.runWithVersion4(seed: seed, isTiered: tiered, transcript: transcript) }
     #if PLANTED_BUGS
     if let plantInRaft { return try World.run(seed: seed, plantingInRaft: plantInRaft, transcript: transcript) }
@@ -169,4 +191,5 @@ struct NodeCommand: AsyncParsableCommand {
 
 extension PlantedNodeFault: ExpressibleByArgument {}
 extension PlantedTierFault: ExpressibleByArgument {}
+extension PlantedQueueFault: ExpressibleByArgument {}
 extension PlantedBug: ExpressibleByArgument {}

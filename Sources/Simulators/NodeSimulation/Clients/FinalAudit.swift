@@ -22,14 +22,7 @@ final class FinalAudit {
     let knownEnds = records.partitions.map(records.knownEnd)
     let address = { node }
     client.scan(records.partitions, at: address) { [self] scans in
-      for (scan, knownEnd) in zip(scans, knownEnds) {
-        context.reporter.require(
-          scan.offsets.upperBound >= knownEnd, "no record is lost",
-          "\(scan.partition) ends at \(scan.offsets.upperBound) on \(node), and had reached \(knownEnd)")
-        records.starts(scan.partition, at: scan.offsets.lowerBound)
-        for fetched in scan.reads { records.read(fetched, of: scan.partition, readsCommitted: true) }
-        records.audit(scan.partition, offsets: scan.offsets, present: Set(scan.reads.flatMap(\.entries).map(\.offset)))
-      }
+      for (scan, knownEnd) in zip(scans, knownEnds) { client.audit(scan, knownEnd: knownEnd, at: node) }
       let searched = scans.filter { $0.partition.belongs(to: .orders) || $0.partition.belongs(to: .log) }
       lookUp(in: searched[...], at: node) { self.read(at: nodes.dropFirst()) }
     }

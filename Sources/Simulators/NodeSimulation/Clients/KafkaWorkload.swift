@@ -13,7 +13,13 @@ final class KafkaWorkload: ClientWorkload {
 
   init(world: any ClientWorld) { context = ClientContext(world) }
 
-  func start() { create(WorkloadTopic.allCases[...], KafkaClient("setup", context)) }
+  func start() {
+    let client = KafkaClient("setup", context)
+    client.create(WorkloadTopic.allCases[...]) { [self] in
+      startClients()
+      client.close()
+    }
+  }
 
   func version3Began() {
     context.servesKafka4 = true
@@ -26,23 +32,7 @@ final class KafkaWorkload: ClientWorkload {
 
   var isHeldUp: Bool { context.progress.isHeldUp }
 
-  var unfinished: String { context.running.map { "\($0.name) (\($0.activity()))" }.joined(separator: ", ") }
-
-  private func create(_ topics: ArraySlice<WorkloadTopic>, _ client: KafkaClient) {
-    guard let topic = topics.first else {
-      startClients()
-      return client.close()
-    }
-    let next = { [self] in
-      for index in 0..<topic.initialPartitions { context.records.add(PartitionKey(topic, index)) }
-      client.describeExisting(topic.rawValue) { [self] found in
-        context.topicIDs[topic.rawValue] = found.id
-        create(topics.dropFirst(), client)
-      }
-    }
-    guard topic != .log else { return next() }
-    client.create(topic.rawValue, partitions: topic.initialPartitions, settings: topic.settings, then: next)
-  }
+  var unfinished: String { context.unfinished }
 
   /// Each run leaves some kinds out, so that the others meet more often.
   private func startClients() {

@@ -43,7 +43,9 @@ final class FilesScenario: Scenario, @unchecked Sendable {  // Its tasks run on 
     self.cluster = cluster
     (rot, holds) = (BitRot(cluster), HoldChecker(cluster))
     let isTiered = cluster.settings.localBytes > 0
-    store = scheduler.chance(percent: 40) || isTiered ? SimulatedStore(seed: scheduler.dice.next()) : nil
+    store =
+      scheduler.chance(percent: cluster.settings.runsQueue ? 5 : 40) || isTiered
+      ? SimulatedStore(seed: scheduler.dice.next()) : nil
     store?.isReliable = true
     // Undoing a refused append traps on offsets that go back, before a client could report them.
     let repeatsOffsets = [PlantedNodeFault.leaderKnowsCommittedOnly, .offsetsOfCommittedRecords].contains(
@@ -52,7 +54,7 @@ final class FilesScenario: Scenario, @unchecked Sendable {  // Its tasks run on 
       $0 == .flippedBit
         ? cluster.settings.hasBitRot : scheduler.chance(percent: 40) && !($0 == .fullDisk && repeatsOffsets)
     }
-    fillsDisks = scheduler.chance(percent: 12) && !isTiered
+    fillsDisks = scheduler.chance(percent: 12) && !isTiered && !cluster.settings.runsQueue
     var settings = FileSettings()
     settings.localBytes = cluster.settings.localBytes
     settings.remotePartBytes = [2048, 1 << 20][scheduler.dice.below(2)]
@@ -89,14 +91,17 @@ final class FilesScenario: Scenario, @unchecked Sendable {  // Its tasks run on 
   func injectFault() {
     let scheduler = cluster.scheduler
     let hasHoldsInLog = cluster.settings.versions.supported.has(.holdsInLog)
-    switch scheduler.dice.pick(hasHoldsInLog ? faults + [.hold] : faults) {
+    let prefersFullDisk = cluster.settings.runsQueue && faults.contains(.fullDisk) && !scheduler.chance(percent: 25)
+    switch prefersFullDisk ? .fullDisk : scheduler.dice.pick(hasHoldsInLog ? faults + [.hold] : faults) {
     case .flippedBit: rot.flip()
     case .fullDisk:
+      // A queue writes too little to fill a margin, and only its leader's disk refuses its entries.
+      let target = prefersFullDisk ? cluster.leader : scheduler.dice.pick(cluster.nodes)
       // A node that is down may have a new volume, on which no log can be created without space.
-      guard let node = scheduler.dice.pick(cluster.nodes), node.server != nil else { return }
+      guard let node = target, node.server != nil else { return }
       cluster.recorder.note("another process fills the disk of \(node.name)")
       cluster.recorder.cover("fault: full disk")
-      node.disk.capacityBytes = node.disk.usedBytes + scheduler.dice.below(4) * 4096
+      node.disk.capacityBytes = node.disk.usedBytes + scheduler.dice.below(prefersFullDisk ? 1 : 4) * 4096
       scheduler.schedule(in: scheduler.duration(milliseconds: 100...1500)) { [self] in
         if !isHealed { node.disk.capacityBytes = nil }
       }
@@ -150,6 +155,7 @@ final class FilesScenario: Scenario, @unchecked Sendable {  // Its tasks run on 
       if fillsDisks { try await RunawayDrill(technician: technician).run() }
       guard let store else { return }
       let backup = BackupDrill(technician: technician, store: store)
+      guard !cluster.settings.runsQueue else { return try await backup.restore() }
       guard settings.localBytes > 0 else {
         if cluster.nodes.count == 1 { try await backup.rollBack(cluster.nodes[0]) }
         return try await backup.restore()

@@ -64,6 +64,7 @@ struct Agreement {
         compare("producers", \.topicProducers, served: server.replica.producers)
         compare("ACLs", \.access, served: server.broker.gate.accessTable)
         compare("hold and erasure", \.retention, served: server.replica.committed(RetentionTable.self))
+        compare("queues", \.queues, served: server.replica.committed(QueueTable.self))
         compare("merged files", \.manifest, served: stored.manifest)
       }
     }

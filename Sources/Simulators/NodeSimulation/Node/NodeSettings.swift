@@ -12,7 +12,7 @@ struct NodeSettings {
   /// The cluster's version during a run.
   enum Versions {
     case two, raised, three
-    /// No seed draws these: ``World/runWithVersion4(seed:isTiered:transcript:)`` chooses them.
+    /// These are not drawn, so that low seeds keep their runs: see ``NodeSettings/useVersion4()``.
     case raisedToFour, four
 
     var initial: ClusterVersion {
@@ -45,6 +45,8 @@ struct NodeSettings {
   var allowsWriteOnlyMode = false
   /// The copies of the state share their memory, however small they are.
   var sharesState = false
+  /// The clients are those of a queue. Such a run is short, and has no drills but the restore.
+  var runsQueue = false
   var raft = Raft.Settings()
   var log: Log.Configuration
   /// The retention policy of topics that have none of their own.
@@ -79,5 +81,16 @@ struct NodeSettings {
     localBytes = [1, 1, 4, 8][dice.below(4)] * log.maximumStoreBytes
     (log.remoteCache.chunkBytes, log.remoteCache.width) = [(1024, 4), (4096, 2), (1024, 8)][dice.below(3)]
     log.remoteCache.capacityBytes = [128 << 10, 1 << 20][dice.below(2)]
+  }
+
+  /// The cluster begins with version 4, or is raised to it from version 3.
+  mutating func useVersion4() { versions = versions == .three || versions == .four ? .four : .raisedToFour }
+
+  /// Repairs take many seconds, so no bits flip. Retention and merges come early enough to meet unfinished records.
+  mutating func useQueue(keepsTiering: Bool) {
+    (runsQueue, hasBitRot, retentionInterval) = (true, false, .milliseconds(200))
+    versions = versions == .two ? .raisedToFour : .four
+    nodes = min(nodes, 3)
+    if !keepsTiering { localBytes = 0 }
   }
 }

@@ -31,6 +31,10 @@ extension World: ClientWorld {
     }
   }
 
+  func termAsLeader(of address: String) -> Term? {
+    node(at: address).server.flatMap { server in server.process.loop.enter { server.replica.termAsLeader } }
+  }
+
   func replaceLeader() { nemesis.replaceLeader() }
 
   func random(below bound: Int) -> Int { scheduler.dice.below(bound) }

@@ -35,6 +35,7 @@ package final class World {
   private static let faultMilliseconds = 2000...4000
   /// A record takes seconds to be merged, uploaded and evicted.
   private static let tieredFaultMilliseconds = 5000...7000
+  private static let queueFaultMilliseconds = 1000...2000
   /// From the end of the faults. Longer than the server's own timeouts for members, transactions and repairs.
   private static let progressTimeout = TimeAmount.seconds(90)
   /// Far more than a run needs: it ends one in which virtual time stands still.
@@ -45,6 +46,8 @@ package final class World {
   package static let firstSeedWithFetchSessions: UInt64 = 10_000
   /// Lower seeds replay as they did before followers had that mode.
   private static let firstSeedWithWriteOnlyMode: UInt64 = 20_000
+  /// From this seed on, three of five have version 4. Five shares no factor with the other remainders that choose something.
+  private static let firstSeedWithVersion4: UInt64 = 15_000
 
   let hasFetchSessions: Bool
   let scheduler: Scheduler
@@ -68,6 +71,7 @@ package final class World {
     settings.allowsWriteOnlyMode = seed >= Self.firstSeedWithWriteOnlyMode
     settings.sharesState = settings.allowsWriteOnlyMode && !seed.isMultiple(of: 3)
     adjust(&settings)
+    if seed >= Self.firstSeedWithVersion4, seed % 5 < 3 { settings.useVersion4() }
     cluster = Cluster(settings, scheduler, recorder)
     files = FilesScenario(cluster, drill: TieredDrill(seed: seed))
     scenarios = [files]
@@ -83,12 +87,22 @@ package final class World {
     try run(World(seed: seed, isTiered: isTiered, transcript: transcript) { _ in }, seed: seed)
   }
 
-  /// Runs a cluster that begins with version 4, which is not released, or is raised to it from version 3.
+  /// Runs a cluster that begins with version 4, or is raised to it from version 3, whatever the seed says.
   package static func runWithVersion4(
     seed: UInt64, isTiered: Bool = false, transcript: Transcript? = nil
   ) throws(Failure) -> Outcome {
+    try run(World(seed: seed, isTiered: isTiered, transcript: transcript) { $0.useVersion4() }, seed: seed)
+  }
+
+  /// Runs a queue with its producers and workers, in place of the other clients.
+  package static func runQueue(
+    seed: UInt64, isTiered: Bool = false, transcript: Transcript? = nil
+  ) throws(Failure) -> Outcome {
     let world = World(seed: seed, isTiered: isTiered, transcript: transcript) {
-      $0.versions = $0.versions == .three ? .four : .raisedToFour
+      // A run with tiering takes several times as long as the others.
+      $0.useQueue(keepsTiering: isTiered || seed.isMultiple(of: 7))
+      $0.allowsWriteOnlyMode = true
+      $0.sharesState = !seed.isMultiple(of: 3)
     }
     return try run(world, seed: seed)
   }
@@ -113,6 +127,14 @@ package final class World {
     }
   }
 
+  package static func runQueue(
+    seed: UInt64, isTiered: Bool = false, planting fault: PlantedQueueFault, transcript: Transcript? = nil
+  ) throws -> Outcome {
+    try PlantedQueueFault.$planted.withValue(fault) {
+      try runQueue(seed: seed, isTiered: isTiered, transcript: transcript)
+    }
+  }
+
   package static func run(
     seed: UInt64, plantingInTiers fault: PlantedTierFault, transcript: Transcript? = nil
   ) throws -> Outcome {
@@ -128,7 +150,10 @@ package final class World {
   }
   #endif
 
-  private var faultMilliseconds: ClosedRange<Int> { isTiered ? Self.tieredFaultMilliseconds : Self.faultMilliseconds }
+  private var faultMilliseconds: ClosedRange<Int> {
+    isTiered
+      ? Self.tieredFaultMilliseconds : cluster.settings.runsQueue ? Self.queueFaultMilliseconds : Self.faultMilliseconds
+  }
 
   private func run() -> Outcome {
     recorder.note("\(cluster.settings)")
@@ -136,7 +161,7 @@ package final class World {
     cluster.onExit = nemesis.restartLater
     cluster.onUnusableVolume = members.wipe
     for node in cluster.nodes { cluster.start(node) }
-    members.formCluster(then: beginFaults)
+    members.formCluster(then: prepareClients)
     let faultsEnd = TimeAmount.milliseconds(Int64(faultMilliseconds.upperBound))
     scheduler.schedule(in: faultsEnd + Self.progressTimeout) { [self] in
       recorder.fail("progress after the faults", unfinished() ?? "")
@@ -150,9 +175,18 @@ package final class World {
     return Outcome(fingerprint: recorder.fingerprint, events: events, time: recorder.time, coverage: recorder.coverage)
   }
 
-  private func beginFaults() {
+  private func prepareClients() {
     recorder.note("the cluster has formed")
-    let workload = KafkaWorkload(world: self)
+    guard cluster.settings.runsQueue else { return beginFaults(beside: KafkaWorkload(world: self)) {} }
+    let workload = QueueWorkload(world: self)
+    unfinished = { workload.unfinished }
+    workload.prepare(hasQueues: cluster.settings.versions == .four) { [self] in
+      beginFaults(beside: workload, onVersion4: workload.version4Began)
+    }
+  }
+
+  /// - Parameter onVersion4: runs if the version is raised to 4.
+  private func beginFaults(beside workload: any ClientWorkload, onVersion4: @escaping () -> Void) {
     self.workload = workload
     unfinished = { workload.unfinished }
     workload.start()
@@ -163,13 +197,15 @@ package final class World {
     case .raised: members.raiseVersion(in: scheduler.duration(milliseconds: 0...1500), then: workload.version3Began)
     case .raisedToFour:
       workload.version3Began()
-      members.raiseVersion(in: scheduler.duration(milliseconds: 0...faultMilliseconds.lowerBound)) {}
+      // A queue needs most of the run for its workers.
+      let latest = faultMilliseconds.lowerBound / (cluster.settings.runsQueue ? 3 : 1)
+      members.raiseVersion(in: scheduler.duration(milliseconds: 0...latest), then: onVersion4)
     }
     scheduler.schedule(in: scheduler.duration(milliseconds: faultMilliseconds)) { [self] in
       nemesis.heal()
       // A full table of producers holds clients up by design, until a transaction of another one ends.
       guard cluster.nodes.count > 1, scheduler.chance(percent: Self.lastingFaultPercent),
-        TopicProducers.simulatedLimit == nil
+        TopicProducers.simulatedLimit == nil, !cluster.settings.runsQueue
       else { return finish(workload) }
       lastingFault.run(beside: workload) { self.finish(workload) }
     }

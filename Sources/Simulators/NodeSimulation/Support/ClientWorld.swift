@@ -28,6 +28,8 @@ protocol ClientWorld: AnyObject {
 
   /// nil: the node is down.
   func progress(of address: String) -> NodeProgress?
+  /// nil: the node is down, or does not take itself for the leader.
+  func termAsLeader(of address: String) -> Term?
   /// Ends the leader's leadership, by a transfer or by stopping it.
   func replaceLeader()
 

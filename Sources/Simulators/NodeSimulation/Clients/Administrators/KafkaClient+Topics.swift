@@ -10,6 +10,20 @@ extension KafkaClient {
     }
   }
 
+  /// Creates the topics, and tells the context of their partitions and IDs.
+  func create(_ topics: ArraySlice<WorkloadTopic>, then done: @escaping () -> Void) {
+    guard let topic = topics.first else { return done() }
+    let next = { [self] in
+      for index in 0..<topic.initialPartitions { context.records.add(PartitionKey(topic, index)) }
+      describeExisting(topic.rawValue) { [self] found in
+        context.topicIDs[topic.rawValue] = found.id
+        create(topics.dropFirst(), then: done)
+      }
+    }
+    guard topic != .log else { return next() }
+    create(topic.rawValue, partitions: topic.initialPartitions, settings: topic.settings, then: next)
+  }
+
   /// Describes a topic whose creation was acknowledged, at a node that is up to date.
   func describeExisting(_ topic: String, _ completion: @escaping (MetadataRequest.TopicResult) -> Void) {
     withCurrentNode { [self] node in

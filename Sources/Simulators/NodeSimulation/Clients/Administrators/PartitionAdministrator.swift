@@ -6,9 +6,11 @@ final class PartitionAdministrator {
 
   private let context: ClientContext
   private let client: KafkaClient
+  /// Whether it acts more often, and deletes records up to the end, where a queue still has unfinished ones.
+  private let isEager: Bool
 
-  init(_ context: ClientContext) {
-    self.context = context
+  init(_ context: ClientContext, isEager: Bool = false) {
+    (self.context, self.isEager) = (context, isEager)
     client = KafkaClient("partitions", context)
   }
 
@@ -16,7 +18,7 @@ final class PartitionAdministrator {
     context.pause { [self] in
       guard !context.isFinishing else { return client.close() }
       let partitions = context.records.partitions.filter { $0.belongs(to: .orders) }
-      switch context.random(in: 0...5) {
+      switch context.random(in: 0...(isEager ? 3 : 5)) {
       case 0 where partitions.count < Self.maximumPartitions: grow(to: Int32(partitions.count + 1))
       case 1: deleteRecords(of: context.pick(partitions))
       default: start()
@@ -46,8 +48,8 @@ final class PartitionAdministrator {
   }
 
   private func deleteRecords(of partition: PartitionKey) {
-    // Half at most: the audit should have records left to compare.
-    let offset = Int64(context.random(in: 0...Int(context.records.knownEnd(of: partition)) / 2))
+    // Usually half at most: the audit should have records left to compare.
+    let offset = Int64(context.random(in: 0...Int(context.records.knownEnd(of: partition)) / (isEager ? 1 : 2)))
     context.records.deletionRequested(in: partition, before: offset)
     var request = DeleteRecordsRequest()
     request.topics = partition.listing(.with { ($0.index, $0.offset) = (partition.index, offset) })

@@ -134,5 +134,5 @@ final class TopicRestorer {
 }
 
 extension TopicID {
-  fileprivate init(_ id: KafkaID) { self.init(high: id.high, low: id.low) }
+  init(_ id: KafkaID) { self.init(high: id.high, low: id.low) }
 }

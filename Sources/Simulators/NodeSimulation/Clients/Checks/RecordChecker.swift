@@ -137,6 +137,18 @@ final class RecordChecker {
     self[partition].gaps.formUnion(gaps)
   }
 
+  /// A queue has delivered the record. Returns nil if nobody sent it.
+  func delivered(_ found: TopicRecord, at offset: Int64, of partition: PartitionKey) -> SentRecord? {
+    let record = identify(found, at: offset, of: partition)
+    if let record { locate(record, at: offset, "delivered") }
+    return record
+  }
+
+  /// Returns nil unless a client was told of a record there.
+  func record(at offset: Int64, of partition: PartitionKey) -> SentRecord? {
+    if case .record(let id)? = self[partition].slots[offset] { records[id] } else { nil }
+  }
+
   private func identify(_ found: TopicRecord, at offset: Int64, of partition: PartitionKey) -> SentRecord? {
     if let id = found.id, records.indices.contains(id), records[id].partition == partition {
       let sent = records[id].encoded

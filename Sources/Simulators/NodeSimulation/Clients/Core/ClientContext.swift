@@ -28,6 +28,13 @@ final class ClientContext {
   var priceKeys: [UInt8] = [0, 1, 2, 3, 4]
   /// A partition may exist that ``records`` does not list yet.
   var isAddingPartition = false
+  /// The keys of the records in `orders` and `events`; empty: they have none.
+  var jobKeys: [UInt8?] = []
+  var codec = TopicCodec.none
+  /// Whether a topic that clients use may be deleted for a while.
+  var deletesTopics = false
+  /// While it is set, clients neither lose packets nor time out early.
+  var isPreparing = false
   private(set) var isFinishing = false
   /// The clients that have not closed, in the order of their creation.
   private(set) var running: [(name: String, activity: () -> String)] = []
@@ -68,9 +75,11 @@ final class ClientContext {
   /// Whether a request reaches its node only after its client has gone on without it.
   func losesPacket() -> Bool { hasOwnFaults && oneIn(2 * earlyTimeoutOdds) }
 
-  private var hasOwnFaults: Bool { !isFinishing && !progress.isRequired }
+  private var hasOwnFaults: Bool { !isPreparing && !isFinishing && !progress.isRequired }
 
   // MARK: Clients
+
+  var unfinished: String { running.map { "\($0.name) (\($0.activity()))" }.joined(separator: ", ") }
 
   /// - Returns: a name that no other client has.
   func register(_ role: String, activity: @escaping () -> String) -> String {

@@ -23,7 +23,7 @@ extension KafkaErrorCode {
 }
 
 extension Sequence {
-  fileprivate func firstError(_ error: (Element) -> KafkaErrorCode) -> KafkaErrorCode {
+  func firstError(_ error: (Element) -> KafkaErrorCode) -> KafkaErrorCode {
     map(error).first { $0 != .none } ?? .none
   }
 }
@@ -34,11 +34,13 @@ extension ProduceRequest: ClientRequest {
   }
 
   init(
-    _ records: [TopicRecord], to partition: PartitionKey, producer: TopicProducer? = nil, transactionalID: String? = nil
+    _ records: [TopicRecord], to partition: PartitionKey, producer: TopicProducer? = nil,
+    transactionalID: String? = nil, codec: TopicCodec = .none
   ) {
     var builder = TopicBatch.Builder(producer: producer)
     for record in records { builder.append(record) }
-    let batch = transactionalID == nil ? builder.finish() : builder.finish().transactional
+    var batch = transactionalID == nil ? builder.finish() : builder.finish().transactional
+    do { batch = try batch.compressed(with: codec) } catch { preconditionFailure("cannot write \(codec): \(error)") }
     self.init()
     self.transactionalID = transactionalID
     topics = partition.listing(.with { ($0.index, $0.records) = (partition.index, RecordBytes([batch.buffer])) })

@@ -73,6 +73,17 @@ extension KafkaClient {
     }
   }
 
+  /// Compares a scan with all that other clients were told.
+  func audit(_ scan: Scan, knownEnd: Int64, at node: String) {
+    let records = context.records
+    context.reporter.require(
+      scan.offsets.upperBound >= knownEnd, "no record is lost",
+      "\(scan.partition) ends at \(scan.offsets.upperBound) on \(node), and had reached \(knownEnd)")
+    records.starts(scan.partition, at: scan.offsets.lowerBound)
+    for fetched in scan.reads { records.read(fetched, of: scan.partition, readsCommitted: true) }
+    records.audit(scan.partition, offsets: scan.offsets, present: Set(scan.reads.flatMap(\.entries).map(\.offset)))
+  }
+
   /// Fetches a group's offsets, and checks them.
   ///
   /// - Parameter completion: gets those that the group has.

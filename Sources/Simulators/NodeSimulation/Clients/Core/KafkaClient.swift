@@ -108,6 +108,8 @@ final class KafkaClient {
     context.world.schedule(in: context.milliseconds(longest / 2...longest)) { if !self.isClosed { next() } }
   }
 
+  func resetBackoff() { failures = 0 }
+
   private func expand(
     _ response: FetchRequest.Response, to request: FetchRequest, from address: String
   ) -> FetchRequest.Response? {

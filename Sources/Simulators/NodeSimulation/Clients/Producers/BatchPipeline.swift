@@ -34,7 +34,7 @@ final class BatchPipeline {
       let request = ProduceRequest(
         records.map(\.encoded), to: partition,
         producer: TopicProducer(id: producer.id, epoch: producer.epoch, sequence: nextSequence),
-        transactionalID: transactionalID)
+        transactionalID: transactionalID, codec: client.context.codec)
       self.batches.append(Batch(records: records, sequence: nextSequence, request: request))
       nextSequence += Int32(records.count)
     }

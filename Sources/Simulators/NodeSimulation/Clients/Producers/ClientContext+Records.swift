@@ -4,7 +4,8 @@ extension ClientContext {
     for partition: PartitionKey, count: Int, producer: Int64? = nil, transaction: SentTransaction? = nil
   ) -> [SentRecord] {
     (0..<count).map { _ in
-      let (key, isTombstone) = partition.belongs(to: .prices) ? nextPrice() : (nil, false)
+      let hasKey = !jobKeys.isEmpty && !partition.belongs(to: .log)
+      let (key, isTombstone) = partition.belongs(to: .prices) ? nextPrice() : (hasKey ? pick(jobKeys) : nil, false)
       return records.makeRecord(
         for: partition, key: key, isTombstone: isTombstone, producer: producer, transaction: transaction)
     }

@@ -23,7 +23,8 @@ final class PlainProducer {
       let partition = context.pick(context.records.partitions)
       let records = context.makeRecords(for: partition, count: context.random(in: 1...2))
       client.note("sends \(records) to \(partition)")
-      client.send(ProduceRequest(records.map(\.encoded), to: partition), to: .node(address)) { [self] response in
+      let request = ProduceRequest(records.map(\.encoded), to: partition, codec: context.codec)
+      client.send(request, to: .node(address)) { [self] response in
         if let result = response?.result { conclude(records, result) }
         remaining -= 1
         if remaining == 0 { context.pause(then: start) }
