@@ -31,6 +31,8 @@ final class QueueReader {
   private var (nextRead, nextSearch) = (NIODeadline.distantPast, NIODeadline.distantPast)
   /// The records before this offset have waited for a delay of so many milliseconds.
   private var matured = (end: Offset(0), delay: Int64(0))
+  /// Whether the read in flight may bring records that compaction had removed before the last search.
+  private var isReadOutdated = false
   /// The error of the last read or search, if it failed.
   private(set) var failure: BrokerError?
 
@@ -39,6 +41,7 @@ final class QueueReader {
   }
 
   var isBusy: Bool { isReading || isSearching }
+  private var isCompacted: Bool { partition.log.topics?.topic(of: partition.number)?.settings.needsKeys == true }
   private var environment: any NodeEnvironment { partition.log.environment }
 
   /// Returns a window with the offset, or begins to read one and returns nil.
@@ -63,7 +66,7 @@ final class QueueReader {
   }
 
   private func read(from offset: Offset, bytes: Int, opens: Bool) {
-    isReading = true
+    (isReading, isReadOutdated) = (true, false)
     reads.whenFree(isStored: partition.isStored(offset)) { [self] done in
       let loop = environment.eventLoop
       let cached = partition.readCached(from: offset, maximumBytes: bytes).map { loop.makeSucceededFuture($0) }
@@ -77,6 +80,7 @@ final class QueueReader {
         isReading = false
         guard let wake else { return }
         switch result {
+        case .success where isReadOutdated: break
         case .success(let window) where !window.layout.offsets.isEmpty: keep(window)
         case .success: fail(partition.extent?.contains(offset) == true ? .unreadable(offset, nil) : nil)
         case .failure(let error): fail(BrokerError(reading: offset, error))
@@ -91,7 +95,6 @@ final class QueueReader {
   private func keep(_ window: QueueWindow) {
     failure = nil
     if slots.count == Self.maximumWindows { reads.drop(slots.removeFirst()) }
-    let isCompacted = partition.log.topics?.topic(of: partition.number)?.settings.needsKeys == true
     slots.append(reads.keep(window, until: environment.now + (isCompacted ? Self.compactedLifetime : Self.lifetime)))
   }
 
@@ -133,7 +136,13 @@ final class QueueReader {
         let interval = min(max(delay / Self.searchesPerDelay, bounds.lowerBound), bounds.upperBound)
         nextSearch = environment.now + .milliseconds(interval)
         switch result {
-        case .success(let end): (matured, failure) = ((end, delay), nil)
+        case .success(let end):
+          // The search passes over records that compaction has removed, however young they are. An earlier read may still have them.
+          if end > matured.end, isCompacted {
+            dropWindows(before: Offset(.max))
+            isReadOutdated = true
+          }
+          (matured, failure) = ((end, delay), nil)
         case .failure(let error): failure = .timeNotFound(error)
         }
         wake?(nil)

@@ -43,8 +43,13 @@ final class QueueAudit {
       context.reporter.require(idleRounds < Self.maximumIdleRounds, .neverStops, "a worker gets nothing of \(stuck)")
       return start()
     }
+    // A follower may still have records that the leader has skipped, because it compacts a moment later.
+    client.withLeader { self.audit(report, at: $0) }
+  }
+
+  private func audit(_ report: QueueReport, at leader: String) {
     let outputs = [QueuePlan.results] + (history.plan.hasDeadLetters ? [QueuePlan.deadLetters] : [])
-    client.scan(context.records.partitions + outputs, at: client.anyNode) { [self] scans in
+    client.scan(context.records.partitions + outputs, at: { leader }) { [self] scans in
       let sources = scans.compactMap { scan in
         report.partitions.first { PartitionKey($0.name) == scan.partition }.map { (scan: scan, state: $0) }
       }
