@@ -8,6 +8,8 @@ struct DeadLetterBatch {
   private static let headerPrefix = "__dlq.errors."
   /// Building so many takes about a millisecond of the event loop.
   private static let maximumLetters = 256
+  /// A letter that is alone may exceed `max-batch-bytes` by this, so that the largest job fits with its headers and its step.
+  static let extraBytes = 2048
 
   private let topic: CatalogTopic
   private let source: PartitionName
@@ -37,11 +39,13 @@ struct DeadLetterBatch {
     let entryBytes =
       bytes + QueueAdvanceCommand.overheadBytes + QueueChanges.advanceBytes + count * QueueChanges.stepBytes
     let topicLimit = topic.settings.maximumBatchBytes.map { Int(clamping: $0) } ?? .max
-    guard bytes <= topicLimit, entryBytes <= maximumEntryBytes, count <= Self.maximumLetters else {
+    guard bytes <= topicLimit, entryBytes <= maximumEntryBytes + (count == 1 ? Self.extraBytes : 0),
+      count <= Self.maximumLetters
+    else {
       if count > 1 { return false }
       throw bytes > topicLimit
         ? .batch(.overTopicLimit(bytes: bytes, maximum: topicLimit))
-        : .invalid("the dead letter needs \(entryBytes) bytes: raise max-batch-bytes, which is \(maximumEntryBytes)")
+        : .invalid("the dead letter needs \(entryBytes) bytes: raise max-batch-bytes to that")
     }
     builder.append(letter)
     byteCount = bytes

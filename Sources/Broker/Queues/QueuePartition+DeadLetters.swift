@@ -39,7 +39,9 @@ extension QueuePartition {
     guard let records = letters.finish() else { return wake() }
     deadLetters.isWriting = true
     let append = { [self] in
-      coordinator.writer.append(ConditionalWrite(writes: [records], expectedEnds: [:]), with: [(self, transitions)]) {
+      var write = ConditionalWrite(writes: [records], expectedEnds: [:])
+      write.extraBytes = DeadLetterBatch.extraBytes
+      coordinator.writer.append(write, with: [(self, transitions)]) {
         [self, letters] result in
         deadLetters.isWriting = false
         if case .failure(let failure) = result { return abandonPass(BrokerError(failure)) }
@@ -96,7 +98,9 @@ extension Catalog {
     func refusal(_ text: String) -> BrokerError { .queue(.invalidSetting("the dead-letter topic \"\(name)\" \(text)")) }
     let setting = TopicConfig.Name.takesDeadLetters
     guard !sources.contains(name) else { throw refusal("is also a topic of the queue: choose another one") }
-    guard let topic = lookUp(name) else { throw refusal("does not exist: create it with \(setting)=true") }
+    guard let topic = lookUp(name) else {
+      throw refusal("does not exist: undelete it, or create it with \(setting)=true")
+    }
     guard topic.settings.written[setting] == "true" else {
       throw refusal("does not take dead letters: set \(setting)=true on it")
     }

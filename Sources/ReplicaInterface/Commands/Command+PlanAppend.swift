@@ -25,7 +25,7 @@ extension Command {
     let written = append.writes.map(\.partition)
     let bases = state.topics.nextOffsets(of: written)
     let entry = entry(of: append, at: bases, changes, time: context.time)
-    guard entry.byteCount <= context.maximumEntryBytes else {
+    guard entry.byteCount <= context.maximumEntryBytes + append.extraBytes else {
       throw .notWritten(.batchTooLarge(bytes: entry.byteCount, maximum: context.maximumEntryBytes))
     }
     return Plan(

@@ -10,6 +10,8 @@ package struct ConditionalWrite: Sendable {
   package var commit: (group: String, offsets: [PartitionNumber: CommittedOffset])?
   /// The acknowledgements that take effect with the records.
   package var queueChanges: [QueueChange] = []
+  /// The entry may exceed `max-batch-bytes` by so many bytes, which the server has added to a record. Peers accept 64 KiB more.
+  package var extraBytes = 0
 
   package init(
     writes: [TopicWrite], expectedEnds: [PartitionNumber: Offset],

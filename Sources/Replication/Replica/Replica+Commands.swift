@@ -11,7 +11,7 @@ extension Replica {
   package func submit(_ command: Command, completion: @escaping (Result<Command.Answer, Command.Failure>) -> Void) {
     if command.proposesOpenTurnFirst { proposeTurn() }
     if case .append(let append) = command {
-      do { _ = try admit(append.writes) } catch {
+      do { _ = try admit(append.writes, extraBytes: append.extraBytes) } catch {
         metrics.rejected.increment(by: append.recordCount)
         return completion(.failure(.notWritten(error)))
       }

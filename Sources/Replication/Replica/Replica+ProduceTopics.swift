@@ -33,7 +33,7 @@ extension Replica {
   }
 
   /// - Returns: about how many bytes the records take in an entry.
-  func admit(_ writes: [TopicWrite]) throws(ProduceError) -> Int {
+  func admit(_ writes: [TopicWrite], extraBytes: Int = 0) throws(ProduceError) -> Int {
     if let refusal = refusalToProduce { throw refusal }
     guard let proposed = state.views.proposed.state else { throw .notReady }
     guard proposed.clusterVersion >= .topics else { throw .noTopics }
@@ -59,7 +59,7 @@ extension Replica {
         }
       }
     }
-    guard bytes <= batchLimits.maximumBatchBytes else {
+    guard bytes <= batchLimits.maximumBatchBytes + extraBytes else {
       throw .batchTooLarge(bytes: bytes, maximum: batchLimits.maximumBatchBytes)
     }
     if let overload = overload(adding: bytes) { throw overload }

@@ -321,6 +321,15 @@ class Delivery(Case):
         headers = {header["name"].removeprefix("__dlq.errors."): header["value"] for header in letters[1]["headers"]}
         self.assertLess({"topic": queue.name, "group": queue.name, "partition": "0", "offset": "1", "delivery.count": "2"}.items(), headers.items())
 
+    def test_the_largest_job_becomes_a_dead_letter(self):
+        dead = self.topic()
+        self.node.admin("Topics/SetTopicConfig", name=dead, values={TAKES_DEAD_LETTERS: "true"})
+        job = "x" * (1 << 20)
+        queue = self.queue(job, settings={DEAD_LETTERS: dead})
+        queue.settle(queue.take(), "reject")
+        self.await_counts(queue, dead_letters=1)
+        self.assertTrue(self.node.values(dead) == [job])
+
 
 class WithOtherFeatures(Case):
     def test_a_quota_delays_a_receive_before_it_locks_and_then_refuses(self):
