@@ -114,6 +114,16 @@ struct SharePartitionTests {
     #expect(leader.table.totals.dropped == 1)
   }
 
+  @Test(arguments: [(nil, 3_600_000), ("1000", 1000)] as [(String?, UInt32)])
+  func onlyAMaximumThatWasSetShortensTheFirstBackoff(maximum: String?, expected: UInt32) {
+    var settings: [GroupSetting: String] = [.backoff: "3600000"]
+    settings[.maximumBackoff] = maximum
+    let leader = Leader(settings)
+    leader.receive()
+    leader.release(0..<1)
+    #expect(leader.table.unfinished.first?.state.backoffMilliseconds == expected)
+  }
+
   @Test(arguments: [(0, 600), (-86_400_000, 1000)] as [(Int64, Int64)])
   func aNewLeaderKeepsCountsAndBackoffsWhateverItsClock(skew: Int64, remaining: Int64) {
     let leader = Leader()

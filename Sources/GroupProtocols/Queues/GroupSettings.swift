@@ -37,7 +37,9 @@ package struct GroupSettings: Hashable, Sendable {
     delayMilliseconds = number(.delay)
     hasKeyOrder = text(.keyOrder) == "true"
     firstBackoffMilliseconds = number(.backoff)
-    maximumBackoffMilliseconds = max(number(.backoff), number(.maximumBackoff))
+    // The default maximum does not shorten a backoff that was set.
+    let hasMaximum = written[GroupSetting.maximumBackoff.rawValue] != nil
+    maximumBackoffMilliseconds = max(hasMaximum ? 0 : number(.backoff), number(.maximumBackoff))
   }
 
   /// The value in effect.
