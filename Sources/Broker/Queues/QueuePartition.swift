@@ -112,6 +112,8 @@ final class QueuePartition {
     timer.take()?.task.cancel()
     if let watch = watch.take() { reader.partition.cancel(watch) }
     reader.close()
+    // The writer may be waiting for the timer.
+    if !unwritten.isEmpty { wake() }
     dismissWaiters(error)
   }
 
