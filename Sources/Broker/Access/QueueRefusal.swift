@@ -23,7 +23,7 @@ package enum QueueRefusal: Hashable, Sendable, CustomStringConvertible {
     case .invalidName(let text), .invalidSetting(let text), .full(let text): text
     case .hasWorkers: "the queue has workers or locked records: stop the workers, and wait until their locks have ended"
     case .noTopics(let name):
-      "queue \(name.debugDescription) has no topic: undelete its topic, or add one with 'logctl queues create'"
+      "queue \(name.debugDescription) has no topic: undelete its topic, or add one with 'logctl queues alter --add-topic'"
     case .lockEnded:
       "the lock has ended: it expired, the leader changed, or the record was acknowledged already. A record that is not "
         + "finished is delivered again"

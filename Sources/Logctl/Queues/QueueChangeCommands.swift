@@ -47,7 +47,9 @@ struct QueuesCreateCommand: AsyncParsableCommand {
         // A group can have settings before it is a queue.
         let preset = try await client.settings(ofGroup: self.name).first { $0.name == target && $0.isSet }
         guard preset != nil || (try? TopicName("\(self.name).dead")) != nil else {
-          throw CommandFailure("topics cannot be named after this queue: give --topic and --dead-letter-topic")
+          throw CommandFailure(
+            "this queue's name has characters or a length that topics cannot have: give --topic and --dead-letter-topic"
+          )
         }
         setup.edits.updateValue(preset?.value ?? "\(self.name).dead", forKey: target)
       }

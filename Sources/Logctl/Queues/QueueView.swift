@@ -3,8 +3,8 @@ import ProgLogClient
 /// A queue as it is printed.
 struct QueueView: Encodable {
   static let legend = """
-    Unfinished records are WAITING for a worker, their delay or their key, LOCKED by a worker, or in BACKOFF before a \
-    retry; OLDEST is the age of the oldest. The other columns are totals: ACCEPTED by workers, DEAD letters, DROPPED for \
+    Unfinished records are WAITING for a worker, their delay, their key or their dead letter, LOCKED by a worker, \
+    or in BACKOFF before a retry; OLDEST is the age of the oldest. The other columns are totals: ACCEPTED by workers, DEAD letters, DROPPED for \
     lack of a dead-letter topic, and EXPIRED by retention.
     """
 
@@ -27,8 +27,11 @@ struct QueueView: Encodable {
       [["TOPIC", "PARTITION", "START", "LATEST", "WAITING", "LOCKED", "BACKOFF", "OLDEST"]] + partitions,
       [["SETTING", "VALUE"]] + settings,
     ]
-    let problems = self.queue.partitions.compactMap { part in
+    var problems = self.queue.partitions.compactMap { part in
       part.problem.map { "partition \(part.partition) of \(part.topic): \($0)" }
+    }
+    if self.queue.topics.isEmpty {
+      problems.append("the queue has no topic that you may see: undelete it, or use 'logctl queues alter --add-topic'")
     }
     return Self.text(tables.filter { $0.count > 1 }, problems: problems)
   }
@@ -43,7 +46,7 @@ struct QueueView: Encodable {
 
   private static func unfinished(_ counts: QueueDescription.Counts, _ age: Duration?) -> [String] {
     let oldest = age.map { $0 < .seconds(120) ? "\($0.components.seconds)s" : DurationText.roughly($0) }
-    return ["\(counts.waiting)", "\(counts.locked)", "\(counts.inBackoff)", oldest ?? "-"]
+    return ["\(counts.waiting + counts.retired)", "\(counts.locked)", "\(counts.inBackoff)", oldest ?? "-"]
   }
 
   private static func text(_ tables: [[[String]]], problems: [String]) -> String {

@@ -162,7 +162,9 @@ extension ProgLogClient {
   private struct UnknownGroup: Error, CustomStringConvertible {
     let name: String
 
-    var description: String { "there is no group \"\(self.name)\"; 'logctl groups list' shows those that exist" }
+    var description: String {
+      "there is no group \"\(self.name)\"; 'logctl groups list' shows those that exist, and 'logctl queues list' the queues"
+    }
   }
 
   fileprivate func existingGroup(_ name: String) async throws -> GroupView {
