@@ -1,3 +1,4 @@
+import Basics
 import Foundation
 import FuzzSupport
 import Testing
@@ -37,6 +38,38 @@ import Testing
       do { #expect(try target.run(seed), "seed \(number) is refused") } catch {
         Issue.record("seed \(number): \(error)")
       }
+    }
+  }
+
+  /// MUTATE is a list of targets, and MUTATIONS the inputs for each. It needs no build with libFuzzer, but is blind to coverage.
+  private static let mutated = (ProcessInfo.processInfo.environment["MUTATE"] ?? "queue-changes queue-table")
+    .split(separator: " ").map { String($0) }
+
+  @Test("seeded mutations pass their harness", arguments: mutated)
+  func mutationsPass(name: String) throws {
+    let target = try #require(Self.targets.first { $0.name == name })
+    let count = ProcessInfo.processInfo.environment["MUTATIONS"].flatMap { Int($0) } ?? 1000
+    var (inputs, random) = (try target.seeds(), SplitMix64(seed: 0))
+    for _ in 0..<count {
+      var input = inputs[random.below(inputs.count)]
+      for _ in 0...random.below(3) { Self.mutate(&input, &random) }
+      input = Array(input.prefix(target.maximumBytes))
+      do { if try target.run(input) { inputs.append(input) } } catch {
+        Issue.record("\(error), with the input \(input)")
+        return
+      }
+    }
+  }
+
+  private static func mutate(_ input: inout [UInt8], _ random: inout SplitMix64) {
+    let start = random.below(input.count + 1)
+    let range = start..<min(input.count, start + (1 << random.below(4)))
+    let edges: [UInt8] = [0, 1, 0x7F, 0x80, 0xFF]
+    switch random.below(5) {
+    case 0: input.removeSubrange(range)
+    case 1: input.insert(contentsOf: Array(input[range]), at: start)
+    case 2: input.replaceSubrange(range, with: repeatElement(edges[random.below(edges.count)], count: range.count))
+    default: if !range.isEmpty { input[start] ^= UInt8(1) << random.below(8) }
     }
   }
 
