@@ -324,7 +324,8 @@ class Delivery(Case):
     def test_the_largest_job_becomes_a_dead_letter(self):
         dead = self.topic()
         self.node.admin("Topics/SetTopicConfig", name=dead, values={TAKES_DEAD_LETTERS: "true"})
-        job = "x" * (1 << 20)
+        # As JSON, it gets two quotes.
+        job = "x" * ((1 << 20) - 2)
         queue = self.queue(job, settings={DEAD_LETTERS: dead})
         queue.settle(queue.take(), "reject")
         self.await_counts(queue, dead_letters=1)

@@ -60,7 +60,7 @@ import Testing
     .findGroupCoordinator, .findTransactionCoordinator, .produceIdempotently, .seeReplicas, .seeBrokerSettings,
   ]
   private static let looking: Set<Right> = [
-    .seeTopic, .seeOffsets, .seeEpochs, .seeTopicSettings, .seeGroup, .seeTransactionalID,
+    .seeTopic, .seeOffsets, .seeEpochs, .seeTopicSettings, .seeGroup, .seeGroupSettings, .seeTransactionalID,
   ]
 
   @Test func `A user that neither a line nor an ACL names has no right`() throws {

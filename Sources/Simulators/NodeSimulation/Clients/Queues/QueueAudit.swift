@@ -49,7 +49,8 @@ final class QueueAudit {
 
   private func audit(_ report: QueueReport, at leader: String) {
     let outputs = [QueuePlan.results] + (history.plan.hasDeadLetters ? [QueuePlan.deadLetters] : [])
-    client.scan(context.records.partitions + outputs, at: { leader }) { [self] scans in
+    let node = { leader }
+    client.scan(context.records.partitions + outputs, at: node) { [self] scans in
       let sources = scans.compactMap { scan in
         report.partitions.first { PartitionKey($0.name) == scan.partition }.map { (scan: scan, state: $0) }
       }
