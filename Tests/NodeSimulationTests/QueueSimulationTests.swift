@@ -9,7 +9,7 @@ import Testing
 @Suite("A simulated queue")
 struct QueueSimulationTests {
   /// These meet the rare situations, until a change of the code shifts the runs.
-  private static let rareSeeds: [UInt64] = [2, 3, 4, 5, 17, 127, 1005, 2665, 20238]
+  private static let rareSeeds: [UInt64] = [2, 3, 4, 5, 17, 127, 1005, 2665, 6913, 20238]
   /// A change of the server changes every run, so a search goes on for so many seeds.
   private static let searchedSeeds: UInt64 = 1000
 

@@ -66,7 +66,8 @@ package struct QueueSnapshot: Sendable {
         let extent = topics.partition(number).map { LogExtent(start: $0.startOffset, end: $0.nextOffset) } ?? logExtent
         // A partition that was added to the topic has no progress until a worker asks for it.
         let progress = group.partitions[number] ?? QueueProgress(start: extent.start)
-        let next = min(max(progress.next, extent.start), extent.end)
+        // Removed records are unfinished until the leader has counted them as expired. It does not count a mirror's.
+        let next = min(progress.isCopied ? max(progress.next, extent.start) : progress.next, extent.end)
         report.partitions.append(
           QueueReport.Partition(
             number: number, name: PartitionName(topic: topic.name.rawValue, index: index),
