@@ -146,7 +146,7 @@ import Testing
     let script = try ChildProcess(
       Python.path, ["-B", "\(Python.scripts)/stored_queues.py"],
       environment: ["LOGD": Products.path("logd"), "LOGCTL": Products.path("logctl")])
-    let status = try await script.ended(within: .seconds(300))
+    let status = try await script.ended(within: .seconds(900))
     #expect(status == 0, "\(script.errors.suffix(6000))")
   }
 

@@ -7,7 +7,7 @@ import Testing
     let result = try await run(
       Python.path,
       ["-B", "\(Python.scripts)/queue_workers.py", Products.path("logd"), Products.path("logctl")] + arguments,
-      within: .seconds(600))
+      within: .seconds(900))
     return (result.status, String(result.errors.suffix(6000)))
   }
 

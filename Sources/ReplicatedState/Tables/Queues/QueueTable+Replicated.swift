@@ -33,9 +33,11 @@ extension QueueTable: ReplicatedTable {
       let start = buffer.readerIndex
       let name = ExactText(try buffer.readText())
       guard last.map({ $0 < name }) ?? true else { throw .invalid("the queues are not in order") }
-      groups[name] = Group(
+      let group = Group(
         isQueue: try buffer.readBool(), user: try buffer.readText(), settings: try buffer.readSettings(),
         partitions: try buffer.readByPartition(QueueProgress.init(from:)))
+      guard group.isQueue || group.partitions.isEmpty else { throw .invalid("a group that is no queue has partitions") }
+      groups[name] = group
       byteCount += buffer.readerIndex - start
       last = name
     }
