@@ -28,7 +28,7 @@ WORKERS = 100
 RECORDS = int(os.environ.get("RECORDS") or 24_000_000)
 # Together, the windows are as long as a slow job.
 WINDOWS, WINDOW_SECONDS = 4, 5
-# Kafka begins with its first work for this long, so that its code is compiled.
+# Kafka repeats its first work for this long, so that its code is compiled.
 KAFKA_WARM_UP_SECONDS = int(os.environ.get("KAFKA_WARM_UP") or 150)
 SHARE_SETTINGS = "share.coordinator.state.topic.num.partitions=1\ngroup.share.max.size=1000\n"
 
@@ -87,8 +87,9 @@ def run(works: list[Work], is_kafka: bool) -> dict[Work, list[Window]]:
         subprocess.run([*java, str(RECORDS)], check=True)
         assert cluster.ends([("jobs", 0)]) == {("jobs", 0): RECORDS}
         os.sync()
-        if is_kafka:
-            measure(works[0]._replace(warm_up_seconds=KAFKA_WARM_UP_SECONDS), java, cluster, servers)
+        warm = time.monotonic() + KAFKA_WARM_UP_SECONDS
+        while is_kafka and time.monotonic() < warm:
+            measure(works[0], java, cluster, servers)
         return {work: measure(work, java, cluster, servers) for work in works}
 
 
