@@ -23,19 +23,15 @@ extension UsageReport {
       (name, delay, isBlocked) = (report.name, .milliseconds(report.settings.delayMilliseconds), report.problem != nil)
       topics = Dictionary(grouping: report.partitions, by: \.name.topic).sorted { $0.key < $1.key }.map {
         topic, partitions in
-        func sum<Count: FixedWidthInteger>(_ count: (QueueReport.Partition) -> Count) -> Count {
-          partitions.reduce(0) { $0 &+ count($1) }
-        }
+        let counts = VisibleQueue.Counts(partitions)
         return Topic(
           name: topic,
           unfinished: [
-            "waiting": sum(\.waiting), "locked": sum(\.activity.locked), "backoff": sum(\.activity.inBackoff),
-            "retired": sum(\.activity.retired),
+            "waiting": counts.waiting, "locked": counts.locked, "backoff": counts.inBackoff, "retired": counts.retired,
           ],
           finished: [
-            "accepted": sum(\.totals.accepted), "dead_letter": sum(\.totals.deadLetters),
-            "dropped": sum(\.totals.dropped),
-            "expired": sum(\.totals.expired),
+            "accepted": counts.finished.accepted, "dead_letter": counts.finished.deadLetters,
+            "dropped": counts.finished.dropped, "expired": counts.finished.expired,
           ], oldestAge: QueueReport.oldestAge(in: partitions))
       }
     }
