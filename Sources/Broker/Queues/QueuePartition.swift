@@ -112,8 +112,6 @@ final class QueuePartition {
     timer.take()?.task.cancel()
     if let watch = watch.take() { reader.partition.cancel(watch) }
     reader.close()
-    // The writer may be waiting for the timer.
-    if !unwritten.isEmpty { wake() }
     dismissWaiters(error)
   }
 

@@ -1,6 +1,5 @@
 import GroupProtocols
 import LogFormat
-import NIOCore
 import PlantedFaults
 import ReplicaInterface
 import ReplicatedState
@@ -15,15 +14,9 @@ final class QueueWriter {
     var completion: ((BrokerError?) -> Void)?
   }
 
-  /// An entry costs a sync on every member, which is far more than a request costs. With many workers, entries therefore keep this
-  /// distance for each of them, so that more requests share one. A few workers would only be slowed down.
-  private static let intervalPerWorker = TimeAmount.microseconds(30)
-  private static let pacedWorkers = 20...100
-
   private let log: any ReplicatedLog
   private var waiting: [QueuePartition] = []
   private var isWriting = false
-  private var lastEntry = NIODeadline.distantPast
 
   init(log: any ReplicatedLog) { self.log = log }
 
@@ -36,12 +29,6 @@ final class QueueWriter {
   /// Call it at the end of a turn.
   func flush() {
     guard !isWriting, !waiting.isEmpty else { return }
-    let (now, workers) = (
-      log.environment.now, waiting.reduce(Int.max) { min($0, $1.closure == nil ? $1.core.workerCount : 0) }
-    )
-    let next = lastEntry + Self.intervalPerWorker * min(workers, Self.pacedWorkers.upperBound)
-    if workers >= Self.pacedWorkers.lowerBound, now < next { return waiting[0].wake(at: next) }
-    lastEntry = now
     let all = waiting.map { (partition: $0, writes: exchange(&$0.unwritten, with: [])) }
     waiting = []
     let (open, closed) = (all.filter { $0.partition.closure == nil }, all.filter { $0.partition.closure != nil })

@@ -29,8 +29,6 @@ struct RecordLocks: Sendable {
   /// No lock expires before it. It is only made exact when it has passed, because most locks end by an acknowledgement.
   private(set) var earliestDeadline = NIODeadline.distantFuture
 
-  var workerCount: Int { byWorker.count }
-
   subscript(worker: WorkerID) -> [Lock] { byWorker[worker] ?? [] }
 
   mutating func insert(_ lock: Lock) {

@@ -66,8 +66,6 @@ package struct SharePartition: Sendable {
   }
 
   package var lockedCount: Int { locks.recordCount + reservedLocks }
-  /// The number of workers that hold locks.
-  package var workerCount: Int { locks.workerCount }
 
   /// The time at which ``expire(at:start:)`` has something to do, at the earliest.
   package var deadline: NIODeadline { min(locks.earliestDeadline, backoffs.min?.deadline ?? .distantFuture) }
