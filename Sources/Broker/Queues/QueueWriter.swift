@@ -60,7 +60,8 @@ final class QueueWriter {
     completion: @escaping (Result<Command.Answer, Command.Failure>) -> Void
   ) {
     var write = records
-    write.queueChanges = parts.map { QueueChange($0.queue.name, .advance($0.number, Self.steps(of: $1))) }
+    let changes = parts.map { QueueChange($0.queue.name, .advance($0.number, Self.steps(of: $1))) }
+    write.tableChanges = [AnyTableChange(base: QueueChanges(changes))]
     for (partition, _) in parts { partition.openWrites += 1 }
     log.submit(.append(write)) { [self] result in
       let error = error(of: result, in: parts.map(\.partition))

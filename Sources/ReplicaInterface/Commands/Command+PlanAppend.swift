@@ -11,7 +11,7 @@ extension Command {
     let numbers = Array(Set(append.writes.map(\.partition)).union(append.expectedEnds.keys))
     guard numbers.allSatisfy({ $0 != .log && state.topics.isLive($0) }) else { throw .notWritten(.partitionDeleted) }
     let changes = try changes(of: append, state)
-    if !append.queueChanges.isEmpty { try state.require(.queues) }
+    for change in append.tableChanges { try state.require(change.feature) }
 
     let ends = Dictionary(uniqueKeysWithValues: zip(numbers, state.topics.nextOffsets(of: numbers)))
     guard append.expectedEnds.allSatisfy({ ends[$0.key] == $0.value }) else {
@@ -46,7 +46,7 @@ extension Command {
     of append: ConditionalWrite, at bases: [Offset], _ changes: GroupChanges?, time: Timestamp
   ) -> RecordBatch {
     var all: [StateChange] = changes.map { [.groups($0)] } ?? []
-    if !append.queueChanges.isEmpty { all.append(StateChange(QueueChanges(append.queueChanges))) }
+    all += append.tableChanges.map(StateChange.table)
     if append.writes.isEmpty, all.count == 1 { return .change(all[0], timestamp: time) }
     return RecordBatch(topics: append.writes.map { ($0.partition, $0.batch) }, baseOffsets: bases, changes: all)
   }

@@ -8,8 +8,8 @@ package struct ConditionalWrite: Sendable {
   /// The offset that each partition's next record must get. These need not be the partitions that are written.
   package var expectedEnds: [PartitionNumber: Offset]
   package var commit: (group: String, offsets: [PartitionNumber: CommittedOffset])?
-  /// The acknowledgements that take effect with the records.
-  package var queueChanges: [QueueChange] = []
+  /// The changes of tables that take effect with the records, such as acknowledgements.
+  package var tableChanges: [AnyTableChange] = []
   /// The entry may exceed `max-batch-bytes` by so many bytes, which the server has added to a record. Peers accept 64 KiB more.
   package var extraBytes = 0
 

@@ -17,6 +17,8 @@ package protocol ReplicatedTable: Hashable, Sendable {
   /// The approximate encoded size of a table that grows with the number of clients. Such a table may be kept in a state file
   /// instead of in every segment. nil for a table that every checkpoint has.
   static var largeBytes: (@Sendable (Self) -> Int)? { get }
+  /// Whether a change of the table can move the offsets of partitions. If so, each change wakes all readers.
+  static var movesOffsets: Bool { get }
   static var storage: WritableKeyPath<DerivedState, Self> { get }
 
   init()
@@ -33,6 +35,7 @@ package protocol ReplicatedTable: Hashable, Sendable {
 
 extension ReplicatedTable {
   package static var largeBytes: (@Sendable (Self) -> Int)? { nil }
+  package static var movesOffsets: Bool { true }
   package mutating func removeDeleted(from topics: TopicTable) {}
 
   static func decodeChange(_ payload: ByteBuffer) throws(TopicFormatError) -> any TableChange {
@@ -50,11 +53,16 @@ package protocol TableChange: Hashable, Sendable {
 
 extension TableChange {
   var entryKind: BatchKind { Table.entryKind }
+  var feature: Feature { Table.feature }
 }
 
 /// A change of any table, with the equality that an existential lacks.
 package struct AnyTableChange: Hashable, Sendable {
   let base: any TableChange
+
+  package init(base: any TableChange) { self.base = base }
+
+  package var feature: Feature { base.feature }
 
   package static func == (left: Self, right: Self) -> Bool { AnyHashable(left.base) == AnyHashable(right.base) }
   package func hash(into hasher: inout Hasher) { hasher.combine(base) }

@@ -22,6 +22,7 @@ final class ReadableTopics {
   /// The entry kinds of the tables that may have changed since ``takeChangedTables()``.
   private(set) var changedTables = allTables
   private static let allTables = Set(DerivedState.tables.map { $0.entryKind })
+  private static let tablesMovingOffsets = Set(DerivedState.tables.filter { $0.movesOffsets }.map { $0.entryKind })
 
   /// - Parameters:
   ///   - state: of a log that ends at `end`.
@@ -139,6 +140,10 @@ final class ReadableTopics {
     var partitions: [PartitionNumber] = []
     var isChanged = false
     var isOrdered = false
+    func noteChange(ofTable kind: BatchKind) {
+      changedTables.insert(kind)
+      if Self.tablesMovingOffsets.contains(kind) { isChanged = true }
+    }
     while let first = pending.first, first.index <= readable {
       adoptShared()
       pending.removeFirst()
@@ -149,20 +154,18 @@ final class ReadableTopics {
         partitions += first.partitions
         guard first.holdsChanges else { continue }
         for change in first.changes {
-          if case .table = change { changedTables.insert(change.kind) }
-          switch change.kind {
-          case .groupChanges, .queueChanges: break
+          switch change {
+          case .groups: break
           // A transaction moves offsets only by its batches and markers.
-          case .transactionChange: isOrdered = true
-          default: isChanged = true
+          case .transaction: isOrdered = true
+          case .table: noteChange(ofTable: change.kind)
+          case .topic, .limits: isChanged = true
           }
         }
       } else if first.kind == .topicChange || first.kind == .clusterVersion {
         isChanged = true
       } else if Self.allTables.contains(first.kind) {
-        changedTables.insert(first.kind)
-        // A table may move the offsets of partitions. That of queues never does, and changes as often as records come.
-        if first.kind != .queueChanges { isChanged = true }
+        noteChange(ofTable: first.kind)
       }
     }
     adoptShared()

@@ -9,6 +9,7 @@ extension QueueTable: ReplicatedTable {
   /// A new leader may admit a little more than the limit before it has counted all queues.
   package static let maximumEncodedBytes = StateLimits.largest.groupBytes / 4 * 5
   package static var largeBytes: (@Sendable (Self) -> Int)? { { $0.byteCount } }
+  package static let movesOffsets = false
   package static var storage: WritableKeyPath<DerivedState, Self> { \.queues }
 
   package mutating func apply(_ change: QueueChanges, of entry: RecordBatch, to topics: inout TopicTable) {
