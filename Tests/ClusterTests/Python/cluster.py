@@ -1,6 +1,7 @@
 """Starts logd and other programs, and waits for conditions. All Python tests and benchmarks use this."""
 
 import contextlib
+import http
 import json
 import os
 import pathlib
@@ -8,6 +9,7 @@ import socket
 import subprocess
 import threading
 import time
+import urllib.error
 import urllib.request
 from collections.abc import Callable, Iterable, Mapping
 from typing import TypeVar
@@ -22,19 +24,30 @@ Result = TypeVar("Result")
 
 
 def eventually(what: str, attempt: Callable[[], Result | None], seconds: float = TIMEOUT, every: float = 0.05,
-               tolerating: tuple[type[Exception], ...] = ()) -> Result:
-    """Returns the first true result of `attempt`. An error in `tolerating` counts as "not yet"."""
+               tolerating: Callable[[Exception], bool] | tuple[type[Exception], ...] = ()) -> Result:
+    """Returns the first true result of `attempt`.
+
+    `tolerating` tells which errors count as "not yet". Give types only if they say enough: a test names each refusal that it waits out."""
     deadline = time.monotonic() + seconds
     failure = None
     while True:
         try:
             if result := attempt():
                 return result
-        except tolerating as error:
+        except Exception as error:
+            if not (tolerating(error) if callable(tolerating) else isinstance(error, tolerating)):
+                raise
             failure = error
         if time.monotonic() >= deadline:
             raise AssertionError(f"never happened: {what}") from failure
         time.sleep(every)
+
+
+def is_starting(error: Exception) -> bool:
+    """Tells whether a request of urllib failed because its server does not listen yet, or says that it is not ready."""
+    if isinstance(error, urllib.error.HTTPError):
+        return error.code == http.HTTPStatus.SERVICE_UNAVAILABLE
+    return isinstance(error.reason if isinstance(error, urllib.error.URLError) else error, ConnectionError)
 
 
 def free_ports(count: int) -> list[int]:
@@ -137,7 +150,7 @@ class Logd(Program):
             self.ops("/readyz")
             return True
 
-        eventually(f"{self.name} is ready", is_ready, tolerating=(OSError,))
+        eventually(f"{self.name} is ready", is_ready, tolerating=is_starting)
 
     def ops(self, path: str) -> str:
         direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))

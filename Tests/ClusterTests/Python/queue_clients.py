@@ -32,6 +32,11 @@ class Refused(Exception):
         self.code, self.text, self.details = code, text, details
 
 
+def refusals(*codes):
+    """Returns a value for `tolerating` of `eventually` that accepts only these codes of `Refused`."""
+    return lambda error: isinstance(error, Refused) and error.code in codes
+
+
 class Node(Server):
     def start(self, *flags):
         super().start(*flags)

@@ -1,26 +1,18 @@
-"""Workers of queues over gRPC and HTTP, against real nodes. rights_page.py has their rights.
+"""Workers of queues over gRPC and HTTP, against real nodes. rights_page.py has their rights."""
 
-usage: queue_workers.py LOGD LOGCTL [--small-disk FOLDER] [unittest's arguments]
-"""
-
-import argparse
 import concurrent.futures
 import contextlib
 import itertools
 import os
-import pathlib
-import sys
 import tempfile
 import time
 import unittest
 
 from cluster import eventually
-from queue_clients import GRPCQueue, HTTPQueue, Node, Refused, encode
+from programs import PROGRAMS
+from queue_clients import GRPCQueue, HTTPQueue, Node, Refused, encode, refusals
+from small_disk import small_disk
 
-PARSER = argparse.ArgumentParser(description=__doc__)
-PARSER.add_argument("programs", nargs=2)
-PARSER.add_argument("--small-disk", type=pathlib.Path, help="a file system that the test may fill")
-OPTIONS, UNITTEST_ARGUMENTS = PARSER.parse_known_args()
 LOCK, LIMIT, BACKOFF = "share.record.lock.duration.ms", "share.delivery.count.limit", "proglog.retry.backoff.ms"
 DEAD_LETTERS, TAKES_DEAD_LETTERS = "errors.deadletterqueue.topic.name", "errors.deadletterqueue.group.enable"
 # In milliseconds. It does not pass during a test.
@@ -34,7 +26,7 @@ THREADS = concurrent.futures.ThreadPoolExecutor(8)
 def setUpModule():
     limits = unittest.enterModuleContext(tempfile.NamedTemporaryFile("w"))
     print("topics: {slow.*: {consume-rate: 1KiB, produce-rate: 1MiB}, scarce.*: {produce-rate: 1KiB}}", file=limits, flush=True)
-    Case.node = unittest.enterModuleContext(Node(OPTIONS.programs, "--limits-file", limits.name))
+    Case.node = unittest.enterModuleContext(Node(PROGRAMS, "--limits-file", limits.name))
 
 
 def values(records):
@@ -170,7 +162,7 @@ class OverHTTP(Case):
         self.assertEqual((self.node.values(results), queue.counts()), (["done"], dict(accepted=1)))
 
     def test_a_node_that_stops_answers_its_workers_and_keeps_the_queue(self):
-        self.node = self.enterContext(Node(OPTIONS.programs))
+        self.node = self.enterContext(Node(PROGRAMS))
         queue = self.queue(*"abc")
         records = queue.take(3)
         queue.settle(records[1:2])
@@ -186,7 +178,7 @@ class OverHTTP(Case):
         self.assertEqual(queue.counts(), dict(accepted=1, unfinished=2, locked=1, in_backoff=1))
 
     def test_a_cluster_of_version_3_has_no_queues_until_it_is_raised(self):
-        self.node = self.enterContext(Node(OPTIONS.programs, "--initial-cluster-version=3"))
+        self.node = self.enterContext(Node(PROGRAMS, "--initial-cluster-version=3"))
         queue = self.protocol(self.node, self.topic())
         self.assertEqual(queue.names(), [])
         for request in (lambda: queue.create(queue.name), queue.describe, queue.receive):
@@ -211,7 +203,7 @@ class OverGRPC(OverHTTP):
         queue = self.queue()
         # On a busy machine, the answer may miss the time that is kept for it.
         answer = eventually("an answer is in time", lambda: self.node.call("log.v2.Queues/Receive", 0.3, queue=queue.name, wait_milliseconds=50_000),
-                            tolerating=(Refused,))
+                            tolerating=refusals("DEADLINE_EXCEEDED"))
         self.assertEqual(answer, dict(lock_milliseconds=HOUR))
 
     def test_a_queue_is_reset_and_loses_a_topic(self):
@@ -374,7 +366,7 @@ class WithOtherFeatures(Case):
         self.assertEqual(queue.counts(), dict(expired=1, unfinished=3, in_backoff=1, locked=1, waiting=1))
 
     def test_compacted_records_are_skipped(self):
-        self.node = self.enterContext(Node(OPTIONS.programs, "--retention-interval=100ms"))
+        self.node = self.enterContext(Node(PROGRAMS, "--retention-interval=100ms"))
         queue = self.queue(cleanup=dict(policy="COMPACT"))
         self.node.produce(queue.name, "a1", "a2", key="a")
         self.node.produce(queue.name, "b1", "b2", key="b")
@@ -432,18 +424,19 @@ class WithOtherFeatures(Case):
         self.assertEqual(values(queue.take(2)), [1, 2])
 
     def test_a_new_leader_delivers_the_unfinished_records_and_refuses_old_receipts(self):
-        self.node = first = self.enterContext(Node(OPTIONS.programs, "--election-timeout=10s"))
-        second = self.enterContext(Node(OPTIONS.programs, "--election-timeout=10s", "--node-name=n2", "--io-threads=1",
+        self.node = first = self.enterContext(Node(PROGRAMS, "--election-timeout=10s"))
+        second = self.enterContext(Node(PROGRAMS, "--election-timeout=10s", "--node-name=n2", "--io-threads=1",
                                         "--start-join-addrs", first.addresses["gossip_addr"], bootstrap=False))
         queue, results = self.queue("a", "b"), self.topic()
         records = queue.take(2)
         queue.finish(records[1], results, "b")
         future = self.waiting(self.queue())
-        eventually("n2 leads", lambda: [first.admin("Admin/TransferLeadership", id="n2")], tolerating=(Refused,))
+        eventually("n2 leads", lambda: [first.admin("Admin/TransferLeadership", id="n2")],
+                   tolerating=refusals("UNKNOWN_MEMBER", "NOT_VOTER"))
         with self.refused(421):
             future.result(PROMPTLY)
         moved = GRPCQueue(second, queue.name)
-        again = eventually("n2 serves", moved.take, tolerating=(Refused,))
+        again = eventually("n2 serves", moved.take, tolerating=refusals("NOT_LEADER"))
         self.assertEqual(deliveries(again), [("a", 2)])
         for old in (queue, GRPCQueue(first, queue.name)):
             for request in (old.receive, old.describe, old.names, old.delete, lambda: old.settle(records)):
@@ -457,12 +450,12 @@ class WithOtherFeatures(Case):
         self.assertEqual(second.values(results), ["b", "a"])
 
 
-@unittest.skipUnless(OPTIONS.small_disk, "needs --small-disk")
 class FullDisk(Case):
     protocol = GRPCQueue
 
     def test_each_job_has_one_result_once_there_is_space(self):
-        self.node = self.enterContext(Node(OPTIONS.programs, "--data-dir", OPTIONS.small_disk / "data", "--max-store-bytes=4MiB",
+        disk = self.enterContext(small_disk(24 << 20))
+        self.node = self.enterContext(Node(PROGRAMS, "--data-dir", disk / "data", "--max-store-bytes=4MiB",
                                            "--max-record-bytes=256KiB", "--max-batch-bytes=256KiB", "--retention-interval=200ms"))
         jobs = list(range(30))
         queue, results = self.queue(*jobs, settings={LIMIT: 1000}), self.topic()
@@ -478,16 +471,12 @@ class FullDisk(Case):
                 del held[0]
             return queue.counts() == dict(accepted=len(jobs))
 
-        with tempfile.TemporaryFile(dir=OPTIONS.small_disk) as ballast:
-            space = os.statvfs(OPTIONS.small_disk)
+        with tempfile.TemporaryFile(dir=disk) as ballast:
+            space = os.statvfs(disk)
             os.posix_fallocate(ballast.fileno(), 0, space.f_bavail * space.f_frsize)
             with self.refused("NO_SPACE"):
                 eventually("the disk is full", work)
-            counts = eventually("the queue is described", queue.counts, tolerating=(Refused,))
+            counts = eventually("the queue is described", queue.counts, tolerating=refusals("NO_SPACE"))
             self.assertEqual(counts.get("accepted", 0), len(self.node.values(results)))
-        eventually("all is done", work, tolerating=(Refused,))
+        eventually("all is done", work, tolerating=refusals("NO_SPACE"))
         self.assertEqual(sorted(job for job, _ in self.node.values(results)), jobs)
-
-
-if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1] + UNITTEST_ARGUMENTS, warnings="ignore")
