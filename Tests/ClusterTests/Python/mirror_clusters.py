@@ -11,7 +11,7 @@ import subprocess
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from confluent_kafka import IsolationLevel, KafkaException, TopicPartition
+from confluent_kafka import IsolationLevel, KafkaError, KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic, OffsetSpec
 
 import cluster
@@ -25,8 +25,20 @@ QUICK_JVM = {"KAFKA_HEAP_OPTS": "-Xmx500m", "KAFKA_JVM_PERFORMANCE_OPTS": "-XX:+
 # Kafka's scripts then choose the heap and the collector.
 KAFKAS_OWN_JVM = {"KAFKA_HEAP_OPTS": "", "KAFKA_JVM_PERFORMANCE_OPTS": ""}
 Partition = tuple[str, int]
-# Brokers are killed here, so an error of a client means "not yet".
-eventually = functools.partial(cluster.eventually, every=0.2, tolerating=(KafkaException,))
+# Brokers are killed here, and hear of a new topic or leader one after the other. So these errors of a client mean "not yet".
+TRANSIENT_ERRORS = {
+    KafkaError._TRANSPORT, KafkaError._ALL_BROKERS_DOWN, KafkaError._DESTROY_BROKER, KafkaError._TIMED_OUT, KafkaError._TIMED_OUT_QUEUE,
+    KafkaError.REQUEST_TIMED_OUT, KafkaError._UNKNOWN_TOPIC, KafkaError._UNKNOWN_PARTITION, KafkaError._NOENT, KafkaError.UNKNOWN_TOPIC_OR_PART,
+    KafkaError.LEADER_NOT_AVAILABLE, KafkaError.NOT_LEADER_FOR_PARTITION, KafkaError.OFFSET_NOT_AVAILABLE, KafkaError._WAIT_COORD,
+    KafkaError.NOT_COORDINATOR, KafkaError.COORDINATOR_NOT_AVAILABLE, KafkaError.COORDINATOR_LOAD_IN_PROGRESS,
+}
+
+
+def is_transient(error: Exception) -> bool:
+    return isinstance(error, KafkaException) and error.args[0].code() in TRANSIENT_ERRORS
+
+
+eventually = functools.partial(cluster.eventually, every=0.2, tolerating=is_transient)
 
 
 def loopback(ports: Iterable[int]) -> str:
@@ -83,11 +95,14 @@ class Cluster:
 
     def offsets(self, partitions: Iterable[Partition], which: Any) -> dict[Partition, int] | None:
         asked = {TopicPartition(*partition): which for partition in partitions}
-        with contextlib.suppress(KafkaException):
+        try:
             answers = results(self.admin.list_offsets(asked, isolation_level=IsolationLevel.READ_UNCOMMITTED, request_timeout=ATTEMPT))
             # For a broker that is down, librdkafka gives a negative offset and no error.
             if all(answer.offset >= 0 for answer in answers.values()):
                 return {(partition.topic, partition.partition): answer.offset for partition, answer in answers.items()}
+        except KafkaException as error:
+            if not is_transient(error):
+                raise
         # It also remembers for minutes who led a partition, or that its topic did not exist.
         self.admin = AdminClient(self.settings())
         return None
