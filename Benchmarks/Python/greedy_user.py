@@ -34,8 +34,6 @@ from collections.abc import Callable, Iterable
 from typing import Any
 
 SECONDS = float(sys.argv[1]) if len(sys.argv) > 1 else 60
-# logins.py takes the programs from the command line.
-sys.argv[1:] = [os.path.abspath(os.environ[name]) for name in ("LOGD", "LOGCTL")]
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "Tests/ClusterTests/Python"))
 import confluent_kafka  # noqa: E402
 import kafka.errors  # noqa: E402

@@ -139,17 +139,6 @@ import Testing
     #expect(try await node.stop() == 0)
   }
 
-  @Test(
-    "queues go on from a log of version 4, from its archive, and from a new backup",
-    .enabled(if: Python.isInstalled, "run 'make deps'"))
-  func versionFour() async throws {
-    let script = try ChildProcess(
-      Python.path, ["-B", "\(Python.scripts)/stored_queues.py"],
-      environment: ["LOGD": Products.path("logd"), "LOGCTL": Products.path("logctl")])
-    let status = try await script.ended(within: .seconds(900))
-    #expect(status == 0, "\(script.errors.suffix(6000))")
-  }
-
   /// Group `wide` has offset 1 in 300 partitions, with so much metadata that the tables are in a file of their own.
   @Test("a log of version 3 has the tables of its state file")
   func stateFile() async throws {

@@ -1,7 +1,4 @@
-"""The memory that clients can make a node hold, against one node that this script starts on loopback.
-
-usage: client_memory.py LOGD LOGCTL [unittest's arguments]
-"""
+"""The memory that clients can make a node hold, against one node on loopback."""
 
 import contextlib
 import json
@@ -25,8 +22,8 @@ def node():
 
 
 def setUpModule():
-    unittest.addModuleCleanup(logins.TEMPORARY.cleanup)
-    logins.run(logins.LOGCTL, "certs", "init", "--dir", FOLDER)
+    logins.create_authority()
+    unittest.addModuleCleanup(clients.tls.cache_clear)
     clients.issue("admin", profile="admin")
     clients.issue("greedy", "polite")
     (FOLDER / "model").write_text(logins.MODEL)
@@ -102,7 +99,3 @@ class ClientMemory(unittest.TestCase):
                 # The node may close it before all is sent.
                 with contextlib.suppress(OSError):
                     clients.open_calls(connect("rpc"), "/log.v2.Log/Produce", bytes(4_000_000), count=10, ends=False)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -11,7 +11,7 @@ import threading
 import time
 import urllib.error
 import urllib.request
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Container, Iterable, Mapping
 from typing import TypeVar
 
 # Seconds. Only a failing test waits that long.
@@ -41,6 +41,16 @@ def eventually(what: str, attempt: Callable[[], Result | None], seconds: float =
         if time.monotonic() >= deadline:
             raise AssertionError(f"never happened: {what}") from failure
         time.sleep(every)
+
+
+def await_answer(what: str, ask: Callable[[], Result], expected: Result, meanwhile: Container[Result]) -> None:
+    """Waits for an answer of a call that returns its refusals. Until then, only the answers in `meanwhile` may come."""
+    def has_come() -> bool:
+        answer = ask()
+        assert answer == expected or answer in meanwhile, f"got {answer!r} while waiting until {what}"
+        return answer == expected
+
+    eventually(what, has_come)
 
 
 def is_starting(error: Exception) -> bool:

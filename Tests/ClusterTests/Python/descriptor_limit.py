@@ -1,7 +1,4 @@
-"""A node that may open 512 files, beside silent connections and a greedy reader.
-
-usage: descriptor_limit.py LOGD LOGCTL
-"""
+"""A node that may open 512 files, beside silent connections and a greedy reader."""
 
 import collections
 import http.client
@@ -10,9 +7,9 @@ import os
 import resource
 import socket
 import struct
-import sys
 
 from http_support import TIMEOUT, Server, eventually
+from programs import PROGRAMS
 
 LIMIT = 512
 CROWD = 520
@@ -51,11 +48,11 @@ def others_go_on(server):
     assert len(os.listdir(f"/proc/{server.process.pid}/fd")) < LIMIT
 
 
-def main(programs):
+def test_silent_connections_and_the_streams_of_one_reader_keep_nobody_else_out():
     most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
     flags = ["--io-threads", "1", "--max-store-bytes", "1MiB", "--max-record-bytes", "512KiB", "--max-batch-bytes", "512KiB"]
-    with Server(programs, *flags, open_files=(LIMIT // 2, LIMIT)) as server:
+    with Server(PROGRAMS, *flags, open_files=(LIMIT // 2, LIMIT)) as server:
         for topic in ("greedy", "other"):
             server.logctl("topics", "create", topic)
         assert metrics(server)["process_max_fds"] == LIMIT
@@ -76,10 +73,7 @@ def main(programs):
         others_go_on(server)
 
         # This node gets the records only over connections between members.
-        with Server(programs, "--node-name", "n2", "--start-join-addrs", server.addresses["gossip_addr"], bootstrap=False) as peer:
+        with Server(PROGRAMS, "--node-name", "n2", "--start-join-addrs", server.addresses["gossip_addr"], bootstrap=False) as peer:
             eventually("the new member has the topics", lambda: b"greedy" in peer.request("GET", "/topics").read())
         for connection in crowd:
             connection.close()
-
-
-main(sys.argv[1:])

@@ -1,7 +1,4 @@
-"""Fetch sessions (KIP-227) request by request, against a node with TLS and ACLs that this script starts on loopback.
-
-usage: fetch_sessions.py LOGD LOGCTL [unittest's arguments]
-"""
+"""Fetch sessions (KIP-227) request by request, against a node with TLS and ACLs on loopback."""
 
 import os
 import random
@@ -10,6 +7,7 @@ import uuid
 
 import logins
 import rights_support
+from cluster import await_answer
 
 os.environ["CERTIFICATES"] = str(logins.FOLDER)
 from kafka_cases import batch  # noqa: E402
@@ -163,9 +161,9 @@ class Sessions(unittest.TestCase):
         session = Session(self.topic, user="bob")
         self.assertEqual(session.fetch(each(0)), each(DENIED))
         (logins.FOLDER / "policy").write_text(f"p, bob, {self.name}, consume\n")
-        eventually("the right is granted", lambda: session.fetch() == each(EMPTY))
+        await_answer("the right is granted", session.fetch, each(EMPTY), meanwhile=[each(DENIED)])
         (logins.FOLDER / "policy").write_text("p, bob, other, consume\n")
-        eventually("the right is revoked", lambda: session.fetch() == each(DENIED))
+        await_answer("the right is revoked", session.fetch, each(DENIED), meanwhile=[{}])
 
     def test_a_topic_is_deleted_restored_and_created_again(self):
         by_name, by_id = self.open(BY_NAME), self.open()
@@ -279,7 +277,3 @@ class Sessions(unittest.TestCase):
         metric = rights_support.node().metric
         self.assertEqual([metric(f'proglog_kafka_fetch_session_shortages_total{{outcome="{outcome}"}}') for outcome in ("declined", "evicted")], [2, 2])
         self.assertLess(metric("proglog_kafka_fetch_session_bytes"), 1 << 20)
-
-
-if __name__ == "__main__":
-    unittest.main()

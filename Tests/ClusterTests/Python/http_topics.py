@@ -1,7 +1,4 @@
-"""Values in JSON and server-sent events, on a real logd.
-
-usage: http_topics.py LOGD LOGCTL [TEST...]
-"""
+"""Values in JSON and server-sent events, on a real logd."""
 
 import collections
 import itertools
@@ -10,7 +7,6 @@ import pathlib
 import signal
 import ssl
 import subprocess
-import sys
 import tempfile
 import time
 import unittest
@@ -20,8 +16,8 @@ import confluent_kafka
 import confluent_kafka.admin
 
 from http_support import TIMEOUT, Server, eventually
+from programs import PROGRAMS
 
-PROGRAMS = sys.argv[1:3]
 Event = collections.namedtuple("Event", "name id data")
 MODEL = """[request_definition]
 r = sub, obj, act
@@ -284,6 +280,3 @@ class OwnServers(Case):
         self.assertEqual(self.open(after=start.id).status, 403)
         self.assertEqual(self.server.request("GET", "/topics/log/records").status, 403)
         self.assertEqual(self.server.request("GET", "/openapi.yaml").status, 200)
-
-
-unittest.main(argv=sys.argv[:1] + sys.argv[3:], warnings="ignore")

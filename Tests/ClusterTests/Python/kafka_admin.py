@@ -1,18 +1,15 @@
 """What Kafka's tools ask, sent to the leader and to followers."""
 
 import base64
-import os
-import unittest
 
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 
+from kafka_cluster import ClusterCase
 from kafka_support import HOSTS, TIMEOUT, eventually, logctl, new_topic, settings, unique, write
 from kafka_wire import MESSAGES, Connection
 
 READ, WRITE, CREATE, DELETE, ALTER, DESCRIBE, CLUSTER_ACTION, DESCRIBE_CONFIGS, ALTER_CONFIGS, IDEMPOTENT_WRITE = range(3, 13)
 SET, REMOVE, APPEND = 0, 1, 2
-# Version 3 stores what tools have set, and answers more like Kafka.
-IS_VERSION_3 = os.environ.get("CLUSTER_VERSION", "3") == "3"
 
 
 def alter(connection, topic, *changes):
@@ -33,7 +30,11 @@ def described(connection, name, kind=2):
     return {config.name: config.value for config in found.configs}
 
 
-class Tools(unittest.TestCase):
+class Tools(ClusterCase):
+    # From version 3 on, a cluster stores what tools have set, and answers more like Kafka.
+    has_version_3 = True
+    features = [("group.version", 1), ("metadata.version", 25), ("transaction.version", 2), ("share.version", 1)]
+
     def setUp(self):
         self.topic = new_topic(2)
         cluster = Connection(HOSTS[0]).ask("Metadata", 12, topics=[])
@@ -68,7 +69,7 @@ class Tools(unittest.TestCase):
         self.assertEqual(assign(two), 0)
         self.assertEqual(self.follower.ask("ListPartitionReassignments", 0, name=self.topic, partition_indexes=[0]).topics, [])
         self.assertEqual([assign(wrong) for wrong in ([], [99], two + two, None)], [39, 39, 39, 85])
-        other_factor = list(self.hosts) if IS_VERSION_3 else two
+        other_factor = list(self.hosts) if self.has_version_3 else two
         self.assertEqual((assign(other_factor, allow_replication_factor_change=False), assign(two, partition_index=2)), (38, 3))
 
     def test_mirror_maker_copies_and_deletes_settings(self):
@@ -92,7 +93,7 @@ class Tools(unittest.TestCase):
 
     def test_settings_say_what_is_in_force(self):
         self.assertEqual(alter(self.leader, self.topic, ("min.insync.replicas", SET, "1")).error_code, 0)
-        self.assertEqual(described(self.follower, self.topic)["min.insync.replicas"], "1" if IS_VERSION_3 else "2")
+        self.assertEqual(described(self.follower, self.topic)["min.insync.replicas"], "1" if self.has_version_3 else "2")
         for number, host in self.hosts.items():
             broker = described(self.follower, str(number), kind=4)
             self.assertEqual((broker["advertised.listeners"], broker["min.insync.replicas"]), (f"PLAINTEXT://{host}:9092", "2"))
@@ -115,7 +116,7 @@ class Tools(unittest.TestCase):
         found = self.follower.ask("ElectLeaders", 2, topic=self.topic, partitions=[0, 2]).replica_election_results[0].partition_result
         self.assertEqual([result.error_code for result in found], [84, 3])
         topics = self.follower.ask("ElectLeaders", 2, topic_partitions=None).replica_election_results
-        self.assertEqual([topic.partition_result for topic in topics if topic.topic == self.topic], [[]] if IS_VERSION_3 else [])
+        self.assertEqual([topic.partition_result for topic in topics if topic.topic == self.topic], [[]] if self.has_version_3 else [])
 
     def test_every_member_describes_the_quorum(self):
         for member in (self.leader, self.follower):
@@ -129,17 +130,15 @@ class Tools(unittest.TestCase):
 
     def test_features_name_a_version_of_kafka(self):
         answer = self.follower.ask("ApiVersions", 3)
-        features = [("group.version", 1), ("metadata.version", 25), ("transaction.version", 2)] if IS_VERSION_3 else [("metadata.version", 20)]
-        self.assertEqual([(found.name, found.max_version) for found in answer.supported_features], features)
-        self.assertEqual([(found.name, found.max_version_level) for found in answer.finalized_features], features)
+        self.assertEqual([(found.name, found.max_version) for found in answer.supported_features], self.features)
+        self.assertEqual([(found.name, found.max_version_level) for found in answer.finalized_features], self.features)
 
     def test_newer_requests_of_tools_need_version_3(self):
         offered = {api.api_key: api.max_version for api in self.follower.ask("ApiVersions", 3).api_keys}
         apis = ["ListOffsets", "DescribeCluster", "ListTransactions", "WriteTxnMarkers", "UpdateFeatures", "DescribeTopicPartitions"]
         self.assertEqual([offered.get(MESSAGES[api + "Request"].API_KEY) for api in apis],
-                         [11, 2, 2, 2, 2, 0] if IS_VERSION_3 else [7, 1, 0, None, None, None])
+                         [11, 2, 2, 2, 2, 0] if self.has_version_3 else [7, 1, 0, None, None, None])
 
-    @unittest.skipUnless(IS_VERSION_3, "needs cluster version 3")
     def test_a_transaction_is_aborted_as_kafkas_tool_does_it(self):
         producer = Producer(settings(transactional_id=self.topic, transaction_timeout_ms=600_000))
         producer.init_transactions(TIMEOUT)
@@ -156,7 +155,6 @@ class Tools(unittest.TestCase):
         self.assertEqual(stable.topics[0].partitions[0].offset, 2)
         self.assertRaisesRegex(KafkaException, "FENCED|ABORTABLE", producer.commit_transaction, TIMEOUT)
 
-    @unittest.skipUnless(IS_VERSION_3, "needs cluster version 3")
     def test_a_page_has_at_most_2000_partitions(self):
         topic = unique()
         self.assertEqual(create(self.leader, topic, num_partitions=2001).error_code, 0)
@@ -173,7 +171,7 @@ class Tools(unittest.TestCase):
                     self.leader.ask("DescribeGroups", 5, groups=["g"], include_authorized_operations=asks).groups[0].authorized_operations]
 
         cluster, group = {DESCRIBE, DESCRIBE_CONFIGS, IDEMPOTENT_WRITE}, {READ, DESCRIBE, DELETE}
-        if IS_VERSION_3:
+        if self.has_version_3:
             cluster, group = cluster | {CREATE, ALTER, CLUSTER_ACTION, ALTER_CONFIGS}, group | {DESCRIBE_CONFIGS, ALTER_CONFIGS}
         self.assertEqual(operations(True), [{READ, WRITE, CREATE, DELETE, ALTER, DESCRIBE, DESCRIBE_CONFIGS, ALTER_CONFIGS}, cluster, cluster, group])
         self.assertEqual(operations(False), [None] * 4)
@@ -207,5 +205,15 @@ class Tools(unittest.TestCase):
             consumer.close()
 
 
-if __name__ == "__main__":
-    unittest.main()
+class ToolsAtVersion3(Tools):
+    flags = (*Tools.flags, "--initial-cluster-version=3")
+    features = [("group.version", 1), ("metadata.version", 25), ("transaction.version", 2)]
+
+
+class ToolsAtVersion2(Tools):
+    flags = (*Tools.flags, "--initial-cluster-version=2")
+    has_version_3 = False
+    features = [("metadata.version", 20)]
+    # Version 2 does not offer their requests, as test_newer_requests_of_tools_need_version_3 shows.
+    test_a_transaction_is_aborted_as_kafkas_tool_does_it = None
+    test_a_page_has_at_most_2000_partitions = None

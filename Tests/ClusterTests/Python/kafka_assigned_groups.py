@@ -1,6 +1,4 @@
-"""librdkafka's consumers with group.protocol=consumer (KIP-848), against three nodes that this script starts on loopback.
-
-usage: kafka_assigned_groups.py LOGD LOGCTL
+"""librdkafka's consumers with group.protocol=consumer (KIP-848), against three nodes on loopback.
 
 A member hears of a change at its next heartbeat, up to 5 seconds later. So the groups run side by side, and share one kill of the leader.
 """
@@ -8,10 +6,8 @@ A member hears of a change at its next heartbeat, up to 5 seconds later. So the 
 import collections
 import concurrent.futures
 import contextlib
-import os
 import pathlib
 import re
-import sys
 import tempfile
 import threading
 
@@ -19,11 +15,8 @@ from confluent_kafka import Consumer, ConsumerGroupState, ConsumerGroupType, Kaf
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from cluster import SMALL_FILES, Logd
-
-LOGD, LOGCTL = sys.argv[1:3]
-# The helpers want the name of a cluster; every call here gives its own.
-os.environ.update(BROKERS="", LOGCTL_CONFIG="/nonexistent")
-from kafka_support import TIMEOUT, eventually, only, run, settings  # noqa: E402
+from kafka_support import TIMEOUT, eventually, only, run, settings
+from programs import LOGCTL, LOGD
 
 PARTITIONS = 6
 CLASSIC = dict(group_protocol="classic", partition_assignment_strategy="cooperative-sticky", heartbeat_interval_ms=200)
@@ -212,7 +205,7 @@ def a_passing_member_leaves_joined_topics_together(group, kill):
     assert is_as_range_has_it(), group.owners
 
 
-def main():
+def test_members_share_partitions_and_keep_them_when_the_leader_dies():
     stories = [members_join_and_leave, a_pattern_finds_new_topics, an_application_rolls_from_the_classic_protocol,
                a_passing_member_leaves_joined_topics_together]
     with contextlib.ExitStack() as cleanup:
@@ -238,7 +231,3 @@ def main():
             killed.set()
         for outcome in outcomes:
             outcome.result()
-
-
-if __name__ == "__main__":
-    main()

@@ -3,7 +3,6 @@
 import asyncio
 import json
 import time
-import unittest
 import urllib.request
 
 import aiokafka
@@ -11,8 +10,9 @@ import kafka
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewPartitions, NewTopic, OffsetSpec
 
-from kafka_support import (BROKERS, CODECS, HOSTS, TIMEOUT, eventually, logctl, new_topic, only, python_consumer, read, settings, unique,
-                           values, write)
+from kafka_cluster import ClusterCase
+from kafka_support import (CODECS, HOSTS, TIMEOUT, bootstrap_servers, eventually, logctl, new_topic, only, python_consumer, read, settings,
+                           unique, values, write)
 
 # Long enough that clients compress it.
 TEXT = b"text " * 100
@@ -30,7 +30,7 @@ def begin(producer, topic, value):
     assert producer.flush(TIMEOUT) == 0
 
 
-class Libraries(unittest.TestCase):
+class Libraries(ClusterCase):
     def test_confluent_kafka(self):
         topic = new_topic()
         for codec in CODECS:
@@ -45,7 +45,7 @@ class Libraries(unittest.TestCase):
     def test_kafka_python(self):
         topic = new_topic()
         for number, codec in enumerate(CODECS):
-            producer = kafka.KafkaProducer(bootstrap_servers=BROKERS, compression_type=codec, transactional_id=topic)
+            producer = kafka.KafkaProducer(bootstrap_servers=bootstrap_servers(), compression_type=codec, transactional_id=topic)
             producer.init_transactions()
             for end in (producer.abort_transaction, producer.commit_transaction):
                 producer.begin_transaction()
@@ -60,7 +60,7 @@ class Libraries(unittest.TestCase):
         consumer.close()
 
     def test_a_client_of_the_older_record_format(self):
-        topic, old = new_topic(), dict(bootstrap_servers=BROKERS, api_version=(0, 10, 1))
+        topic, old = new_topic(), dict(bootstrap_servers=bootstrap_servers(), api_version=(0, 10, 1))
         for codec in (None, "gzip", "snappy", "lz4"):
             producer = kafka.KafkaProducer(compression_type=codec, enable_idempotence=False, **old)
             producer.send(topic, TEXT, key=b"old", timestamp_ms=7).get(TIMEOUT)
@@ -79,12 +79,12 @@ class Libraries(unittest.TestCase):
     def test_aiokafka(self):
         async def work(topic):
             for codec in CODECS:
-                async with aiokafka.AIOKafkaProducer(bootstrap_servers=BROKERS, compression_type=codec, transactional_id=topic) as producer:
+                async with aiokafka.AIOKafkaProducer(bootstrap_servers=bootstrap_servers(), compression_type=codec, transactional_id=topic) as producer:
                     for end in (producer.abort_transaction, producer.commit_transaction):
                         await producer.begin_transaction()
                         await producer.send_and_wait(topic, TEXT)
                         await end()
-            async with aiokafka.AIOKafkaConsumer(topic, bootstrap_servers=BROKERS, group_id=topic, auto_offset_reset="earliest",
+            async with aiokafka.AIOKafkaConsumer(topic, bootstrap_servers=bootstrap_servers(), group_id=topic, auto_offset_reset="earliest",
                                                  isolation_level="read_committed") as consumer:
                 return [await consumer.getone() for _ in CODECS]
 
@@ -92,7 +92,7 @@ class Libraries(unittest.TestCase):
         self.assertEqual([(m.offset, m.value) for m in found], [(offset, TEXT) for offset in (2, 6, 10, 14)])
 
 
-class Transactions(unittest.TestCase):
+class Transactions(ClusterCase):
     def test_every_api_shows_only_what_is_committed(self):
         topic, producer = new_topic(), transactional()
         begin(producer, topic, "aborted")
@@ -129,7 +129,7 @@ class Transactions(unittest.TestCase):
         self.assertEqual(eventually("it is aborted", lambda: values(topic)), ["behind"])
 
 
-class Administration(unittest.TestCase):
+class Administration(ClusterCase):
     def test_topics(self):
         admin, topic = AdminClient(settings()), unique()
         resource = ConfigResource("topic", topic)
@@ -184,7 +184,3 @@ class Administration(unittest.TestCase):
         self.assertRegex(logctl("groups", "list"), f"{group} +Empty +0 +2\n")
         logctl("groups", "delete", group, "--yes")
         self.assertRaisesRegex(AssertionError, "there is no group", logctl, "groups", "describe", group)
-
-
-if __name__ == "__main__":
-    unittest.main()

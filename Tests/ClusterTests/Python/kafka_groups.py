@@ -1,12 +1,12 @@
 """Consumer groups of librdkafka at their limits, on one node whose limits name the teams shop.* and bank.*."""
 
-import unittest
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
 from confluent_kafka import Consumer, KafkaError, KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
+from kafka_cluster import ClusterCase
 from kafka_support import HOSTS, TIMEOUT, eventually, logctl, new_topic, settings, unique
 
 
@@ -44,7 +44,10 @@ def close(members):
         list(threads.map(lambda member: member.consumer.close(), members))
 
 
-class Groups(unittest.TestCase):
+class Groups(ClusterCase):
+    size = 1
+    files = {"limits-file": "topics: {shop.*: {}, bank.*: {}}"}
+
     def test_fifty_consumers_of_300_topics_form_a_group(self):
         admin, topics = AdminClient(settings()), [f"billing.invoices.europe.changelog.v2-{number:03}" for number in range(300)]
         for created in admin.create_topics([NewTopic(topic, 1) for topic in topics]).values():
@@ -101,7 +104,3 @@ class Groups(unittest.TestCase):
         for group in ("bank.0", "shop.0", "shop.1", "shop.2"):
             logctl("groups", "delete", group, "--yes")
         eventually("teams without groups are not shown", lambda: "proglog_groups_bytes{" not in metrics())
-
-
-if __name__ == "__main__":
-    unittest.main()

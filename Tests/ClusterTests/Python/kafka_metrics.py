@@ -4,13 +4,13 @@ import base64
 import collections
 import json
 import re
-import unittest
 import urllib.error
 import urllib.request
 
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient
 
+from kafka_cluster import ClusterCase
 from kafka_support import HOSTS, TIMEOUT, eventually, logctl, new_topic, only, read, settings, unique, write
 
 SAMPLE = re.compile(r"^(proglog_(?:topic|group)_\w+|proglog_raft_is_leader)(?:\{(.*)\})? (\S+)$", re.MULTILINE)
@@ -52,7 +52,7 @@ def http(host, path, body=None):
     return json.load(urllib.request.urlopen(f"http://{host}:8080{path}", body and json.dumps(body).encode(), TIMEOUT))
 
 
-class Topics(unittest.TestCase):
+class Topics(ClusterCase):
     def traffic(self, topic):
         return [value(f"topic_{way}_records_total", topic=topic) for way in ("produced", "consumed")]
 
@@ -88,7 +88,7 @@ class Topics(unittest.TestCase):
         self.assertIsNone(value("topic_refusals_total", topic=topic, reason="invalid"))
 
 
-class Groups(unittest.TestCase):
+class Groups(ClusterCase):
     def test_members_and_rebalances(self):
         group, topic = unique(), new_topic()
         consumer = Consumer(settings(group_id=group, fetch_wait_max_ms=10))
@@ -121,7 +121,3 @@ class Groups(unittest.TestCase):
         logctl("cluster", "transfer")
         self.assertGreaterEqual(eventually("the next knows", lambda: value("group_lag_seconds", group=group, topic=topic), every=SCRAPE_PAUSE), age)
         self.assertEqual(value("group_lag_records", group=group, topic=topic), 6)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,15 +1,17 @@
-"""Producers whose requests are late, refused, too large or of unknown outcome. The argument names a class; each needs a cluster of its own."""
+"""Producers whose requests are late, refused, too large or of unknown outcome."""
 
 import itertools
+import os
 import signal
 import time
-import unittest
 import urllib.request
 
 import confluent_kafka
 import grpc
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
+from cluster import await_answer
+from kafka_cluster import ClusterCase
 from kafka_support import HOSTS, TIMEOUT, eventually, logctl, settings, unique, values, write
 from kafka_wire import MESSAGES, Connection
 
@@ -78,7 +80,7 @@ class Transactional:
         assert connection.ask("EndTxn", 3, committed=commits, **self.given).error_code == 0
 
 
-class Requests(unittest.TestCase):
+class Requests(ClusterCase):
     def setUp(self):
         self.host = leader()
         self.leader = Connection(self.host)
@@ -94,7 +96,8 @@ class Requests(unittest.TestCase):
         before = leader()
         logctl("cluster", "transfer", *name)
         host = eventually("another node leads", lambda: (found := leader()) != before and found)
-        eventually("it is ready", lambda: Connection(host).ask("ListOffsets", 5, name="log", timestamp=-1).topics[0].partitions[0].error_code == 0)
+        await_answer("it is ready", lambda: Connection(host).ask("ListOffsets", 5, name="log", timestamp=-1).topics[0].partitions[0].error_code,
+                     0, meanwhile=[NOT_LEADER])
         return host
 
     def test_a_sequence_that_is_reused_after_an_abort_is_a_new_batch(self):
@@ -235,8 +238,10 @@ class Requests(unittest.TestCase):
         self.assertEqual(produce(self.leader, topic, *[large] * 9, batch("small")), [(0, 0)] * 2 + [(TIMED_OUT, -1)] * 7 + [(0, 0)])
 
 
-class Teams(unittest.TestCase):
-    """One node, with limits for `shop.*` and the user ann."""
+class Teams(ClusterCase):
+    size = 1
+    flags = ()
+    files = {"limits-file": "topics: {shop.*: {partitions: 2000}}", "kafka-users-file": "users: {ann: sesame}"}
 
     @staticmethod
     def login():
@@ -264,12 +269,14 @@ class Teams(unittest.TestCase):
                     'proglog_team_producer_pairs{team="user ann"}': 1, 'proglog_team_producer_pairs_limit{team="user ann"}': 7168,
                     'proglog_producers_refused{reason="too_many_producers"}': 1}
         eventually("the metrics show it", lambda: expected.items() <= metrics(HOSTS[0]).items())
+        eventually("the log names the team", lambda: "topics shop.*" in str(self.nodes[0].log_lines("used up its share")))
         logctl("topics", "delete", topic, "--purge", "--yes")
-        eventually("the share is free again", lambda: produce(connection, "shop.other", request[0]) == [(0, 0)])
+        await_answer("the share is free again", lambda: produce(connection, "shop.other", request[0]), [(0, 0)], meanwhile=[[(TIMED_OUT, -1)]])
 
 
-class Compaction(unittest.TestCase):
-    """One node with small segments."""
+class Compaction(ClusterCase):
+    size = 1
+    flags = ("--max-store-bytes=128KiB", "--max-record-bytes=32KiB", "--retention-interval=1s")
 
     def test_a_position_gets_to_the_end(self):
         connection = Connection(HOSTS[0])
@@ -301,22 +308,20 @@ class Compaction(unittest.TestCase):
             self.assertEqual(consumer.position([confluent_kafka.TopicPartition(topic, 0)])[0].offset, end)
 
 
-class WithoutQuorum(unittest.TestCase):
-    """After the line "connected" the followers are to be stopped; SIGUSR1 says that they are."""
+class WithoutQuorum(ClusterCase):
+    flags = ("--election-timeout=3s",)
 
     def test_an_unknown_outcome_is_answered_as_unknown(self):
-        signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGUSR1})
-        connection = Connection(leader())
+        host = leader()
+        connection = Connection(host)
         topics = [create(connection), "log"]
         for topic in topics:
             self.assertEqual(produce(connection, topic, batch("first", producer=7, sequence=0)), [(0, 0)])
-        print("connected", flush=True)
-        signal.sigwait({signal.SIGUSR1})
+        for follower in (node.process for node in self.nodes if node.host != host):
+            follower.send_signal(signal.SIGSTOP)
+            self.addCleanup(follower.send_signal, signal.SIGCONT)
+            os.waitid(os.P_PID, follower.pid, os.WSTOPPED)
         for topic in topics:
             send(connection, topic, batch("in doubt"))
             send(connection, topic, batch("gap", producer=7, sequence=5))
         self.assertEqual([results(connection)[0][0] for _ in range(4)], [TIMED_OUT, NOT_LEADER] * 2)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,23 +1,18 @@
-"""The members, settings and tools of share groups, against three nodes that this script starts on loopback.
-
-usage: kafka_share_admin.py LOGD LOGCTL [unittest's arguments]
-
-The cases of `Tools` need KAFKA_HOME."""
+"""The members, settings and tools of share groups, against three nodes on loopback."""
 
 import contextlib
 import os
 import pathlib
 import subprocess
-import sys
 import tempfile
 import unittest
 
-# It comes first, because it prepares the environment that the others read.
-from kafka_assigned_groups import LOGCTL, Cluster
+from kafka_assigned_groups import Cluster
 from kafka_cases import TIME, batch, produce
 from kafka_probe import Probe, versions_of
 from kafka_share_group_cases import LOCK, OF_GROUP, Member, configure
 from kafka_support import TIMEOUT, eventually, run
+from programs import LOGCTL
 
 NOT_COORDINATOR, UNKNOWN_MEMBER_ID, GROUP_MAX_SIZE_REACHED = 16, 25, 81
 
@@ -107,6 +102,7 @@ class Members(WithCluster):
         member.await_partitions(2)
 
 
+@unittest.skipUnless(os.environ.get("KAFKA_HOME"), "set KAFKA_HOME to an Apache Kafka 4.3")
 class Tools(WithCluster):
     def tool(self, command):
         name, *arguments = command.split()
@@ -136,7 +132,3 @@ class Tools(WithCluster):
         self.assertRegex(self.tool("kafka-share-groups --list --state"), "workers +Empty")
         self.assertRegex(self.tool(f"{group} --delete-offsets --topic jobs"), "jobs +Successful")
         self.assertIn("was successful", self.tool(f"{group} --delete"))
-
-
-if __name__ == "__main__":
-    unittest.main(argv=[sys.argv[0], *sys.argv[3:]], warnings="ignore")

@@ -1,4 +1,6 @@
-"""What the tests of Kafka's clients share. BROKERS names the cluster and LOGCTL the program, both in the environment."""
+"""What the tests of Kafka's clients share. LOGCTL in the environment names the program.
+
+A script finds its cluster in the variable BROKERS. Under pytest, `ClusterCase` of kafka_cluster.py fills HOSTS instead."""
 
 import os
 import subprocess
@@ -10,19 +12,23 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 from cluster import TIMEOUT, eventually  # noqa: F401
 
-BROKERS = os.environ["BROKERS"]
-HOSTS = [broker.split(":")[0] for broker in BROKERS.split(",")]
+BROKERS = os.environ.get("BROKERS", "")
+HOSTS = [broker.split(":")[0] for broker in BROKERS.split(",") if broker]
 CODECS = ["gzip", "snappy", "lz4", "zstd"]
 
 
+def bootstrap_servers():
+    return BROKERS or ",".join(f"{host}:9092" for host in HOSTS)
+
+
 def settings(**more):
-    return {"bootstrap.servers": BROKERS, "log_level": 0, **{name.replace("_", "."): value for name, value in more.items()}}
+    return {"bootstrap.servers": bootstrap_servers(), "log_level": 0, **{name.replace("_", "."): value for name, value in more.items()}}
 
 
 def python_consumer(*topics, **more):
     """A consumer of kafka-python. Its 3.0 forgets to ask about a topic that is named while its first request for metadata is under
     way, whatever the broker, and would then wait five minutes for the next one."""
-    return kafka.KafkaConsumer(*topics, **{"bootstrap_servers": BROKERS, "metadata_max_age_ms": 1000, **more})
+    return kafka.KafkaConsumer(*topics, **{"bootstrap_servers": bootstrap_servers(), "metadata_max_age_ms": 1000, **more})
 
 
 def unique(prefix="t"):

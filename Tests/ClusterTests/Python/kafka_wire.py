@@ -4,7 +4,6 @@ import resource
 import socket
 import struct
 import time
-import unittest
 import urllib.request
 
 import kafka.protocol.admin
@@ -15,6 +14,7 @@ import kafka.protocol.sasl
 from kafka.protocol.api_message import ApiMessage
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
+from kafka_cluster import ClusterCase
 from kafka_messages import CONSUMER_MESSAGES
 from kafka_share_group_messages import SHARE_GROUP_MESSAGES
 from kafka_support import CODECS, HOSTS, TIMEOUT, eventually, logctl, new_topic, run, unique, values
@@ -84,7 +84,7 @@ class Connection:
         return self.receive(api, version)
 
 
-class Wire(unittest.TestCase):
+class Wire(ClusterCase):
     def setUp(self):
         self.topic = new_topic()
         self.host = Connection(HOSTS[0]).ask("FindCoordinator", 0, key="g").host
@@ -247,5 +247,5 @@ class Wire(unittest.TestCase):
         self.assertEqual(idle[-1].ask("ApiVersions", 0).error_code, 0)
 
 
-if __name__ == "__main__":
-    unittest.main()
+class WireThroughIOThreads(Wire):
+    flags = (*Wire.flags, "--io-threads=2")

@@ -1,7 +1,4 @@
-"""logctl with schemas, ranges, settings and trimming, against a node and registries that this script starts on loopback.
-
-usage: logctl_records.py LOGD LOGCTL [unittest's arguments]
-"""
+"""logctl with schemas, ranges, settings and trimming, against a node and registries on loopback."""
 
 import base64
 import datetime
@@ -11,7 +8,8 @@ import shlex
 import subprocess
 import unittest
 
-from rights_support import ADMIN, API, FOLDER, LOGCTL, TIMEOUT, acl, add_acls, administer, call, eventually, issue, node, start, succeed
+from cluster import eventually
+from rights_support import ADMIN, API, FOLDER, LOGCTL, TIMEOUT, acl, add_acls, administer, call, issue, node, start, succeed
 from schema_registry_stub import RegistryStub
 
 ORDER = {"type": "record", "name": "Order", "fields": [{"name": "id", "type": "long"}]}
@@ -209,7 +207,3 @@ class Topics(unittest.TestCase):
         self.assertEqual(complete(f"consume --timeout {TIMEOUT} -t ord"), ["orders"])
         self.assertEqual(complete(f"groups describe --timeout {TIMEOUT} bil"), ["billing"])
         self.assertEqual(complete("consume --context missing -t ord"), [])
-
-
-if __name__ == "__main__":
-    unittest.main(warnings="ignore")

@@ -1,6 +1,5 @@
-"""Logins without a client certificate, against nodes and an issuer of tokens that this script starts on loopback.
+"""Logins without a client certificate, against nodes and an issuer of tokens on loopback.
 
-usage: logins.py LOGD LOGCTL [unittest's arguments]
 With PROGLOG_LONG_TESTS there are three nodes, and the cases that wait for long timers.
 """
 
@@ -11,10 +10,10 @@ import http.server
 import json
 import os
 import pathlib
+import shutil
 import socket
 import ssl
 import subprocess
-import sys
 import tempfile
 import threading
 import time
@@ -26,15 +25,13 @@ from confluent_kafka import admin
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
 
+import kafka_wire
 from cluster import SMALL_FILES, Logd, tls_flags
+from kafka_support import TIMEOUT, eventually, only, run
+from programs import IS_LONG, LOGCTL, LOGD
 
-LOGD, LOGCTL = sys.argv.pop(1), sys.argv.pop(1)
-# The helpers want the name of a cluster; every call here gives its own.
-os.environ.update(BROKERS="", LOGCTL_CONFIG="/nonexistent", NO_PROXY="127.0.0.1", no_proxy="127.0.0.1")
-import kafka_wire  # noqa: E402
-from kafka_support import TIMEOUT, eventually, only, run  # noqa: E402
-
-IS_LONG = bool(os.environ.get("PROGLOG_LONG_TESTS"))
+# Benchmarks use this module too, without conftest.py.
+os.environ.update(LOGCTL_CONFIG="/nonexistent", NO_PROXY="*", no_proxy="*")
 TEMPORARY = tempfile.TemporaryDirectory()
 FOLDER = pathlib.Path(TEMPORARY.name)
 AUTHORITY = f"{FOLDER}/ca.pem"
@@ -97,6 +94,7 @@ class Node(Logd):
         super().__init__(LOGD, FOLDER, name, SMALL_FILES, "--acl-model-file", FOLDER / "model", "--acl-policy-file", FOLDER / "policy",
                          *tls_flags(FOLDER, name), *flags, **options)
         self.start()
+        unittest.addModuleCleanup(self.kill)
         unittest.addModuleCleanup(self.stop)
         self.addresses = self.await_serving()
 
@@ -105,9 +103,19 @@ class Node(Logd):
         assert self.process.wait(TIMEOUT) == 0, self.output()[-3000:]
 
 
-def setUpModule():
-    unittest.addModuleCleanup(TEMPORARY.cleanup)
+def create_authority():
+    """Several modules of tests use FOLDER and NODES in one process. Each calls this first, and so leaves both empty at its end."""
+    def clear():
+        NODES.clear()
+        shutil.rmtree(FOLDER)
+        FOLDER.mkdir(mode=0o700)
+
+    unittest.addModuleCleanup(clear)
     run(LOGCTL, "certs", "init", "--dir", FOLDER)
+
+
+def setUpModule():
+    create_authority()
     run(LOGCTL, "certs", "issue", "--profile", "admin", "--name", "admin", "--dir", FOLDER)
     run(LOGCTL, "certs", "issue", "--profile", "node", "--name", "issuer", "--ip", "127.0.0.1", "--dir", FOLDER)
     (FOLDER / "model").write_text(MODEL)
@@ -118,6 +126,8 @@ def setUpModule():
     issuer.socket = context.wrap_socket(issuer.socket, server_side=True)
     issuer.handle_error = lambda *_: None  # A node hangs up on an answer that is too long.
     threading.Thread(target=issuer.serve_forever, daemon=True).start()
+    unittest.addModuleCleanup(issuer.server_close)
+    unittest.addModuleCleanup(issuer.shutdown)
     flags = ["--token-issuer=https://idp.test", "--token-audience=proglog", "--token-clock-skew=0s", f"--token-jwks-ca-file={AUTHORITY}",
              f"--token-jwks=https://127.0.0.1:{issuer.server_port}/keys"]
     NODES.append(Node("n1", "--bootstrap", *flags))
@@ -405,7 +415,3 @@ class UsersInTheLog(unittest.TestCase):
         self.assertTrue(is_served(after))
         only(self.admin.alter_user_scram_credentials([admin.UserScramCredentialDeletion("bob", admin.ScramMechanism.SCRAM_SHA_512)]))
         self.assertFalse(any(map(is_served, before + [after])))
-
-
-if __name__ == "__main__":
-    unittest.main(warnings="ignore")

@@ -1,34 +1,31 @@
 """Runs one table of operations and failures through gRPC's log.v1, log.v2 and admin services, HTTP and Kafka's protocol, and compares the
 answers with those that were recorded in Golden/protocols.txt. The other Golden/protocols-*.txt have the rows that have changed on purpose.
 
-usage: protocol_table.py LOGD LOGCTL [--print]
-Prints the rows that differ, and fails if there are any. With --print, it prints the table instead.
+Run as a script, with LOGD and LOGCTL in the environment, it prints the table.
 """
 
 import contextlib
-import os
 import pathlib
-import signal
 import subprocess
 import sys
 import tempfile
+
+from programs import LOGCTL, LOGD
 
 GOLDEN = pathlib.Path(__file__).resolve().parents[1] / "Golden"
 PROTOS = GOLDEN.parents[2] / "Proto"
 SEPARATOR = " => "
 
 
-def answers(logd, logctl, folder):
+def answers(folder):
     sources = [*PROTOS.glob("log/*/*.proto"), *PROTOS.glob("proglog/admin/v1/*.proto")]
     subprocess.run([sys.executable, "-m", "grpc_tools.protoc", "-I", PROTOS, "--python_out", folder, *sources], check=True)
     sys.path.insert(0, str(folder))
-    # kafka_support wants it, but this table starts its own nodes.
-    os.environ["BROKERS"] = ""
     import protocol_cases
     from protocol_clients import Node
 
     def certs(*arguments):
-        subprocess.run([logctl, "certs", *arguments, "--dir", folder], check=True, capture_output=True)
+        subprocess.run([LOGCTL, "certs", *arguments, "--dir", folder], check=True, capture_output=True)
 
     certs("init")
     certs("issue", "--profile", "node", "--name", "n5", "--ip", f"{Node.NETWORK}.5")
@@ -36,7 +33,7 @@ def answers(logd, logctl, folder):
     for user in protocol_cases.USERS:
         certs("issue", "--profile", "client", "--name", user)
     with contextlib.ExitStack() as nodes:
-        return protocol_cases.run(lambda *arguments: nodes.enter_context(Node(logd, folder, *arguments)), folder)
+        return protocol_cases.run(lambda *arguments: nodes.enter_context(Node(LOGD, folder, *arguments)), folder)
 
 
 def rows(name):
@@ -54,17 +51,15 @@ def differences(found):
             yield f"{name}\n  expected {expected.get(name)}\n  found    {found.get(name)}"
 
 
-def main(logd, logctl, option=None):
-    # So that the nodes are stopped.
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
+def table():
     with tempfile.TemporaryDirectory() as folder:
-        found = answers(logd, logctl, pathlib.Path(folder))
-    if option == "--print":
-        print("\n".join(name + SEPARATOR + answer for name, answer in found.items()))
-    elif report := "\n".join(differences(found)):
-        print(report)
-        sys.exit(1)
+        return answers(pathlib.Path(folder))
+
+
+def test_every_protocol_answers_as_was_recorded_except_for_the_listed_changes():
+    report = "\n".join(differences(table()))
+    assert not report, report
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    print("\n".join(name + SEPARATOR + answer for name, answer in table().items()))

@@ -11,7 +11,8 @@ import unittest
 import urllib.error
 import urllib.request
 
-from rights_support import (ADMIN, API, DENIED, KEY, TIMEOUT, RECORD, TOKENS, acl, add_acls, add_lines, administer, call, eventually,
+from cluster import await_answer, eventually
+from rights_support import (ADMIN, API, DENIED, KEY, TIMEOUT, RECORD, TOKENS, acl, add_acls, add_lines, administer, call,
                             issue, kafka, logctl_command, node, reload, run, succeed, web)
 from kafka_wire import batch
 from logins import is_served
@@ -82,13 +83,13 @@ class Examples(unittest.TestCase):
 
         def revoke():
             reload("valid-certificates.yaml", "subjects:\n  rita: none\n")
-            eventually("the file is read", lambda: call(user, "log.v1.Log/GetServers")[0] == "UNAUTHENTICATED")
+            await_answer("the file is read", lambda: call(user, "log.v1.Log/GetServers")[0], "UNAUTHENTICATED", meanwhile=["OK"])
 
         self.assert_all(self.poll(user, self.new_topic("revoked", user), revoke), "UNAUTHENTICATED")
 
     def test_a_long_poll_gets_no_record_after_its_token_has_expired(self):
         def expire():
-            eventually("the token expires", lambda: call("eve", "log.v1.Log/GetServers")[0] == "UNAUTHENTICATED")
+            await_answer("the token expires", lambda: call("eve", "log.v1.Log/GetServers")[0], "UNAUTHENTICATED", meanwhile=["OK"])
 
         # On a busy machine, a short token expires before all polls wait.
         for seconds in (2, 8, 25):

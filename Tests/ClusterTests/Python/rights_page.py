@@ -1,7 +1,4 @@
-"""Holds the rows for gRPC and HTTP in docs/rights.md against a node, and runs the examples of rights_examples.py on it.
-
-usage: rights_page.py LOGD LOGCTL [unittest's arguments]
-"""
+"""Holds the rows for gRPC and HTTP in docs/rights.md against a node, and runs the examples of rights_examples.py on it."""
 
 import dataclasses
 import itertools
@@ -151,7 +148,3 @@ class Page(unittest.TestCase):
                         self.assertNotIn(case.shows[lacking.right], str(answer))
                     else:
                         self.assertEqual(status, DENIED)
-
-
-if __name__ == "__main__":
-    unittest.main(warnings="ignore")

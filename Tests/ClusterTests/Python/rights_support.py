@@ -12,7 +12,8 @@ import grpc
 
 import grpc_messages
 import logins
-from logins import AUTHORITY, FOLDER, KEY, LOGCTL, TIMEOUT, eventually, run
+from cluster import await_answer
+from logins import AUTHORITY, FOLDER, KEY, LOGCTL, TIMEOUT, run
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 DENIED = "PERMISSION_DENIED"
@@ -27,16 +28,17 @@ IDLE = {}
 
 def start(*flags):
     """Topic `orders` has three records, of which group `billing` has read one, and `log` has one."""
-    unittest.addModuleCleanup(logins.TEMPORARY.cleanup)
-    run(LOGCTL, "certs", "init", "--dir", FOLDER)
+    logins.create_authority()
+    for forget in TOKENS.clear, IDLE.clear, channel.cache_clear, tls.cache_clear:
+        unittest.addModuleCleanup(forget)
     issue("admin", "admin")
     (FOLDER / "model").write_text(logins.MODEL)
     (FOLDER / "policy").write_text("")
     (FOLDER / "keys").write_text(json.dumps({"keys": [KEY.jwk]}))
     logins.NODES.append(logins.Node("n1", "--bootstrap", "--token-issuer=https://idp.test", "--token-audience=proglog",
                                     "--token-clock-skew=0s", f"--token-jwks={FOLDER}/keys", *flags))
-    eventually("the node leads", lambda: call(ADMIN, API + "Topics/CreateTopic", name="orders")[0] == "OK")
-    assert administer("Admin/GetStatus")["cluster_version"] >= 3
+    node().await_ready()
+    administer("Topics/CreateTopic", name="orders")
     succeed(ADMIN, "log.v2.Log/Produce", topic="orders", records=[RECORD] * 3)
     succeed(ADMIN, "log.v1.Log/Produce", record=RECORD)
     administer("Groups/CommitOffsets", group="billing", topic="orders", offsets={"0": 1})
@@ -142,7 +144,7 @@ def add_lines(lines):
     policy = (FOLDER / "policy").read_text()
     witness = f"witness{len(policy)}"
     reload("policy", policy + "".join(f"p, {', '.join(line)}\n" for line in [*lines, (witness, "*", "consume")]))
-    eventually("the policy is read", lambda: call(witness, "log.v1.Log/FindOffset", latest=True)[0] == "OK")
+    await_answer("the policy is read", lambda: call(witness, "log.v1.Log/FindOffset", latest=True)[0], "OK", meanwhile=[DENIED])
 
 
 def logctl_command(user, *arguments):

@@ -1,48 +1,38 @@
-"""The share consumers of Java and confluent-kafka, against three nodes that this script starts on loopback.
+"""The share consumers of Java and confluent-kafka, against three nodes on loopback.
 
-usage: share_consumers.py LOGD LOGCTL [unittest's arguments]
 KILLS is the number of leaders that Failover kills: 2, or 20 with PROGLOG_LONG_TESTS.
 """
 
 import collections
 import concurrent.futures
 import os
-import pathlib
-import sys
-import tempfile
 import threading
 import time
-import unittest
 
 from confluent_kafka import AcknowledgeType, Producer, ShareConsumer
 
-from cluster import SMALL_FILES, TIMEOUT, Logd, Program, eventually, fixed_ports
+from cluster import TIMEOUT, Program, eventually
+from kafka_cluster import ClusterCase
+from kafka_java import JARS, SOURCE
+from kafka_probe import Exchange
+from kafka_share_cases import GROUP_RESOURCE
+from kafka_support import CODECS, bootstrap_servers, new_topic, read, run, settings, unique, write
+from programs import IS_LONG, LOGCTL
 
-LOGD, LOGCTL = sys.argv.pop(1), sys.argv.pop(1)
-PORTS = fixed_ports(3)
-os.environ.update(BROKERS=",".join(f"127.0.0.1:{ports['kafka']}" for ports in PORTS), LOGCTL_CONFIG="/nonexistent")
-from kafka_java import JARS, SOURCE  # noqa: E402
-from kafka_probe import Exchange  # noqa: E402
-from kafka_share_cases import GROUP_RESOURCE  # noqa: E402
-from kafka_support import BROKERS, CODECS, new_topic, read, run, settings, unique, write  # noqa: E402
-
-KILLS = int(os.environ.get("KILLS") or (20 if os.environ.get("PROGLOG_LONG_TESTS") else 2))
-JAVA = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", f"{JARS}/*", SOURCE.with_name("ShareWorker.java"), BROKERS]
+KILLS = int(os.environ.get("KILLS") or (20 if IS_LONG else 2))
+JAVA = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", f"{JARS}/*", SOURCE.with_name("ShareWorker.java")]
 TOPIC_RESOURCE, NOT_LEADER = 2, 6
-TEMPORARY = tempfile.TemporaryDirectory()
-FOLDER = pathlib.Path(TEMPORARY.name)
-JOIN = "--start-join-addrs=" + ",".join(f"127.0.0.1:{ports['gossip']}" for ports in PORTS)
-NODES = [Logd(LOGD, FOLDER, f"log-{number}", SMALL_FILES, ports=ports) for number, ports in enumerate(PORTS)]
+NODES = []
 
 
-def setUpModule():
-    unittest.addModuleCleanup(TEMPORARY.cleanup)
-    for node in NODES:
-        unittest.addModuleCleanup(node.kill)
-        node.start("--bootstrap" if node is NODES[0] else JOIN)
-        node.await_ready()
-    eventually("all nodes vote", lambda: len(
-        ask(leader(), "DescribeQuorum", 0, topic_name="__cluster_metadata").topics[0].partitions[0].current_voters) == len(NODES))
+class Case(ClusterCase):
+    # With the default election timeout, a killed leader soon has a successor.
+    flags = ()
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        NODES[:] = cls.nodes
 
 
 def leader():
@@ -83,10 +73,11 @@ def deliveries(messages):
     return [(message.value().decode(), message.delivery_count()) for message in messages]
 
 
-class Consumers(unittest.TestCase):
+class Consumers(Case):
     @classmethod
     def setUpClass(cls):
         """Writes a topic with every codec, and with an aborted transaction between committed ones."""
+        super().setUpClass()
         cls.topic, cls.values = new_topic(), []
         for codec in CODECS:
             cls.values += [f"{codec * 30}{number}" for number in range(5)]
@@ -113,13 +104,13 @@ class Consumers(unittest.TestCase):
         for mode in "implicit", "explicit":
             new_queue(f"{self.topic}-{mode}")
         new_queue(f"{self.topic}-renew", share_record_lock_duration_ms=3000)
-        run(*JAVA, self.topic, "check", *self.values)
+        run(*JAVA, bootstrap_servers(), self.topic, "check", *self.values)
 
     def test_librdkafka_gets_every_codec_and_no_aborted_record(self):
         self.expect_all(self.topic, self.values)
 
     def test_topic_log_can_be_a_queue(self):
-        run(LOGCTL, "produce", "--addr", f"127.0.0.1:{leader().ports['rpc']}", "--timeout", str(TIMEOUT), input="a\nb\nc\n")
+        run(LOGCTL, "produce", "--addr", f"{leader().host}:8400", "--timeout", str(TIMEOUT), input="a\nb\nc\n")
         self.expect_all("log", ["a", "b", "c"])
 
     def test_a_failing_record_backs_off_and_holds_up_only_its_key_until_it_is_a_dead_letter(self):
@@ -148,7 +139,8 @@ class Consumers(unittest.TestCase):
         answer = ask(next(node for node in NODES if node is not leading), "ShareFetch", 2, group_id="jobs", member_id="worker",
                      topic_id=ask(leading, "Metadata", 12, name=self.topic).topics[0].topic_id, acknowledgement_batches=[], forgotten_topics_data=[])
         (partition,), (endpoint,) = answer.responses[0].partitions, answer.node_endpoints
-        self.assertEqual((partition.error_code, partition.current_leader.leader_id, endpoint.port), (NOT_LEADER, NODES.index(leading), leading.ports["kafka"]))
+        self.assertEqual((partition.error_code, partition.current_leader.leader_id, endpoint.host, endpoint.port),
+                         (NOT_LEADER, NODES.index(leading) + 1, leading.host, leading.ports["kafka"]))
 
 
 def work(topic, events, stop):
@@ -176,10 +168,10 @@ def produce_jobs(topic, stop):
     return values
 
 
-class Failover(unittest.TestCase):
+class Failover(Case):
     def test_no_accepted_record_comes_again_and_none_is_lost(self):
         topic, own_events = new_queue(new_topic(2), share_delivery_count_limit=1000), []
-        java = Program(FOLDER / "java.log", *JAVA, topic, "work")
+        java = Program(self.folder / "java.log", *JAVA, bootstrap_servers(), topic, "work")
         self.addCleanup(java.kill)
         java.start()
         pool, stop_jobs, stop_work = self.enterContext(concurrent.futures.ThreadPoolExecutor()), threading.Event(), threading.Event()
@@ -202,7 +194,7 @@ class Failover(unittest.TestCase):
         for _ in range(KILLS):
             node = leader()
             node.kill()
-            node.start(JOIN)
+            node.start(self.join_flag())
             node.await_ready()
             await_progress()
         # A graceful stop hands the leadership over while requests are open.
@@ -220,7 +212,3 @@ class Failover(unittest.TestCase):
         self.assertEqual([(value, count) for value, count in accepted if last[value] != count], [], "delivered after it was accepted")
         again = sum(count > 1 + value.endswith("0") for value, count in last.items())
         print(f"{KILLS} leaders killed: {len(values)} jobs, {len(accepted)} answered accepts, {again} jobs delivered again by a new leader")
-
-
-if __name__ == "__main__":
-    unittest.main()

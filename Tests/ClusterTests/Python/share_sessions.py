@@ -1,7 +1,4 @@
-"""Share sessions request by request, against a node with TLS and ACLs that this script starts on loopback.
-
-usage: share_sessions.py LOGD LOGCTL [unittest's arguments]
-"""
+"""Share sessions request by request, against a node with TLS and ACLs on loopback."""
 
 import time
 import unittest
@@ -10,7 +7,7 @@ from fetch_sessions import DENIED, UNKNOWN_ID, connect, setUpModule  # noqa: F40
 from kafka_cases import batch
 from kafka_share_cases import ACCEPT, CLOSING, GROUP_RESOURCE, INVALID_RECORD_STATE, NO_RECORDS, acknowledging, acquired
 from kafka_support import TIMEOUT, eventually, unique
-from logins import IS_LONG
+from programs import IS_LONG
 from rights_support import acl, add_acls, node
 
 SERVER_ERROR, GROUP_DENIED, NOT_FOUND, LIMIT_REACHED = -1, 30, 122, 133
@@ -150,7 +147,3 @@ class Sessions(unittest.TestCase):
         greedy.disconnect()
         other.disconnect()
         eventually("the sessions have ended", lambda: node().metric("proglog_kafka_share_session_bytes") < 1 << 20)
-
-
-if __name__ == "__main__":
-    unittest.main()

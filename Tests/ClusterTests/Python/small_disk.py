@@ -18,5 +18,7 @@ def small_disk(size_bytes: int) -> Iterator[pathlib.Path]:
     with tempfile.TemporaryDirectory() as folder:
         subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size_bytes}", "proglog-test", folder], check=True)
         # The shell unmounts when its input closes, which also happens when this process is killed.
-        with subprocess.Popen(["sh", "-c", 'read -r _; umount --lazy "$0"', folder], stdin=subprocess.PIPE, start_new_session=True):
+        with subprocess.Popen(
+            ["sh", "-c", 'read -r _; umount --lazy "$0"', folder], stdin=subprocess.PIPE, start_new_session=True
+        ):
             yield pathlib.Path(folder)

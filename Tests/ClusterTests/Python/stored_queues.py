@@ -1,9 +1,7 @@
 """Queues go on from a data directory and from a backup, over records that are only in object storage.
 
-    stored_queues.py            checks the files in Golden/4, and a new backup
-    stored_queues.py FOLDER     writes such files
-
-LOGD and LOGCTL name the programs."""
+The test checks the files in Golden/4, and a new backup. `stored_queues.py FOLDER` writes such files, with the programs that LOGD and
+LOGCTL name."""
 
 import json
 import os
@@ -159,6 +157,11 @@ def check(site):
         expect_to_go_on(Server(site, site.folder / name, archive, s3))
 
 
+def test_queues_go_on_from_a_log_of_version_4_from_its_archive_and_from_a_new_backup():
+    with tempfile.TemporaryDirectory() as folder, Site(folder) as site:
+        check(site)
+
+
 def write(site, folder):
     # Only writing needs it, and it takes long to load.
     import boto3
@@ -183,4 +186,4 @@ def write(site, folder):
 
 if __name__ == "__main__":
     with tempfile.TemporaryDirectory() as temporary, Site(temporary) as own:
-        write(own, pathlib.Path(sys.argv[1])) if sys.argv[1:] else check(own)
+        write(own, pathlib.Path(sys.argv[1]))

@@ -1,19 +1,18 @@
-"""Requests with longer lists than a node handles in one step, against one node that this script starts on loopback.
-
-usage: wide_requests.py LOGD LOGCTL [unittest's arguments]
-"""
+"""Requests with longer lists than a node handles in one step, against one node on loopback."""
 
 import io
 import itertools
+import pathlib
 import re
 import struct
+import tempfile
 import unittest
 
-import logins
 import greedy_clients as clients
-from cluster import SMALL_FILES, Logd
+from cluster import SMALL_FILES, TIMEOUT, Logd, eventually
 from greedy_clients import string
-from logins import FOLDER, TIMEOUT, eventually
+from kafka_support import run
+from programs import LOGCTL, LOGD
 
 PARTITIONS = 4500
 UNKNOWN_PARTITION, UNKNOWN_MEMBER, NO_REASSIGNMENT = 3, 25, 85
@@ -42,17 +41,18 @@ def batch(value):
 
 class WideRequests(unittest.TestCase):
     def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.start()
 
     def start(self):
-        self.node = Logd(logins.LOGD, FOLDER, self._testMethodName[5:20].replace("_", ""), "--bootstrap", SMALL_FILES)
+        self.node = Logd(LOGD, self.folder, "n1", "--bootstrap", SMALL_FILES)
         self.node.start()
         self.addCleanup(self.node.kill)
         self.node.addresses = self.node.await_serving()
         self.node.await_ready()
 
     def create(self, topic, partitions):
-        logins.run(logins.LOGCTL, "topics", "create", topic, f"--partitions={partitions}", "--addr", self.node.addresses["rpc"])
+        run(LOGCTL, "topics", "create", topic, f"--partitions={partitions}", "--addr", self.node.addresses["rpc"])
 
     def connect(self):
         return self.enterContext(self.enterContext(clients.connect(self.node, "kafka", None)).makefile("rwb"))
@@ -184,8 +184,3 @@ class WideRequests(unittest.TestCase):
 
         cancellations = b"\2\4one" + clients.varint(PARTITIONS + 1) + bytes(6) * PARTITIONS
         self.assertEqual(self.ask(45, 0, bytes(5) + cancellations + bytes(2)).count(struct.pack(">ih", 0, NO_REASSIGNMENT)), PARTITIONS)
-
-
-if __name__ == "__main__":
-    with logins.TEMPORARY:
-        unittest.main()

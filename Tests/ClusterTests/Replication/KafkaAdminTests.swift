@@ -53,12 +53,6 @@ extension ReplicationTests {
       }
     }
 
-    @Test(arguments: ["2", "3"]) func `Every member answers Kafka's tools`(version: String) async throws {
-      try await LogdCluster.with(3, arguments: ["--election-timeout", "10s", "--initial-cluster-version", version]) {
-        try await check("admin", [], $0, ["CLUSTER_VERSION": version])
-      }
-    }
-
     @Test func `A forwarded request has the rights of its client`() async throws {
       let security = try await ClusterSecurity()
       try "p, ann, mine, admin\np, ann, mine, consume\np, ann, secrets-a, admin\np, ann, secrets-a, consume\n"

@@ -45,22 +45,9 @@ extension ReplicationTests {
       if let summary = client.output.split(whereSeparator: \.isNewline).last { print(summary) }
     }
 
-    @Test(arguments: ["clients", "wire", "java"] + (TestLength.isFull ? ["programs"] : []))
-    func `Clients get what Kafka promises`(script: String) async throws {
-      try await withOrders { _, addresses in try await expectSuccess(of: start(script, addresses)) }
-    }
-
-    @Test(arguments: [false, true])
-    func `Consumers without a rack are sent to followers only on request`(isOn: Bool) async throws {
-      try await withOrders(["LOGD_KAFKA_FOLLOWER_READS": "\(isOn)"]) { _, addresses in
-        try await expectSuccess(of: start("followers", addresses, ["EXPECTED": isOn ? "follower" : "leader"]))
-      }
-    }
-
-    @Test func `They get the same through I/O threads`() async throws {
-      try await withOrders(["LOGD_IO_THREADS": "2"]) { _, addresses in
-        try await expectSuccess(of: start("wire", addresses))
-      }
+    @Test(.enabled(if: TestLength.isFull, "part of make test-long"))
+    func `Clients in other languages and whole programs get what Kafka promises`() async throws {
+      try await withOrders { _, addresses in try await expectSuccess(of: start("programs", addresses)) }
     }
 
     @Test func `With I/O threads and TLS, members check each other's certificates and open their data lanes`()
@@ -72,21 +59,6 @@ extension ReplicationTests {
           try await eventually("\(node.name) has dialed both") { try await node.metric(gauge) == 2 ? () : nil }
         }
       }
-    }
-
-    @Test func `Consumers that are behind get the same records from reads ahead`() async throws {
-      try await withOrders(nodes: 1, ["LOGD_TAIL_CACHE_BYTES": "0"]) { _, addresses in
-        try await expectSuccess(of: start("behind", addresses))
-      }
-    }
-
-    @Test func `Large groups form, static members restart unnoticed, and teams keep their shares`() async throws {
-      let directory = try TemporaryDirectory()
-      try "topics: {shop.*: {}, bank.*: {}}".write(toFile: directory.file("limits"), atomically: true, encoding: .utf8)
-      try await withOrders(nodes: 1, ["LOGD_LIMITS_FILE": directory.file("limits")]) { _, addresses in
-        try await expectSuccess(of: start("groups", addresses))
-      }
-      withExtendedLifetime(directory) {}
     }
 
     @Test(arguments: [0, 1])

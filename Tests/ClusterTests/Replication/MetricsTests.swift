@@ -7,9 +7,9 @@ extension ReplicationTests {
   @Suite(.enabled(if: Python.isInstalled, "run 'make deps'")) struct MetricsTests {
     private static let variables = ProcessInfo.processInfo.environment
 
-    private func check(_ script: String, _ arguments: [String] = [], on cluster: LogdCluster) async throws {
+    private func check(manifests: String, on cluster: LogdCluster) async throws {
       let result = try await run(
-        Python.path, ["-B", "\(Python.scripts)/kafka_\(script).py"] + arguments,
+        Python.path, ["-B", "\(Python.scripts)/kafka_prometheus.py", manifests],
         environment: [
           "BROKERS": cluster.nodes.map { "\($0.host):9092" }.joined(separator: ","), "LOGCTL": Products.path("logctl"),
           "KAFKA_HOME": Self.variables["KAFKA_HOME"] ?? "",
@@ -19,14 +19,10 @@ extension ReplicationTests {
       print(result.output, terminator: "")
     }
 
-    @Test func `Sums over all nodes count each record and each group once`() async throws {
-      try await LogdCluster.with(3, arguments: ["--election-timeout", "10s"]) { try await check("metrics", on: $0) }
-    }
-
     @Test(.enabled(if: variables["PROGLOG_MONITORING"] != nil, "run 'make test-monitoring'"))
     func `Prometheus answers the dashboards, and fires each alert about groups once`() async throws {
       try await LogdCluster.with(3, arguments: ["--max-metric-series", "400"]) { cluster in
-        try await check("prometheus", [try #require(Self.variables["PROGLOG_MONITORING"])], on: cluster)
+        try await check(manifests: try #require(Self.variables["PROGLOG_MONITORING"]), on: cluster)
         #expect(cluster.nodes.map { $0.count("metrics leave out some topics or groups") } == [1, 1, 1])
       }
     }
