@@ -132,7 +132,7 @@ def setUpModule():
              f"--token-jwks=https://127.0.0.1:{issuer.server_port}/keys"]
     NODES.append(Node("n1", "--bootstrap", *flags))
     for name in ("n2", "n3") if IS_LONG else ():
-        NODES.append(Node(name, "--start-join-addrs", NODES[0].addresses["rpc"], "--io-threads=1", *flags))
+        NODES.append(Node(name, "--start-join-addrs", NODES[0].addresses["gossip"], "--io-threads=1", *flags))
     for topic in TOPICS:
         logctl("topics", "create", topic, *ADMIN)
 
