@@ -201,6 +201,7 @@ class OverGRPC(OverHTTP):
 
     def test_a_wait_ends_before_the_deadline(self):
         queue = self.queue()
+        # This shows only that Receive applies the rule, which WaitBeforeDeadlineTests has on a virtual clock.
         # On a busy machine, the answer may miss the time that is kept for it.
         answer = eventually("an answer is in time", lambda: self.node.call("log.v2.Queues/Receive", 0.3, queue=queue.name, wait_milliseconds=50_000),
                             tolerating=refusals("DEADLINE_EXCEEDED"))
