@@ -57,7 +57,9 @@ import Testing
   }
 
   /// Uses the settings that the operator gives a pod in a cluster without IPv4.
-  @Test("a node whose gossip is told at an IPv6 address is reached there, by probes too", .enabled(if: hasIPv6Loopback))
+  @Test(
+    "a node whose gossip is told at an IPv6 address is reached there, by probes too",
+    .enabled(if: hasIPv6Loopback, "needs IPv6 on loopback"))
   func reachedOverIPv6() async throws {
     let directory = try TemporaryDirectory()
     let node = try await LogdProcess(

@@ -6,7 +6,9 @@ import Testing
 private let kubeconfig = ProcessInfo.processInfo.environment["KUBERNETES_TEST_KUBECONFIG"]
 
 /// Against the API server of `KUBERNETES_TEST_KUBECONFIG`, on this machine, in namespaces of their own. `hack/test kube` sets it.
-@Suite("Real API server", .enabled(if: kubeconfig != nil), .timeLimit(.minutes(5)))
+@Suite(
+  "Real API server", .enabled(if: kubeconfig != nil, "needs a Kubernetes: run 'hack/test kube'"),
+  .timeLimit(.minutes(5)))
 struct RealAPIServerTests {
   private static let namespaceType = ResourceType(
     version: "v1", kind: "Namespace", plural: "namespaces", isNamespaced: false)
