@@ -87,7 +87,7 @@ struct FullDiskTests {
 
   @Test(
     "so do three whose disks are all full, though none has as many records as another, and with one of them gone",
-    arguments: ["1", "3", "4"])
+    arguments: ["1", "3", newestClusterVersion])
   func threeNodes(clusterVersion: String) async throws {
     var disks: [SmallDisk] = []
     for number in 0..<3 { disks.append(try await SmallDisk(bytes: Self.diskBytes + number << 16)) }

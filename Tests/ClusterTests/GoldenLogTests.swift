@@ -28,7 +28,9 @@ import Testing
   /// Raises the version, and expects a queue to deliver the oldest record of `orders`, and the hold to have moved into the log.
   private func raiseVersion(of node: LogdProcess, flags: String = "", data: String) async throws {
     let address = node.rpcAddress
-    #expect(try await logctl("cluster upgrade --yes \(flags)", at: address).hasSuffix("the cluster has version 4\n"))
+    #expect(
+      try await logctl("cluster upgrade --yes \(flags)", at: address).hasSuffix(
+        "the cluster has version \(newestClusterVersion)\n"))
     try await logctl("queues create packers --topic orders \(flags)", at: address)
     let work = "queues work packers --limit 1 --addr \(address) --timeout 60 \(flags) -- cat"
     #expect(try await logctl(work).hasPrefix("order 1"))
@@ -51,7 +53,8 @@ import Testing
     let rounds: [[(command: String, output: String)]] = [
       [], [],
       [
-        ("cluster upgrade --yes", "the cluster has version 4"), ("topics create orders", "has 1 partition"),
+        ("cluster upgrade --yes", "the cluster has version \(newestClusterVersion)"),
+        ("topics create orders", "has 1 partition"),
         ("produce --topic orders chair", "0\t0"),
       ], [("consume --topic orders", "chair")],
     ]

@@ -16,7 +16,8 @@ import Testing
     let node = try await LogdProcess(dataDirectory: directory.file("data"))
     #expect(try await logctl("topics create orders", at: node).status == 0)
     let upgrade = try await logctl("cluster upgrade", at: node)
-    #expect(upgrade.status == 0 && upgrade.output.hasSuffix("version 4, the newest that its members support\n"))
+    #expect(upgrade.status == 0)
+    #expect(upgrade.output.hasSuffix("version \(newestClusterVersion), the newest that its members support\n"))
     #expect(try await node.stop() == 0)
   }
 

@@ -95,7 +95,8 @@ def main(site):
     roll(cluster, load, EARLIER)
     before_raising = datetime.datetime.now(datetime.timezone.utc).strftime("%FT%TZ")
     roll(cluster, load, LOGD)
-    assert cluster.logctl("cluster", "upgrade", "--yes").endswith("the cluster has version 4\n")
+    assert "the cluster has version" in cluster.logctl("cluster", "upgrade", "--yes")
+    assert cluster.logctl("cluster", "upgrade").endswith("the newest that its members support\n")
     cluster.logctl("queues", "create", "packers", "--topic", "orders")
     work = f"queues work packers --concurrency 8 {' '.join(cluster.access)}"
     done = logctl(f"{work} --limit 50 -- xargs").split()

@@ -61,8 +61,9 @@ extension ReplicationTests {
       }
     }
 
-    @Test func `A new member gets past damage on the leader before it votes`() async throws {
-      try await LogdCluster.with(2, arguments: Self.arguments + ["--initial-cluster-version", "1"]) { cluster in
+    @Test(arguments: ["1", newestClusterVersion])
+    func `A new member gets past damage on the leader before it votes`(version: String) async throws {
+      try await LogdCluster.with(2, arguments: Self.arguments + ["--initial-cluster-version", version]) { cluster in
         try await fill(cluster, topic: "")
         let (leader, new) = (try await cluster.leader(), cluster.makeNode())
         try damage(150, of: leader)

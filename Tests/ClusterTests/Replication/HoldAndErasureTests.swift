@@ -14,7 +14,7 @@ private func grep(_ text: String, in directories: [String]) async throws -> Stri
 
 private let quick = ["--retention-interval", "100ms", "--max-store-bytes", "128KiB", "--max-record-bytes", "32KiB"]
 /// Version 3 keeps holds and erasure in the members' notes, and version 4 in the log.
-private let versions = ["3", "4"]
+private let versions = ["3", newestClusterVersion]
 private let ballast = (0..<300).map { "kept \($0) \(String(repeating: "x", count: 1000))\n" }.joined()
 
 @Suite struct HoldTests {
@@ -46,7 +46,7 @@ private let ballast = (0..<300).map { "kept \($0) \(String(repeating: "x", count
     }
   }
 
-  @Test(.enabled(if: Python.isInstalled, "run 'make deps'"), arguments: ["1", "3", "4"])
+  @Test(.enabled(if: Python.isInstalled, "run 'make deps'"), arguments: ["1", "3", newestClusterVersion])
   func `A restored cluster keeps what has expired, until its hold is over`(version: String) async throws {
     let (s3, directory) = (try await S3Server(isFaulty: false), try TemporaryDirectory())
     let old = try await LogdProcess(
@@ -68,7 +68,9 @@ private let ballast = (0..<300).map { "kept \($0) \(String(repeating: "x", count
     withExtendedLifetime((s3, directory)) {}
   }
 
-  @Test(.enabled(if: SmallDisk.isAvailable, "needs root, to mount a small file system"), arguments: ["1", "4"])
+  @Test(
+    .enabled(if: SmallDisk.isAvailable, "needs root, to mount a small file system"),
+    arguments: ["1", newestClusterVersion])
   func `A full member keeps its segments, and a full quorum ends the hold`(version: String) async throws {
     var disks: [SmallDisk] = []
     for _ in 0..<3 { disks.append(try await SmallDisk(bytes: 44 << 20)) }

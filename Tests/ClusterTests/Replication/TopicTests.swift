@@ -37,7 +37,7 @@ extension ReplicationTests {
         let addresses = cluster.addresses
         _ = try await logctl(["produce", "before topics"], at: addresses)
         let upgrade = try await logctl(["cluster", "upgrade", "--yes"], at: addresses)
-        #expect(upgrade.contains("the cluster has version 4"))
+        #expect(upgrade.contains("the cluster has version \(newestClusterVersion)"))
         _ = try await logctl(["topics", "create", "orders", "--partitions", "4"], at: addresses)
         _ = try await logctl(["topics", "create", "audits"], at: addresses)
         _ = try await logctl(
