@@ -145,6 +145,7 @@ package struct HTTPAnswers: Sendable {
       case .notFound: .notFound
       case .invalidName, .invalidSetting: .badRequest
       case .isConsumerGroup, .isQueue, .hasWorkers, .noTopics, .renewalDisabled: .conflict
+      case .topicRefused: .forbidden
       case .lockEnded: .gone
       case .full: .tooManyRequests
       }

@@ -10,6 +10,8 @@ package enum QueueRefusal: Hashable, Sendable, CustomStringConvertible {
   case hasWorkers
   /// The queue has no topic, because they were deleted, or because no worker has fetched yet.
   case noTopics(String)
+  /// The topic must not join the queue; the text says why.
+  case topicRefused(String)
   case lockEnded
   case renewalDisabled
   /// A limit of the table or of a partition is reached; the text says which.
@@ -20,7 +22,7 @@ package enum QueueRefusal: Hashable, Sendable, CustomStringConvertible {
     case .notFound(let name): "there is no queue \(name.debugDescription): create it with 'logctl queues create'"
     case .isConsumerGroup(let name): "\(name.debugDescription) is a consumer group, and not a queue: use another name"
     case .isQueue(let name): "\(name.debugDescription) is a queue, and not a consumer group: use another name"
-    case .invalidName(let text), .invalidSetting(let text), .full(let text): text
+    case .invalidName(let text), .invalidSetting(let text), .full(let text), .topicRefused(let text): text
     case .hasWorkers: "the queue has workers or locked records: stop the workers, and wait until their locks have ended"
     case .noTopics(let name):
       "queue \(name.debugDescription) has no topic: undelete its topic, or add one with 'logctl queues alter --add-topic'"

@@ -100,7 +100,7 @@ final class QueueCoordinator {
     guard !hasEnded else { return nil }
     let (stored, queue) = (stored(name), queues[ExactText(name)] ?? ActiveQueue(name: name))
     let old = queue.settings
-    if let written = stored?.settings, written != old.written { queue.settings = GroupSettings(written) }
+    if let written = stored?.settings, written != old.stored { queue.settings = GroupSettings(written) }
     queue.user = stored?.user.isEmpty == false ? stored?.user : nil
     let keepsLocks =
       (old.hasKeyOrder, old.readsCommitted) == (queue.settings.hasKeyOrder, queue.settings.readsCommitted)

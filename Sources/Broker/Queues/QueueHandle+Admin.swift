@@ -30,7 +30,8 @@ extension QueueHandle {
         if queues.catalog.lookUp(topic) == nil { throw queues.catalog.view.absence(of: 0, in: topic) }
       }
       let defaults = GroupSettings.ofNewQueue.filter { !exists && settings.written[$0.key.rawValue] == nil }
-      let new = try edited(edits.merging(defaults.map { ($0.rawValue, $1) }) { own, _ in own })
+      var new = try edited(edits.merging(defaults.map { ($0.rawValue, $1) }) { own, _ in own })
+      new.hasFixedTopics = true
       if let topic = new.deadLetterTopic { _ = try queues.catalog.deadLetterTopic(named: topic, forTopics: topics) }
       return new
     }
@@ -38,10 +39,11 @@ extension QueueHandle {
     do throws(BrokerError) { first = try wanted() } catch { return completion(gate.tailor(error, to: caller)) }
     findStarts(in: topics, first) { found in
       let operation = "create queue \(name) on \(topics.joined(separator: ", "))"
-      submit(auditing: operation, completion) { () throws(BrokerError) in
+      let isNamed = edits.keys.contains(GroupSetting.deadLetterTopic.rawValue)
+      submit(auditing: operation, addingTopicsBy: .administration(namesDeadLetterTopic: isNamed), completion) { () throws(BrokerError) in
         // Another request may have changed the settings during the search.
         try declaration(for: caller.team(ofQueueOwner: first[.owner])) + [
-          .configure(user: user, settings: wanted().written), .start(missing(found.get()), isCopied: false),
+          .configure(user: user, settings: wanted().stored), .start(missing(found.get()), isCopied: false),
         ]
       }
     }
@@ -53,22 +55,16 @@ extension QueueHandle {
   package func configure(_ edits: [String: String?], onlyValidates: Bool = false, completion: @escaping Completion) {
     submit(auditing: onlyValidates ? nil : "change settings of group \(name)", completion) { () throws(BrokerError) in
       let new = try edited(edits)
-      return onlyValidates ? [] : [.configure(user: user, settings: new.written)]
+      return onlyValidates ? [] : [.configure(user: user, settings: new.stored)]
     }
   }
 
   private func edited(_ edits: [String: String?]) throws(BrokerError) -> GroupSettings {
     try queues.groups.permit(name, to: caller, right: .changeGroupSettings)
-    let (old, new): (GroupSettings, GroupSettings)
-    old = settings
-    do { new = try old.editing(edits) } catch { throw .queue(.invalidSetting(error.description)) }
-    if let target = new.deadLetterTopic,
-      target != old.deadLetterTopic || new.copiesDeadLetters && !old.copiesDeadLetters
-    {
-      // The server will copy records on this caller's behalf.
-      try gate.permit(.writeTopic, on: target, to: caller)
-      for topic in topics { try gate.permit(.readTopic, on: topic.name.rawValue, to: caller) }
-    }
+    var new: GroupSettings
+    do { new = try settings.editing(edits) } catch { throw .queue(.invalidSetting(error.description)) }
+    let isNamed = edits.keys.contains(GroupSetting.deadLetterTopic.rawValue)
+    new.deadLetterAuthor = try deadLetterAuthor(of: new, isNamed: isNamed)
     return new
   }
 
@@ -78,7 +74,7 @@ extension QueueHandle {
       try queues.groups.permit(name, to: caller, right: .deleteGroup)
       try requireQueue()
       try requireNoWorkers()
-      return keepingSettings ? [.delete] : [.delete, .configure(user: user, settings: [:])]
+      return keepingSettings ? [.delete] + unfixingTopics : [.delete, .configure(user: user, settings: [:])]
     }
   }
 
@@ -125,7 +121,15 @@ extension QueueHandle {
   func declaration(for team: String? = nil) throws(BrokerError) -> [QueueChange.Operation] {
     if exists { return [] }
     guard !isConsumerGroup else { throw .queue(.isConsumerGroup(name)) }
-    return [.declare(user: team ?? user)]
+    return [.declare(user: team ?? user)] + unfixingTopics
+  }
+
+  /// Settings outlive their queue, but a share group of the same name must be able to get topics.
+  private var unfixingTopics: [QueueChange.Operation] {
+    var new = settings
+    guard new.hasFixedTopics else { return [] }
+    new.hasFixedTopics = false
+    return [.configure(user: user, settings: new.stored)]
   }
 
   // MARK: Writing
@@ -134,7 +138,7 @@ extension QueueHandle {
   ///
   /// - Parameter operation: for the administration log; nil: the change leaves no line there.
   func submit(
-    auditing operation: String?, _ completion: @escaping Completion,
+    auditing operation: String?, addingTopicsBy cause: TopicAddition.Cause = .subscription, _ completion: @escaping Completion,
     _ decide: () throws(BrokerError) -> [QueueChange.Operation]
   ) {
     func finish(_ error: BrokerError?) {
@@ -150,7 +154,12 @@ extension QueueHandle {
       guard coordinator.checkLeadership() else { throw .coordinator(.notCoordinator(coordinator.notLeader)) }
       operations = try decide()
       guard !operations.isEmpty else { return finish(nil) }
-      for case .start(let starts, _) in operations { restarted = starts }
+      for case .start(let starts, _) in operations { restarted.merge(starts) { $1 } }
+      var changed: GroupSettings?
+      for case .configure(_, let stored) in operations { changed = GroupSettings(stored) }
+      for (topic, _) in log.topics?.names(of: restarted.keys) ?? [] {
+        try admit(topic: topic.rawValue, by: cause, changed: changed)
+      }
       let queue = coordinator.queue(name)
       let bytes = (queue == nil ? QueueQuota.groupBytes : 0) + missing(restarted).count * QueueQuota.partitionBytes
       var charged = caller.user

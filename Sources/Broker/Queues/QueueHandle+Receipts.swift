@@ -36,14 +36,14 @@ extension QueueHandle {
 
   private typealias Parts = [(partition: QueuePartition, transitions: [SharePartition.Transition])]
 
-  /// Locks records of any of the queue's topics, about 1 MiB at most. Larger arguments than the limits above count as the limits.
+  /// Locks records of the topics that the caller may read, about 1 MiB at most. Larger arguments than the limits above count as the limits.
   ///
   /// - Parameter completion: runs in a later step, unless this throws or the request is cancelled.
   package func receive(
     maximumRecords: Int, wait: TimeAmount, completion: @escaping (Result<ReceivedRecords, BrokerError>) -> Void
   ) throws(BrokerError) -> QueueReceive {
     try requireQueue()
-    let topics = topics
+    let topics = try readableTopics()
     guard !topics.isEmpty else { throw .queue(.noTopics(name)) }
     let worker = queues.makeWorker()
     var request = AcquireRequest(

@@ -3,17 +3,11 @@ package import LogFormat
 import NIOCore
 import PlantedFaults
 import ReplicaInterface
-package import ReplicatedState
+import ReplicatedState
 
 /// Sets the offsets at which a queue starts.
 extension QueueHandle {
   package typealias Starts = [PartitionNumber: Offset]
-
-  /// The topics in which the queue has started, by name, without deleted ones.
-  package var topics: [CatalogTopic] {
-    guard let numbers = coordinator.stored(name)?.partitions.keys else { return [] }
-    return log.topics?.names(of: numbers).compactMap { queues.catalog.lookUp($0.topic.rawValue) } ?? []
-  }
 
   /// Creates the queue if it is missing, and starts it in the partitions of these topics that it does not have yet.
   func start(in topics: [String], completion: @escaping Completion) {
@@ -29,11 +23,38 @@ extension QueueHandle {
     let topics = log.topics?.names(of: starts.keys).map(\.topic.rawValue) ?? []
     findStarts(in: topics, settings) { found in
       let operation = "reset queue \(name) in \(topics.joined(separator: ", "))"
-      submit(auditing: operation, completion) { () throws(BrokerError) in
+      // Kafka lets every consumer reset a share group. A queue that somebody has set up is protected from its workers.
+      let isProtected = exists && settings.hasFixedTopics
+      let cause: TopicAddition.Cause = isProtected ? .administration(namesDeadLetterTopic: false) : .subscription
+      submit(auditing: operation, addingTopicsBy: cause, completion) { () throws(BrokerError) in
         for topic in topics { try gate.permit(.readTopic, on: topic, to: caller) }
+        if isProtected { try queues.groups.permit(name, to: caller, right: .deleteGroup) }
+        if isProtected, topics.contains(where: isNew(topic:)) {
+          try queues.groups.permit(name, to: caller, right: .changeGroupSettings)
+        }
         try requireNoWorkers()
-        return try declaration() + [.start(missing(found.get()).merging(withinLog(starts)) { $1 }, isCopied: false)]
+        let bounded = withinLog(starts)
+        var operations = try declaration()
+        // A partition that was added to a topic of the queue has jobs to count too.
+        operations.append(.start(missing(try found.get()), isCopied: false))
+        return operations + discardingJobs(before: bounded) + [.start(bounded, isCopied: false)]
       }
+    }
+  }
+
+  /// Counts the unfinished records that a reset passes over as dropped, or as expired if retention came first.
+  private func discardingJobs(before starts: Starts) -> [QueueChange.Operation] {
+    let known = coordinator.stored(name)?.partitions
+    return topics.flatMap(\.partitions).compactMap { number in
+      guard let end = starts[number], end > known?[number]?.start ?? Offset(0),
+        let extent = log.extent(of: number, .readUncommitted)
+      else { return nil }
+      // A mirror's start can lie before the first record that this cluster ever had.
+      let removed: QueueStep.Ending = known?[number]?.isCopied == true ? .skipped : .expired
+      let steps = [
+        QueueStep(Offset(0)..<extent.start, .finished(removed)), QueueStep(extent.start..<end, .finished(.dropped)),
+      ]
+      return .advance(number, steps.filter { !$0.offsets.isEmpty })
     }
   }
 
@@ -58,7 +79,7 @@ extension QueueHandle {
   /// Moves the start to that of a mirror's source, in the partitions from which this cluster has delivered nothing. The caller
   /// checks the right to the topics.
   package func copy(_ starts: Starts, completion: @escaping Completion) {
-    submit(auditing: nil, completion) { () throws(BrokerError) in
+    submit(auditing: nil, addingTopicsBy: .mirror, completion) { () throws(BrokerError) in
       let (known, queue) = (coordinator.stored(name)?.partitions, coordinator.queue(name))
       let moved = starts.filter { number, start in
         known?[number].map { $0.isCopied && $0.next != start } ?? true

@@ -28,9 +28,11 @@ package struct QueueHandle {
       request, of: name, by: caller, gate: gate, environment: log.environment, completion: completion)
     var (admitted, newTopics, checked) = ([PartitionNumber](), [String](), "")
     let queue = coordinator.queue(name)
+    var refusals: [String: BrokerError] = [:]
     for number in request.partitions {
       do throws(BrokerError) {
         guard let topic = coordinator.name(of: number)?.topic else { throw .partitionDeleted }
+        if let refusal = refusals[topic] { throw refusal }
         if topic != checked {
           try gate.permit(.readTopic, on: topic, to: caller)
           try gate.checkUsage(.consume, on: topic, by: caller)
@@ -40,6 +42,11 @@ package struct QueueHandle {
         if queue?.partitions[number] == nil, newTopics.last != topic,
           coordinator.stored(name)?.partitions[number] == nil
         {
+          // One refused topic must not keep the others from starting.
+          do throws(BrokerError) { try admit(topic: topic, by: .subscription) } catch {
+            refusals[topic] = error
+            throw error
+          }
           newTopics.append(topic)
         }
         admitted.append(number)

@@ -98,13 +98,12 @@ package final class QueuePoll {
 }
 
 extension QueueHandle {
-  /// Throws unless the caller may read all topics of the queue now. Otherwise a receive would fail or not by which topic has records.
+  /// Throws if the caller is too far over a limit of any of its topics. Otherwise a receive would fail or not by which has records.
   ///
   /// - Returns: the time until the caller's earlier reads are within its quota.
   fileprivate func admitWorker() throws(BrokerError) -> TimeAmount {
     var debt = TimeAmount.zero
-    for topic in topics.lazy.map(\.name.rawValue) {
-      try gate.permitAgain(.readTopic, on: topic, to: caller)
+    for topic in try readableTopics().map(\.name.rawValue) {
       try gate.checkUsage(.consume, on: topic, by: caller)
       debt = max(debt, gate.count(.consume, bytes: 0, on: topic, to: caller))
     }

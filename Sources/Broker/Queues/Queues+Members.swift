@@ -19,6 +19,10 @@ extension Queues {
       do throws(BrokerError) {
         let handle = try opened.get()
         for topic in request.topics ?? [] { try gate.permit(.seeTopic, on: topic.value, to: caller) }
+        if request.epoch != ShareGroupHeartbeatRequest.leaveEpoch {
+          // Its fetches would be refused too, but clients show the reason only for a heartbeat.
+          for topic in Set(request.topics?.map(\.value) ?? []).sorted() { try handle.admit(topic: topic, by: .subscription) }
+        }
         if handle.exists, let queue = handle.coordinator.queue(handle.name) {
           let client = groups.coordinator.shortened(GroupClient(caller, id: clientID))
           return completion(.success(handle.coordinator.heartbeat(request, to: queue, from: client)))

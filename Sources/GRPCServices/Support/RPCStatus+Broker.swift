@@ -57,6 +57,7 @@ extension RPCStatus {
         case .invalidName, .invalidSetting: RPCStatus(.invalidArgument, error.description)
         case .hasWorkers: status(.failedPrecondition, "QUEUE_HAS_WORKERS")
         case .noTopics: status(.failedPrecondition, "QUEUE_HAS_NO_TOPICS")
+        case .topicRefused: status(.permissionDenied, "QUEUE_REFUSES_TOPIC")
         case .lockEnded: status(.aborted, "LOCK_ENDED")
         case .renewalDisabled: status(.failedPrecondition, "RENEWAL_DISABLED")
         case .full: status(.resourceExhausted, "QUEUE_FULL")

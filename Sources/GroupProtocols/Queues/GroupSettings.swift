@@ -8,7 +8,16 @@ package struct GroupSettings: Hashable, Sendable {
     .start: "earliest", .isolation: "read_committed", .backoff: "1000", .copiesDeadLetters: "true",
   ]
 
+  /// The table keeps two notes of the server among the settings. Clients can neither see nor set them.
+  private static let fixedTopicsKey = "proglog.internal.fixed.topics"
+  private static let deadLetterAuthorKey = "proglog.internal.deadletter.author"
+
+  /// The settings that clients have set.
   package let written: [String: String]
+  /// Whether the queue's topics were named, so that a subscription cannot add one.
+  package var hasFixedTopics: Bool
+  /// The user who named the dead-letter topic, as the broker encodes it. It is nil if that is not known.
+  package var deadLetterAuthor: String?
   package let start: QueueStart
   package let readsCommitted: Bool
   package let lockDuration: TimeAmount
@@ -22,8 +31,12 @@ package struct GroupSettings: Hashable, Sendable {
   private let firstBackoffMilliseconds: Int64
   private let maximumBackoffMilliseconds: Int64
 
-  /// - Parameter written: from the table, where only ``editing(_:)`` puts values.
-  package init(_ written: [String: String] = [:]) {
+  /// - Parameter stored: from the table, which has the value of ``stored``.
+  package init(_ stored: [String: String] = [:]) {
+    var written = stored
+    let fixedTopics = written.removeValue(forKey: Self.fixedTopicsKey)
+    deadLetterAuthor = written.removeValue(forKey: Self.deadLetterAuthorKey)
+    hasFixedTopics = fixedTopics.map { $0 == "true" } ?? Self.impliesFixedTopics(written)
     func text(_ setting: GroupSetting) -> String { written[setting.rawValue] ?? setting.defaultValue }
     func number(_ setting: GroupSetting) -> Int64 { Int64(text(setting)) ?? 0 }
     self.written = written
@@ -42,6 +55,19 @@ package struct GroupSettings: Hashable, Sendable {
     maximumBackoffMilliseconds = max(hasMaximum ? 0 : number(.backoff), number(.maximumBackoff))
   }
 
+  /// The settings with the server's notes, for the table.
+  package var stored: [String: String] {
+    var stored = written
+    if hasFixedTopics != Self.impliesFixedTopics(written) { stored[Self.fixedTopicsKey] = "\(hasFixedTopics)" }
+    if deadLetterTopic != nil { stored[Self.deadLetterAuthorKey] = deadLetterAuthor }
+    return stored
+  }
+
+  /// Release 0.3.0 wrote no note, but gave these settings to each queue that was created with its topics.
+  private static func impliesFixedTopics(_ written: [String: String]) -> Bool {
+    [GroupSetting.start, .isolation, .backoff, .copiesDeadLetters].allSatisfy { written[$0.rawValue] != nil }
+  }
+
   /// The value in effect.
   package subscript(setting: GroupSetting) -> String { written[setting.rawValue] ?? setting.defaultValue }
 
@@ -52,7 +78,9 @@ package struct GroupSettings: Hashable, Sendable {
       let setting = try GroupSetting(named: name)
       written[name] = try text.map(setting.spelling)
     }
-    let edited = GroupSettings(written)
+    var edited = GroupSettings(written)
+    edited.hasFixedTopics = hasFixedTopics
+    edited.deadLetterAuthor = deadLetterAuthor
     try edited.require(.shareHeartbeatInterval, below: .shareSessionTimeout)
     try edited.require(.consumerHeartbeatInterval, below: .consumerSessionTimeout)
     return edited

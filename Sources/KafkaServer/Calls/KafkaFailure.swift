@@ -123,6 +123,7 @@ extension KafkaErrorCode {
     case .invalidSetting: self = .invalidConfig
     case .hasWorkers: self = .groupNotEmpty
     case .noTopics: self = .unknownTopicOrPartition
+    case .topicRefused: self = .topicAuthorizationFailed
     case .lockEnded, .renewalDisabled: self = .invalidRecordState
     case .full: self = .policyViolation
     }

@@ -51,7 +51,8 @@ struct QueuesCreateCommand: AsyncParsableCommand {
             "this queue's name has characters or a length that topics cannot have: give --topic and --dead-letter-topic"
           )
         }
-        setup.edits.updateValue(preset?.value ?? "\(self.name).dead", forKey: target)
+        setup.presetDeadLetterTopic = preset.flatMap { $0.value.isEmpty ? nil : $0.value }
+        if preset == nil { setup.edits[target] = "\(self.name).dead" }
       }
       return setup
     }
@@ -106,8 +107,8 @@ struct QueuesResetCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "reset", abstract: "Lets a queue begin anew at a position.",
     discussion: """
-      Stop the workers first. Records before the position are skipped, and all others are delivered, even if they were \
-      finished. That cannot be undone, so it asks you to type the queue's name, unless you give --yes.
+      Stop the workers first. Unfinished records before the position count as dropped, and all later ones are delivered, \
+      even if they were finished. That cannot be undone, so it asks you to type the queue's name, unless you give --yes.
 
       Examples:
         logctl queues reset emails --to latest           discard all jobs

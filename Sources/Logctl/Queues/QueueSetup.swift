@@ -12,10 +12,13 @@ struct QueueSetup {
   /// The number for topics of jobs that have to be created; nil: a missing one is an error.
   var partitions: Int?
   var edits: [String: String?]
+  /// The dead-letter topic that the group had before it became a queue. It is not among the edits, because the server would take
+  /// that for this user's consent to another user's choice.
+  var presetDeadLetterTopic: String?
 
   func apply(_ client: ProgLogClient, _ leader: LeaderCall) async throws {
     var edits = self.edits
-    let deadLetterTopic = GroupSettings(edits.compactMapValues { $0 }).deadLetterTopic
+    let deadLetterTopic = GroupSettings(edits.compactMapValues { $0 }).deadLetterTopic ?? self.presetDeadLetterTopic
     if let topic = deadLetterTopic {
       let kept = (self.present?.topics ?? []).filter { !self.removedTopics.contains($0) }
       guard !(kept + self.addedTopics).contains(topic) else {

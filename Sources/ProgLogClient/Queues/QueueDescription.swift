@@ -18,7 +18,7 @@ public struct QueueDescription: Sendable, Hashable {
     public let accepted: UInt64
     /// The records that became dead letters.
     public let deadLetters: UInt64
-    /// The records that failed for good while the queue had no dead-letter topic.
+    /// The records that failed for good while the queue had no dead-letter topic, or that a reset has discarded.
     public let dropped: UInt64
     /// The records that were deleted before they were finished.
     public let expired: UInt64

@@ -6,7 +6,7 @@ package struct QueueStep: Hashable, Sendable {
   package enum Ending: UInt8, Sendable {
     case accepted = 1
     case deadLetter = 2
-    /// The record was retired, and the queue has no dead-letter topic.
+    /// The record was retired while the queue had no dead-letter topic, or a reset has discarded it.
     case dropped = 3
     /// Retention, or a deletion of records, came first.
     case expired = 4
