@@ -66,7 +66,9 @@ package struct MethodPermissions: Sendable {
           "CopyQueueStarts": .admin,
           "PromoteTopics": .admin, "ReportMirror": .admin,
         ])
-      + methods(of: "log.v2.Queues", ["Receive": .topic, "Acknowledge": .topic, "AcknowledgeAndAppend": .topic])
+      + methods(
+        of: "log.v2.Queues",
+        ["Receive": .topic, "Acknowledge": .topic, "AcknowledgeAndAppend": .topic, "AcknowledgeAndRequeue": .topic])
       + methods(
         of: "proglog.admin.v1.Queues",
         [

@@ -29,6 +29,17 @@ struct QueueProgressTests {
       #expect(model.starts(with: found))
       #expect(progress.unfinished.rangeCount == runs)
       #expect(progress.totals.accepted == UInt64(finished))
+
+      let chosen = found.indices.filter { _ in random.below(10) == 0 }
+      let requeued = chosen.map { Offset(UInt64($0)) }.filter(progress.isFinished)
+      #expect(requeued.map { Int($0.rawValue) } == chosen.filter { found[$0] == nil })
+      var expected = progress.unfinished
+      for offset in requeued { expected.insert(UnfinishedRange(Range(only: offset))) }
+      let (start, steps) = progress.requeuing(requeued, at: .distantPast)
+      var restated = QueueProgress(start: start)
+      for step in steps { restated.apply(step, at: .distantPast) }
+      #expect(restated.unfinished == expected)
+      #expect(restated.next == progress.next && restated.totals == QueueProgress.Totals())
     }
   }
 }

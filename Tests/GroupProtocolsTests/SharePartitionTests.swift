@@ -64,6 +64,14 @@ private final class Leader {
     write(core.expire(at: now, start: Offset(start)))
   }
 
+  func requeue(_ numbers: UInt64...) {
+    let time = Timestamp(milliseconds: milliseconds)
+    let (start, steps) = table.requeuing(numbers.map { Offset($0) }, at: time)
+    table = QueueProgress(start: start)
+    for step in steps { table.apply(step, at: time) }
+    core.requeued(numbers.map { Offset($0) })
+  }
+
   func failOver(clockSkew: Int64 = 0) {
     core = SharePartition(
       table, settings: core.settings, now: now, time: Timestamp(milliseconds: milliseconds + clockSkew))
@@ -173,6 +181,36 @@ struct SharePartitionTests {
     for offset in [0, 4, 8] { leader.acknowledge(offset..<offset + 1) }
     #expect(leader.table.start == Offset(10) && leader.core.unfinishedCount == 0)
     #expect(leader.table.totals.expired == 2 && leader.table.totals.accepted == 3)
+  }
+
+  @Test(arguments: [false, true])
+  func aRequeueLeavesLocksCountsAndBackoffsAsTheyAre(failsOver: Bool) {
+    let leader = Leader([.backoff: "1000"])
+    leader.receive()
+    leader.acknowledge(0..<4)
+    leader.acknowledge(6..<10)
+    leader.release(4..<5)
+    leader.wait(600)
+    leader.requeue(1, 8)
+    leader.acknowledge(5..<6)
+    if failsOver { leader.failOver() }
+    leader.wait(399)
+    #expect(leader.receive() == "1..<2#1 8..<9#1")
+    leader.wait(1)
+    #expect(leader.receive() == "4..<5#2")
+    #expect(leader.core.unfinishedCount == 3)
+  }
+
+  @Test func aRequeuedRecordWaitsWhileItsKeyIsInUse() {
+    let leader = Leader([.keyOrder: "true"])
+    leader.keys = "aa--------"
+    leader.receive()
+    leader.acknowledge(0..<1, .reject)
+    #expect(leader.receive() == "1..<2#1")
+    leader.requeue(0)
+    #expect(leader.receive() == "")
+    leader.acknowledge(1..<2)
+    #expect(leader.receive() == "0..<1#1")
   }
 
   @Test func aRefusedWriteChangesNothing() {

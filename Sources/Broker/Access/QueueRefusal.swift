@@ -10,7 +10,7 @@ package enum QueueRefusal: Hashable, Sendable, CustomStringConvertible {
   case hasWorkers
   /// The queue has no topic, because they were deleted, or because no worker has fetched yet.
   case noTopics(String)
-  /// The topic must not join the queue; the text says why.
+  /// The topic must not join the queue, or must not get its results; the text says why.
   case topicRefused(String)
   case lockEnded
   case renewalDisabled

@@ -8,8 +8,6 @@ struct DeadLetterBatch {
   private static let headerPrefix = "__dlq.errors."
   /// Building so many takes about a millisecond of the event loop.
   private static let maximumLetters = 256
-  /// A letter that is alone may exceed `max-batch-bytes` by this, so that the largest job fits with its headers and its step.
-  static let extraBytes = 2048
 
   private let topic: CatalogTopic
   private let source: PartitionName
@@ -39,7 +37,7 @@ struct DeadLetterBatch {
     let entryBytes =
       bytes + QueueAdvanceCommand.overheadBytes + QueueChanges.advanceBytes + count * QueueChanges.stepBytes
     let topicLimit = topic.settings.maximumBatchBytes.map { Int(clamping: $0) } ?? .max
-    guard bytes <= topicLimit, entryBytes <= maximumEntryBytes + (count == 1 ? Self.extraBytes : 0),
+    guard bytes <= topicLimit, entryBytes <= maximumEntryBytes + (count == 1 ? QueueWriter.extraBytes : 0),
       count <= Self.maximumLetters
     else {
       if count > 1 { return false }

@@ -40,7 +40,8 @@ extension QueueHandle {
     findStarts(in: topics, first) { found in
       let operation = "create queue \(name) on \(topics.joined(separator: ", "))"
       let isNamed = edits.keys.contains(GroupSetting.deadLetterTopic.rawValue)
-      submit(auditing: operation, addingTopicsBy: .administration(namesDeadLetterTopic: isNamed), completion) { () throws(BrokerError) in
+      submit(auditing: operation, addingTopicsBy: .administration(namesDeadLetterTopic: isNamed), completion) {
+        () throws(BrokerError) in
         // Another request may have changed the settings during the search.
         try declaration(for: caller.team(ofQueueOwner: first[.owner])) + [
           .configure(user: user, settings: wanted().stored), .start(missing(found.get()), isCopied: false),
@@ -138,7 +139,8 @@ extension QueueHandle {
   ///
   /// - Parameter operation: for the administration log; nil: the change leaves no line there.
   func submit(
-    auditing operation: String?, addingTopicsBy cause: TopicAddition.Cause = .subscription, _ completion: @escaping Completion,
+    auditing operation: String?, addingTopicsBy cause: TopicAddition.Cause = .subscription,
+    _ completion: @escaping Completion,
     _ decide: () throws(BrokerError) -> [QueueChange.Operation]
   ) {
     func finish(_ error: BrokerError?) {

@@ -89,24 +89,43 @@ extension QueueHandle {
     _ verdicts: [ReceiptVerdict], appending parts: [ConditionalAppend.Part],
     completion: @escaping ConditionalAppender.Completion
   ) {
-    do throws(BrokerError) { try check(verdicts) } catch { return completion(.failure(error)) }
-    guard !verdicts.contains(where: { $0.kind == .renew }) else {
-      return completion(.failure(.invalid("a renewal cannot come with an append, because a retry would append again")))
-    }
+    do throws(BrokerError) { try checkFinal(verdicts) } catch { return completion(.failure(error)) }
     queues.appender.append(ConditionalAppend(parts: parts), by: caller, completion: completion) { write, done in
-      // The proposal may answer callers, and what they do then must come before the locks are checked.
-      log.proposeTurn()
-      guard coordinator.checkLeadership() else { return done(.failure(coordinator.notLeader)) }
-      guard verdicts.allSatisfy(isHeld) || PlantedQueueFault.resultWithoutLock.isPlanted else {
-        return done(.failure(.queue(.lockEnded)))
+      acknowledge(verdicts, with: write, completion: done) { () throws(BrokerError) in
+        try checkRedrive(write)
+        return []
       }
-      let applied = apply(verdicts)
-      let reserved = applied.map { ($0.partition, $0.transitions.count) }
-      for (partition, count) in reserved { partition.core.reservedLocks += count }
-      coordinator.writer.append(write, with: applied) { result in
-        for (partition, count) in reserved { partition.core.reservedLocks -= count }
-        done(result.mapError { BrokerError($0) })
-      }
+    }
+  }
+
+  /// Acknowledges in one entry with a write and with the changes that `decide` returns, or does nothing.
+  func acknowledge(
+    _ verdicts: [ReceiptVerdict], with write: ConditionalWrite,
+    completion: @escaping (Result<Command.Answer, BrokerError>) -> Void,
+    _ decide: () throws(BrokerError) -> [QueueChange]
+  ) {
+    // The proposal may answer callers, and what they do then must come before the locks are checked.
+    log.proposeTurn()
+    guard coordinator.checkLeadership() else { return completion(.failure(coordinator.notLeader)) }
+    guard verdicts.allSatisfy(isHeld) || PlantedQueueFault.resultWithoutLock.isPlanted else {
+      return completion(.failure(.queue(.lockEnded)))
+    }
+    let changes: [QueueChange]
+    do throws(BrokerError) { changes = try decide() } catch { return completion(.failure(error)) }
+    let applied = apply(verdicts)
+    let reserved = applied.map { ($0.partition, $0.transitions.count) }
+    for (partition, count) in reserved { partition.core.reservedLocks += count }
+    coordinator.writer.append(write, after: changes, with: applied) { result in
+      for (partition, count) in reserved { partition.core.reservedLocks -= count }
+      completion(result.mapError { BrokerError($0) })
+    }
+  }
+
+  /// Checks verdicts that come with a write.
+  func checkFinal(_ verdicts: [ReceiptVerdict]) throws(BrokerError) {
+    try check(verdicts)
+    guard !verdicts.contains(where: { $0.kind == .renew }) else {
+      throw .invalid("a renewal cannot come with an append or a requeue, because a retry would repeat it")
     }
   }
 

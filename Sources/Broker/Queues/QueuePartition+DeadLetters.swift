@@ -39,8 +39,7 @@ extension QueuePartition {
     guard let records = letters.finish() else { return wake() }
     deadLetters.isWriting = true
     let append = { [self] in
-      var write = ConditionalWrite(writes: [records], expectedEnds: [:])
-      write.extraBytes = DeadLetterBatch.extraBytes
+      let write = ConditionalWrite(writes: [records], expectedEnds: [:])
       coordinator.writer.append(write, with: [(self, transitions)]) {
         [self, letters] result in
         deadLetters.isWriting = false

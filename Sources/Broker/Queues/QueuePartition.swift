@@ -219,7 +219,7 @@ final class QueuePartition {
           "partition \(name.index) of topic \"\(name.topic)\" has reached the limit of \(SharePartition.maximumUnfinished) "
             + "unfinished records in this queue: new records wait until workers have accepted or rejected some"))
     } else if free <= 0 {
-      limitReached = coordinator.quota.refuseRecord(of: queue)
+      limitReached = coordinator.quota.refuse(records: 1, of: queue)
     }
   }
 }

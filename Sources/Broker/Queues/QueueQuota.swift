@@ -71,8 +71,8 @@ final class QueueQuota {
     return (usage.share(of: queue.team, in: .queues) - (usage.used[.queues]?[queue.team] ?? 0)) / Self.recordBytes
   }
 
-  func refuseRecord(of queue: ActiveQueue) -> BrokerError? {
-    refusal(of: Self.recordBytes, for: queue.name, queue.team, isNew: false, client: nil)
+  func refuse(records: Int, of queue: ActiveQueue) -> BrokerError? {
+    refusal(of: records * Self.recordBytes, for: queue.name, queue.team, isNew: false, client: nil)
   }
 
   /// Groups and partitions leave the end of a share to records, so that the queues that exist keep working.

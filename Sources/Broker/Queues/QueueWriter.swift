@@ -14,6 +14,10 @@ final class QueueWriter {
     var completion: ((BrokerError?) -> Void)?
   }
 
+  /// An entry with records may exceed `max-batch-bytes` by this, so that the largest record fits with its acknowledgement and
+  /// with the headers of a dead letter.
+  static let extraBytes = 2048
+
   private let log: any ReplicatedLog
   private var waiting: [QueuePartition] = []
   private var isWriting = false
@@ -55,13 +59,17 @@ final class QueueWriter {
   }
 
   /// Writes records and transitions in one entry of their own, so that a refusal of the records concerns no other worker.
+  ///
+  /// - Parameter first: changes of the same entry that take effect before the transitions.
   func append(
-    _ records: ConditionalWrite, with parts: [(partition: QueuePartition, transitions: [SharePartition.Transition])],
+    _ records: ConditionalWrite, after first: [QueueChange] = [],
+    with parts: [(partition: QueuePartition, transitions: [SharePartition.Transition])],
     completion: @escaping (Result<Command.Answer, Command.Failure>) -> Void
   ) {
     var write = records
     let changes = parts.map { QueueChange($0.queue.name, .advance($0.number, Self.steps(of: $1))) }
-    write.tableChanges = [AnyTableChange(base: QueueChanges(changes))]
+    write.tableChanges = [AnyTableChange(base: QueueChanges(first + changes))]
+    write.extraBytes = Self.extraBytes
     for (partition, _) in parts { partition.openWrites += 1 }
     log.submit(.append(write)) { [self] result in
       let error = error(of: result, in: parts.map(\.partition))

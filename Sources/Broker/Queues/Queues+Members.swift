@@ -21,7 +21,9 @@ extension Queues {
         for topic in request.topics ?? [] { try gate.permit(.seeTopic, on: topic.value, to: caller) }
         if request.epoch != ShareGroupHeartbeatRequest.leaveEpoch {
           // Its fetches would be refused too, but clients show the reason only for a heartbeat.
-          for topic in Set(request.topics?.map(\.value) ?? []).sorted() { try handle.admit(topic: topic, by: .subscription) }
+          for topic in Set(request.topics?.map(\.value) ?? []).sorted() {
+            try handle.admit(topic: topic, by: .subscription)
+          }
         }
         if handle.exists, let queue = handle.coordinator.queue(handle.name) {
           let client = groups.coordinator.shortened(GroupClient(caller, id: clientID))

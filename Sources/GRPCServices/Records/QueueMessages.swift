@@ -18,7 +18,7 @@ enum QueueMessages {
 
   /// `AcknowledgeAndAppendRequest{string queue = 1; repeated Acknowledgement acknowledgements = 2; repeated Partition partitions = 3}`.
   ///
-  /// - Parameter appendTime: for records that bring no time; nil: the message is an `AcknowledgeRequest`, which has no third field.
+  /// - Parameter appendTime: for records that bring no time; nil: the message appends nothing, and only its first two fields are read.
   static func decodeAcknowledgeRequest(
     _ message: ByteBuffer, appendTime: Timestamp?
   ) throws(MalformedMessage) -> AcknowledgeRequest {

@@ -19,6 +19,7 @@ package struct QueueWorkerService: Sendable {
     [
       .unary("/\(Self.name)/Receive", decoding: receive), .unary("/\(Self.name)/Acknowledge", acknowledge),
       .unary("/\(Self.name)/AcknowledgeAndAppend", acknowledgeAndAppend),
+      .unary("/\(Self.name)/AcknowledgeAndRequeue", acknowledgeAndRequeue),
     ]
   }
 
@@ -56,6 +57,22 @@ package struct QueueWorkerService: Sendable {
         call.proceed(with: result) { offsets in
           call.respond(with: Log_V2_AcknowledgeAndAppendResponse.with { $0.offsets = offsets.map(\.rawValue) })
         }
+      }
+    }
+  }
+
+  @Sendable private func acknowledgeAndRequeue(_ message: ByteBuffer, _ call: RPCCall) {
+    open(message, appendTime: nil, call) { request, queue in
+      let bytes = Array(message.readableBytesView)
+      guard let records = try? Log_V2_AcknowledgeAndRequeueRequest(serializedBytes: bytes).records else {
+        return call.finish(.malformed(MalformedMessage("records is not a message of type Records")))
+      }
+      let requeue = Requeue(
+        queue: records.queue, partition: PartitionName(topic: records.topic, index: Int(records.partition)),
+        offsets: records.offsets.map { Offset($0) })
+      queue.acknowledge(request.verdicts, requeuing: requeue) { error in
+        let result: Result<Void, BrokerError> = error.map { .failure($0) } ?? .success(())
+        call.proceed(with: result) { call.respond(with: Log_V2_AcknowledgeAndRequeueResponse()) }
       }
     }
   }

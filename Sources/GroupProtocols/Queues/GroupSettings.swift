@@ -8,6 +8,9 @@ package struct GroupSettings: Hashable, Sendable {
     .start: "earliest", .isolation: "read_committed", .backoff: "1000", .copiesDeadLetters: "true",
   ]
 
+  /// The ``GroupSetting/owner`` of the queue in which `logctl queues redrive` keeps its progress.
+  package static let redriveOwner = "logctl queues redrive"
+
   /// The table keeps two notes of the server among the settings. Clients can neither see nor set them.
   private static let fixedTopicsKey = "proglog.internal.fixed.topics"
   private static let deadLetterAuthorKey = "proglog.internal.deadletter.author"

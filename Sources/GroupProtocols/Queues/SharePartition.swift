@@ -125,6 +125,15 @@ package struct SharePartition: Sendable {
     }
   }
 
+  /// Offers finished records again, once the log has committed that. With key order, they wait behind the known records of their keys.
+  package mutating func requeued(_ offsets: [Offset]) {
+    unfinishedCount += offsets.count
+    for offset in offsets {
+      let range = UnfinishedRange(Range(only: offset))
+      if settings.hasKeyOrder { unexamined.insert(range) } else { enqueue(range) }
+    }
+  }
+
   /// Undoes transitions that are not in the log, and never will be.
   package mutating func refused(_ transitions: [Transition]) {
     for transition in transitions {
@@ -163,9 +172,8 @@ package struct SharePartition: Sendable {
 
   /// Enqueues records with the state that the table had for them, and the rest of their backoff.
   mutating func restore(_ range: UnfinishedRange) {
-    let length = Int128(range.state.backoffMilliseconds) * 1000
-    let passed = max(0, Int128(loadedAt.time.microseconds) - Int128(range.state.backoffStart.microseconds))
-    enqueue(range, until: passed < length ? loadedAt.now + .microseconds(Int64(length - passed)) : nil)
+    let left = range.state.backoffMicroseconds(leftAt: loadedAt.time)
+    enqueue(range, until: left > 0 ? loadedAt.now + .microseconds(left) : nil)
   }
 
   private mutating func enqueue(_ range: UnfinishedRange, until deadline: NIODeadline? = nil) {

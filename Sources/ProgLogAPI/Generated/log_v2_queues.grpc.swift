@@ -63,11 +63,25 @@ package enum Log_V2_Queues: Sendable {
                 type: .unary
             )
         }
+        /// Namespace for "AcknowledgeAndRequeue" metadata.
+        package enum AcknowledgeAndRequeue: Sendable {
+            /// Request type for "AcknowledgeAndRequeue".
+            package typealias Input = Log_V2_AcknowledgeAndRequeueRequest
+            /// Response type for "AcknowledgeAndRequeue".
+            package typealias Output = Log_V2_AcknowledgeAndRequeueResponse
+            /// Descriptor for "AcknowledgeAndRequeue".
+            package static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "log.v2.Queues"),
+                method: "AcknowledgeAndRequeue",
+                type: .unary
+            )
+        }
         /// Descriptors for all methods in the "log.v2.Queues" service.
         package static let descriptors: [GRPCCore.MethodDescriptor] = [
             Receive.descriptor,
             Acknowledge.descriptor,
-            AcknowledgeAndAppend.descriptor
+            AcknowledgeAndAppend.descriptor,
+            AcknowledgeAndRequeue.descriptor
         ]
     }
 }
@@ -89,7 +103,7 @@ extension Log_V2_Queues {
     ///
     /// > Source IDL Documentation:
     /// >
-    /// > Each call needs the right to use the group and to consume its topics. The reasons of refusals are:
+    /// > Each call needs the right to use the group. A worker gets records of the topics that it may read. The reasons of refusals are:
     /// > 
     /// >   QUEUE_NOT_FOUND      NOT_FOUND            there is no such queue
     /// >   WRONG_GROUP_TYPE     FAILED_PRECONDITION  the name belongs to a consumer group
@@ -169,6 +183,31 @@ extension Log_V2_Queues {
             options: GRPCCore.CallOptions,
             onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Log_V2_AcknowledgeAndAppendResponse>) async throws -> Result
         ) async throws -> Result where Result: Sendable
+
+        /// Call the "AcknowledgeAndRequeue" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Acknowledges, and lets another queue deliver records again that it has finished, both or neither. A worker on a dead-letter topic
+        /// > sends jobs back with it, and no other reader of their topic sees them twice. It also needs the rights to use that queue, and to
+        /// > read and write that topic. If any lock has ended, it fails with LOCK_ENDED. Release 0.3.0 does not have it.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Log_V2_AcknowledgeAndRequeueRequest` message.
+        ///   - serializer: A serializer for `Log_V2_AcknowledgeAndRequeueRequest` messages.
+        ///   - deserializer: A deserializer for `Log_V2_AcknowledgeAndRequeueResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func acknowledgeAndRequeue<Result>(
+            request: GRPCCore.ClientRequest<Log_V2_AcknowledgeAndRequeueRequest>,
+            serializer: some GRPCCore.MessageSerializer<Log_V2_AcknowledgeAndRequeueRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Log_V2_AcknowledgeAndRequeueResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Log_V2_AcknowledgeAndRequeueResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
     }
 
     /// Generated client for the "log.v2.Queues" service.
@@ -179,7 +218,7 @@ extension Log_V2_Queues {
     ///
     /// > Source IDL Documentation:
     /// >
-    /// > Each call needs the right to use the group and to consume its topics. The reasons of refusals are:
+    /// > Each call needs the right to use the group. A worker gets records of the topics that it may read. The reasons of refusals are:
     /// > 
     /// >   QUEUE_NOT_FOUND      NOT_FOUND            there is no such queue
     /// >   WRONG_GROUP_TYPE     FAILED_PRECONDITION  the name belongs to a consumer group
@@ -302,6 +341,42 @@ extension Log_V2_Queues {
                 onResponse: handleResponse
             )
         }
+
+        /// Call the "AcknowledgeAndRequeue" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Acknowledges, and lets another queue deliver records again that it has finished, both or neither. A worker on a dead-letter topic
+        /// > sends jobs back with it, and no other reader of their topic sees them twice. It also needs the rights to use that queue, and to
+        /// > read and write that topic. If any lock has ended, it fails with LOCK_ENDED. Release 0.3.0 does not have it.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Log_V2_AcknowledgeAndRequeueRequest` message.
+        ///   - serializer: A serializer for `Log_V2_AcknowledgeAndRequeueRequest` messages.
+        ///   - deserializer: A deserializer for `Log_V2_AcknowledgeAndRequeueResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        package func acknowledgeAndRequeue<Result>(
+            request: GRPCCore.ClientRequest<Log_V2_AcknowledgeAndRequeueRequest>,
+            serializer: some GRPCCore.MessageSerializer<Log_V2_AcknowledgeAndRequeueRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Log_V2_AcknowledgeAndRequeueResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Log_V2_AcknowledgeAndRequeueResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Log_V2_Queues.Method.AcknowledgeAndRequeue.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
     }
 }
 
@@ -393,6 +468,37 @@ extension Log_V2_Queues.ClientProtocol {
             request: request,
             serializer: GRPCProtobuf.ProtobufSerializer<Log_V2_AcknowledgeAndAppendRequest>(),
             deserializer: GRPCProtobuf.ProtobufDeserializer<Log_V2_AcknowledgeAndAppendResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "AcknowledgeAndRequeue" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Acknowledges, and lets another queue deliver records again that it has finished, both or neither. A worker on a dead-letter topic
+    /// > sends jobs back with it, and no other reader of their topic sees them twice. It also needs the rights to use that queue, and to
+    /// > read and write that topic. If any lock has ended, it fails with LOCK_ENDED. Release 0.3.0 does not have it.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Log_V2_AcknowledgeAndRequeueRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func acknowledgeAndRequeue<Result>(
+        request: GRPCCore.ClientRequest<Log_V2_AcknowledgeAndRequeueRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Log_V2_AcknowledgeAndRequeueResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.acknowledgeAndRequeue(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Log_V2_AcknowledgeAndRequeueRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Log_V2_AcknowledgeAndRequeueResponse>(),
             options: options,
             onResponse: handleResponse
         )
@@ -498,6 +604,41 @@ extension Log_V2_Queues.ClientProtocol {
             metadata: metadata
         )
         return try await self.acknowledgeAndAppend(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "AcknowledgeAndRequeue" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Acknowledges, and lets another queue deliver records again that it has finished, both or neither. A worker on a dead-letter topic
+    /// > sends jobs back with it, and no other reader of their topic sees them twice. It also needs the rights to use that queue, and to
+    /// > read and write that topic. If any lock has ended, it fails with LOCK_ENDED. Release 0.3.0 does not have it.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func acknowledgeAndRequeue<Result>(
+        _ message: Log_V2_AcknowledgeAndRequeueRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Log_V2_AcknowledgeAndRequeueResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Log_V2_AcknowledgeAndRequeueRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.acknowledgeAndRequeue(
             request: request,
             options: options,
             onResponse: handleResponse

@@ -165,7 +165,8 @@ extension Proglog_Admin_V1_Queues {
     /// >   QUEUE_HAS_WORKERS  FAILED_PRECONDITION  DeleteQueue, ResetQueue, RemoveTopics: there are members, waiting workers or locked records
     /// >   QUEUE_FULL         RESOURCE_EXHAUSTED   a limit on the state of queues is reached; the message says which
     /// > 
-    /// > A wrong name or setting is INVALID_ARGUMENT.
+    /// > A wrong name or setting is INVALID_ARGUMENT. A new topic whose records must not reach the dead-letter topic is PERMISSION_DENIED, with
+    /// > the reason QUEUE_REFUSES_TOPIC.
     package protocol ClientProtocol: Sendable {
         /// Call the "CreateQueue" method.
         ///
@@ -360,7 +361,8 @@ extension Proglog_Admin_V1_Queues {
     /// >   QUEUE_HAS_WORKERS  FAILED_PRECONDITION  DeleteQueue, ResetQueue, RemoveTopics: there are members, waiting workers or locked records
     /// >   QUEUE_FULL         RESOURCE_EXHAUSTED   a limit on the state of queues is reached; the message says which
     /// > 
-    /// > A wrong name or setting is INVALID_ARGUMENT.
+    /// > A wrong name or setting is INVALID_ARGUMENT. A new topic whose records must not reach the dead-letter topic is PERMISSION_DENIED, with
+    /// > the reason QUEUE_REFUSES_TOPIC.
     package struct Client<Transport>: ClientProtocol where Transport: GRPCCore.ClientTransport {
         private let client: GRPCCore.GRPCClient<Transport>
 

@@ -68,7 +68,7 @@ package nonisolated struct Proglog_Admin_V1_QueueCounts: Sendable {
 
   package var deadLetters: UInt64 = 0
 
-  /// They were retired while the queue had no dead-letter topic.
+  /// They were retired while the queue had no dead-letter topic, or a reset has discarded them.
   package var dropped: UInt64 = 0
 
   /// Retention, or a deletion of records, came first.

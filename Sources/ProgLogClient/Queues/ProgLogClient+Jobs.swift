@@ -121,9 +121,24 @@ extension ProgLogClient {
       return ranges
     } catch ProgLogError.server(let refusal) where refusal.reason == LogReason.unexpectedEnd.rawValue {
       throw UnexpectedEndError(refusal, of: partitions) ?? ProgLogError.server(refusal)
-    } catch ProgLogError.server(let refusal) where refusal.reason == LogReason.lockEnded.rawValue {
-      throw QueueLockError(receipts: verdicts.map(\.message.receipt), isOutcomeUnknown: false)
     }
+  }
+
+  /// Acknowledges jobs of `queue`, and lets the queue `target` deliver finished records again, all or nothing.
+  ///
+  /// - Throws: as ``acknowledge(_:in:appending:)``.
+  package func acknowledge(
+    _ verdicts: [QueueVerdict], in queue: String, requeuing offsets: [UInt64], topic: String, partition: Int,
+    target: String
+  ) async throws {
+    var request = Log_V2_AcknowledgeAndRequeueRequest()
+    request.queue = queue
+    request.acknowledgements = verdicts.map(\.message)
+    request.records.queue = target
+    request.records.topic = topic
+    request.records.partition = UInt32(clamping: partition)
+    request.records.offsets = offsets
+    _ = try await self.settle(verdicts) { [request] in try await $0.queues.acknowledgeAndRequeue(request, options: $1) }
   }
 
   /// An attempt whose answer was lost may itself have ended the locks, so no later refusal proves that nothing has happened.
@@ -136,6 +151,8 @@ extension ProgLogClient {
       return (answer, hasLostAnswer)
     } catch is ProgLogError where hasLostAnswer {
       throw QueueLockError(receipts: verdicts.map(\.message.receipt), isOutcomeUnknown: true)
+    } catch ProgLogError.server(let refusal) where refusal.reason == LogReason.lockEnded.rawValue {
+      throw QueueLockError(receipts: verdicts.map(\.message.receipt), isOutcomeUnknown: false)
     }
   }
 }

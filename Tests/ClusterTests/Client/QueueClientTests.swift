@@ -196,8 +196,8 @@ extension ChildProcess {
           "produce -t q.dead -H __dlq.errors.group=\(group) -H __dlq.errors.topic=\(topic) -H __dlq.errors.partition=0 x"
         )
       }
-      #expect(await site.refusal("queues redrive q").contains("is not a topic of the queue"))
-      try await site.say("queues redrive q --skip-refused")
+      #expect(await site.refusal("queues redrive q --append").contains("is not a topic of the queue"))
+      try await site.say("queues redrive q --append --skip-refused")
       #expect(try await site.say("queues redrive q") == "sent 0 dead letters back\n")
       #expect(try await site.values("q") == ["a", "b", "a"])
       #expect(try await site.client.offsets(topic: "q", partition: 0) == 0..<3)

@@ -114,6 +114,8 @@ def queues():
     yield route("POST /queues/{queue}/receive", group="jobs")
     yield rpc("log.v2.Queues/Acknowledge", dict(queue="workers", acknowledgements=[accept]), **working)
     yield rpc("log.v2.Queues/AcknowledgeAndAppend", dict(queue="workers", acknowledgements=[accept], partitions=results), **working)
+    requeued = dict(queue="workers", topic="tasks", offsets=[0])
+    yield rpc("log.v2.Queues/AcknowledgeAndRequeue", dict(queue="workers", acknowledgements=[accept], records=requeued), **working | dict(names={}))
     yield route("POST /queues/{queue}/acknowledge", body=held, **working)
     yield route("POST /queues/{queue}/acknowledge", body=dict(acknowledgements=[held], append=results), meets=["to append"], **working)
 
@@ -131,7 +133,7 @@ def queues():
         yield rpc(row + "CreateQueue", dict(name="idle", topics=["orders"], settings=settings), meets=meets, **idle)
         yield route("PUT /queues/{queue}", body=dict(topics=["orders"], settings=settings), meets=meets, **idle)
     yield rpc(row + "AlterGroupSettings", dict(group="idle", settings=dead_letters), meets=[naming, f"for the queue's topics, {naming}"], **idle)
-    yield rpc(row + "ResetQueue", dict(name="idle", starts=[dict(topic="orders")]), **idle)
+    yield rpc(row + "ResetQueue", dict(name="idle", starts=[dict(topic="orders")]), meets=["for a queue with fixed topics"], **idle)
     yield rpc(row + "RemoveTopics", dict(name="idle", topics=["orders"]), **idle)
     yield rpc(row + "DeleteQueue", dict(name="idle"), **idle)
     yield route("DELETE /queues/{queue}", **idle)

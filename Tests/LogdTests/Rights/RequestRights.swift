@@ -22,6 +22,7 @@ enum RequestRights {
   private static let deadLetters = when("to name a dead-letter topic", .writeTopic)
   private static let createQueue = all(.useGroup, .changeGroupSettings, .readTopic) + deadLetters
   private static let work = all(.useGroup, .readTopic)
+  private static let resetQueue = work + when("for a queue with fixed topics", .deleteGroup)
 
   /// The methods whose handlers ask. ``MethodPermissions`` has the others.
   static let grpc: [String: [Need]] = [
@@ -48,7 +49,8 @@ enum RequestRights {
     "proglog.admin.v1.Groups/DeleteGroup": all(.deleteGroup),
     "log.v2.Queues/Receive": work, "log.v2.Queues/Acknowledge": work,
     "log.v2.Queues/AcknowledgeAndAppend": all(.useGroup, .readTopic, .writeTopic),
-    "proglog.admin.v1.Queues/CreateQueue": createQueue, "proglog.admin.v1.Queues/ResetQueue": work,
+    "log.v2.Queues/AcknowledgeAndRequeue": all(.useGroup, .readTopic, .writeTopic),
+    "proglog.admin.v1.Queues/CreateQueue": createQueue, "proglog.admin.v1.Queues/ResetQueue": resetQueue,
     "proglog.admin.v1.Queues/ListQueues": listing(.seeGroup) + queueDetails,
     "proglog.admin.v1.Queues/DescribeQueue": all(.seeGroup) + queueDetails,
     "proglog.admin.v1.Queues/DeleteQueue": all(.deleteGroup),
@@ -99,7 +101,8 @@ enum RequestRights {
       when("for a group", .findGroupCoordinator) + when("for a transaction", .findTransactionCoordinator)
     case .joinGroup, .syncGroup, .heartbeat, .leaveGroup: all(.useGroup)
     case .consumerGroupHeartbeat, .shareGroupHeartbeat: all(.useGroup, .seeTopic)
-    case .offsetCommit, .alterShareGroupOffsets: all(.useGroup, .readTopic)
+    case .alterShareGroupOffsets: resetQueue
+    case .offsetCommit: all(.useGroup, .readTopic)
     case .offsetFetch, .describeShareGroupOffsets: all(.seeGroup, .seeOffsets)
     case .offsetDelete, .deleteShareGroupOffsets: all(.deleteGroup, .readTopic)
     case .listGroups: listGroups

@@ -19,6 +19,11 @@ package struct UnfinishedRange: Hashable, Sendable {
     package init(deliveries: UInt16 = 0, backoffMilliseconds: UInt32 = 0, retirement: Retirement? = nil) {
       (self.deliveries, self.backoffMilliseconds, self.retirement) = (deliveries, backoffMilliseconds, retirement)
     }
+
+    package func backoffMicroseconds(leftAt time: Timestamp) -> Int64 {
+      let passed = max(0, Int128(time.microseconds) - Int128(backoffStart.microseconds))
+      return Int64(max(0, Int128(backoffMilliseconds) * 1000 - passed))
+    }
   }
 
   package var offsets: Range<Offset>
