@@ -18,10 +18,7 @@ final class KafkaSession {
   /// The first term in which this node led while the connection was opened or used.
   var firstTermAsLeader: Term?
   var refusedBatches = RefusedBatches()
-  /// Whether the client is one that copes when a broker that is down leaves the list.
-  var takesLiveBrokers = false
-  /// Whether the client gave its software's name in ApiVersions, as Java and librdkafka do. aiokafka and old clients do not.
-  var hasName = false
+  var workarounds = ClientWorkarounds()
   var leaderlessStay = LeaderlessStay()
   /// Returns the oldest request that has arrived and not begun, with its length.
   var nextRequest: () -> ByteBuffer? = { nil }

@@ -15,9 +15,6 @@ struct LeaderlessStay {
   /// A lookup of one transaction's coordinator is smaller. A larger request is not decoded ahead of its turn.
   private static let maximumLookupBytes = 4 << 10
 
-  /// Whether the client ID is the default of aiokafka's producers. They ask a random broker each time, so they leave by themselves.
-  static func isUnlimited(forClient id: String?) -> Bool { id?.hasPrefix("aiokafka-producer-") == true }
-
   /// - Parameter frame: a request with its length.
   static func seeksTransactionCoordinator(_ frame: ByteBuffer) -> Bool {
     var body = frame

@@ -298,7 +298,7 @@ final class KafkaConnection: ChannelDuplexHandler {
 
   // MARK: Ending
 
-  var hasName: Bool { session.hasName }
+  var workarounds: ClientWorkarounds { session.workarounds }
 
   func answerWaitingFetches() {
     for call in openCalls where call.header.api == KafkaAPI.fetch.rawValue || call.isShareFetch { call.drain() }

@@ -100,7 +100,7 @@ package final class KafkaConnections {
   private func checkLeader() {
     guard handlers.leaderWatch.value.check(hasClients: !open.isEmpty) else { return }
     for (connection, channel) in oldestFirst {
-      guard connection.hasName else {
+      guard connection.workarounds.closesWithoutLeader else {
         connection.answerWaitingFetches()
         continue
       }

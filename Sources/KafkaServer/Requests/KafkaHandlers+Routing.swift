@@ -66,7 +66,9 @@ extension KafkaHandlers {
     // Other handlers would take a right that is not known yet for a denial, or this node for the whole cluster.
     let canAnswer =
       api == .findCoordinator || broker.gate.knowsRights(of: call.caller) && broker.leaderStatus.knowsMembers
-    guard !call.session.hasName, RequestTable[api].route.hasRetriableError, canAnswer else { return sendAway(call) }
+    guard !call.session.workarounds.closesWithoutLeader, RequestTable[api].route.hasRetriableError, canAnswer else {
+      return sendAway(call)
+    }
     // These two report their own refusals.
     if api != .metadata, api != .findCoordinator { reportSendingAway(call.address) }
     dispatchOrClose(api, call, body)

@@ -8,6 +8,7 @@ import ReplicatedState
 
 extension KafkaHandlers {
   func describeTopics(_ request: MetadataRequest, _ call: KafkaCall) {
+    call.session.workarounds.observe(clientID: call.header.client)
     func refuse() { answerWithoutLeader(request, call) }
     guard !hasLostLeader else { return refuse() }
     guard request.topics?.isEmpty != true else { return answer(request, call, isSure: false) }
@@ -23,13 +24,13 @@ extension KafkaHandlers {
   }
 
   private func answerWithoutLeader(_ request: MetadataRequest, _ call: KafkaCall) {
-    guard !call.session.hasName else { return sendAway(call) }
+    guard !call.session.workarounds.closesWithoutLeader else { return sendAway(call) }
     func admit() {
       reportSendingAway(call.address)
       answer(request, call, isSure: false)
     }
     let stays =
-      LeaderlessStay.isUnlimited(forClient: call.header.client)
+      call.session.workarounds.staysWithoutLimit
       || leaderWatch.value.admitsMetadata(of: call.session, listsAllTopics: request.topics == nil)
     if stays { return admit() }
     call.eventLoop.assumeIsolated().scheduleTask(in: LeaderlessStay.closingDelay) { [self] in
@@ -46,7 +47,7 @@ extension KafkaHandlers {
 
   private func afterMetadataDelay(_ call: KafkaCall, orElse refuse: @escaping () -> Void, _ next: @escaping () -> Void)
   {
-    guard !call.session.takesLiveBrokers, leaderWatch.value.delaysMetadata() else { return next() }
+    guard call.session.workarounds.delaysMetadata, leaderWatch.value.delaysMetadata() else { return next() }
     // Another election may begin meanwhile.
     call.eventLoop.assumeIsolated().scheduleTask(in: MetadataDelay.delay) { self.whenLed(call, orElse: refuse, next) }
   }
@@ -94,7 +95,7 @@ extension KafkaHandlers {
     guard broker.catalog.table != nil, !cluster.brokers.isEmpty else { return sendAway(call) }
     // Tools ask for the brokers alone; consumers name their topics, or ask for all.
     let live = request.topics?.isEmpty == true ? cluster.liveBrokers : cluster.brokersForConsumers
-    response.brokers = call.session.takesLiveBrokers ? live : cluster.brokers
+    response.brokers = call.session.workarounds.listsDownBrokers ? cluster.brokers : live
     response.clusterID = cluster.id
     response.controller = cluster.leader ?? -1
     if request.includesClusterOperations { response.clusterOperations = .onCluster(for: call.caller, broker) }

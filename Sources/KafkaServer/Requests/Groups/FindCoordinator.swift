@@ -37,7 +37,7 @@ extension KafkaHandlers {
 
   private func findNoCoordinator(_ request: FindCoordinatorRequest, _ call: KafkaCall) {
     // librdkafka retries COORDINATOR_NOT_AVAILABLE twice, and then waits for a broker's state to change.
-    guard !call.session.hasName else { return sendAway(call) }
+    guard !call.session.workarounds.closesWithoutLeader else { return sendAway(call) }
     reportSendingAway(call.address)
     if FindCoordinatorRequest.Kind(rawValue: request.kind) == .transaction {
       call.session.leaderlessStay.soughtTransactionCoordinator(at: environment.now)

@@ -117,7 +117,7 @@ extension KafkaHandlers {
   }
 
   /// No new records would come, and only an error makes such a consumer look for the leader.
-  private func isCutOff(_ call: KafkaCall) -> Bool { !call.session.hasName && hasLostLeader }
+  private func isCutOff(_ call: KafkaCall) -> Bool { !call.session.workarounds.closesWithoutLeader && hasLostLeader }
 
   /// By default a consumer without a rack stays: some clients ignore being sent on, and those that stop at the end expect the leader's.
   func mayReadFromFollower(_ request: FetchRequest, _ call: KafkaCall) -> Bool {

@@ -10,8 +10,7 @@ extension KafkaHandlers {
     let (name, producer) = (request.transactionalID, ProducerEpoch(id: request.producerID, epoch: request.epoch))
     broker.transactions.addGroup(request.group, to: name, by: producer, for: call.caller) { [self] error in
       let code = reportedCode(of: error, inTransaction: name, call)
-      // librdkafka goes by the name of whatever wraps it.
-      if code == .none, call.session.hasName, !call.session.takesLiveBrokers {
+      if code == .none, call.session.workarounds.closesIfOffsetsAreOverdue {
         let sender = AwaitedOffsets.Producer(transactionalID: name, user: call.caller.user)
         awaitedOffsets.withLock { $0.expect(from: sender, on: call.session.number, at: environment.now) }
       }
