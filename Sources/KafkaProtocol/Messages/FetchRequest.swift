@@ -73,6 +73,7 @@ package struct FetchRequest: KafkaRequest, Hashable {
     package mutating func code<Coder: FieldCoder>(with coder: inout Coder) throws(MalformedFields) {
       if coder.version < FetchRequest.firstVersionWithTopicIDs { try coder.code(&name) } else { try coder.code(&id) }
       try coder.code(&partitions)
+      try coder.checkTopic(named: name, partitionCount: partitions.count)
     }
 
     /// Maps each partition to its result, keeping the order.

@@ -67,8 +67,11 @@ package protocol KafkaRequest: Fields {
 }
 
 extension KafkaRequest {
-  package init(decoding body: ByteBuffer, version: Int16) throws(MalformedFields) {
+  package init(
+    decoding body: ByteBuffer, version: Int16, longNameLimit: FieldReader.LongNameLimit? = nil
+  ) throws(MalformedFields) {
     var reader = FieldReader(body, version: version, isFlexible: Self.api.isFlexible(version))
+    reader.longNameLimit = longNameLimit
     self.init()
     // Bytes may be left: librdkafka has three too many when it asks for all topics, and Kafka's own servers do not look.
     try reader.code(&self)

@@ -10,6 +10,7 @@ package struct TopicPartitions<Partition: Fields & Hashable>: Fields, Hashable {
   package mutating func code(with coder: inout some FieldCoder) throws(MalformedFields) {
     try coder.code(&name)
     try coder.code(&partitions)
+    try coder.checkTopic(named: name, partitionCount: partitions.count)
   }
 
   /// Maps each partition to its result, keeping the order.

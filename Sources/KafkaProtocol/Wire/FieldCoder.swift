@@ -19,6 +19,8 @@ package protocol FieldCoder {
   mutating func codeTags() throws(MalformedFields)
   /// The same for a structure that has some, in the order of their tags.
   mutating func codeTags(_ fields: inout [TaggedField]) throws(MalformedFields)
+  /// A structure that lists partitions under a topic's name calls this after both, so that a reader can apply its limit.
+  func checkTopic(named name: String, partitionCount: Int) throws(MalformedFields)
 }
 
 extension FieldCoder {

@@ -2,6 +2,17 @@ package import NIOCore
 
 /// Reads the fields of a message from bytes, which strings and records share.
 package struct FieldReader: FieldCoder {
+  /// A topic whose name has more than `nameBytes` may list at most `partitions` partitions.
+  package struct LongNameLimit {
+    let nameBytes: Int
+    let partitions: Int
+
+    package init(nameBytes: Int, partitions: Int) {
+      self.nameBytes = nameBytes
+      self.partitions = partitions
+    }
+  }
+
   /// Elements of all lists of one message. A byte can stand for a structure of many, so without a bound a request of the largest size would
   /// take a hundred times its size in memory. No client has that many partitions.
   package static let maximumElements = 200_000
@@ -9,6 +20,7 @@ package struct FieldReader: FieldCoder {
   package let version: Int16
   package let isFlexible: Bool
   package private(set) var bytes: ByteBuffer
+  var longNameLimit: LongNameLimit?
   private let elementLimit: Int
   private var elements = 0
 
@@ -57,6 +69,15 @@ package struct FieldReader: FieldCoder {
 
   package mutating func code<Element: Fields>(_ list: inout [Element]?) throws(MalformedFields) {
     list = try readList()
+  }
+
+  package func checkTopic(named name: String, partitionCount: Int) throws(MalformedFields) {
+    guard let limit = longNameLimit, partitionCount > limit.partitions, name.utf8.count > limit.nameBytes else {
+      return
+    }
+    throw MalformedFields(
+      "it names \(partitionCount) partitions, but the topic name has \(name.utf8.count) characters, "
+        + "more than \(limit.nameBytes)")
   }
 
   package mutating func codeTags() throws(MalformedFields) {

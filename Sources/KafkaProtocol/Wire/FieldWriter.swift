@@ -72,6 +72,8 @@ package struct FieldWriter: FieldCoder {
     try code(&present)
   }
 
+  package func checkTopic(named name: String, partitionCount: Int) {}
+
   package mutating func codeTags() { open.writeInteger(UInt8(0)) }
 
   package mutating func codeTags(_ fields: inout [TaggedField]) {

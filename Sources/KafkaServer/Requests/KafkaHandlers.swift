@@ -150,12 +150,12 @@ package final class KafkaHandlers: Sendable {
   ) throws(MalformedFields) {
     let version = call.header.version
     if Request.api.carriesRecords || body.readableBytes <= Self.largestPromptRequestBytes {
-      let request = try Request(decoding: body, version: version)
+      let request = try Request(admitting: body, version: version)
       if !dropIfLate(request, call) { handler(self, request, call) }
       return
     }
     call.work.compute(rows: .max) {
-      Result { () throws(MalformedFields) in try Request(decoding: body, version: version) }
+      Result { () throws(MalformedFields) in try Request(admitting: body, version: version) }
     } then: { [self] decoded in
       switch decoded {
       case .success(let request): if !dropIfLate(request, call) { handler(self, request, call) }

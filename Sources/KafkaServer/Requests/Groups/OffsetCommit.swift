@@ -4,7 +4,6 @@ import KafkaProtocol
 
 extension KafkaHandlers {
   func commitOffsets(_ request: OffsetCommitRequest, _ call: KafkaCall) {
-    guard admitNames(in: request.topics, call) else { return }
     func answer(_ shared: KafkaErrorCode, _ errors: PartitionErrors = PartitionErrors()) {
       call.answer(
         OffsetCommitRequest.self, .with { $0.topics = request.topics.outcomes(\.index, errors).failing(with: shared) })

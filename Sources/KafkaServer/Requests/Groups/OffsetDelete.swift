@@ -4,7 +4,6 @@ import LogFormat
 
 extension KafkaHandlers {
   func deleteOffsets(_ request: OffsetDeleteRequest, _ call: KafkaCall) {
-    guard admitNames(in: request.topics, call) else { return }
     func refuse(_ error: KafkaErrorCode) { call.answer(OffsetDeleteRequest.self, .with { $0.error = error }) }
     withGroup(request.group, right: .deleteGroup, call, orElse: refuse) { group in
       do throws(BrokerError) {

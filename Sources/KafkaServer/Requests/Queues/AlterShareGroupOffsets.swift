@@ -4,7 +4,6 @@ import KafkaProtocol
 extension KafkaHandlers {
   func alterShareOffsets(_ request: AlterShareGroupOffsetsRequest, _ call: KafkaCall) {
     typealias Request = AlterShareGroupOffsetsRequest
-    guard admitNames(in: request.topics, call) else { return }
     func refuse(_ error: BrokerError) {
       call.answer(Request.self, .with { $0.refuse(KafkaFailure(ofCoordinator: error)) })
     }

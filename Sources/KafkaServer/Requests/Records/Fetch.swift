@@ -9,7 +9,6 @@ import ReplicatedState
 
 extension KafkaHandlers {
   func fetch(_ request: FetchRequest, _ call: KafkaCall) {
-    guard admitNames(in: request, call) else { return }
     switch fetchSessions.value.admit(request, call) {
     case .refused(let error): call.answer(FetchRequest.self, .with { $0.error = error })
     case .sessionless: awaitTopics(request, call, turn: nil)

@@ -5,7 +5,6 @@ import ReplicatedState
 
 extension KafkaHandlers {
   func addPartitions(_ request: AddPartitionsToTxnRequest, _ call: KafkaCall) {
-    guard admitNames(in: request.topics, call) else { return }
     let (name, producer) = (request.transactionalID, ProducerEpoch(id: request.producerID, epoch: request.epoch))
     broker.transactions.addPartitions(request.topics.partitionNames, to: name, by: producer, for: call.caller) {
       [self] errors in

@@ -7,7 +7,6 @@ import Synchronization
 
 extension KafkaHandlers {
   func commitOffsetsInTransaction(_ request: TxnOffsetCommitRequest, _ call: KafkaCall) {
-    guard admitNames(in: request.topics, call) else { return }
     func answer(_ shared: KafkaErrorCode, _ errors: PartitionErrors = PartitionErrors()) {
       call.answer(
         TxnOffsetCommitRequest.self,
