@@ -27,16 +27,18 @@ package final class Broker: Sendable {
 
   /// - Parameter autoCreation: nil: a topic that a client names first is an error.
   package init(
-    log: any ReplicatedLog, cluster: any ClusterControl, gate: Gate, autoCreation: TopicAutoCreator.Settings? = nil,
-    groupTiming: GroupTiming = GroupTiming(), logger: Logger
+    log: any ReplicatedLog, cluster: any ClusterControl, gate: Gate, scheduler: any StepScheduler,
+    autoCreation: TopicAutoCreator.Settings? = nil, groupTiming: GroupTiming = GroupTiming(), logger: Logger
   ) {
     environment = log.environment
     self.cluster = cluster
     self.gate = gate
-    longWork = LongWork(environment: log.environment, logger: logger)
+    longWork = LongWork(environment: log.environment, scheduler: scheduler, logger: logger)
     catalog = Catalog(log: log, gate: gate)
     backlogReaders = NIOLoopBound(BacklogReaders(environment: log.environment), eventLoop: log.environment.eventLoop)
-    groups = Groups(log: log, cluster: cluster, gate: gate, catalog: catalog, timing: groupTiming, logger: logger)
+    groups = Groups(
+      log: log, cluster: cluster, gate: gate, catalog: catalog, scheduler: scheduler, timing: groupTiming,
+      logger: logger)
     transactions = Transactions(log: log, gate: gate, catalog: catalog, groups: groups)
     topicAdmin = TopicAdmin(catalog: catalog, autoCreation: autoCreation, logger: logger)
     accessAdmin = AccessAdmin(catalog: catalog, longWork: longWork)

@@ -4,73 +4,66 @@ package import NIOCore
 /// Limits the work for clients in one tick of an event loop, and shares the loop between users when it is overloaded.
 ///
 /// NIO runs tasks until none is left before it reads its sockets again. Without a limit, a user with hundreds of connections keeps
-/// a leader from reading its followers' answers for seconds. Work for members never waits here.
+/// a leader from reading its followers' answers for seconds. Work for members never waits here. A loop has one scheduler, which
+/// also runs the steps of long work; ``TickBudget`` has the rules.
 package final class FairScheduler: @unchecked Sendable {  // Only `eventLoop` touches what can change.
   package typealias Party = ConnectionTable.Owner
 
-  /// A tenth of the default heartbeat interval. The loop finishes the step that crosses it.
-  private static let slice = TimeAmount.milliseconds(10)
-  /// A task without a delay would keep the tick from ending.
-  private static let pause = TimeAmount.microseconds(100)
   /// Input that would exceed this many bytes in all does not wait.
   static let maximumWaitingBytes = 32 << 20
 
   let eventLoop: any EventLoop
-  /// A connection has at most two steps here and a call two, so their limits bound this queue.
-  private var steps = DeficitQueue<Party, () -> Void>()
-  /// nil: no work for clients has begun in this tick.
-  private var sliceEnd: NIODeadline?
-  /// Set while a step that has waited runs.
-  private var stepEnd: NIODeadline?
+  private let clock: (@Sendable () -> NIODeadline)?
+  private var budget = TickBudget<Party, () -> Void>()
   private var isScheduled = false
   var waitingBytes = 0
   private let delays = Counter(label: "proglog_event_loop_delayed_steps_total")
 
-  package init(eventLoop: any EventLoop) { self.eventLoop = eventLoop }
+  /// - Parameter clock: measures work instead of the event loop's clock, which stands still during work in a simulation.
+  package init(eventLoop: any EventLoop, clock: (@Sendable () -> NIODeadline)? = nil) {
+    self.eventLoop = eventLoop
+    self.clock = clock
+  }
+
+  private var now: NIODeadline { clock?() ?? eventLoop.now }
 
   /// The event loop has to call it, or every step waits for ever once the first slice is over.
   package func tickEnded() {
     eventLoop.assertInEventLoop()
-    sliceEnd = nil
+    budget.tickEnded()
   }
 
   /// Whether work for a client may run at once; if not, ``schedule(for:_:)`` it. It is always true on other threads.
   package var hasTime: Bool {
     guard eventLoop.inEventLoop else { return true }
-    if let stepEnd { return eventLoop.now < stepEnd }
-    return steps.isEmpty && isWithinSlice(eventLoop.now)
+    return budget.hasTime(at: now)
   }
 
   /// - Parameter step: has to do some of its work without asking ``hasTime``.
   package func schedule(for party: Party, _ step: @escaping () -> Void) {
     eventLoop.assertInEventLoop()
     delays.increment()
-    steps.append(step, of: party)
+    budget.append(step, as: .delayed(party))
     scheduleRun()
   }
 
-  private func isWithinSlice(_ now: NIODeadline) -> Bool {
-    let end = sliceEnd ?? now + Self.slice
-    sliceEnd = end
-    return now < end
+  /// Schedules a step of long work. Unlike ``schedule(for:_:)``, it does not make new reads and answers wait.
+  ///
+  /// - Parameter party: is nil for the node's own work.
+  package func scheduleLongWork(for party: Party?, _ step: @escaping () -> Void) {
+    eventLoop.assertInEventLoop()
+    budget.append(step, as: party.map { .longRequest($0) } ?? .node)
+    scheduleRun()
   }
 
   private func scheduleRun() {
-    guard !isScheduled, !steps.isEmpty else { return }
+    guard !isScheduled, let delay = budget.delayOfSteps(at: now) else { return }
     isScheduled = true
-    eventLoop.scheduleTask(in: Self.pause) { self.run() }
+    eventLoop.scheduleTask(in: delay) { self.run() }
   }
 
   private func run() {
-    var start = eventLoop.now
-    while isWithinSlice(start), let (party, step) = steps.removeFirst() {
-      stepEnd = start + DeficitQueue<Party, Void>.quantum
-      step()
-      let end = eventLoop.now
-      steps.charge(end - start, to: party)
-      start = end
-    }
-    stepEnd = nil
+    while let step = budget.nextStep(at: now) { step() }
     isScheduled = false
     scheduleRun()
   }

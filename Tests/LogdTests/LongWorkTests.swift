@@ -1,5 +1,6 @@
 import Authorization
 import KafkaProtocol
+import KafkaServer
 import LogFormat
 import Logging
 import NIOCore
@@ -26,7 +27,9 @@ import Testing
     let loop = MultiThreadedEventLoopGroup.singleton.next()
     let promise = loop.makePromise(of: Answer.self)
     loop.execute {
-      let work = LongWork(environment: SystemEnvironment(eventLoop: loop, readers: .singleton), logger: .silent)
+      let work = LongWork(
+        environment: SystemEnvironment(eventLoop: loop, readers: .singleton), scheduler: untimedScheduler(on: loop),
+        logger: .silent)
       body(work) { promise.succeed($0) }
     }
     return try await promise.futureResult.get()
@@ -55,21 +58,21 @@ import Testing
   }
 
   @Test func `The loop reads its sockets between the steps of requests that never wait`() async throws {
-    let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
-    let loop = group.next()
+    let threads = NodeThreads(ioThreads: 0, turns: LoopTurns(logger: .silent))
+    let loop = threads.loop
+    let scheduler: any StepScheduler = threads.scheduler
     let listener = try await ServerBootstrap(group: loop).bind(host: "127.0.0.1", port: 0).get()
     let address = try #require(listener.localAddress)
     try await loop.flatSubmit {
-      let work = LongWork(environment: SystemEnvironment(eventLoop: loop, readers: .singleton), logger: .silent)
       var isOver = false
-      func step() { if !isOver { work.later(step) } }
-      step()
-      step()
+      func step(for caller: Caller?) { if !isOver { scheduler.later(for: caller) { step(for: caller) } } }
+      step(for: Self.caller("ann"))
+      step(for: nil)
       // Only the selector tells the loop that a connection is made.
       return ClientBootstrap(group: loop).connect(to: address).assumeIsolated().always { _ in isOver = true }
         .nonisolated()
     }.get().close()
-    try await group.shutdownGracefully()
+    try await threads.shutDown()
   }
 
   @Test func `A caller with many long requests delays no other, and is refused beyond the bound`() async throws {

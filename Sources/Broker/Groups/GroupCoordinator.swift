@@ -66,7 +66,7 @@ final class GroupCoordinator {
   /// In which this node leads, and knows all that the leaders before it had committed.
   private var term: Term?
   private var load: Load?
-  let turns: Turns
+  let turns: any StepScheduler
   private var isExpiringMembers = false
   var groups: [String: ConsumerGroup] = [:]
   let assigned: AssignedGroups
@@ -82,14 +82,14 @@ final class GroupCoordinator {
   private var nextCount = NIODeadline.distantPast
 
   init(
-    log: any ReplicatedLog, control: any ClusterControl, limiter: UsageLimiter? = nil,
+    log: any ReplicatedLog, control: any ClusterControl, scheduler: any StepScheduler, limiter: UsageLimiter? = nil,
     timing: GroupTiming = GroupTiming(), logger: Logger
   ) {
     self.log = log
     quota = GroupQuota(log: log, limiter: limiter, logger: logger)
     assigned = AssignedGroups(log: log, quota: quota, timing: timing, logger: logger)
     patterns = TopicPatterns(environment: log.environment)
-    turns = Turns(log.environment)
+    turns = scheduler
     self.control = control
     self.logger = logger
   }
@@ -128,8 +128,7 @@ final class GroupCoordinator {
   private func advance(_ load: Load) {
     guard self.load === load else { return }
     guard log.termAsLeader == load.term else { return reset() }
-    let end = now + Turns.slice
-    while now < end, let name = load.names.popFirst() {
+    while let name = load.names.popFirst() {
       if let group = assignedGroup(named: name) {
         quota[ownerOf: name] = group.header.owner
         if !group.members.isEmpty { assigned.adopt(group, named: name) }
@@ -138,6 +137,7 @@ final class GroupCoordinator {
         if !stored.group.isEmpty { groups[name] = stored.group }
         timers.check(name, by: stored.group.deadline)
       }
+      guard turns.hasTime else { break }
     }
     guard load.names.isEmpty else { return turns.later { self.advance(load) } }
     (term, self.load) = (load.term, nil)
@@ -472,7 +472,7 @@ final class GroupCoordinator {
   }
 
   private func expireAssignedMembers() {
-    isExpiringMembers = term != nil && log.termAsLeader == term && assigned.tick()
+    isExpiringMembers = term != nil && log.termAsLeader == term && assigned.tick(while: { turns.hasTime })
     if isExpiringMembers { turns.later { self.expireAssignedMembers() } }
   }
 

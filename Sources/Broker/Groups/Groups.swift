@@ -18,14 +18,15 @@ package final class Groups: Sendable {
   private let boundCoordinator: NIOLoopBound<GroupCoordinator>
 
   init(
-    log: any ReplicatedLog, cluster: any ClusterControl, gate: Gate, catalog: Catalog, timing: GroupTiming,
-    logger: Logger
+    log: any ReplicatedLog, cluster: any ClusterControl, gate: Gate, catalog: Catalog, scheduler: any StepScheduler,
+    timing: GroupTiming, logger: Logger
   ) {
     self.log = log
     self.gate = gate
     self.catalog = catalog
     boundCoordinator = NIOLoopBound(
-      GroupCoordinator(log: log, control: cluster, limiter: gate.limiter, timing: timing, logger: logger),
+      GroupCoordinator(
+        log: log, control: cluster, scheduler: scheduler, limiter: gate.limiter, timing: timing, logger: logger),
       eventLoop: log.environment.eventLoop)
   }
 

@@ -39,7 +39,7 @@ final class QueueCoordinator {
   let writer: QueueWriter
   let quota: QueueQuota
   private let reads = QueueReads()
-  private let turns: Turns
+  private let turns: any StepScheduler
   private let logger: Logger
   private(set) var queues: [ExactText: ActiveQueue] = [:]
   private(set) var hasEnded = false
@@ -48,7 +48,7 @@ final class QueueCoordinator {
   private var isTurnScheduled = false
   private var nextSweep = NIODeadline.distantPast
 
-  init(term: Term, catalog: Catalog, turns: Turns, logger: Logger) {
+  init(term: Term, catalog: Catalog, turns: any StepScheduler, logger: Logger) {
     (self.term, self.catalog, self.turns, self.logger) = (term, catalog, turns, logger)
     writer = QueueWriter(log: catalog.log)
     quota = QueueQuota(log: catalog.log, limiter: catalog.gate.limiter, logger: logger)

@@ -88,7 +88,8 @@ package final class AccessAdmin: Sendable {
         } else {
           submit(changes, .acls, for: caller) { completion($0.map { removed }) }
         }
-        for other in others { longWork.later(other) }
+        // As the node's own work, the changes of different callers keep their order.
+        for other in others { longWork.scheduler.later(other) }
       }
     }
   }

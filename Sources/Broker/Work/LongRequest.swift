@@ -54,7 +54,7 @@ package final class LongRequest {
     var rest = parts.makeIterator()
     var outcomes: [Outcome] = []
     var total = 0
-    let end = work.environment.now + Turns.slice
+    let end = work.environment.now + LongWork.smallTime
     while total <= LongWork.smallRows, work.environment.now < end {
       guard let part = rest.next() else { return completion(outcomes) }
       guard let outcome = transform(part) else { continue }
@@ -63,12 +63,14 @@ package final class LongRequest {
     }
     func step(_ done: @escaping () -> Void) {
       guard isWanted() else { return done() }
-      guard let part = rest.next() else {
-        completion(outcomes)
-        return done()
-      }
-      if let outcome = transform(part) { outcomes.append(outcome) }
-      work.later { step(done) }
+      repeat {
+        guard let part = rest.next() else {
+          completion(outcomes)
+          return done()
+        }
+        if let outcome = transform(part) { outcomes.append(outcome) }
+      } while work.scheduler.hasTime
+      work.scheduler.later(for: caller) { step(done) }
     }
     work.add(LongWork.Job(request: self) { _, done in step(done) })
   }

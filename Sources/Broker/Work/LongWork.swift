@@ -10,6 +10,8 @@ import ReplicaInterface
 package final class LongWork: Sendable {
   /// Work on this many rows is done at once. A row costs up to 10 µs on a slow processor.
   package static let smallRows = 2000
+  /// Work on fewer rows needs a lane too once it has taken this long, a tenth of the 50 ms for which a request may hold the loop.
+  static let smallTime = TimeAmount.milliseconds(5)
   /// The number of one caller's waiting requests at which new ones are refused, if they can be. A gRPC message has up
   /// to 4 MiB.
   static let maximumWaiting = 64
@@ -27,26 +29,25 @@ package final class LongWork: Sendable {
   }
 
   private final class State {
-    let turns: Turns
     var freeLanes = [Lane.readers, .workers]
     /// By caller. One whose job runs has an entry too.
     var waiting: [String: [Job]] = [:]
     /// The callers of `waiting` that have no lane, in the order in which they get one.
     var ready: [String] = []
     var throttle = LogThrottle()
-
-    init(turns: Turns) { self.turns = turns }
   }
 
   let environment: any NodeEnvironment
+  package let scheduler: any StepScheduler
   private let bound: NIOLoopBound<State>
   private let logger: Logger
   private let refusals = Counter(label: "proglog_long_requests_refused_total")
 
-  init(environment: any NodeEnvironment, logger: Logger) {
+  init(environment: any NodeEnvironment, scheduler: any StepScheduler, logger: Logger) {
     self.environment = environment
+    self.scheduler = scheduler
     self.logger = logger
-    bound = NIOLoopBound(State(turns: Turns(environment)), eventLoop: environment.eventLoop)
+    bound = NIOLoopBound(State(), eventLoop: environment.eventLoop)
   }
 
   private var state: State { bound.value }
@@ -60,9 +61,6 @@ package final class LongWork: Sendable {
   ) -> LongRequest {
     LongRequest(work: self, caller: caller, isWanted: isWanted, refuse: refuse)
   }
-
-  /// Runs one step of a request that has many. The loop serves its sockets every few milliseconds of such steps.
-  package func later(_ step: @escaping () -> Void) { state.turns.later(step) }
 
   func add(_ job: Job) {
     let caller = job.request.caller.laneKey
@@ -89,7 +87,7 @@ package final class LongWork: Sendable {
       }
       state.freeLanes.removeLast()
       job.request.hasBegun = true
-      later { [self] in
+      scheduler.later(for: job.request.caller) { [self] in
         guard job.request.isWanted() else { return release(lane, of: caller) }
         job.run(lane) { self.release(lane, of: caller) }
       }

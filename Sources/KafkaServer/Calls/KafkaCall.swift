@@ -133,20 +133,32 @@ final class KafkaCall {
 
   func drain() { onDrain?() }
 
+  /// Runs the next step of a long request when it is the caller's turn.
+  func later(_ step: @escaping () -> Void) { longWork.scheduler.later(for: caller, step) }
+
   /// Works through the parts of a request one after the other, with pauses for other clients: a request may have 200,000. Stops when the client is gone.
   func inTurn<Part, Outcome>(
     _ parts: [Part], _ work: @escaping (Part, @escaping (Outcome) -> Void) -> Void,
     then completion: @escaping ([Outcome]) -> Void
   ) {
     var outcomes: [Outcome] = []
-    func next() {
-      guard !isEnded else { return }
-      guard outcomes.count < parts.count else { return completion(outcomes) }
-      work(parts[outcomes.count]) { outcome in
-        outcomes.append(outcome)
-        self.longWork.later(next)
-      }
+    var isWaiting = false
+    // Parts that complete at once share a step, because a step costs more than most parts do.
+    func advance(isStep: Bool) {
+      isWaiting = false
+      repeat {
+        guard !isEnded else { return }
+        let position = outcomes.count
+        guard position < parts.count else { return completion(outcomes) }
+        work(parts[position]) { outcome in
+          outcomes.append(outcome)
+          if isWaiting { self.later { advance(isStep: true) } }
+        }
+        isWaiting = outcomes.count == position
+        guard !isWaiting else { return }
+      } while isStep && longWork.scheduler.hasTime
+      later { advance(isStep: true) }
     }
-    next()
+    advance(isStep: false)
   }
 }

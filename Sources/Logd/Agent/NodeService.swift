@@ -111,7 +111,9 @@ struct NodeService: Service {
           security: configuration.clientSecurity, connections: memberConnections, eventLoop: loop))
     }
     let broker = try await loop.submit {
-      Broker(log: replica, cluster: replica, gate: gate, autoCreation: autoCreation, logger: logger)
+      Broker(
+        log: replica, cluster: replica, gate: gate, scheduler: threads.scheduler, autoCreation: autoCreation,
+        logger: logger)
     }.get()
     let kafkaAddresses = KafkaAddresses()
     let kafka = try await makeKafkaListener(broker, security, addresses: kafkaAddresses, on: threads)

@@ -44,7 +44,9 @@ import Testing
       coordinator = try await replica.eventLoop.submit {
         let logger = Logger(label: "test") { _ in Handler(warnings: warnings) }
         return NIOLoopBound(
-          GroupCoordinator(log: replica, control: replica, logger: logger), eventLoop: replica.eventLoop)
+          GroupCoordinator(
+            log: replica, control: replica, scheduler: untimedScheduler(on: replica.eventLoop), logger: logger),
+          eventLoop: replica.eventLoop)
       }.get()
       let readiness: GroupCoordinator.Readiness = try await ask { $0.prepare($1) }
       try #require(readiness == .ready)
@@ -211,7 +213,9 @@ import Testing
       }
       for number in 0..<count { _ = try await leader.submit(.group("g\(number)", try #require(change))) }
       let loaded: [Int] = try await leader.ask { _, answer in
-        let next = GroupCoordinator(log: replica, control: replica, logger: Logger(label: "test"))
+        let next = GroupCoordinator(
+          log: replica, control: replica, scheduler: BusyScheduler(eventLoop: replica.eventLoop),
+          logger: Logger(label: "test"))
         var counts: [Int] = []
         next.prepare { _ in counts.append(next.assigned.groups.count) }
         replica.confirmEnd { _ in

@@ -176,13 +176,13 @@ final class AssignedGroups {
       metadata: ["group": "\(name)", "why": "\(error)", "left_out": "\(leftOut)"])
   }
 
-  /// Removes members whose timeouts have expired, for one slice of time: those of all groups may expire together.
+  /// Removes members whose timeouts have expired, for as long as there is time: those of all groups may expire together.
   ///
   /// - Returns: whether groups are left for the next call.
-  func tick() -> Bool {
-    let end = now + Turns.slice
+  func tick(while hasTime: () -> Bool) -> Bool {
     if expired.isEmpty { expired = timers.takeExpired(at: now)[...] }
-    while now < end, let name = expired.popFirst() {
+    repeat {
+      guard let name = expired.popFirst() else { break }
       guard has(name) else { continue }
       let before = groups[name]?.deadlines
       use(name) { group, _ in
@@ -192,7 +192,7 @@ final class AssignedGroups {
       guard stale.contains(name) else { continue }
       groups[name]?.deadlines = before ?? [:]
       timers.check(name, by: now + Self.retryInterval)
-    }
+    } while hasTime()
     return !expired.isEmpty
   }
 }

@@ -108,7 +108,7 @@ final class FetchCall {
   private func later(_ step: @escaping () -> Void) {
     hasWaited = true
     readCount = 0
-    handlers.broker.longWork.later { if !self.call.isEnded { step() } }
+    call.later { if !self.call.isEnded { step() } }
   }
 
   /// The client is to read from another server, which is nearer to it (KIP-392).

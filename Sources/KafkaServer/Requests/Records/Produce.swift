@@ -137,7 +137,7 @@ extension KafkaHandlers {
       }
       for index in (topicIndex == firstTopic ? firstPartition : 0)..<topic.partitions.count {
         guard position - first < Self.batchesPerStep else {
-          return broker.longWork.later { [position] in
+          return call.later { [position] in
             self.admit(intake, fromTopic: topicIndex, partition: index, position: position)
           }
         }
@@ -182,7 +182,7 @@ extension KafkaHandlers {
       }
     }
     guard step.upperBound == writes.count else {
-      return broker.longWork.later { self.append(intake, from: step.upperBound) }
+      return call.later { self.append(intake, from: step.upperBound) }
     }
     if writes.isEmpty { progress.answer() }
     // A pause begins with the answer, and the next request must not begin before it.

@@ -11,6 +11,7 @@ import PlantedFaults
 import Raft
 import ReplicaInterface
 import Replication
+import Transport
 
 /// The real server in a simulated process: what `NodeService` wires, without gRPC, HTTP, gossip and TLS.
 final class Server {
@@ -63,7 +64,11 @@ final class Server {
       access: settings.checksAccess ? AccessControl(policy: nil, subject: .commonName, logger: silent) : nil,
       limiter: nil, addresses: ClientAddresses(path: nil, ownHost: Self.name(of: host)),
       environment: process, logger: logger)
-    broker = Broker(log: replica, cluster: replica, gate: gate, groupTiming: NodeSettings.groupTiming, logger: logger)
+    // Work takes no virtual time, so the slice never ends.
+    let scheduler = FairScheduler(eventLoop: process.loop) { .uptimeNanoseconds(0) }
+    broker = Broker(
+      log: replica, cluster: replica, gate: gate, scheduler: scheduler, groupTiming: NodeSettings.groupTiming,
+      logger: logger)
     staleRights = PlantedNodeFault.rightsOfLogin.isPlanted ? StaleRights(gate, of: replica) : nil
     let addresses = KafkaAddresses()
     addresses.listen(at: HostPort(host: Self.name(of: host), port: 9092), rack: nil)
