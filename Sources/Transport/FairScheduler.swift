@@ -16,7 +16,7 @@ package final class FairScheduler: @unchecked Sendable {  // Only `eventLoop` to
   private let clock: (@Sendable () -> NIODeadline)?
   private var budget = TickBudget<Party, () -> Void>()
   private var isScheduled = false
-  var waitingBytes = 0
+  package internal(set) var waitingBytes = 0
   private let delays = Counter(label: "proglog_event_loop_delayed_steps_total")
 
   /// - Parameter clock: measures work instead of the event loop's clock, which stands still during work in a simulation.

@@ -34,8 +34,8 @@ final class KafkaConnection: ChannelDuplexHandler {
   private let handlers: KafkaHandlers
   private let session: KafkaSession
   private let onHold: (_ bytes: Int, _ madeProgress: Bool) -> Void
-  private let lease: ConnectionLease?
-  private let scheduler: FairScheduler?
+  private let lease: ConnectionLease
+  private let scheduler: FairScheduler
   /// Whether the connection counts against its caller's share.
   private var isLeaseActive = false
   private var isFlushScheduled = false
@@ -63,7 +63,7 @@ final class KafkaConnection: ChannelDuplexHandler {
 
   /// - Parameter onHold: is told how much memory the connection holds.
   init(
-    handlers: KafkaHandlers, session: KafkaSession, lease: ConnectionLease?, scheduler: FairScheduler? = nil,
+    handlers: KafkaHandlers, session: KafkaSession, lease: ConnectionLease, scheduler: FairScheduler,
     onHold: @escaping (_ bytes: Int, _ madeProgress: Bool) -> Void
   ) {
     self.handlers = handlers
@@ -202,7 +202,7 @@ final class KafkaConnection: ChannelDuplexHandler {
     } else {
       do { header = try RequestHeader(decoding: &body) } catch { return refuse("\(error)", "malformed") }
     }
-    if let lease, !isLeaseActive, handlers.knows(session) {
+    if !isLeaseActive, handlers.knows(session) {
       let user = session.principal?.identity.subject.text
       if let refusal = lease.activate(user: user) { return refuse(refusal.description, "too_many") }
       isLeaseActive = true
@@ -229,7 +229,7 @@ final class KafkaConnection: ChannelDuplexHandler {
     for answer in ready { if let pause = answer.pause { begin(pause, context) } }
     let parts = ready.count == 1 ? ready[0].parts ?? [] : ready.flatMap { $0.parts ?? [] }
     // One commit answers all Produce requests that a client has pipelined, and their answers can share a system call.
-    if scheduler != nil, !order.isEmpty, parts.count == 1, parts[0].readableBytes <= Self.smallAnswerBytes {
+    if !order.isEmpty, parts.count == 1, parts[0].readableBytes <= Self.smallAnswerBytes {
       if gathered.isEmpty { context.eventLoop.assumeIsolated().execute { self.writeGathered() } }
       gathered += parts
     } else {
@@ -253,7 +253,7 @@ final class KafkaConnection: ChannelDuplexHandler {
 
   private func flush(_ context: ChannelHandlerContext, isLarge: Bool) {
     guard !isFlushScheduled else { return }
-    guard isLarge, let scheduler, let lease, !scheduler.hasTime else { return context.flush() }
+    guard isLarge, !scheduler.hasTime else { return context.flush() }
     isFlushScheduled = true
     scheduler.schedule(for: lease.owner) { [self] in
       isFlushScheduled = false

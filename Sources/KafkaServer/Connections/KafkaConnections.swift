@@ -33,11 +33,9 @@ package final class KafkaConnections {
 
   /// Serves a client on a channel of the node's event loop.
   ///
-  /// - Parameters:
-  ///   - lease: nil if the channel has no socket.
-  ///   - identify: names the owner of the client's certificate.
+  /// - Parameter identify: names the owner of the client's certificate.
   package func accept(
-    _ channel: any Channel, isExternal: Bool = false, lease: ConnectionLease? = nil, scheduler: FairScheduler? = nil,
+    _ channel: any Channel, isExternal: Bool = false, lease: ConnectionLease, scheduler: FairScheduler,
     identify: @escaping () -> Principal? = { nil }
   ) throws {
     lastNumber += 1
@@ -59,7 +57,7 @@ package final class KafkaConnections {
       if self.open.isEmpty { self.drained?.succeed() }
     }
     try channel.pipeline.syncOperations.addHandler(connection)
-    if let lease { try scheduler?.scheduleReads(of: channel, for: lease) }
+    try scheduler.scheduleReads(of: channel, for: lease)
   }
 
   private func closeForMemory(_ number: Int) {

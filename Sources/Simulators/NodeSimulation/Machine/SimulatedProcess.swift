@@ -69,6 +69,8 @@ final class SimulatedProcess: NodeEnvironment, TaskExecutor, @unchecked Sendable
 
   func note(_ text: @autoclosure () -> String) { if !isDead { recorder.note(text()) } }
 
+  func cover(_ situation: String) { if !isDead { recorder.cover(situation) } }
+
   /// Starts a task whose steps, and those of its children, are events of the run.
   @discardableResult
   func spawn(_ body: @escaping @Sendable () async -> Void) -> Task<Void, Never> {

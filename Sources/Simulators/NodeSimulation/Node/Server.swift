@@ -26,6 +26,8 @@ final class Server {
   private static let drainTimeout = TimeAmount.milliseconds(500)
   /// As with the default shutdown timeout.
   private static let handoverTimeout = Duration.seconds(5)
+  /// These are enough for every client of a run.
+  private static let descriptors = DescriptorBudget(limit: 65_536, eventLoops: 1, readers: 2, hasArchive: true)
 
   let process: SimulatedProcess
   let log: Log
@@ -34,6 +36,8 @@ final class Server {
   let logger: Logger
   private let connections: NIOLoopBound<KafkaConnections>
   private let handlers: KafkaHandlers
+  private let scheduler: FairScheduler
+  private let keeper: ConnectionKeeper
   private let staleRights: StaleRights?
   private let timers: [RepeatedTask]
   private var tasks: [(end: Stage, task: Task<Void, Never>)] = []
@@ -64,8 +68,8 @@ final class Server {
       access: settings.checksAccess ? AccessControl(policy: nil, subject: .commonName, logger: silent) : nil,
       limiter: nil, addresses: ClientAddresses(path: nil, ownHost: Self.name(of: host)),
       environment: process, logger: logger)
-    // Work takes no virtual time, so the slice never ends.
-    let scheduler = FairScheduler(eventLoop: process.loop) { .uptimeNanoseconds(0) }
+    scheduler = SimulatedProcessor.makeScheduler(for: process)
+    keeper = ConnectionKeeper(budget: Self.descriptors, logger: silent)
     broker = Broker(
       log: replica, cluster: replica, gate: gate, scheduler: scheduler, groupTiming: NodeSettings.groupTiming,
       logger: logger)
@@ -95,7 +99,9 @@ final class Server {
   func accept(_ channel: any Channel, user: String?) -> Bool {
     let principal = principal(user)
     if user != nil { staleRights?.userLoggedIn() }
-    return !isStopping && (try? connections.value.accept(channel) { principal }) != nil
+    guard !isStopping else { return false }
+    let lease = keeper.admit(channel, on: .kafka)
+    return (try? connections.value.accept(channel, lease: lease, scheduler: scheduler) { principal }) != nil
   }
 
   /// The principal that TLS would find in a client's certificate.
