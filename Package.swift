@@ -532,14 +532,14 @@ let allTargets: [Target] =
     .testTarget(
       name: "SimulationTests",
       dependencies: [
-        "CommitLog", "LogFormat", "LogSimulator", "MergeSimulator", "PlantedFaults", "Raft", "RaftSimulator",
+        "Archive", "CommitLog", "LogFormat", "LogSimulator", "MergeSimulator", "PlantedFaults", "Raft", "RaftSimulator",
         "ReplicatedState", "SimulatorCore", "TestSupport", nioCore,
       ], swiftSettings: swiftSettings),
     .testTarget(
       name: "NodeSimulationTests",
       dependencies: [
-        "CommitLog", "LogFormat", "NodeSimulation", "PlantedFaults", "Raft", "ReplicaInterface", "ReplicatedState",
-        "Replication", "SimulatorCore", "TestSupport", nioCore,
+        "Broker", "CommitLog", "LogFormat", "NodeSimulation", "PlantedFaults", "Raft", "ReplicaInterface",
+        "ReplicatedState", "Replication", "SimulatorCore", "TestSupport", nioCore,
       ],
       swiftSettings: swiftSettings),
     .testTarget(
@@ -626,18 +626,18 @@ let allTargets: [Target] =
       name: "OperatorTests",
       dependencies: [
         "Basics", "GroupProtocols", "Operator", "KubernetesClient", "ProgLogClient", "Certificates", "Authorization",
-        "Telemetry",
-        "TestSupport",
+        "LogFormat", "Telemetry", "TestSupport",
         x509, argumentParser, logging, metrics, tracing, serviceLifecycle, yams,
       ], exclude: ["Upgrades/Golden"] + (buildsTraces ? ["Traces"] : []), swiftSettings: swiftSettings),
     // Real processes on loopback.
     .testTarget(
       name: "ClusterTests",
-      dependencies: ["Archive", "Logctl", "Logd", "ProgLogAPI", "ProgLogClient", "S3", "TestSupport", nioCore],
+      dependencies: ["Archive", "LogFormat", "Logd", "ProgLogAPI", "ProgLogClient", "S3", "TestSupport", nioCore],
       exclude: ["Go", "Golden", "KafkaPrograms", "Python"], swiftSettings: swiftSettings),
-    // A real API server, real pods; run by `make test` with a cluster.
+    // A real API server, real pods; run by `make test-system` with a cluster.
     .testTarget(
-      name: "KubernetesTests", dependencies: ["KubernetesClient", "TestSupport", logging], swiftSettings: swiftSettings),
+      name: "KubernetesTests", dependencies: ["KubernetesClient", "LogFormat", "TestSupport", logging],
+      swiftSettings: swiftSettings),
   ] + programTargets + fuzzTargets + traceTargets
 
 /// The named targets and all that they depend on.
@@ -667,9 +667,9 @@ if let pinned, let target = declaredTargets.last {
   target.dependencies += pinned.filter { !named.contains($0.product) }.map(\.mention)
 }
 
+// The package builds on Linux only, because its targets import Glibc. `platforms` has no way to say so.
 let package = Package(
   name: "proglog",
-  platforms: [.macOS(.v15)],
   products: (isDeclared("ProgLogClient") ? [.library(name: "ProgLogClient", targets: ["ProgLogClient"])] : [])
     + programs.filter { isDeclared($0.target) }.map { .executable(name: $0.product, targets: [$0.target]) },
   dependencies: pinned?.map { .package(url: $0.url, exact: $0.version, traits: $0.traits) }
