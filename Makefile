@@ -2,10 +2,8 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help deps dev build package run stop check test test-kind test-install test-release test-long test-package test-upgrade test-openapi test-schemas crash cluster-faults kafka-faults disk-faults power-faults greedy-test mirror-test tier-test test-monitoring scale simulate fuzz sanitize bench bench-plot proto manifests format lint image build-docker kube-up kube-down clean
+.PHONY: help deps dev build package run stop check test test-system test-kind test-install test-release test-long test-package test-upgrade test-openapi test-schemas crash cluster-faults kafka-faults disk-faults power-faults greedy-test mirror-test tier-test test-monitoring scale simulate fuzz sanitize bench bench-plot proto manifests format lint image build-docker kube-up kube-down clean
 
-# The parts of `make test`, in order.
-PARTS ?= unit scripts kube
 # Inputs to each target of `make fuzz`.
 RUNS ?= 10000000
 
@@ -14,7 +12,7 @@ help: ## List the targets
 	@echo
 	@echo "  CLUSTER=auto|kind|kube|current chooses the Kubernetes of 'run' and 'stop' (hack/cluster.sh)"
 
-deps: ## Install what building and testing need (apt packages, .venv); run and test do it too
+deps: ## Install what all tests and lint need (apt packages, .venv); other targets install their share
 	@hack/deps
 
 dev: ## Make the quick build and run one node on loopback; FLAGS="..." go to logd
@@ -32,11 +30,15 @@ run: ## Start a Kubernetes, install the operator, make a log, produce and consum
 stop: ## End what 'make run' started
 	@hack/run --stop
 
-check: deps ## Run the tests that changed files can affect, without real clusters; BASE=COMMIT to compare with
-	@hack/test changed
+check: ## Lint the changed files and run their targets' tests; BASE=COMMIT to compare with; DEPENDENTS=1 tests what imports them too
+	@hack/deps --check
+	@status=0; hack/logged lint hack/lint --changed || status=1; hack/test changed && exit $$status
 
-test: deps ## Run all tests; PARTS="unit scripts kube" chooses, FILTER=REGEX narrows
-	@hack/test $(PARTS)
+test: ## Test logic, sockets, sampled seeds, the comparison with Kafka and one failover; PARTS="..." or FILTER=REGEX choose among all tests
+	@hack/test $(or $(PARTS),$(if $(FILTER),all,basic))
+
+test-system: ## Run all other tests: clusters, clients, the browser, Kubernetes, planted faults; needs root; takes PARTS and FILTER
+	@hack/test $(or $(PARTS),system)
 
 test-kind: ## Run 'make run', the manual's lines, both 'helm test's and ROUNDS (default 20) new users and sizes on real Docker and Kind
 	@hack/test-kind
@@ -44,8 +46,8 @@ test-kind: ## Run 'make run', the manual's lines, both 'helm test's and ROUNDS (
 test-install: ## Install the packages of 'make package' on a minimal Debian, and run the quick start there; needs root
 	@hack/test-install
 
-test-release: deps ## Run the tests of real processes and pods against the programs of 'make build'; PARTS="programs kube"
-	@CONFIGURATION=release hack/test $(filter-out scripts,$(PARTS:unit=programs))
+test-release: ## Run the tests of real processes and pods against the programs of 'make build'; PARTS="programs kube"
+	@CONFIGURATION=release hack/test $(or $(filter-out scripts,$(PARTS:unit=programs)),programs kube)
 
 test-long: ## Run all that a release has to pass; needs root and KAFKA_HOME; STAGES="mirror tier" chooses (hack/test-long --list)
 	@hack/test-long $(STAGES)
@@ -111,13 +113,15 @@ test-monitoring: deps ## Run Prometheus on a cluster until each alert about grou
 scale: ## Measure the operator with RESOURCES ProgLogs (default 1000) at rest for SECONDS (default 600), and after a 410
 	@hack/scale $(or $(RESOURCES),1000) $(or $(SECONDS),600)
 
-simulate: ## Simulate WHAT=log (power lost at every storage operation), cluster, node, queues, merge, gossip or operator; SEEDS=N; FIRST=N
+simulate: ## Simulate WHAT=log (power lost at every storage operation), cluster, node, queues, merge, gossip or operator; SEEDS=N; FIRST=N; MINUTES=N
 ifeq ($(WHAT),operator)
+	$(if $(MINUTES),$(error WHAT=operator takes SEEDS=N, and no MINUTES))
 	PROGLOG_TRACES=1 swift build -c release -Xswiftc -enable-testing --scratch-path .build/traces --product OperatorTraces
 	.build/traces/release/OperatorTraces $(if $(SEEDS),--seeds $(SEEDS)) $(if $(FIRST),--first $(FIRST))
 else
 	hack/build Simulate
-	.build/release/Simulate $(patsubst queues,node --queues,$(or $(WHAT),log)) $(if $(SEEDS),--seeds $(SEEDS)) $(if $(FIRST),--first $(FIRST))
+	.build/release/Simulate $(patsubst queues,node --queues,$(or $(WHAT),log)) $(if $(SEEDS),--seeds $(SEEDS)) $(if $(FIRST),--first $(FIRST)) \
+		$(if $(MINUTES),--minutes $(MINUTES))
 endif
 
 bench: ## Build and run the benchmarks; BENCH="NAME..." chooses
@@ -133,7 +137,7 @@ bench-plot: deps ## Draw docs/images/latency.svg from the RESULTS of 'make bench
 fuzz: ## Fuzz the decoders with libFuzzer; RUNS=10000000 each, TARGETS="gzip ..." chooses
 	@hack/fuzz --runs $(RUNS) $(TARGETS)
 
-sanitize: ## Run the tests without Kubernetes under ThreadSanitizer and AddressSanitizer; SANITIZERS="thread" chooses
+sanitize: deps ## Run the tests without Kubernetes under ThreadSanitizer and AddressSanitizer; SANITIZERS="thread" chooses
 	@hack/sanitize $(SANITIZERS)
 
 proto: ## Generate Sources/ProgLogAPI/Generated from Proto/
@@ -142,8 +146,9 @@ proto: ## Generate Sources/ProgLogAPI/Generated from Proto/
 manifests: ## Generate manifests/ and the chart's resource definition from their sources
 	@hack/manifests
 
-format: ## Format the Swift code in place
-	find Package.swift Sources Tests Fuzzing Benchmarks -name '*.swift' -not -path '*/Generated/*' -print0 | xargs -0 swift format --in-place
+format: ## Format the Swift and Python code in place
+	@hack/deps --check
+	@hack/lint --format
 
 lint: deps ## Check format, generated files, charts and scripts
 	@hack/lint

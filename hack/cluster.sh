@@ -7,7 +7,7 @@
 # CLUSTER=current  the context that kubectl uses now. Never chosen by itself: these scripts install things.
 #
 # KIND_NAME (default proglog) names Kind's cluster, and KIND_IMAGE its node image (default: Kind's own). ENGINE_SECONDS (default 20) is
-# how long Docker may take to answer. The tests of `make test` run on hack/kube only.
+# how long Docker may take to answer. The tests of `make test-system` run on hack/kube only.
 
 KIND_NAME=${KIND_NAME:-proglog}
 cluster=''         # kind, kube or current, once chosen

@@ -23,6 +23,8 @@ jobs:
       options: --privileged --cgroupns=host --init
       # containerd's overlays cannot lie on the container's own.
       volumes: [/tmp]
+    env:
+      STRICT_SKIPS: 1
     steps:
       - uses: actions/checkout@v4
       - uses: ./.github/actions/set-up
@@ -32,16 +34,18 @@ jobs:
           key: swift-6.3-bookworm-${{ hashFiles('Package.swift') }}-${{ github.sha }}
           restore-keys: swift-6.3-bookworm-${{ hashFiles('Package.swift') }}-
       - run: make lint
-      - run: make test KEEP=1
-      - name: Logs of the cluster
+      - run: make test
+      - if: ${{ !cancelled() }}
+        run: make test-system KEEP=1
+      - name: Logs of the tests and the cluster
         if: failure()
         # As one file: an artifact cannot have every name that a pod's log has.
-        run: tar -czf kube-logs.tgz -C /tmp/proglog-kube log || true
+        run: tar -czf logs.tgz -C .build reports -C /tmp/proglog-kube log || true
       - uses: actions/upload-artifact@v4
         if: failure()
         with:
-          name: kube-logs
-          path: kube-logs.tgz
+          name: logs
+          path: logs.tgz
           if-no-files-found: ignore
       - if: always()
         run: make kube-down WIPE=1
