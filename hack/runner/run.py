@@ -105,8 +105,10 @@ class Run:
             targets = {"all"}
         if not targets:
             return
-        self._require("build", ["hack/quick", "build", "--build-tests", "--only", ",".join(sorted(targets))])
-        if targets != {PROGRAM}:
+        if targets == {PROGRAM}:
+            self._require("build", ["hack/quick", "build", "--product", "proglog"])
+        else:
+            self._require("build", ["hack/quick", "build", "--build-tests", "--only", ",".join(sorted(targets))])
             self._tests = output("hack/quick", "run-tests", "--list-tests", "--verbose").splitlines()
         # The build has left gigabytes for the disk to write, behind which every fdatasync of the tests would wait.
         output("sync")

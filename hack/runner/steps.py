@@ -102,11 +102,12 @@ class Step:
 
     def _fail_from_log(self, status: int) -> None:
         lines = COLOUR.sub("", self.log.read_text(errors="replace")).splitlines()
-        causes = [line for line in lines if CAUSE.search(line)]
-        details = lines[lines.index(causes[0]) :][: FAILURE_LINES // 2] if causes else []
-        shown = dict.fromkeys([*causes, *details, *lines[-FAILURE_LINES // 2 :]])
+        if len(lines) > FAILURE_LINES:
+            causes = [line for line in lines if CAUSE.search(line)]
+            details = lines[lines.index(causes[0]) :][: FAILURE_LINES // 2] if causes else []
+            lines = list(dict.fromkeys([*causes, *details, *lines[-FAILURE_LINES // 2 :]]))
         ending = f"signal {-status}" if status < 0 else f"status {status}"
-        self._fail(Failure(f"it ended with {ending}, see {self.log}", "\n".join(shown)))
+        self._fail(Failure(f"it ended with {ending}, see {self.log}", "\n".join(lines)))
 
 
 class SwiftStep(Step):

@@ -40,7 +40,9 @@ def test_the_wait_for_a_slot_does_not_count(width, history, seconds):
 
 def test_the_summary_has_the_slowest_of_each_long_part():
     steps = [
-        report.StepReport(name, sum(seconds), results=[Result(f"{name}{each}", Outcome.PASSED, each) for each in seconds])
+        report.StepReport(
+            name, sum(seconds), results=[Result(f"{name}{each}", Outcome.PASSED, each) for each in seconds]
+        )
         for name, seconds in {"a": [70, 90, 60, 80], "b": [1, 59], "c": [9]}.items()
     ]
     assert [line.split()[-1] for line in report.summary(steps).splitlines()[2:]] == ["a90", "a80", "a70", "b59"]
