@@ -1584,6 +1584,29 @@ spec:
                       message:
                         description: The same for people, with the command that calls the deletion off.
                         type: string
+                pendingQueueDeletions:
+                  description: >-
+                    Queues that will be deleted, because their ProgLogQueue had whenDeleted Delete and is gone. To keep one, apply that resource
+                    again, or name the queue in the annotation proglog.io/keep-queues.
+                  type: array
+                  x-kubernetes-list-type: atomic
+                  items:
+                    description: One queue that will be deleted.
+                    type: object
+                    properties:
+                      queue:
+                        description: The queue's name in the log.
+                        type: string
+                      resource:
+                        description: The ProgLogQueue that it belonged to, as NAMESPACE/NAME.
+                        type: string
+                      time:
+                        description: The queue is not deleted before this time.
+                        type: string
+                        format: date-time
+                      message:
+                        description: The same for people, with the command that calls the deletion off.
+                        type: string
                 topicOwnersCheckedFor:
                   description: >-
                     The UID and cluster ID of a log that began with another log's topics, once none of them is marked for deletion by that

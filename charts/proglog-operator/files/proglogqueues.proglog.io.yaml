@@ -118,7 +118,8 @@ spec:
                 whenDeleted:
                   description: >-
                     What happens to the queue when this resource is deleted. Retain keeps it with its progress, and a resource of the same name takes it over.
-                    Delete deletes it ten minutes later, unless it has workers then. Its topics stay in both cases.
+                    Delete deletes it ten minutes later, unless it has workers then; status.pendingQueueDeletions of the ProgLog says when, and how
+                    to call that off. Its topics stay in both cases.
                   type: string
                   enum: [Retain, Delete]
                   default: Retain
