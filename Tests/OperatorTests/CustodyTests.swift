@@ -115,7 +115,7 @@ import Testing
     #expect(error?.isConflict == true)
     #expect(cluster.writes == ["apply status of ProgLog log"], "which is refused")
     subjects[0].sync()
-    #expect(try await subjects[0].reconcile() == .again(after: Reconciler.foreignObjectInterval))
+    #expect(try await subjects[0].reconcile() == Reconciler.foreignObjectInterval)
     #expect(holder == "\(Self.second)")
   }
 
@@ -159,7 +159,7 @@ import Testing
     renew(Self.second)
     let late = subject(Self.first)
     late.sync()
-    #expect(try await late.reconcile() == .again(after: Reconciler.foreignObjectInterval), "the first comes too late")
+    #expect(try await late.reconcile() == Reconciler.foreignObjectInterval, "the first comes too late")
     #expect(holder == "\(Self.second)")
   }
 
@@ -175,7 +175,7 @@ import Testing
       for subject in subjects {
         pass(seconds: 10)
         subject.sync()
-        served.append(try await subject.reconcile() != .again(after: Reconciler.foreignObjectInterval))
+        served.append(try await subject.reconcile() != Reconciler.foreignObjectInterval)
       }
       return served
     }
@@ -201,7 +201,7 @@ import Testing
     for _ in 0..<5 {
       pass(seconds: 600)
       subject.sync()
-      #expect(try await subject.reconcile() == .again(after: Reconciler.foreignObjectInterval))
+      #expect(try await subject.reconcile() == Reconciler.foreignObjectInterval)
     }
     #expect(cluster.writes == [])
     let told = cluster.all(.event).last { $0.content["reason"] == "ServedByAnother" }
@@ -210,9 +210,9 @@ import Testing
     cluster.edit(.progLog, "log") { $0["status"]?["operator"] = .string("\(Self.second)") }
     renew(Self.second)
     subject.sync()
-    #expect(try await subject.reconcile() != .again(after: Reconciler.foreignObjectInterval))
+    #expect(try await subject.reconcile() != Reconciler.foreignObjectInterval)
     former.sync()
-    #expect(try await former.reconcile() == .again(after: Reconciler.foreignObjectInterval))
+    #expect(try await former.reconcile() == Reconciler.foreignObjectInterval)
     #expect(holder == "\(Self.second)")
   }
 

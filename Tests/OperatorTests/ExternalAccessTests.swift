@@ -203,7 +203,7 @@ struct EditedReports: MemberClient {
         ["backendRefs": [["name": "log", "port": 9094]]]
       ])
     #expect(cluster.condition("Ready").reason == "RoutePending")
-    #expect(try await OperatorUnderTest(cluster).reconcileAfterSync() == .again(after: .seconds(5)))
+    #expect(try await OperatorUnderTest(cluster).reconcileAfterSync() == .seconds(5))
     let accepted: JSONValue = ["type": "Accepted", "status": "True", "observedGeneration": 1]
     try await answerRoutes([accepted], from: "another")
     #expect(cluster.condition("Ready").reason == "RoutePending")
@@ -323,7 +323,7 @@ struct EditedReports: MemberClient {
 
 extension OperatorUnderTest {
   @discardableResult
-  func reconcileAfterSync() async throws(KubernetesError) -> Reconciler.Outcome {
+  func reconcileAfterSync() async throws(KubernetesError) -> Duration? {
     sync()
     return try await reconcile()
   }

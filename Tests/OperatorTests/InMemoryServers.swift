@@ -1,5 +1,6 @@
 import Basics
 import KubernetesClient
+import LogFormat
 import ProgLogClient
 import Synchronization
 
@@ -23,7 +24,7 @@ final class InMemoryServers: MemberClient {
     var configurationIndex: UInt64 = 1
     /// Entries that a quorum has, and of which clients were told.
     var acknowledged: UInt64 = 1
-    var clusterVersion: UInt32 = 1
+    var clusterVersion = ClusterVersion.newest.rawValue
     var retention: RetentionReport? = RetentionReport()
     /// By name.
     var topics: [String: TopicDescription] = [:]
@@ -49,8 +50,8 @@ final class InMemoryServers: MemberClient {
     /// Changes that were carried out.
     var changes: [String] = []
     var violations: [String] = []
-    /// The version that all servers support.
-    var supportedVersion: UInt32 = 1
+    /// The version that all servers support. A new cluster starts with it.
+    var supportedVersion = ClusterVersion.newest.rawValue
     /// Whether the topic `log` has no records.
     var isLogEmpty = false
 
@@ -197,11 +198,11 @@ extension InMemoryServers.Group {
       topics[spec.topic]?.config = clusterVersion >= 3 ? [:] : nil
     case .alter(let name, let count, let retention):
       topics[name] = topics[name]?.with(partitions: count, retention: retention)
-    case .setOwner(let name, let owner), .keep(let name, let owner, _):
+    case .setOwner(let name, let owner):
       topics[name] = topics[name]?.with(owner: owner.text)
     case .setCleanup(let name, let cleanup): topics[name] = topics[name]?.with(cleanup: cleanup)
     case .setConfig(let name, let config): topics[name]?.config?.merge(config) { $1 }
-    case .delete(let name, let id, _): if topics[name]?.id == id { delete(name) }
+    case .delete(let name, let id): if topics[name]?.id == id { delete(name) }
     }
   }
 
@@ -279,7 +280,8 @@ extension InMemoryServers.State {
       disks[uid]?.lastIndex = 1
       let identity = NodeIdentity(name: pod, incarnation: disk.incarnation)
       groups[log] = InMemoryServers.Group(
-        members: [ClusterMember(identity: identity, address: "", role: .voter)], leader: pod)
+        members: [ClusterMember(identity: identity, address: "", role: .voter)], leader: pod,
+        clusterVersion: supportedVersion)
       changes.append("bootstrap \(pod)")
       return nil
     }
@@ -349,7 +351,8 @@ extension InMemoryServers.State {
     let identity = NodeIdentity(name: pod, incarnation: disk.incarnation)
     self.group = InMemoryServers.Group(
       members: [ClusterMember(identity: identity, address: "", role: .voter)], leader: pod, term: group.term + 1,
-      configurationIndex: group.configurationIndex + 1, acknowledged: disk.lastIndex)
+      configurationIndex: group.configurationIndex + 1, acknowledged: disk.lastIndex,
+      clusterVersion: group.clusterVersion)
     changes.append("recover \(pod)")
     return nil
   }

@@ -39,7 +39,7 @@ import Testing
     #expect(cluster.condition("Degraded").message?.contains("log-2: unknown") == true)
     cluster.edit(.node, "worker", in: "") { $0["metadata"]?["labels"] = [Situation.zoneLabel: "b"] }
     cluster.edit(.pod, "log-2") { $0["spec"]?["nodeName"] = "worker" }
-    #expect(try await subject.reconcileAfterSync() == .again(after: .seconds(LeaderMove.firstDelay)))
+    #expect(try await subject.reconcileAfterSync() == .seconds(LeaderMove.firstDelay))
     try await run(subject, seconds: 10)
     #expect(leader == "log-0" && cluster.condition("Ready").reason == "Serving")
     try await run(subject, seconds: 10)

@@ -66,16 +66,20 @@ struct OperatorUnderTest {
     get async throws {
       let resource = try #require(cluster[.progLog, "log"])
       sync()
-      return try await reconciler.observer.observe(resource, reconciler.planner)
+      let refusals = reconciler.states[resource.key]?.refusals ?? Refusals()
+      return try await reconciler.observer.observe(resource, reconciler.planner, refusals)
     }
   }
 
   /// The plan for what is there now.
   var plan: [Step] { get async throws { reconciler.planner.plan(try await assessment) } }
 
+  /// Makes one pass, and returns its delay or throws its first error.
   @discardableResult
-  func reconcile(_ name: String = "log") async throws(KubernetesError) -> Reconciler.Outcome {
-    try await reconciler.reconcile(ObjectKey(namespace: "default", name: name), logger: .silent)
+  func reconcile(_ name: String = "log") async throws(KubernetesError) -> Duration? {
+    let result = await reconciler.reconcile(ObjectKey(namespace: "default", name: name), logger: .silent)
+    if let error = result.errors.first { throw error }
+    return result.delay
   }
 
   /// Runs operator, cluster and servers in turns until none changes anything. Returns false if they never come to rest.

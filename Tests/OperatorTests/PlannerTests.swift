@@ -141,7 +141,7 @@ import Testing
     cluster.apply(spec: [:])
     #expect(transcript() == ["refuse Service log-0 (NotOwned)"])
     subject.sync()
-    #expect(try await subject.reconcile() == .again(after: Reconciler.foreignObjectInterval))
+    #expect(try await subject.reconcile() == Reconciler.foreignObjectInterval)
     #expect(cluster.writes == ["apply status of ProgLog log"])
     #expect(cluster.condition("Degraded").reason == "NotOwned")
     #expect(cluster.condition("Ready").message?.contains("Service log-0") == true)

@@ -18,7 +18,7 @@ import Tracing
     for subject in [first, OperatorUnderTest(cluster)] {
       for _ in 0..<5 {
         subject.sync()
-        #expect(try await subject.reconcile() == .again(after: Reconciler.restInterval))
+        #expect(try await subject.reconcile() == Reconciler.restInterval)
       }
     }
     #expect(cluster.writes == [])
@@ -123,7 +123,7 @@ import Tracing
     #expect(cluster.condition("Degraded").message?.contains("create StatefulSet log: 403 Forbidden: quota") == true)
     cluster.forgetWrites()
     subject.sync()
-    #expect(try await subject.reconcile() == .again(after: .seconds(2)), "it is not asked again at once")
+    #expect(try await subject.reconcile() == .seconds(2), "it is not asked again at once")
     #expect(cluster.writes == [], "the same refusal is written once")
   }
 

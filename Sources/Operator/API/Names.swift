@@ -101,6 +101,8 @@ enum Names {
   static let resumeAnnotation = "proglog.io/resume"
   /// Names of topics, with commas between them, whose deletion is called off.
   static let keepTopicsAnnotation = "proglog.io/keep-topics"
+  /// Names of queues, with commas between them, whose deletion is called off.
+  static let keepQueuesAnnotation = "proglog.io/keep-queues"
   /// On a ProgLogTopic: `status.lastLoss.time`, once a person has seen the loss.
   static let lossSeenAnnotation = "proglog.io/loss-seen"
 

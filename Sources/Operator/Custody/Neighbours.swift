@@ -10,8 +10,6 @@ final class Neighbours: Sendable {
 
   private struct State {
     var sightings: [Installation: LeaseSighting] = [:]
-    /// Which logs were said to be left alone, and with what words.
-    var told: [ObjectKey: String] = [:]
     var markLost: ContinuousClock.Instant?
   }
 
@@ -37,15 +35,8 @@ final class Neighbours: Sendable {
     return sighting.whyAlive(at: now(), isOurs: isOurs)
   }
 
-  /// Whether this is said of a log for the first time.
-  func isChanged(_ text: String, of log: ObjectKey) -> Bool {
-    state.withLock { $0.told.updateValue(text, forKey: log) != text }
-  }
-
   /// Whether marks are kept, as far as is known: a resource definition of an earlier release has no field for them.
   var keepsMarks: Bool { state.withLock { $0.markLost }.map { $0.duration(to: now()) >= Self.markInterval } ?? true }
 
   func markLost() { state.withLock { $0.markLost = now() } }
-
-  func forget(_ log: ObjectKey) { state.withLock { $0.told[log] = nil } }
 }

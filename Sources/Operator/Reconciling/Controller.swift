@@ -124,28 +124,7 @@ final class Controller: Service {
     var logger = logger
     logger[metadataKey: "proglog"] = "\(key)"
     logger[metadataKey: "reconcile"] = "\(passes.wrappingAdd(1, ordering: .relaxed).newValue)"
-    let result: ControllerMetrics.Result
-    do throws(KubernetesError) {
-      switch try await reconciler.reconcile(key, logger: logger) {
-      case .done:
-        queue.forget(key)
-        result = .success
-      case .again(after: .zero):
-        queue.retry(key)
-        result = .requeue
-      case .again(let delay):
-        queue.forget(key)
-        queue.add(key, after: delay)
-        result = .requeueAfter
-      }
-    } catch {
-      let delay = retry(key, after: error)
-      // Kubernetes deletes a namespace's objects in any order, and the ProgLog is about to follow.
-      logger.log(
-        level: error.isNamespaceTerminating ? .debug : .warning, "reconciling failed and will be retried",
-        metadata: ["error": "\(error)", "after": "\(delay)"])
-      result = .error
-    }
+    let result = schedule(key, after: await reconciler.reconcile(key, logger: logger), logger: logger)
     queue.finish(key)
     if let next = reconciler.rollouts.next() {
       queue.add(next)
@@ -155,11 +134,26 @@ final class Controller: Service {
     return result
   }
 
-  /// Later with each failure, and not before the API server wants to hear from us again.
-  private func retry(_ key: ObjectKey, after error: KubernetesError) -> Duration {
-    guard let pause = error.retryAfter else { return queue.retry(key) }
-    queue.add(key, after: pause)
-    return pause
+  /// Queues the next pass over a log.
+  private func schedule(_ key: ObjectKey, after pass: PassResult, logger: Logger) -> ControllerMetrics.Result {
+    guard pass.errors.isEmpty else {
+      let delay = pass.retry(key, in: queue)
+      for error in pass.errors {
+        // Kubernetes deletes a namespace's objects in any order, and the ProgLog is about to follow.
+        logger.log(
+          level: error.isNamespaceTerminating ? .debug : .warning, "reconciling failed and will be retried",
+          metadata: ["error": "\(error)", "after": "\(delay)"])
+      }
+      return .error
+    }
+    if pass.delay == .zero {
+      queue.retry(key)
+      return .requeue
+    }
+    queue.forget(key)
+    guard let delay = pass.delay else { return .success }
+    queue.add(key, after: delay)
+    return .requeueAfter
   }
 
   private func resync() async {

@@ -1,5 +1,4 @@
 import KubernetesClient
-import Synchronization
 
 /// Decides what the operator's log says about one ProgLog's steps. A value.
 ///
@@ -88,15 +87,4 @@ extension Step {
     if followers.isSuperset(of: [reason, other.reason]) { return true }
     return verb == other.verb && reason == other.reason && (because == other.because || reason == .configurationPending)
   }
-}
-
-/// The journals of all ProgLogs.
-final class Journals: Sendable {
-  private let journals = Mutex<[ObjectKey: Journal]>([:])
-
-  func lines(planned steps: [Step], of log: ObjectKey, at time: Int64) -> [Journal.Line] {
-    journals.withLock { $0[log, default: Journal()].lines(planned: steps, at: time) }
-  }
-
-  func forget(_ log: ObjectKey) { journals.withLock { $0[log] = nil } }
 }

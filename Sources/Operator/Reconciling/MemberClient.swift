@@ -75,11 +75,11 @@ struct AdminMemberClient: MemberClient {
           cleanup: spec.cleanup(), owner: owner.text, at: address)
       case .alter(let topic, let partitions, let retention):
         _ = try await client.alterTopic(topic, partitions: partitions, retention: retention, at: address)
-      case .setOwner(let topic, let owner), .keep(let topic, let owner, _):
+      case .setOwner(let topic, let owner):
         _ = try await client.alterTopic(topic, owner: owner.text, at: address)
       case .setCleanup(let topic, let cleanup): _ = try await client.alterTopic(topic, cleanup: cleanup, at: address)
       case .setConfig(let topic, let config): try await client.setConfig(config, ofTopic: topic, at: address)
-      case .delete(let topic, let id, _): try await client.deleteTopic(topic, id: id, at: address)
+      case .delete(let topic, let id): try await client.deleteTopic(topic, id: id, at: address)
       }
     }
   }

@@ -7,18 +7,19 @@ struct Observer: Sendable {
   let view: ObjectCache
   let members: any MemberClient
   let adminCertificates: AdminCertificates
-  let refusals = Refusals()
   let capabilities: @Sendable () -> Capabilities
   /// Seconds since 1970.
   let time: @Sendable () -> Int64
 
   /// Absence in a cache means little: the object may lack our labels, or be newer than the cache. Before we create
   /// something we ask.
-  func observe(_ resource: KubernetesObject, _ planner: Planner) async throws(KubernetesError) -> Assessment {
+  func observe(
+    _ resource: KubernetesObject, _ planner: Planner, _ refusals: Refusals
+  ) async throws(KubernetesError) -> Assessment {
     var observation = Observation(resource: resource)
     observation.time = time()
     observation.capabilities = capabilities()
-    observation.refusals = refusals.standing(for: resource.key, at: observation.time)
+    observation.refusals = refusals.standing(at: observation.time)
     for type in view.stores.keys where type != .progLog {
       for child in view.children(type, of: observation.identity)
       where child.namespace == resource.namespace || ResourceType.foreign.contains(type) {

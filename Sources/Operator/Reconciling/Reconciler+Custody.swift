@@ -12,11 +12,8 @@ extension Reconciler {
       whyAlive = try await neighbours.whyAlive(holder, isOurs: holder == installation, observer.api)
     }
     switch Custody(heldBy: holder, for: marking, whyAlive: whyAlive) {
-    case .ours:
-      neighbours.forget(resource.key)
-      return resource
+    case .ours: return resource
     case .free:
-      neighbours.forget(resource.key)
       if let holder { logger.notice("taking over from an operator that is gone", metadata: ["operator": "\(holder)"]) }
       // Whatever is left of one that is being deleted is the garbage collector's.
       return resource.isBeingDeleted || !neighbours.keepsMarks ? resource : try await mark(resource, logger: logger)
@@ -56,10 +53,10 @@ extension Reconciler {
     _ resource: KubernetesObject, to holder: Installation, because why: String, logger: Logger
   ) async {
     let key = resource.key
-    metrics.forget(key)
-    observer.refusals.forget(key)
-    // Without the seconds of a Lease that is read again and again.
-    guard neighbours.isChanged("\(holder)", of: key) else { return }
+    let isReported = states[key]?.otherInstallation == holder
+    forget(key)
+    states[key] = LogState(uid: resource.uid, otherInstallation: holder)
+    guard !isReported else { return }
     var message = "the operator with the Lease \(holder) serves this log, so this one leaves it alone; \(why)"
     if let installation, isElected {
       message += """

@@ -4,24 +4,17 @@ import Logging
 /// Serves the ProgLogTopics and ProgLogUsers in teams' namespaces. Users' certificates and rules are part of the log's
 /// own plan; topics are not, because the log is healthy without them.
 extension Reconciler {
-  /// Does what is to be done for topics, and tells everybody how things are.
+  /// Writes the status of each user.
   /// - Parameter steps: what is still to be done for the log itself.
-  /// - Returns: when to look again, though nothing changes; nil: there is no need.
-  func serveTeams(_ assessment: Assessment, _ steps: [Step], logger: Logger) async throws(KubernetesError) -> Duration?
-  {
+  func serveUsers(_ assessment: Assessment, _ steps: [Step], logger: Logger) async throws(KubernetesError) {
     let observation = assessment.observation
     guard observation.capabilities.hasTeams, let situation = assessment.valid?.situation,
       !observation.resource.isPaused
-    else {
-      // Nothing is deleted now, and afterwards people get their time again.
-      try await announce(nil, for: observation.resource, logger: logger)
-      return nil
-    }
+    else { return }
     for user in observation.ofTeams(.progLogUser) where !user.isBeingDeleted {
       try await write(
         TeamStatus.status(ofUser: user, situation, steps, now: now()), of: user, .progLogUser, logger: logger)
     }
-    return try await serveTopics(situation, logger: logger)
   }
 
   /// Tells those who name a log that does not exist.
@@ -38,22 +31,6 @@ extension Reconciler {
     for resource in observer.view.children(type, of: log) where !resource.isBeingDeleted {
       try await write(TeamStatus.status(of: resource, refusal, now: now()), of: resource, type, logger: logger)
     }
-  }
-
-  /// Asks the API server itself. Returns nil if the operator may not list the namespace.
-  func list(_ type: ResourceType, in namespace: String) async throws(KubernetesError) -> [KubernetesObject]? {
-    do throws(KubernetesError) {
-      return try await observer.api.list(type, namespace: namespace, labelSelector: nil).items
-    } catch {
-      guard error.isForbidden else { throw error }
-      return nil
-    }
-  }
-
-  /// Somebody may have called a deletion off a moment ago. The cache will show that, and start another pass.
-  func isCurrent(_ log: KubernetesObject) async throws(KubernetesError) -> Bool {
-    let present = try await observer.api.list(.progLog, namespace: log.namespace, labelSelector: nil)
-    return TopicPlan.isCurrent(log, among: present.items)
   }
 
   func write(

@@ -17,9 +17,7 @@ struct Reconciler: Sendable {
   var isElected = true
   var neighbours = Neighbours()
   var rollouts = Rollouts()
-  var pendingDeletions = PendingDeletions()
-  let queueDeletions = QueueDeletions()
-  let journals = Journals()
+  let states = LogStates()
   /// Nil: ProgLogMirrors are not served.
   var mirrorClient: (any MirrorClient)?
   /// Nil: ProgLogQueues are not served.
@@ -27,76 +25,88 @@ struct Reconciler: Sendable {
   /// The time as RFC 3339.
   let now: @Sendable () -> String
 
-  enum Outcome: Sendable, Hashable {
-    case done
-    /// No watch reports the awaited change: reconcile again after a while.
-    case again(after: Duration)
-
-    func noLater(than pause: Duration?) -> Outcome {
-      guard let pause else { return self }
-      if case .again(let delay) = self { return .again(after: min(delay, pause)) }
-      return .again(after: pause)
-    }
-  }
-
   private var api: any KubernetesAPI { observer.api }
   private var view: ObjectCache { observer.view }
 
-  func reconcile(_ key: ObjectKey, logger: Logger) async throws(KubernetesError) -> Outcome {
-    let announced = queueDeletions.take(key)
-    guard let seen = view.object(.progLog, key) else {
-      metrics.forget(key)
-      observer.refusals.forget(key)
-      neighbours.forget(key)
-      rollouts.forget(key, in: view)
-      pendingDeletions.forget(key)
-      journals.forget(key)
-      try await refuseTeams(of: key, logger: logger)
-      let missing = MirrorHealth(.logMissing, "there is no ProgLog \(key): create it, or correct spec.log")
-      try await refuseMirrors(of: key, missing, logger: logger)
-      return .done
-    }
-    guard var resource = try await take(seen, logger: logger) else {
-      rollouts.forget(key, in: view)
-      return .again(after: Self.foreignObjectInterval)
-    }
-    guard !resource.isBeingDeleted else {
-      metrics.forget(key)
-      observer.refusals.forget(key)
-      observer.adminCertificates.forget(uid: resource.uid)
-      rollouts.forget(key, in: view)
-      logger.info("being deleted; the garbage collector removes what it owns")
-      try await refuseMirrors(of: key, MirrorHealth(.logMissing, "the log is being deleted"), logger: logger)
-      if !resource.finalizers.isEmpty {
-        try await write(planner.statusOfDeletion(resource, now: now()), of: resource, [], logger: logger)
+  func reconcile(_ key: ObjectKey, logger: Logger) async -> PassResult {
+    do throws(KubernetesError) {
+      guard let seen = view.object(.progLog, key) else {
+        forget(key)
+        try await reportAbsence(of: key, logger: logger)
+        return PassResult()
       }
-      return .done
+      if let known = states[key], known.uid != seen.uid { forget(key) }
+      guard let resource = try await take(seen, logger: logger) else {
+        return PassResult(delay: Self.foreignObjectInterval)
+      }
+      guard !resource.isBeingDeleted else {
+        forget(key)
+        try await reportDeletion(of: resource, logger: logger)
+        return PassResult()
+      }
+      var state = states[key] ?? LogState(uid: resource.uid)
+      defer { states[key] = state }
+      state.otherInstallation = nil
+      return try await serve(releaseScale(of: resource, logger: logger), &state, logger: logger)
+    } catch {
+      states[key]?.restartQueueDeletions()
+      return PassResult(errors: [error])
     }
-    resource = await releaseScale(of: resource, logger: logger)
-    var (assessment, steps) = try await plan(resource)
-    let executable = steps.filter(\.isExecutable)
-    let failure = try await perform(executable, assessment, logger: logger)
-    if !executable.isEmpty { (assessment, steps) = try await plan(resource) }
-    log(journals.lines(planned: steps, of: key, at: assessment.observation.time), to: logger)
-    let status = planner.status(assessment, steps: steps, now: now())
-    measure(assessment, steps.filter(\.isOfLog), status)
-    try await write(status, of: resource, steps, logger: logger)
-    // Also when a step of the log has failed: a mirror's status must not grow old.
-    let mirrorsPause = try await serveMirrors(assessment, logger: logger)
-    if case .kubernetes(let error) = failure { throw error }
-    let teamsPause = try await serveTeams(assessment, steps, logger: logger)
-    let queuesPause = try await serveQueues(assessment, announced: announced, logger: logger)
-    let outcome = outcome(steps, assessment, hasActed: !executable.isEmpty)
-      .noLater(than: untilLeaderMoves(status, at: assessment.observation.time))
-      .noLater(than: untilOutsideIsPolled(steps)).noLater(than: mirrorsPause).noLater(than: queuesPause)
-    return outcome.noLater(than: observer.refusals.pause(for: key, at: assessment.observation.time))
-      .noLater(than: teamsPause).noLater(than: untilVersionRises(assessment)).noLater(
-        than: untilArchiveIsDue(assessment))
   }
 
+  /// Drops the state of a log that this operator no longer serves, and takes the log out of the stores that all logs share.
+  func forget(_ key: ObjectKey) {
+    if let uid = states[key]?.uid { observer.adminCertificates.forget(uid: uid) }
+    states[key] = nil
+    metrics.forget(key)
+    rollouts.forget(key, in: view)
+  }
+
+  private func reportAbsence(of key: ObjectKey, logger: Logger) async throws(KubernetesError) {
+    try await refuseTeams(of: key, logger: logger)
+    let missing = MirrorHealth(.logMissing, "there is no ProgLog \(key): create it, or correct spec.log")
+    try await refuseMirrors(of: key, missing, logger: logger)
+  }
+
+  private func reportDeletion(of resource: KubernetesObject, logger: Logger) async throws(KubernetesError) {
+    logger.info("being deleted; the garbage collector removes what it owns")
+    try await refuseMirrors(of: resource.key, MirrorHealth(.logMissing, "the log is being deleted"), logger: logger)
+    guard !resource.finalizers.isEmpty else { return }
+    try await write(planner.statusOfDeletion(resource, now: now()), of: resource, [], logger: logger)
+  }
+
+  /// Serves the log and each kind of resource that names it. The failure of one kind does not hold up another.
+  /// - Throws: if nothing can be served, because the log cannot be observed or its namespace is being deleted.
+  private func serve(
+    _ resource: KubernetesObject, _ state: inout LogState, logger: Logger
+  ) async throws(KubernetesError) -> PassResult {
+    state.refusals.expire(at: observer.time())
+    var planned = try await plan(resource, state.refusals)
+    let executable = planned.steps.filter(\.isExecutable)
+    let failure = try await perform(executable, planned.assessment, &state.refusals, logger: logger)
+    var result = PassResult()
+    await result.add { () throws(KubernetesError) in
+      if !executable.isEmpty { planned = try await plan(resource, state.refusals) }
+      let status = try await publish(planned, &state.journal, logger: logger)
+      if case .kubernetes(let error) = failure { throw error }
+      return delay(planned, status, state.refusals, hasActed: !executable.isEmpty)
+    }
+    let assessment = planned.assessment
+    await result.add { () throws(KubernetesError) in try await serveMirrors(assessment, logger: logger) }
+    await result.add { () throws(KubernetesError) in
+      try await serveUsers(assessment, planned.steps, logger: logger)
+      return nil
+    }
+    await result.add { () throws(KubernetesError) in try await serveTopics(assessment, &state, logger: logger) }
+    await result.add { () throws(KubernetesError) in try await serveQueues(assessment, &state, logger: logger) }
+    return result
+  }
+
+  private typealias Planned = (assessment: Assessment, steps: [Step])
+
   /// Observes the current state and plans the steps to take.
-  private func plan(_ resource: KubernetesObject) async throws(KubernetesError) -> (Assessment, [Step]) {
-    var assessment = try await observer.observe(resource, planner)
+  private func plan(_ resource: KubernetesObject, _ refusals: Refusals) async throws(KubernetesError) -> Planned {
+    var assessment = try await observer.observe(resource, planner, refusals)
     let turn = rollouts.turn(of: assessment, planner, in: view)
     if turn != .none {
       var observation = assessment.observation
@@ -120,9 +130,8 @@ struct Reconciler: Sendable {
   /// - Returns: the first failure.
   /// - Throws: if the log's namespace is being deleted.
   private func perform(
-    _ steps: [Step], _ assessment: Assessment, logger: Logger
+    _ steps: [Step], _ assessment: Assessment, _ refusals: inout Refusals, logger: Logger
   ) async throws(KubernetesError) -> StepError? {
-    let key = assessment.observation.resource.key
     var (taken, refused, failure): ([Step], [Step], StepError?) = ([], [], nil)
     defer { log(Journal.lines(taken: taken), to: logger) }
     for step in steps where !refused.contains(where: step.needs) {
@@ -130,7 +139,7 @@ struct Reconciler: Sendable {
         try await withSpan(step.title, ["proglog.reason": "\(step.reason.rawValue)"]) { _ throws(StepError) in
           try await perform(step, assessment, logger: logger)
         }
-        observer.refusals.succeeded(step.action, for: key)
+        refusals.succeeded(step.action)
         taken.append(step)
       } catch {
         var level = Logger.Level.warning
@@ -143,7 +152,7 @@ struct Reconciler: Sendable {
         failure = failure ?? error
         // A transient error affects the other steps too: nobody answers, or the observation is stale.
         guard error.isRefusal else { break }
-        observer.refusals.refused(step.action, for: key, error.description, at: assessment.observation.time)
+        refusals.refused(step.action, error.description, at: assessment.observation.time)
         refused.append(step)
       }
     }
@@ -280,24 +289,36 @@ extension Reconciler {
   /// The pause after a step. It is short because the step's effect shows at once.
   static let nextStepInterval = Duration.milliseconds(200)
 
-  private func outcome(_ steps: [Step], _ assessment: Assessment, hasActed: Bool) -> Outcome {
-    if steps.contains(where: \.isExecutable) { return .again(after: hasActed ? Self.nextStepInterval : .zero) }
+  /// Returns the time after which the log itself needs another pass, even if no watch reports a change.
+  private func delay(_ planned: Planned, _ status: JSONValue, _ refusals: Refusals, hasActed: Bool) -> Duration? {
+    let assessment = planned.assessment
+    let time = assessment.observation.time
+    let delays = [
+      untilStepsAdvance(planned.steps, assessment, hasActed: hasActed), untilOutsideIsPolled(planned.steps),
+      untilLeaderMoves(status, at: time), untilVersionRises(assessment), untilArchiveIsDue(assessment),
+      refusals.pause(at: time),
+    ]
+    return delays.compactMap(\.self).min()
+  }
+
+  private func untilStepsAdvance(_ steps: [Step], _ assessment: Assessment, hasActed: Bool) -> Duration? {
+    if steps.contains(where: \.isExecutable) { return hasActed ? Self.nextStepInterval : .zero }
     let reasons = Set(steps.map(\.reason))
     // Else what holds restarts back is for a person to change.
     let isFree = assessment.observation.podRefusal == nil && !reasons.contains(.claimDeleted)
     if !reasons.isDisjoint(with: Step.Reason.betweenServers) || isFree && steps.contains(where: \.isHeldBackByServers) {
-      return .again(after: Self.changeInterval)
+      return Self.changeInterval
     }
-    if reasons.contains(.trustSpreading) { return .again(after: Self.trustInterval) }
+    if reasons.contains(.trustSpreading) { return Self.trustInterval }
     if !reasons.isDisjoint(with: Step.Reason.unwatched) || assessment.observation.podRefusal != nil {
-      return .again(after: Self.foreignObjectInterval)
+      return Self.foreignObjectInterval
     }
     if assessment.observation.pods.contains(where: { $0.unschedulableSince != nil }) {
-      return .again(after: Self.foreignObjectInterval)
+      return Self.foreignObjectInterval
     }
     // No server has answered yet. A change of a pod starts the next pass.
-    guard !assessment.observation.answers.isEmpty else { return .done }
-    return .again(after: min(Self.restInterval, untilCertificatesChange(assessment)))
+    guard !assessment.observation.answers.isEmpty else { return nil }
+    return min(Self.restInterval, untilCertificatesChange(assessment))
   }
 
   private func untilVersionRises(_ assessment: Assessment) -> Duration? {
@@ -378,6 +399,18 @@ extension StepError {
 // MARK: - Status
 
 extension Reconciler {
+  /// Reports the remaining steps in the operator's log, the metrics and the status, and returns that status.
+  private func publish(
+    _ planned: Planned, _ journal: inout Journal, logger: Logger
+  ) async throws(KubernetesError) -> JSONValue {
+    let observation = planned.assessment.observation
+    log(journal.lines(planned: planned.steps, at: observation.time), to: logger)
+    let status = planner.status(planned.assessment, steps: planned.steps, now: now())
+    measure(planned.assessment, planned.steps.filter(\.isOfLog), status)
+    try await write(status, of: observation.resource, planned.steps, logger: logger)
+    return status
+  }
+
   private func measure(_ assessment: Assessment, _ steps: [Step], _ status: JSONValue) {
     guard let situation = assessment.valid?.situation else { return }
     var expiries: [String: Int64] = [:]

@@ -1,9 +1,6 @@
-import KubernetesClient
-import Synchronization
-
 /// Steps that were refused a short while ago. The same is not asked again at once, so that all others go on meanwhile; what would be
 /// asked for now may be another thing, which is tried.
-final class Refusals: Sendable {
+struct Refusals: Sendable {
   private struct Entry {
     var words: String
     var attempts: Int
@@ -17,34 +14,23 @@ final class Refusals: Sendable {
   /// The time after which a refused action that is no longer wanted is forgotten, in seconds.
   private static let lifetime: Int64 = 600
 
-  private let entries = Mutex<[ObjectKey: [Step.Action: Entry]]>([:])
+  private var entries: [Step.Action: Entry] = [:]
 
   /// The actions that must not be retried yet at `time`, each with the reason for its refusal.
-  func standing(for log: ObjectKey, at time: Int64) -> [Step.Action: String] {
-    entries.withLock { entries in
-      guard let known = entries[log] else { return [:] }
-      let current = known.filter { time - $0.value.due < Self.lifetime }
-      entries[log] = current.isEmpty ? nil : current
-      return current.filter { $0.value.due > time }.mapValues(\.words)
-    }
+  func standing(at time: Int64) -> [Step.Action: String] { entries.filter { $0.value.due > time }.mapValues(\.words) }
+
+  mutating func expire(at time: Int64) { entries = entries.filter { time - $0.value.due < Self.lifetime } }
+
+  mutating func refused(_ action: Step.Action, _ words: String, at time: Int64) {
+    let attempts = (entries[action]?.attempts ?? 0) + 1
+    let pause = min(Self.longestPause, Self.firstPause << min(attempts - 1, 8))
+    entries[action] = Entry(words: words, attempts: attempts, due: time + pause)
   }
 
-  func refused(_ action: Step.Action, for log: ObjectKey, _ words: String, at time: Int64) {
-    entries.withLock { entries in
-      let attempts = (entries[log]?[action]?.attempts ?? 0) + 1
-      let pause = min(Self.longestPause, Self.firstPause << min(attempts - 1, 8))
-      entries[log, default: [:]][action] = Entry(words: words, attempts: attempts, due: time + pause)
-    }
-  }
-
-  func succeeded(_ action: Step.Action, for log: ObjectKey) {
-    entries.withLock { $0[log]?[action] = nil }
-  }
-
-  func forget(_ log: ObjectKey) { entries.withLock { $0[log] = nil } }
+  mutating func succeeded(_ action: Step.Action) { entries[action] = nil }
 
   /// How long until the first may be tried again; nil: there is none.
-  func pause(for log: ObjectKey, at time: Int64) -> Duration? {
-    entries.withLock { $0[log]?.values.map(\.due).filter { $0 > time }.min() }.map { .seconds($0 - time) }
+  func pause(at time: Int64) -> Duration? {
+    entries.values.map(\.due).filter { $0 > time }.min().map { .seconds($0 - time) }
   }
 }

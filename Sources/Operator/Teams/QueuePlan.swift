@@ -40,44 +40,28 @@ struct QueuePlan {
   }
 
   /// All that a plan depends on.
-  struct Input {
+  struct Input: OwnedObjectInput {
     var log: KubernetesObject
     var clusterID: String
     var grants: Grants
-    /// ProgLogQueues. Those that name another log are known for listed namespaces only.
     var resources: [KubernetesObject]
     /// Both are by name.
     var queues: [String: ObservedQueue]
     var topics: [String: TopicDescription]
-    /// The deletions that have been announced.
-    var pending: [Deletion] = []
-    /// In seconds since 1970.
+    var pending: [PendingDeletion] = []
     var time: Int64
-    /// Namespaces whose resources are from the API server itself rather than a cache; false: it refused to list them.
+    var grace = DeletionPlan.graceOfAbsence
     var listed: [String: Bool] = [:]
 
     /// The value of ``QueueOwner/deletingLog`` for this log.
-    var logMark: String { TopicPlan.checkedValue(log, clusterID: clusterID) }
-
-    /// - Parameter items: the ProgLogQueues that the API server has in the namespace; nil: the operator may not list them.
-    mutating func confirm(_ namespace: String, _ items: [KubernetesObject]?) {
-      listed[namespace] = items != nil
-      guard let items else { return }
-      resources = resources.filter { $0.namespace != namespace } + items.filter { $0.namespace == namespace }
-    }
+    var logMark: String { DeletionPlan.identity(of: log, clusterID: clusterID) }
   }
 
   let input: Input
   /// The resource that wants each queue: of several, the one that has it, or else the oldest.
   private(set) var claims: [String: ObjectKey] = [:]
   private(set) var verdicts: [ObjectKey: Verdict] = [:]
-  /// The queues that lose their mark for deletion.
-  var kept: [Reprieve] = []
-  /// The deletions whose time has not come yet, and those to carry out now.
-  var pending: [Deletion] = []
-  var due: [Deletion] = []
-  /// Namespaces that must be listed, because a cache is not enough to decide a deletion. The plan may be carried out when there are none.
-  var unconfirmed: Set<String> = []
+  var deletions = DeletionPlan(.queue)
 
   init(_ input: Input) {
     self.input = input

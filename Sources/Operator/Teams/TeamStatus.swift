@@ -170,8 +170,7 @@ extension TopicPlan.Change: CustomStringConvertible {
       "change topic '\(topic)': cleanup policy \(cleanup.policy.rawValue) and its settings"
     case .setConfig(let topic, let config): "change topic '\(topic)': \(config.keys.sorted().joined(separator: ", "))"
     case .setOwner(let topic, _): "change topic '\(topic)': its owner"
-    case .keep(let topic, _, let because): "keep topic '\(topic)', because \(because)"
-    case .delete(let topic, _, let owner): "delete topic '\(topic)', whose ProgLogTopic \(owner.resource) is gone"
+    case .delete(let topic, _): "delete topic '\(topic)'"
     }
   }
 }

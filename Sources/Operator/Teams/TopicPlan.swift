@@ -14,17 +14,8 @@ struct TopicPlan {
     case setConfig(String, [String: String])
     /// A step of its own, so that `whenDeleted` takes effect even if the servers refuse the rest.
     case setOwner(String, TopicOwner)
-    /// The topic was to go with its resource, and is to stay.
-    case keep(String, TopicOwner, because: String)
     /// Its resource is gone and said that it goes with it.
-    case delete(String, id: String, owner: TopicOwner)
-
-    /// The calls that make the change, of which each needs those before it. A topic loses its mark before it is deleted, so that it
-    /// is not deleted again when somebody undeletes it.
-    var calls: [Change] {
-      guard case .delete(let topic, _, let owner) = self else { return [self] }
-      return [.setOwner(topic, owner.retaining), self]
-    }
+    case delete(String, id: String)
   }
 
   /// The topics that a log has, or the reason why they are unknown.
@@ -43,10 +34,9 @@ struct TopicPlan {
   }
 
   /// All that a plan depends on.
-  struct Input {
+  struct Input: OwnedObjectInput {
     var log: KubernetesObject
     var grants: [ProgLogSpec.Grant]
-    /// ProgLogTopics. Those that name another log are known for listed namespaces only.
     var resources: [KubernetesObject]
     var topics: Topics
     /// The topics that can still be undeleted.
@@ -55,44 +45,23 @@ struct TopicPlan {
     var seenDeleted: Set<String> = []
     /// The log's ProgLogMirrors.
     var mirrors: [KubernetesObject] = []
-    /// The deletions that have been announced.
     var pending: [PendingDeletion] = []
-    /// In seconds since 1970.
     var time: Int64
-    var grace = TopicPlan.graceOfAbsence
-    /// Namespaces whose resources are from the API server itself rather than a cache; false: it refused to list them.
+    var grace = DeletionPlan.graceOfAbsence
     var listed: [String: Bool] = [:]
-
-    /// - Parameter items: the ProgLogTopics that the API server has in the namespace; nil: the operator may not list them.
-    mutating func confirm(_ namespace: String, _ items: [KubernetesObject]?) {
-      listed[namespace] = items != nil
-      guard let items else { return }
-      resources = resources.filter { $0.namespace != namespace } + items.filter { $0.namespace == namespace }
-    }
   }
 
   /// The verdicts for the resources that name the log.
   private(set) var verdicts: [ObjectKey: Verdict] = [:]
   /// The resources whose status describes a topic that no longer exists.
   private(set) var losses: Set<ObjectKey> = []
-  /// Changes of topics that were to go with their resources: `keep` and `delete`.
-  var settlements: [Change] = []
-  /// The deletions to announce, in the order of the topics' names.
-  var pending: [PendingDeletion] = []
-  /// Announced deletions whose resource is back.
-  var calledOff: [PendingDeletion] = []
+  var deletions = DeletionPlan(.topic)
   /// The IDs of topics that were seen deleted, for as long as one could come back with its mark for deletion.
   var seenDeleted: Set<String> = []
-  /// Namespaces that must be listed, because a cache is not enough to decide a deletion. The plan may be carried out when there are none.
-  var unconfirmed: Set<String> = []
   /// A new value of `status.topicOwnersCheckedFor`.
   var checkedFor: String?
   /// A new value of `status.uncheckedTopicIDs`.
   var uncheckedIDs: Set<String>?
-
-  /// How long a resource must have been gone until its topic goes too, if it is to. Until then it can be applied again, by whoever restores a
-  /// backup or has deleted the resource definition by mistake. In seconds.
-  static let graceOfAbsence: Int64 = 600
 
   init(_ input: Input) {
     let grants = Grants(input.grants, of: Identity(input.log))
@@ -103,8 +72,7 @@ struct TopicPlan {
       for request in requests { verdicts[request.key] = .refused(refusal) }
       seenDeleted = input.seenDeleted
       let names = Dictionary(requests.map { ($0.key, try? $0.spec.get().topic) }) { one, _ in one }
-      calledOff = input.pending.filter { names[$0.resource] == $0.topic }
-      pending = input.pending.filter { names[$0.resource] != $0.topic }
+      deletions.carryOver(input.pending, names: names.compactMapValues { $0 })
     case .known(let list, let clusterID):
       let topics = Dictionary(list.map { ($0.name, $0) }) { one, _ in one }
       let claims = Self.claims(requests, topics)
@@ -119,19 +87,18 @@ struct TopicPlan {
         if Self.hasLostTopic(request, topics, input) { losses.insert(request.key) }
         // A cache may still show a resource that was deleted before this log was restored.
         if case .changing(.setOwner(_, let owner)) = verdict, owner.whenDeleted == .delete {
-          _ = isConfirmed([request.key.namespace], input)
+          deletions.requireListing(of: [request.key.namespace], input)
         }
       }
       planDeletions(list, clusterID: clusterID, requests, claims: claims, grants, input)
     }
   }
 
-  /// Topics are kept first, because that must not wait for anything else.
+  /// The changes that resources ask for.
   var changes: [Change] {
-    let requested = verdicts.sorted { "\($0.key)" < "\($1.key)" }.compactMap { _, verdict in
+    verdicts.sorted { "\($0.key)" < "\($1.key)" }.compactMap { _, verdict in
       if case .changing(let change) = verdict { change } else { nil }
     }
-    return settlements + requested
   }
 
   /// One ProgLogTopic, read once.

@@ -1,4 +1,5 @@
 import KubernetesClient
+import LogFormat
 import Synchronization
 import Testing
 
@@ -13,7 +14,7 @@ final class MirrorLab: MirrorClient {
     "log": ["name": "log"], "source": ["bootstrapServers": ["a:9092", "b:9092"], "secret": "kafka"], "topics": "shop.*",
   ]
 
-  init(log: JSONValue = [:], version: UInt32 = 3) async throws {
+  init(log: JSONValue = [:], version: UInt32 = ClusterVersion.newest.rawValue) async throws {
     cluster.serverState.withLock { $0.supportedVersion = version }
     cluster.apply(spec: log.merging(["versionDelay": "0s"]))
     #expect(try await OperatorUnderTest(cluster).settle())
@@ -31,7 +32,7 @@ final class MirrorLab: MirrorClient {
 
   /// One pass of an operator that has just started.
   @discardableResult
-  func pass() async throws -> Reconciler.Outcome {
+  func pass() async throws -> Duration? {
     let tested = OperatorUnderTest(cluster, mirrorClient: self)
     tested.sync()
     return try await tested.reconcile()

@@ -23,7 +23,7 @@ import Testing
     try await lab.pass()
     #expect(lab.reason == "Copying" && lab.status["lag"] == 7 && lab.status["topics"] == 2)
     lab.cluster.forgetWrites()
-    #expect(try await lab.pass() == .again(after: Reconciler.mirrorInterval))
+    #expect(try await lab.pass() == Reconciler.mirrorInterval)
     #expect(lab.cluster.writes == [])
 
     lab.setProperties("sasl.password=other")

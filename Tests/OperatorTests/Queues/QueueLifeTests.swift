@@ -14,7 +14,6 @@ import Testing
 
   init() {
     subject = OperatorUnderTest(cluster, capabilities: Capabilities(hasTeams: true), queueClient: queues)
-    cluster.serverState.withLock { $0.supportedVersion = 4 }
     cluster.apply(spec: [
       "tls": ["mode": "Managed"], "grants": [["namespace": "shop", "prefix": "shop."]], "versionDelay": "0s",
     ])
@@ -128,6 +127,33 @@ import Testing
     queues.state.withLock { $0.refused = nil }
     #expect(try await subject.settle())
     #expect((queues["shop.mail"] != nil) == hasWorkers)
+  }
+
+  @Test("the status announces a deletion, and its annotation keeps the queue even if no cache shows that yet")
+  func keptByAnnotation() async throws {
+    func pending() -> [JSONValue] { cluster[.progLog, "log"]?.status["pendingQueueDeletions"]?.array ?? [] }
+    applyQueue(["whenDeleted": "Delete"])
+    #expect(try await subject.settle())
+    cluster.annotate(Names.keepTopicsAnnotation, "shop.mail")
+    removeQueue()
+    try await pass()
+    let entry = try #require(pending().first)
+    let due = cluster.time.withLock { $0 } + DeletionPlan.graceOfAbsence
+    #expect(entry["resource"]?.string == "shop/shop.mail")
+    #expect(entry["time"]?.string.flatMap(OperatorClock.seconds(of:)) == due)
+    #expect(entry["message"]?.string?.hasSuffix("proglog log -n default proglog.io/keep-queues=shop.mail") == true)
+    cluster.forgetWrites()
+    try await pass(after: 1)
+    #expect(cluster.writes.isEmpty)
+
+    cluster.annotate(Names.keepQueuesAnnotation, "shop.other, shop.mail")
+    cluster.time.withLock { $0 = due }
+    try await subject.reconcile()
+    try await pass()
+    #expect(pending().isEmpty && events("Normal").contains("QueueKept"))
+    cluster.annotate(Names.keepQueuesAnnotation, "")
+    #expect(try await subject.settle())
+    #expect(queues["shop.mail"]?.settings[.owner] == "ProgLogQueue shop/shop.mail")
   }
 
   @Test("a ProgLogUser can be confined to the work of one queue")

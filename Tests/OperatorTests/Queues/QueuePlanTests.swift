@@ -131,9 +131,13 @@ import Testing
 
   @Test("a marked queue is kept unless its own log and resource still ask for the deletion")
   func reprieves() {
+    var misnamed = queue(owner: marked)
+    misnamed.name = "shop.a, b"
     let cases: [([KubernetesObject], ObservedQueue, String)] = [
+      ([], misnamed, "no ProgLogQueue can name it"),
+      ([resource(["whenDeleted": "Delete", "config": ["typo": 1]])], queue(owner: marked + "2"), "another log"),
       ([], queue(owner: marked + "2"), "came from another log"),
-      ([], queue(owner: marked.replacing("shop/", with: "pay/")), "does not grant 'shop.mail'"),
+      ([], queue(owner: marked.replacing("shop/", with: "pay/")), "does not grant it to namespace pay"),
       ([], queue(topics: ["shop.pay.a"], owner: marked), "does not grant 'shop.pay.a'"),
       ([resource([:], ["metadata": ["name": "new"]])], queue(owner: marked), "shop/new names it"),
       ([resource(["whenDeleted": "Delete", "log": ["name": "other"]])], queue(owner: marked), "names another log"),
@@ -141,27 +145,27 @@ import Testing
       ([resource(["config": ["typo": 1]])], queue(owner: marked), "says whenDeleted: Retain"),
     ]
     for (resources, queue, words) in cases {
-      let plan = QueuePlan(input(resources, queue))
-      #expect(plan.pending.isEmpty && plan.kept.first?.because.contains(words) == true, "\(words): \(plan.kept)")
+      let plan = QueuePlan(input(resources, queue)).deletions
+      #expect(plan.pending.isEmpty && plan.transcript.first?.contains(words) == true, "\(words): \(plan.transcript)")
     }
     let invalid = QueuePlan(input([resource(["whenDeleted": "Delete", "config": ["typo": 1]])], queue(owner: marked)))
-    #expect(invalid.pending.isEmpty && invalid.kept.isEmpty)
+    #expect(invalid.deletions.pending.isEmpty && invalid.deletions.settlements.isEmpty)
   }
 
   @Test("a deletion needs its time, and the API server's word that no resource wants the queue")
   func proof() {
     var input = input([], queue(owner: marked))
-    input.pending = QueuePlan(input).pending
+    input.pending = QueuePlan(input).deletions.pending
     input.time = 1599
-    #expect(QueuePlan(input).due.isEmpty)
+    #expect(!QueuePlan(input).deletions.deletesObjects)
     input.time = 1600
-    #expect(QueuePlan(input).due.count == 1)
+    #expect(QueuePlan(input).deletions.deletesObjects)
     input.listed = [:]
-    #expect(QueuePlan(input).due.isEmpty && QueuePlan(input).unconfirmed == ["shop", "team"])
+    #expect(!QueuePlan(input).deletions.deletesObjects && QueuePlan(input).deletions.unconfirmed == ["shop", "team"])
     input.confirm("team", [])
     for items in [nil, [resource(["whenDeleted": "Delete"])]] {
       input.confirm("shop", items)
-      #expect(QueuePlan(input).due.isEmpty && QueuePlan(input).unconfirmed.isEmpty)
+      #expect(!QueuePlan(input).deletions.deletesObjects && QueuePlan(input).deletions.unconfirmed.isEmpty)
     }
   }
 }

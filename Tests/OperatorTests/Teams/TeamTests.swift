@@ -20,7 +20,6 @@ import Testing
 
   init() {
     subject = OperatorUnderTest(cluster, capabilities: Self.capabilities)
-    cluster.serverState.withLock { $0.supportedVersion = 2 }
     apply()
   }
 
@@ -78,6 +77,7 @@ import Testing
 
   @Test("a cluster with topics waits for its next version, also if the topic `log` is empty")
   func versionDelayWithTopics() async throws {
+    cluster.serverState.withLock { $0.supportedVersion = 2 }
     make(.progLogTopic, "orders", ["topic": "shop.orders"])
     #expect(try await subject.settle())
     apply(["versionDelay": "3h"])
@@ -175,7 +175,7 @@ import Testing
     #expect(topics == [:] && cluster[.secret, "thief", in: "shop"] == nil)
     #expect(try policy().ruleCount == 0)
     #expect(cluster.condition("Ready").reason == "Serving" && cluster.condition("Degraded").status == "False")
-    _ = try await subject.reconciler.reconcile(ObjectKey(namespace: "default", name: "none"), logger: .silent)
+    try await subject.reconcile("none")
     #expect(ready(.progLogUser, "lost") == "LogMissing")
   }
 
@@ -265,7 +265,7 @@ import Testing
     subject.sync()
     try await subject.reconcile()
     #expect(Set(topics.keys) == ["shop.orders", "shop.cache"])
-    cluster.time.withLock { $0 += TopicPlan.graceOfAbsence }
+    cluster.time.withLock { $0 += DeletionPlan.graceOfAbsence }
     subject.sync()
     try await subject.reconcile()
     #expect(Set(topics.keys) == ["shop.orders"])

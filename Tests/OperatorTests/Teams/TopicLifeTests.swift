@@ -16,7 +16,6 @@ import Testing
     var capabilities = Capabilities()
     capabilities.hasTeams = true
     subject = OperatorUnderTest(cluster, capabilities: capabilities)
-    cluster.serverState.withLock { $0.supportedVersion = 3 }
     cluster.apply(spec: Self.log)
     apply()
     #expect(try await subject.settle())
@@ -67,7 +66,7 @@ import Testing
   func announced() async throws {
     deleteResource()
     try await pass()
-    let time = OperatorClock { [cluster] in cluster.time.withLock { $0 } + TopicPlan.graceOfAbsence }.text()
+    let time = OperatorClock { [cluster] in cluster.time.withLock { $0 } + DeletionPlan.graceOfAbsence }.text()
     let text = try #require(pending.first?["message"]?.string)
     #expect(pending.first?["time"]?.string == time && text.contains(time))
     #expect(text.contains("kubectl annotate --overwrite proglog log -n default proglog.io/keep-topics=shop.orders"))
@@ -75,7 +74,7 @@ import Testing
       #expect(events("TopicDeletionPending", in: namespace) == ["Warning \(text)"])
     }
     cluster.forgetWrites()
-    try await pass(after: TopicPlan.graceOfAbsence - 1)
+    try await pass(after: DeletionPlan.graceOfAbsence - 1)
     #expect(topic != nil && cluster.writes == [])
     try await pass(after: 1)
     #expect(topic == nil && pending == [] && events("TopicDeleted").count == 1)
@@ -88,7 +87,7 @@ import Testing
     deleteResource()
     try await pass()
     if byResource { apply() } else { cluster.annotate(Names.keepTopicsAnnotation, "shop.other, shop.orders") }
-    cluster.time.withLock { $0 += TopicPlan.graceOfAbsence }
+    cluster.time.withLock { $0 += DeletionPlan.graceOfAbsence }
     try await subject.reconcile()
     try await pass()
     #expect(topic != nil && pending == [] && events("TopicKept").count == 1)
@@ -116,7 +115,7 @@ import Testing
     #expect(try await subject.settle())
     // Earlier operators read this text, and keep the topic too.
     #expect(topic?.owner == "ProgLogTopic shop/orders, whenDeleted: Retain" && events("TopicKept").count == 1)
-    #expect(try await subject.reconcile() == .again(after: Reconciler.restInterval))
+    #expect(try await subject.reconcile() == Reconciler.restInterval)
     deleteResource()
     try await pass()
     try await pass(after: 9999)
@@ -130,7 +129,7 @@ import Testing
     #expect(reason == "Serving")
     deleteResource()
     try await pass()
-    try await pass(after: TopicPlan.graceOfAbsence)
+    try await pass(after: DeletionPlan.graceOfAbsence)
     #expect(topic == nil)
   }
 
@@ -163,7 +162,7 @@ import Testing
     let id = try #require(topic?.id)
     deleteResource()
     try await pass()
-    cluster.time.withLock { $0 += TopicPlan.graceOfAbsence }
+    cluster.time.withLock { $0 += DeletionPlan.graceOfAbsence }
     try await subject.reconcile()
     #expect(topic == nil)
     byHand { $0.undelete(id, as: "shop.orders") }

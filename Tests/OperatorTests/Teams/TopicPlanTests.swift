@@ -36,7 +36,7 @@ import Testing
     var input = TopicPlan.Input(
       log: Self.log, grants: Self.grants, resources: resources, topics: .known(topics, clusterID: clusterID),
       pending: pending, time: time)
-    while let namespace = TopicPlan(input).unconfirmed.first { input.confirm(namespace, resources) }
+    while let namespace = TopicPlan(input).deletions.unconfirmed.first { input.confirm(namespace, resources) }
     return TopicPlan(input)
   }
 
@@ -152,18 +152,20 @@ import Testing
 
   @Test("a topic goes with its resource if that said so, and after ten minutes")
   func deletion() {
-    #expect(plan([], [marked("shop.a", "Retain")], time: 9999).pending == [])
+    #expect(plan([], [marked("shop.a", "Retain")], time: 9999).deletions.pending == [])
     let first = plan([], [marked()], time: 1000)
-    #expect(first.changes == [] && first.pending.map(\.time) == [1600] && first.nextDeletion(after: 1000) == 600)
-    let second = plan([], [marked()], pending: first.pending, time: 1599)
-    #expect(second.changes == [] && second.nextDeletion(after: 1599) == 1)
-    let third = plan([], [marked()], pending: second.pending, time: 1600)
-    #expect(third.changes.map(\.description) == ["delete topic 'shop.a', whose ProgLogTopic shop/orders is gone"])
+    #expect(
+      first.actions == [] && first.deletions.pending.map(\.time) == [1600]
+        && first.deletions.delay(after: 1000) == .seconds(600))
+    let second = plan([], [marked()], pending: first.deletions.pending, time: 1599)
+    #expect(second.actions == [] && second.deletions.delay(after: 1599) == .seconds(1))
+    let third = plan([], [marked()], pending: second.deletions.pending, time: 1600)
+    #expect(third.actions == ["delete topic 'shop.a' of shop/orders"])
   }
 
   @Test("a deletion whose time has come yields to whatever the present resources say")
   func presentSpecs() {
-    let due = plan([], [marked()], time: 0).pending
+    let due = plan([], [marked()], time: 0).deletions.pending
     func orders(_ spec: JSONValue = [:]) -> KubernetesObject {
       resource("shop/orders", JSONValue.object(["topic": "shop.a", "whenDeleted": "Delete"]).merging(spec))
     }
@@ -181,10 +183,10 @@ import Testing
     ]
     for (resource, expected) in cases {
       let plan = plan([resource], [marked()], pending: due)
-      #expect(plan.changes.map(\.description) == expected && plan.pending == [], "\(resource.content)")
+      #expect(plan.actions == expected && plan.deletions.pending == [], "\(resource.content)")
     }
     #expect(
-      plan([], [marked("pay.a")]).changes.map(\.description) == [
+      plan([], [marked("pay.a")]).actions == [
         "keep topic 'pay.a', because spec.grants does not grant it to namespace shop"
       ])
   }
@@ -194,10 +196,10 @@ import Testing
     let orders = resource("shop/orders", ["topic": "shop.a", "whenDeleted": "Delete"])
     let first = plan([orders], [marked(), marked("shop.b")], isRestored: true)
     let because = "it came from another log, and ProgLogTopic shop/orders has not claimed it in this one"
-    #expect(first.changes == [.keep("shop.b", TopicOwner(orders.key, whenDeleted: .retain), because: because)])
-    #expect(first.pending == [] && first.checkedFor == nil)
+    #expect(first.actions == ["keep topic 'shop.b', because \(because)"])
+    #expect(first.deletions.pending == [] && first.checkedFor == nil)
     let second = plan([orders], [marked(), marked("shop.b", "Retain")], isRestored: true)
-    #expect(second.changes == [] && second.checkedFor == "u/restored")
+    #expect(second.actions == [] && second.checkedFor == "u/restored")
     #expect(plan([orders], [marked()]).checkedFor == nil)
   }
 
@@ -206,28 +208,30 @@ import Testing
     var input = TopicPlan.Input(
       log: Self.log, grants: Self.grants, resources: [],
       topics: .known([marked()], clusterID: Planner.clusterID(of: Identity(Self.log))), time: 0)
-    #expect(TopicPlan(input).unconfirmed == ["shop"] && TopicPlan(input).pending == [])
+    #expect(TopicPlan(input).deletions.unconfirmed == ["shop"] && TopicPlan(input).deletions.pending == [])
     input.confirm("shop", nil)
-    #expect(TopicPlan(input).changes.first?.description.contains("may not list") == true)
+    #expect(TopicPlan(input).actions.first?.contains("may not list") == true)
   }
 
   @Test("only as many deletions are pending as the status can announce")
   func manyDeletions() {
-    let topics = (0...TopicPlan.mostPending).map { marked("shop.\($0)") }
+    let topics = (0...DeletionPlan.mostPending).map { marked("shop.\($0)") }
     let first = plan([], topics, time: 0)
-    #expect(first.pending.count == TopicPlan.mostPending)
-    #expect(plan([], topics, pending: first.pending).changes.count == TopicPlan.mostPending)
-    #expect(plan([], topics.suffix(1)).pending.count == 1)
+    #expect(first.deletions.pending.count == DeletionPlan.mostPending)
+    #expect(plan([], topics, pending: first.deletions.pending).actions.count == DeletionPlan.mostPending)
+    #expect(plan([], topics.suffix(1)).deletions.pending.count == 1)
   }
 
   @Test("while nobody can say which topics there are, nothing is done, and a deletion can still be called off")
   func unknown() {
-    let pending = self.plan([], [marked(), marked("shop.b")], time: 0).pending
+    let pending = self.plan([], [marked(), marked("shop.b")], time: 0).deletions.pending
     let plan = TopicPlan(
       TopicPlan.Input(
         log: Self.log, grants: Self.grants, resources: [resource("shop/orders", ["topic": "shop.a"])],
         topics: .unknown(TeamRefusal(.logNotReady, "no leader")), pending: pending, time: 9999))
-    #expect(plan.changes == [] && plan.pending.map(\.topic) == ["shop.b"] && plan.calledOff.map(\.topic) == ["shop.a"])
+    #expect(
+      plan.actions == [] && plan.deletions.pending.map(\.name) == ["shop.b"]
+        && plan.deletions.calledOff.map(\.name) == ["shop.a"])
     #expect(transcript(plan) == ["shop/orders: LogNotReady"])
   }
 
@@ -240,6 +244,22 @@ import Testing
       "", "me", "ProgLogTopic a, whenDeleted: Delete", "ProgLogTopic a/b, whenDeleted: Never", "ProgLogTopic a/b",
     ] {
       #expect(TopicOwner(other) == nil, "\(other)")
+    }
+  }
+}
+
+extension TopicPlan {
+  fileprivate var actions: [String] { deletions.transcript + changes.map(\.description) }
+}
+
+extension DeletionPlan {
+  /// One line for each settlement.
+  var transcript: [String] {
+    settlements.map { settlement in
+      switch settlement {
+      case .keep(let object, let because): "keep \(kind) '\(object.name)', because \(because)"
+      case .delete(let object): "delete \(kind) '\(object.name)' of \(object.owner)"
+      }
     }
   }
 }

@@ -15,6 +15,8 @@ struct Trace {
   /// Names with two digits, which the API allows no more.
   var isWide = false
   var isVerbose = false
+  /// Whether teams have queues too. Their announcements refresh the cached ProgLog, so a seed runs differently without them.
+  var hasQueues = true
 
   /// In one seed of four two installations of the operator see the log; in half of these the one that serves it ends when all is healed.
   private var installations: [Installation?] {
@@ -70,6 +72,7 @@ struct Trace {
     world.installations = Set(installations.compactMap(\.self))
     if isWide { world.makeWide() }
     if hasTeams { world.addTeams(seed: seed) }
+    if hasTeams, hasQueues { world.addQueues(seed: seed) }
     if isTiered { world.setEndpoint(TraceWorld.rightEndpoint) }
     var history = TraceHistory()
     let faults = TraceFaults(&world)
@@ -82,6 +85,7 @@ struct Trace {
       misnameClass(at: second, &world)
       misspellEndpoint(at: second, &world)
       world.runTeams()
+      world.runQueues()
       for index in subjects.indices { run(&subjects[index], &world, history, faults) }
     }
     if world.violations.isEmpty { converge(&world, &history, &subjects) }
@@ -144,8 +148,9 @@ struct Trace {
     for problem in world.unfinishedForTiering + world.unfinished(left) { world.violate(problem) }
     switch teams {
     case .unknown: break
-    case .busy: world.violate("the operator never stops changing or listing topics")
-    case .done(let users): for problem in world.unfinishedForTeams(users: users) { world.violate(problem) }
+    case .busy: world.violate("the operator never stops changing or listing topics or queues")
+    case .done(let users):
+      for problem in world.unfinishedForTeams(users: users) + world.unfinishedForQueues { world.violate(problem) }
     }
   }
 }

@@ -46,6 +46,16 @@ enum TraceMistake: String, CaseIterable, Sendable {
   case recordsUnprovedService
   /// Servers that do not answer the operator are taken for lost.
   case trustsSilence
+  /// A cache is believed that a queue's resource is gone.
+  case deletesQueuesByCache
+  /// A queue that another log was to delete with its resource is deleted by the log that restored it.
+  case trustsRestoredQueues
+  /// A queue keeps its mark when the servers refuse to delete it, so the operator tries until its workers restart.
+  case retriesQueueDeletion
+  /// The annotation that keeps queues has no effect.
+  case ignoresKeptQueues
+  /// The status does not list a queue before it is deleted.
+  case deletesQueuesUnannounced
 
   func mislead(_ observation: inout Observation) {
     switch self {
@@ -154,7 +164,8 @@ enum TraceMistake: String, CaseIterable, Sendable {
       }
     case .ignoresChangeInFlight, .bootstrapsBesideSilence, .restartsDuringElection, .ignoresDeletedClaims, .triesNoPod,
       .leavesForeignKeys, .servesWhatIsAnothers, .trustsRestoredOwners, .deletesTopicsByCache, .trustsStorageClass,
-      .deletesUndeletedTopic, .ignoresMirrors, .recordsUnprovedService, .trustsSilence:
+      .deletesUndeletedTopic, .ignoresMirrors, .recordsUnprovedService, .trustsSilence, .deletesQueuesByCache,
+      .trustsRestoredQueues, .retriesQueueDeletion, .ignoresKeptQueues, .deletesQueuesUnannounced:
       return steps
     }
   }

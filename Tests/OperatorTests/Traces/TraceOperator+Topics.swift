@@ -14,11 +14,11 @@ extension TraceOperator {
     case done(users: Set<ObjectKey>)
   }
 
-  func serveTopics(_ situation: Situation, _ world: inout TraceWorld, _ faults: TraceFaults?) -> TeamsState {
+  mutating func serveTopics(_ situation: Situation, _ world: inout TraceWorld, _ faults: TraceFaults?) -> TeamsState {
     guard let teams = world.teams else { return .unknown }
     var log = TraceTeams.log(situation.observation.resource)
     guard !log.isPaused else {
-      _ = announce(nil, for: log, &world, faults)
+      withdrawDeletions(of: .topic, &world, faults)
       return .unknown
     }
     var topics = TopicPlan.Topics.unknown(TeamRefusal(.logNotReady, "no leader"))
@@ -34,57 +34,45 @@ extension TraceOperator {
       }
       topics = .known(list, clusterID: clusterID)
       if mistake == .trustsRestoredOwners {
-        let checked = JSONValue.string(TopicPlan.checkedValue(log, clusterID: clusterID))
+        let checked = JSONValue.string(DeletionPlan.identity(of: log, clusterID: clusterID))
         log.content["status"] = log.status.setting(TopicPlan.checkedField, checked)
       }
     }
     var input = TopicPlan.Input(
       log: log, grants: situation.spec.grants, resources: view.children(.progLogTopic, of: log.key), topics: topics,
-      pending: pendingDeletions[log], time: world.time, grace: TraceTeams.grace)
+      pending: state.pendingDeletions[.topic] ?? [], time: world.time, grace: TraceTeams.grace)
     if mistake != .ignoresMirrors { input.mirrors = [teams.mirror].compactMap(\.self) }
     if mistake != .deletesUndeletedTopic {
-      input.seenDeleted = pendingDeletions[seenDeleted: log]
+      input.seenDeleted = state.seenDeletedTopics
       input.deleted = teams.deleted.map {
         DeletedTopic(name: $0.name, id: $0.topic.id, partitions: 1, deletedMilliseconds: 0, remaining: .zero)
       }
     }
-    var plan = TopicPlan(input)
-    while !plan.unconfirmed.isEmpty {
-      let present = mistake == .deletesTopicsByCache ? input.resources : world.topicResources
-      for namespace in plan.unconfirmed { input.confirm(namespace, present) }
-      plan = TopicPlan(input)
-    }
-    pendingDeletions[seenDeleted: log] = plan.seenDeleted
-    if plan.deletesTopics, !TopicPlan.isCurrent(log, among: [TraceTeams.log(world.progLog)]) { return .busy }
-    guard announce(plan, for: log, &world, faults) else { return .busy }
-    for change in plan.changes {
-      for call in mistake == .deletesUndeletedTopic ? [change] : change.calls {
-        if isLost(&world, faults) { break }
-        world.carryOut(call)
+    let present = mistake == .deletesTopicsByCache ? input.resources : world.resources(of: .topic)
+    let plan = confirmedPlan(TopicPlan.self, &input, present: present)
+    world.teams?.unseenReturns.formUnion(Self.unseenReturns(plan, input))
+    state.seenDeletedTopics = plan.seenDeleted
+    guard isCurrent(plan.deletions, for: log, world), announce(plan, &world, faults) else { return .busy }
+    let calls = calls(toSettle: plan, leavingMarks: mistake == .deletesUndeletedTopic) + plan.changes.map { [$0] }
+    for changes in calls {
+      for change in changes {
+        if isLost(.topic, &world, faults) { break }
+        world.carryOut(change)
       }
     }
     guard case .known = topics else { return .unknown }
-    guard plan.changes.isEmpty, plan.pending.isEmpty, input.listed.isEmpty else { return .busy }
+    guard calls.isEmpty, plan.deletions.pending.isEmpty, input.listed.isEmpty else { return .busy }
     return .done(users: Set(situation.builder.inputs.teams.accepted.map(\.key)))
   }
 
-  /// - Returns: false if the request was lost.
-  private func announce(
-    _ plan: TopicPlan?, for log: KubernetesObject, _ world: inout TraceWorld, _ faults: TraceFaults?
-  ) -> Bool {
-    guard let latest = view.object(.progLog, log.key) else { return false }
-    let status = TopicPlan.status(of: latest, with: plan)
-    if status != latest.status {
-      if isLost(&world, faults) { return false }
-      world.edit(.progLog, TraceWorld.name) { $0["status"] = status }
-      view.expectations.wrote(world.progLog, as: .progLog)
+  private static func unseenReturns(_ plan: TopicPlan, _ input: TopicPlan.Input) -> [TraceTeams.UnseenReturn] {
+    plan.deletions.settlements.compactMap { settlement in
+      guard case .keep(let topic, let because) = settlement, because == topic.objection,
+        !input.seenDeleted.contains(topic.id)
+      else { return nil }
+      if input.pending.contains(where: { $0.id == topic.id && $0.name != topic.name }) { return .renamedWhilePending }
+      let unchecked = input.log.status[TopicPlan.uncheckedField]?.array ?? []
+      return unchecked.contains(.string(topic.id)) ? .afterCheckOfRestoredMarks : nil
     }
-    pendingDeletions[log] = plan?.pending ?? []
-    return true
-  }
-
-  private func isLost(_ world: inout TraceWorld, _ faults: TraceFaults?) -> Bool {
-    guard let faults, faults.has(.lostRequests) else { return false }
-    return world.teams?.chance(faults.percent) ?? false
   }
 }

@@ -6,6 +6,8 @@ import KubernetesClient
 struct TraceOperator {
   static let types: [ResourceType] = [.progLog, .statefulSet, .pod, .persistentVolumeClaim]
   static let teamTypes: [ResourceType] = [.progLogTopic, .progLogUser]
+  /// The ages that stale caches of teams' resources are drawn from, in seconds. Most outlast the grace period of a deletion.
+  private static let teamCacheAges: [Int64] = [0, 2, 60, 60, 60, 60, 60, 60]
 
   let planner = Planner(defaults: OperatorDefaults(image: "logd:1"))
   let view: ObjectCache
@@ -14,7 +16,6 @@ struct TraceOperator {
   let installation: Installation?
   private(set) var isServing = true
   private var sighting: LeaseSighting?
-  private let refusals = Refusals()
   private let readSpec = TraceSpecReader()
   private let build = TraceMemo<StatefulSetInputs, DesiredObject>(\.desired)
   /// Which moment each cache shows, and what version of its objects.
@@ -22,15 +23,16 @@ struct TraceOperator {
   /// The steps that the last pass left to do.
   var left: [Step] = []
   private(set) var teams = TeamsState.unknown
-  let pendingDeletions = PendingDeletions()
+  var state: LogState
 
   /// It lists everything as it is.
   init(_ world: TraceWorld, mistake: TraceMistake?, installation: Installation? = nil) {
-    let types = Self.types + (world.teams == nil ? [] : Self.teamTypes)
+    let types = Self.types + (world.teams == nil ? [] : Self.teamTypes + [.progLogQueue])
     let stores = types.map { ($0, [ObjectStore(indexers: ObjectCache.indexers)]) }
     view = ObjectCache(stores: Dictionary(uniqueKeysWithValues: stores), expectations: Expectations())
     self.mistake = mistake
     self.installation = installation
+    state = LogState(uid: TraceTeams.log(world.progLog).uid)
     for type in types { show(TraceHistory.Moment(world), type, at: world.time) }
   }
 
@@ -39,7 +41,8 @@ struct TraceOperator {
     defer { shown[type] = (moment, version) }
     guard shown[type]?.version != version else { return }
     let selected = (then.objects[type] ?? [:]).values.filter {
-      type == .progLog || Self.teamTypes.contains(type) || $0.labels[Names.managedByLabel] == Names.fieldManager
+      type == .progLog || type == .progLogQueue || Self.teamTypes.contains(type)
+        || $0.labels[Names.managedByLabel] == Names.fieldManager
     }
     for change in view.stores[type]?.first?.replace(with: selected) ?? [] { view.expectations.saw(change, of: type) }
   }
@@ -56,9 +59,11 @@ struct TraceOperator {
     guard world.teams != nil else { return }
     for type in Self.teamTypes {
       var age: Int64 = 0
-      if let faults, faults.has(.staleCaches) { age = world.teams?.pick([0, 2, 60, 60, 60, 60, 60, 60]) ?? 0 }
+      if let faults, faults.has(.staleCaches) { age = world.teams?.pick(Self.teamCacheAges) ?? 0 }
       show(type, age: age, history, world)
     }
+    let age = faults?.has(.staleCaches) == true ? world.queues?.pick(Self.teamCacheAges) : nil
+    show(.progLogQueue, age: age ?? 0, history, world)
   }
 
   private mutating func show(_ type: ResourceType, age: Int64, _ history: TraceHistory, _ world: TraceWorld) {
@@ -74,6 +79,9 @@ struct TraceOperator {
     let taken = take(seen, &world)
     isServing = taken != nil
     guard let resource = taken else { return true }
+    let uid = TraceTeams.log(resource).uid
+    if state.uid != uid { state = LogState(uid: uid) }
+    state.refusals.expire(at: world.time)
     guard var (steps, situation) = plan(resource, world) else { return true }
     let executable = steps.filter(\.isExecutable)
     let disturbances = world.disturbances
@@ -86,9 +94,9 @@ struct TraceOperator {
       if let installation { world.act(installation) }
       let request = TraceRequest(step: step, resource: resource, disturbances: disturbances)
       switch send(request, &world, faults) {
-      case .done: refusals.succeeded(step.action, for: resource.key)
+      case .done: state.refusals.succeeded(step.action)
       case .refusedForGood:
-        refusals.refused(step.action, for: resource.key, "500", at: world.time)
+        state.refusals.refused(step.action, "500", at: world.time)
         refused.append(step)
         continue
       case .failed: break steps
@@ -99,6 +107,7 @@ struct TraceOperator {
     if let faults, faults.has(.restartedOperator), world.chance(2) { return false }
     writeStatus(resource, situation, &world, faults)
     teams = serveTopics(situation, &world, faults)
+    if serveQueues(situation, &world, faults) { teams = .busy }
     return true
   }
 
@@ -169,7 +178,7 @@ struct TraceOperator {
   private func observe(_ resource: KubernetesObject, _ world: TraceWorld) -> Observation {
     var observation = Observation(resource: resource)
     observation.time = world.time
-    observation.refusals = refusals.standing(for: resource.key, at: world.time)
+    observation.refusals = state.refusals.standing(at: world.time)
     for type in Self.types where type != .progLog {
       for child in view.children(type, of: observation.identity) { observation[type, child.name] = child }
     }

@@ -21,6 +21,14 @@ struct TraceTeams {
     var isByOperator: Bool
   }
 
+  /// A rare way in which a marked topic is undeleted although the operator's process has never seen it deleted.
+  enum UnseenReturn {
+    /// The topic was among the deleted ones when an earlier process checked the marks of a restored log.
+    case afterCheckOfRestoredMarks
+    /// The topic has come back under another name while its deletion was pending.
+    case renamedWhilePending
+  }
+
   /// Instead of ten minutes, so that several deletions fit into a trace. In seconds.
   static let grace: Int64 = 8
   static let grant: JSONValue = ["namespace": "shop", "prefix": "shop."]
@@ -44,6 +52,8 @@ struct TraceTeams {
   var restoredClusterID: String?
   /// The IDs of topics that a resource which names this very log has asked to have deleted with it.
   var claimed: Set<String> = []
+  /// The situations in which the operator has kept a topic for that reason alone.
+  var unseenReturns: Set<UnseenReturn> = []
 
   mutating func chance(_ percent: Int) -> Bool { Int.random(in: 0..<100, using: &random) < percent }
 
@@ -123,6 +133,7 @@ extension TraceWorld {
       guard !teams.backups.isEmpty else { return }
       (teams.topics, teams.claimed) = (teams.pick(teams.backups), [])
       teams.deleted = []
+      queues?.restore()
       teams.restoredClusterID = "restored at \(time)"
       // The status stays, as with a backup of Kubernetes that includes it.
       let uid = JSONValue.string("uid of the restore at \(time)")
@@ -152,7 +163,7 @@ extension TraceWorld {
     }
   }
 
-  private static let reference: JSONValue = ["name": .string(name), "namespace": .string(identity.namespace)]
+  static let reference: JSONValue = ["name": .string(name), "namespace": .string(identity.namespace)]
 
   private mutating func applyTopic(_ key: ObjectKey, whenDeleted: JSONValue) {
     let spec: JSONValue = [
@@ -166,22 +177,22 @@ extension TraceWorld {
 
 /// The checks read the true objects, and share no code with the plan.
 extension TraceWorld {
-  var topicResources: [KubernetesObject] { Array((objects[.progLogTopic] ?? [:]).values) }
+  func resources(of kind: OwnedKind) -> [KubernetesObject] { Array((objects[kind.resourceType] ?? [:]).values) }
 
-  private func isGranted(_ namespace: String) -> Bool {
+  func isGranted(_ namespace: String) -> Bool {
     namespace == Self.identity.namespace || namespace == "shop" && progLog.spec["grants"] == [TraceTeams.grant]
   }
 
-  private func names(_ topic: String, _ resource: KubernetesObject) -> Bool {
-    resource.log == Self.identity && resource.spec["topic"]?.string == topic
+  func names(_ kind: OwnedKind, _ name: String, _ resource: KubernetesObject) -> Bool {
+    resource.log == Self.identity && resource.spec[kind.rawValue]?.string == name
   }
 
-  private func asksForDeletion(_ resource: KubernetesObject) -> Bool {
+  func asksForDeletion(_ resource: KubernetesObject) -> Bool {
     resource.log == Self.identity && resource.spec["whenDeleted"] == "Delete" && !resource.isPaused
   }
 
   private mutating func noteClaims() {
-    for resource in topicResources where asksForDeletion(resource) {
+    for resource in resources(of: .topic) where asksForDeletion(resource) {
       guard let id = teams?.topics[resource.spec["topic"]?.string ?? ""]?.id else { continue }
       teams?.claimed.insert(id)
     }
@@ -199,14 +210,14 @@ extension TraceWorld {
       teams?.topics[spec.topic] = TraceTeams.Topic(id: id, owner: owner.text)
       // It is this log's own, even if the resource has gone since the cache showed it.
       if owner.whenDeleted == .delete { teams?.claimed.insert(id) }
-    case .setOwner(let name, let owner), .keep(let name, let owner, _):
+    case .setOwner(let name, let owner):
       if teams?.topics[name]?.isClosed == true { violate("a topic that is being copied is changed") }
       teams?.topics[name]?.owner = owner.text
     case .alter(let name, nil, let retention?): teams?.topics[name]?.retention = retention
     case .alter, .setCleanup, .setConfig: violate("no spec asks to \(change)")
-    case .delete(let name, let id, let owner):
+    case .delete(let name, let id):
       guard teams?.topics[name]?.id == id else { return }
-      if let objection = objection(toDeleting: name, id: id, of: owner.resource) {
+      if let objection = objection(toDeleting: name, id: id) {
         violate("topic \(name) is deleted, but \(objection)")
       }
       teams?.delete(name, byOperator: true)
@@ -214,15 +225,22 @@ extension TraceWorld {
     noteClaims()
   }
 
-  private func objection(toDeleting topic: String, id: String, of owner: ObjectKey) -> String? {
-    if teams?.claimed.contains(id) != true { return "no resource has asked this log for it" }
-    if let other = topicResources.first(where: { names(topic, $0) && isGranted($0.namespace) }) {
+  private func objection(toDeleting topic: String, id: String) -> String? {
+    guard let owner = teams?.topics[topic]?.owner.flatMap(TopicOwner.init), teams?.claimed.contains(id) == true else {
+      return "no resource has asked this log for it"
+    }
+    return objection(toDeleting: .topic, topic, of: owner.resource)
+  }
+
+  /// Checks the conditions that the deletions of topics and of queues share.
+  func objection(toDeleting kind: OwnedKind, _ name: String, of owner: ObjectKey) -> String? {
+    if let other = resources(of: kind).first(where: { names(kind, name, $0) && isGranted($0.namespace) }) {
       return "\(other.key) names it"
     }
-    if let resource = self[.progLogTopic, "\(owner)"], !asksForDeletion(resource) { return "\(owner) keeps it" }
+    if let resource = self[kind.resourceType, "\(owner)"], !asksForDeletion(resource) { return "\(owner) keeps it" }
     if !isGranted(owner.namespace) { return "\(owner) has no grant" }
-    if progLog.isPaused || progLog.annotations[Names.keepTopicsAnnotation] == topic { return "the ProgLog keeps it" }
-    let entry = progLog.status["pendingDeletions"]?.array?.first { $0["topic"]?.string == topic }
+    if progLog.isPaused || progLog.annotations["proglog.io/keep-\(kind)s"] == name { return "the ProgLog keeps it" }
+    let entry = progLog.status[kind.pendingField]?.array?.first { $0[kind.rawValue]?.string == name }
     let announced = entry?["time"]?.string.flatMap(OperatorClock.seconds(of:))
     return announced.map { $0 <= time } == true ? nil : "the status did not announce it for now"
   }
@@ -234,17 +252,17 @@ extension TraceWorld {
     for (name, topic) in teams?.topics ?? [:] {
       guard let owner = topic.owner.flatMap(TopicOwner.init) else { continue }
       let resource = self[.progLogTopic, "\(owner.resource)"]
-      if let resource, names(name, resource), isGranted(resource.namespace), !resource.isPaused,
+      if let resource, names(.topic, name, resource), isGranted(resource.namespace), !resource.isPaused,
         topic.retention != TopicRetention()
       {
         problems.append("topic \(name) keeps a retention that was set by hand")
       }
-      if owner.whenDeleted == .delete, resource.map({ names(name, $0) && asksForDeletion($0) }) != true {
+      if owner.whenDeleted == .delete, resource.map({ names(.topic, name, $0) && asksForDeletion($0) }) != true {
         problems.append("topic \(name) is neither deleted nor kept")
       }
     }
     for name in TraceTeams.names where teams?.topics[name] == nil {
-      let wanting = topicResources.filter { names(name, $0) && isGranted($0.namespace) }
+      let wanting = resources(of: .topic).filter { names(.topic, name, $0) && isGranted($0.namespace) }
       if name == TraceTeams.mirrored, teams?.isMirrorStarting == true { continue }
       if !wanting.isEmpty, !wanting.contains(where: \.isPaused) { problems.append("topic \(name) is missing") }
     }

@@ -25,10 +25,17 @@ import Testing
   @Test("whatever happens, the plan costs the log nothing, and comes to its end once all is well")
   func traces() { run(Self.number("PROGLOG_TRACE_SEEDS") ?? 40, from: Self.number("PROGLOG_TRACE_FIRST") ?? 0) }
 
-  /// In the first, it was deleted when the marks of a restored log were checked. In the others, it came back under another name
-  /// while its deletion was pending.
-  @Test("an undeleted topic stays", arguments: [37_255, 42_379, 68_842])
-  func undeleted(seed: UInt64) { run(1, from: seed) }
+  @Test(
+    "an undeleted topic stays",
+    arguments: [
+      (37_255 as UInt64, TraceTeams.UnseenReturn.afterCheckOfRestoredMarks), (42_379, .renamedWhilePending),
+      (68_842, .renamedWhilePending),
+    ])
+  func undeleted(seed: UInt64, situation: TraceTeams.UnseenReturn) {
+    let world = Trace(seed: seed, hasQueues: false).run()
+    #expect(world.violations == [])
+    #expect(world.teams?.unseenReturns.contains(situation) == true, "the seed no longer meets its situation")
+  }
 
   @Test("the plan also holds with names of two digits")
   func wide() { run(4, isWide: true) }
@@ -64,7 +71,9 @@ import Testing
       (TraceMistake.trustsRestoredOwners, "no resource has asked this log"), (.deletesTopicsByCache, "topic shop."),
       (.trustsStorageClass, "gives no volumes"), (.deletesUndeletedTopic, "no resource has asked this log"),
       (.ignoresMirrors, "the topic of a mirror"), (.recordsUnprovedService, "the right endpoint is refused"),
-      (.trustsSilence, "a token for losing records"),
+      (.trustsSilence, "a token for losing records"), (.deletesQueuesByCache, "queue shop."),
+      (.trustsRestoredQueues, "no resource has asked this log"), (.retriesQueueDeletion, "spared for its workers"),
+      (.ignoresKeptQueues, "the ProgLog keeps it"), (.deletesQueuesUnannounced, "did not announce"),
     ])
   func plantedLoss(mistake: TraceMistake, violation: String) {
     let traces = (Self.firstSeeds[mistake, default: 0]..<600).lazy.map { Trace(seed: $0, mistake: mistake) }

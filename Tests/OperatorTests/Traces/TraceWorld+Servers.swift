@@ -1,4 +1,5 @@
 import KubernetesClient
+import LogFormat
 import ProgLogClient
 
 @testable import Operator
@@ -111,7 +112,9 @@ extension TraceWorld {
     var report = NodeReport(
       identity: NodeIdentity(name: pod.name, incarnation: disk.incarnation), address: "\(pod.name):8400")
     report.clusterID = disk.clusterID
+    report.supportedVersion = ClusterVersion.newest.rawValue
     guard disk.clusterID != nil, let raft else { return .report(report) }
+    report.clusterVersion = report.supportedVersion
     report.term = raft.term
     report.lastIndex = disk.lastIndex
     report.flushedIndex = disk.lastIndex

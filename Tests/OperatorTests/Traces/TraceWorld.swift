@@ -94,6 +94,7 @@ struct TraceWorld {
   var hasLostVolumes = false
   /// Nil: the log has no grants, topics or users.
   var teams: TraceTeams?
+  var queues: TraceQueues?
 
   var violations: [String] = []
   var transcript: [String] = []

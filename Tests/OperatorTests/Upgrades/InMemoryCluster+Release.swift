@@ -40,7 +40,9 @@ struct ReleasedLog: Sendable, CustomTestStringConvertible {
       let claim = cluster[.persistentVolumeClaim, "data-log-0"]?.uid ?? ""
       state.disks[claim] = InMemoryServers.Disk(incarnation: identity.incarnation, clusterID: release, lastIndex: 7)
       state.group = InMemoryServers.Group(
-        members: [ClusterMember(identity: identity, address: "", role: .voter)], leader: identity.name, acknowledged: 7)
+        members: [ClusterMember(identity: identity, address: "", role: .voter)], leader: identity.name, acknowledged: 7,
+        clusterVersion: 1)
+      state.supportedVersion = 1
     }
     return cluster
   }
