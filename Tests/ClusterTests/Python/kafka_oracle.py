@@ -1,8 +1,9 @@
-"""Compares logd's answers to kafka_cases.py with Apache Kafka's. BROKERS names one node that has served no other client.
+"""Compares logd's answers with Apache Kafka's. BROKERS names one node that has served no other client.
 
-kafka_answers.txt has what Kafka 4.3 answered. With KAFKA_HOME, a broker is started and asked too, and RECORD=1 writes that file anew.
-With CLUSTER_VERSION=3, the node has that version: kafka_cases_3.py is added, and the answers are in kafka_answers_3.txt.
-With CLUSTER_VERSION=4, only the cases of share groups run, and their answers are in kafka_answers_4.txt."""
+A node with default settings has the newest cluster version, and gets all cases. CLUSTER_VERSION says that the node has that older version. It
+then gets a sample of the cases that it can serve, or all of them with PROGLOG_LONG_TESTS=1 or KAFKA_HOME.
+
+The files kafka_answers*.txt have what Kafka 4.3 answered. With KAFKA_HOME, a broker is started and asked too, and RECORD=1 writes them anew."""
 
 import concurrent.futures
 import contextlib
@@ -26,19 +27,23 @@ from kafka_support import BROKERS, HOSTS, eventually, run
 
 HERE = pathlib.Path(__file__).parent
 DOCUMENT = HERE.parents[2] / "docs" / "kafka-differences.md"
-KNOWN_OF_SHARE_GROUPS = kafka_share_cases.KNOWN | kafka_share_group_cases.KNOWN
-# Every request whose name has this needs cases.
-COVERED = ""
-if os.environ.get("CLUSTER_VERSION") == "4":
-    SCENARIOS, KNOWN = kafka_share_cases.SCENARIOS + kafka_share_group_cases.SCENARIOS, KNOWN_OF_SHARE_GROUPS
-    RECORDING, COVERED = HERE / "kafka_answers_4.txt", "Share"
-elif os.environ.get("CLUSTER_VERSION") == "3":
-    SCENARIOS, KNOWN = kafka_cases.SCENARIOS + kafka_cases_3.SCENARIOS, kafka_differences.KNOWN_AT_VERSION_3
-    RECORDING = HERE / "kafka_answers_3.txt"
-else:
-    SCENARIOS, KNOWN = kafka_cases.SCENARIOS, kafka_differences.KNOWN
-    RECORDING = HERE / "kafka_answers.txt"
 KAFKA_HOME = os.environ.get("KAFKA_HOME")
+OLDER_VERSION = os.environ.get("CLUSTER_VERSION")
+IS_SAMPLE = bool(OLDER_VERSION) and not KAFKA_HOME and os.environ.get("PROGLOG_LONG_TESTS") != "1"
+# A sample has one of this many scenarios, beginning with the one that asks which requests are served.
+SAMPLE_STEP = 3
+DOCUMENTED = kafka_differences.KNOWN_AT_VERSION_3 | kafka_share_cases.KNOWN | kafka_share_group_cases.KNOWN
+# RECORDINGS maps each file of answers to its scenarios. Cluster version 2 serves other versions of the requests, so it has its own file.
+if OLDER_VERSION == "2":
+    RECORDINGS = {"kafka_answers.txt": kafka_cases.SCENARIOS}
+    KNOWN = kafka_differences.KNOWN
+else:
+    RECORDINGS = {"kafka_answers_3.txt": kafka_cases.SCENARIOS + kafka_cases_3.SCENARIOS}
+    if OLDER_VERSION == "3":
+        KNOWN = kafka_differences.KNOWN_AT_VERSION_3
+    else:
+        RECORDINGS["kafka_answers_4.txt"] = kafka_share_cases.SCENARIOS + kafka_share_group_cases.SCENARIOS
+        KNOWN = DOCUMENTED
 LOGD = (HOSTS[0], int(BROKERS.rpartition(":")[2]))
 ABSENT = "absent"
 # Kafka's defaults, but for what one broker needs, what makes it quick, and creating topics on first use, which logd does not do by default.
@@ -97,7 +102,7 @@ def common_versions(kafka, ours):
     return {api: (max(oldest, kafka[api][0]), min(newest, kafka[api][1])) for api, (oldest, newest) in ours.items()}
 
 
-def answers_of(address, versions):
+def answers_of(address, versions, scenarios):
     """The two runs of a scenario follow each other, since some names cannot be made unique."""
     def play(scenario, ends):
         answers = {}
@@ -111,7 +116,7 @@ def answers_of(address, versions):
             answers.update(probe.answers)
         return answers
 
-    plays = [(scenario, ends) for scenario in SCENARIOS for ends in ([[0], [1]] if hasattr(scenario, "overlaps") else [[0, 1]])]
+    plays = [(scenario, ends) for scenario in scenarios for ends in ([[0], [1]] if hasattr(scenario, "overlaps") else [[0, 1]])]
     # Kafka verifies the transactions of concurrent requests together, and then chooses all their error codes by the version of one.
     with concurrent.futures.ThreadPoolExecutor(len(plays) if address == LOGD else 1) as pool:
         return {case: answer for answers in pool.map(play, *zip(*plays)) for case, answer in answers.items()}
@@ -140,39 +145,53 @@ def documented_differences():
     return [re.findall(r"^\| \*\*(.+?)\*\* \|", text, re.MULTILINE) for text in DOCUMENT.read_text().split("\n## Rights and quotas\n")]
 
 
+def live_answers(scenarios, ours):
+    """Asks a new broker. `ours` has the versions of the requests that logd serves."""
+    with kafka_broker() as (address,):
+        served = versions_of(address)
+        return {"versions": {api: list(pair) for api, pair in served.items()}, **answers_of(address, common_versions(served, ours), scenarios)}
+
+
 class Oracle(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.live, ours = None, versions_of(LOGD)
-        if KAFKA_HOME:
-            with kafka_broker() as (address,):
-                served = versions_of(address)
-                cls.live = {"versions": {api: list(pair) for api, pair in served.items()}, **answers_of(address, common_versions(served, ours))}
-            if os.environ.get("RECORD"):
-                lines = (f"{case}\t{json.dumps(answer, separators=',:')}\n" for case, answer in sorted(cls.live.items()))
-                RECORDING.write_text("".join(lines))
-        cls.recorded = {case: json.loads(answer) for case, answer in (line.split("\t") for line in RECORDING.read_text().splitlines())}
+        served = versions_of(LOGD)
+        cls.live = {}
+        cls.recorded = {}
+        for name, scenarios in RECORDINGS.items():
+            if KAFKA_HOME:
+                live = live_answers(scenarios, served)
+                cls.live |= live
+                if os.environ.get("RECORD"):
+                    lines = (f"{case}\t{json.dumps(answer, separators=',:')}\n" for case, answer in sorted(live.items()))
+                    (HERE / name).write_text("".join(lines))
+            cls.recorded |= {case: json.loads(answer) for case, answer in (line.split("\t") for line in (HERE / name).read_text().splitlines())}
         cls.kafka = dict(cls.live or cls.recorded)
-        cls.versions = common_versions(cls.kafka.pop("versions"), ours)
-        cls.ours = answers_of(LOGD, cls.versions)
+        cls.versions = common_versions(cls.kafka.pop("versions"), served)
+        cls.ours = {}
+        for scenarios in RECORDINGS.values():
+            cls.ours |= answers_of(LOGD, cls.versions, scenarios[::SAMPLE_STEP] if IS_SAMPLE else scenarios)
 
     def test_answers_are_kafkas_or_known_to_differ(self):
-        found = [(case, path, kafka, ours) for case in sorted({**self.kafka, **self.ours})
+        found = [(case, path, kafka, ours) for case in sorted(self.ours if IS_SAMPLE else self.kafka | self.ours)
                  for path, kafka, ours in differences(self.kafka.get(case, ABSENT), self.ours.get(case, ABSENT))]
         source = "a running Kafka" if self.live else "Kafka's recorded answers (no KAFKA_HOME)"
-        print(f"{len({case for case, *_ in found})} of {len(self.ours)} cases differ from {source}")
+        version = f"cluster version {OLDER_VERSION}" if OLDER_VERSION else "the newest cluster version"
+        print(f"At {version}, {len({case for case, *_ in found})} of {len(self.ours)} cases differ from {source}")
         unknown = [f"{case}: {path} is {ours!r:.300}, and {kafka!r:.300} in Kafka" for case, path, kafka, ours in found
                    if not explanation(case, path, ours)]
         self.assertFalse(bool(unknown), "fix these, or add them to kafka_differences.py and its document:\n" + "\n".join(unknown))
+        if IS_SAMPLE:
+            return
         used = [explanation(case, path, ours) for case, path, _, ours in found]
         self.assertEqual([(title, rule) for title, rules in KNOWN.items() for rule in rules if (title, rule) not in used], [], "no longer true")
 
     def test_every_request_has_cases_at_its_oldest_and_newest_version(self):
-        tried = {case.partition(":")[0] for case in self.ours}
-        self.assertEqual({f"{api} {version}" for api, pair in self.versions.items() for version in pair if COVERED in api} - tried, set())
+        tried = {case.partition(":")[0] for case in self.kafka}
+        self.assertEqual({f"{api} {version}" for api, pair in self.versions.items() for version in pair} - tried, set())
 
     def test_the_document_states_the_known_differences(self):
-        self.assertEqual(documented_differences()[0], [*kafka_differences.KNOWN_AT_VERSION_3, *KNOWN_OF_SHARE_GROUPS])
+        self.assertEqual(documented_differences()[0], list(DOCUMENTED))
 
     @unittest.skipUnless(KAFKA_HOME, "set KAFKA_HOME to an Apache Kafka 4.3")
     def test_the_recording_is_what_kafka_answers(self):

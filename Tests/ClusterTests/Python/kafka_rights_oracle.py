@@ -1,6 +1,6 @@
 """Compares logd with Apache Kafka under ACLs, quotas and changes of passwords, both with TLS.
 
-BROKERS names one node of cluster version 4 that has served no other client, and whose policy is "p, root, *, admin". CERTIFICATES is the folder of
+BROKERS names one node of the newest version that has served no other client, and whose policy is "p, root, *, admin". CERTIFICATES is the folder of
 its authority, with a certificate `admin` of that profile. kafka_rights_answers.txt has what Kafka 4.3 answered. With KAFKA_HOME, a broker is
 started and asked too, and RECORD=1 writes that file anew. The random sets of ACLs need KAFKA_HOME or PROGLOG_LONG_TESTS=1."""
 

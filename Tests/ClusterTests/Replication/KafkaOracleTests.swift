@@ -1,4 +1,5 @@
 import Foundation
+import LogFormat
 import TestSupport
 import Testing
 
@@ -6,16 +7,21 @@ extension ReplicationTests.KafkaTests {
   /// The same requests to logd and to Apache Kafka; docs/kafka-differences.md has the results.
   @Suite struct Oracle {
     private static let kafkaHome = ProcessInfo.processInfo.environment["KAFKA_HOME"] ?? ""
+    /// The older cluster versions that have topics. In the tests' arguments, `nil` stands for a node with default settings.
+    private static let olderVersions: [UInt32?] = (ClusterVersion.topics.rawValue..<ClusterVersion.newest.rawValue).map
+    { $0 }
+    /// These two use every file of recorded answers once.
+    private static let recordedVersions: [UInt32?] = [nil, ClusterVersion.topics.rawValue]
 
-    @Test(arguments: [2, 3, 4])
+    @Test(arguments: [nil] + olderVersions)
     func `Answers are those that Kafka was recorded to give, except for the documented differences`(
-      version: Int
+      version: UInt32?
     ) async throws {
       try await compare(at: version, kafkaHome: "")
     }
 
-    @Test(.enabled(if: !kafkaHome.isEmpty, "set KAFKA_HOME to an Apache Kafka 4.3"), arguments: [2, 3, 4])
-    func `Answers are those of a running Kafka, except for the documented differences`(version: Int) async throws {
+    @Test(.enabled(if: !kafkaHome.isEmpty, "set KAFKA_HOME to an Apache Kafka 4.3"), arguments: recordedVersions)
+    func `Answers are those of a running Kafka, except for the documented differences`(version: UInt32?) async throws {
       try await compare(at: version, kafkaHome: Self.kafkaHome)
     }
 
@@ -32,17 +38,18 @@ extension ReplicationTests.KafkaTests {
       let security = try await ClusterSecurity()
       try "p, root, *, admin\n".write(toFile: security.policyFile, atomically: true, encoding: .utf8)
       _ = try await security.authority.issueAdmin("admin")
-      try await LogdCluster.with(1, arguments: ["--initial-cluster-version", "4"], security: security) { cluster in
+      try await LogdCluster.with(1, security: security) { cluster in
         try await expectSuccess(
           of: "kafka_rights_oracle.py", cluster,
           ["KAFKA_HOME": kafkaHome, "CERTIFICATES": security.authority.directory.path])
       }
     }
 
-    private func compare(at version: Int, kafkaHome: String) async throws {
-      try await LogdCluster.with(1, arguments: ["--initial-cluster-version", "\(version)"]) { cluster in
+    private func compare(at version: UInt32?, kafkaHome: String) async throws {
+      let arguments = version.map { ["--initial-cluster-version", "\($0)"] } ?? []
+      try await LogdCluster.with(1, arguments: arguments) { cluster in
         try await expectSuccess(
-          of: "kafka_oracle.py", cluster, ["KAFKA_HOME": kafkaHome, "CLUSTER_VERSION": "\(version)"])
+          of: "kafka_oracle.py", cluster, ["KAFKA_HOME": kafkaHome, "CLUSTER_VERSION": version?.description ?? ""])
       }
     }
 
