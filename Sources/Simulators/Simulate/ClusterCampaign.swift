@@ -1,11 +1,11 @@
 import Glibc
 import RaftSimulator
+import SimulatorCore
 import Synchronization
 
 /// Many seeds in several processes, until the last one or the first failure.
 final class ClusterCampaign: Sendable {
   private struct Progress {
-    var next: UInt64
     var tally = ClusterTally()
     var failure: WorkerReport.Failure?
     var reported: ContinuousClock.Instant
@@ -15,15 +15,15 @@ final class ClusterCampaign: Sendable {
   private static let seedsOfOne: UInt64 = 250
   private static let reportInterval = Duration.seconds(10)
 
-  private let last: UInt64?
+  private let supply: SeedSupply
   private let extent: ClusterExtent
   private let start = ContinuousClock.now
   private let progress: Mutex<Progress>
 
-  init(first: UInt64, seeds: UInt64?, extent: ClusterExtent) {
-    last = seeds.map { first + $0 }
+  init(_ supply: SeedSupply, extent: ClusterExtent) {
+    self.supply = supply
     self.extent = extent
-    progress = Mutex(Progress(next: first, reported: start))
+    progress = Mutex(Progress(reported: start))
   }
 
   var failure: WorkerReport.Failure? { progress.withLock { $0.failure } }
@@ -40,21 +40,14 @@ final class ClusterCampaign: Sendable {
     try await withThrowingTaskGroup { group in
       for _ in 0..<processes {
         group.addTask { @concurrent in
-          while let (first, seeds) = self.nextSeeds() {
-            self.add(try await ClusterWorker.run(first: first, seeds: seeds, self.extent, goesOn: false))
+          while self.failure == nil, let seeds = self.supply.nextBatch(atMost: Self.seedsOfOne, workers: processes) {
+            self.add(
+              try await ClusterWorker.run(
+                first: seeds.lowerBound, seeds: UInt64(seeds.count), self.extent, goesOn: false))
           }
         }
       }
       try await group.waitForAll()
-    }
-  }
-
-  private func nextSeeds() -> (first: UInt64, seeds: UInt64)? {
-    progress.withLock { progress in
-      guard progress.failure == nil, last.map({ progress.next < $0 }) ?? true else { return nil }
-      let seeds = min(Self.seedsOfOne, last.map { $0 - progress.next } ?? Self.seedsOfOne)
-      defer { progress.next += seeds }
-      return (progress.next, seeds)
     }
   }
 

@@ -14,11 +14,8 @@ struct ClusterCommand: AsyncParsableCommand {
       than usual pass only because of a stated limit.
       """)
 
-  @Option(help: "Seeds to run; without it until interrupted.")
-  var seeds: UInt64?
-
-  @Option(help: "The first seed.")
-  var first: UInt64 = 0
+  @OptionGroup
+  var options: CampaignOptions
 
   @Option(help: "Run this seed alone, with a transcript.")
   var seed: UInt64?
@@ -29,13 +26,26 @@ struct ClusterCommand: AsyncParsableCommand {
   @Option(help: "Processes at a time.")
   var processes = max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN)))
 
-  @Option(help: "Plant this bug in the core, or one after the other 'all', and say which seeds find it (debug builds).")
+  @Option(
+    help: "Plant this bug in the core, or one after the other 'all', and say which seeds from 0 find it (debug builds)."
+  )
   var planted: String?
+
+  func validate() throws {
+    guard processes > 0 else { throw ValidationError("--processes must be at least 1") }
+    guard planted == nil || options.minutes == nil else {
+      throw ValidationError("--planted takes --seeds, not --minutes")
+    }
+  }
 
   func run() async throws {
     if let seed { return try replay(seed) }
     if let planted { return try await hunt(planted) }
-    let campaign = ClusterCampaign(first: first, seeds: seeds, extent: extent)
+    try await options.run { try await runCampaign($0) }
+  }
+
+  private func runCampaign(_ supply: SeedSupply) async throws {
+    let campaign = ClusterCampaign(supply, extent: extent)
     try await campaign.run(processes: processes)
     print(campaign.report)
     guard let failure = campaign.failure else {
@@ -69,7 +79,7 @@ struct ClusterCommand: AsyncParsableCommand {
     }
     var found = 0
     for bug in bugs {
-      let hunt = BugHunt(bug, first: first, seeds: seeds ?? BugHunt.usualSeeds, extent: extent)
+      let hunt = BugHunt(bug, first: options.first ?? 0, seeds: options.seeds ?? BugHunt.usualSeeds, extent: extent)
       try await hunt.run(processes: processes)
       print(hunt.report)
       fflush(nil)

@@ -12,12 +12,13 @@ struct GossipCommand: AsyncParsableCommand {
       A seed in which something does not hold ends the run with status 1, and is printed with the command that replays \
       it with a transcript. --crashes and --anomalies measure instead, with Lifeguard's parts on and off.
       """)
+  /// Lost packets alone make a member fail in about one of 16,000 seeds (docs/gossip.md), so a campaign from a random seed
+  /// will meet that. It fails when that happens four times as often, and more than a short campaign can owe to chance.
+  private static let seedsPerFalseFailure: UInt64 = 4000
+  private static let falseFailureSlack: UInt64 = 2
 
-  @Option(help: "Seeds to run; without it until interrupted.")
-  var seeds: UInt64?
-
-  @Option(help: "The first seed.")
-  var first: UInt64 = 1
+  @OptionGroup
+  var options: CampaignOptions
 
   @Option(help: "Run this seed alone, with a transcript.")
   var seed: UInt64?
@@ -36,14 +37,25 @@ struct GossipCommand: AsyncParsableCommand {
     if let seed { return try replay(seed) }
     if let crashes { return try measureCrashes(crashes) }
     if anomalies { return try measureAnomalies() }
+    try await options.run { try runCampaign($0) }
+  }
+
+  private func runCampaign(_ supply: SeedSupply) throws {
     var sum = GossipMeasures()
     var count: UInt64 = 0
-    for seed in first...(seeds.map { first + max($0, 1) - 1 } ?? .max) {
+    var falseFailures: UInt64 = 0
+    while let seed = supply.next() {
       do throws(GossipFailure) {
         sum.add(try GossipSimulation.run(GossipPlan(seed: seed, maximumNodes: members)))
         count += 1
         if count.isMultiple(of: 1000) { show("\(count) seeds", sum) }
       } catch {
+        if error.check == .falseFailure, GossipPlan(seed: seed, maximumNodes: members).lossPerMille > 0 {
+          falseFailures += 1
+          let allowed = Self.falseFailureSlack + count / Self.seedsPerFalseFailure
+          print("false failure \(falseFailures), of at most \(allowed) so far: \(error)")
+          if falseFailures <= allowed { continue }
+        }
         print("FAILED: \(error)\nreplay with: simulate gossip --seed \(seed) --members \(members)")
         throw ExitCode.failure
       }
@@ -75,7 +87,7 @@ struct GossipCommand: AsyncParsableCommand {
         experiment.nodes = 100
         experiment.lossPerMille = loss
         experiment.lifeguard = variant.parts
-        experiment.seed = first
+        experiment.seed = options.first ?? 1
         show("\(loss / 10) % lost, \(variant.name)", try experiment.runCrashes(count))
       }
     }
@@ -89,7 +101,7 @@ struct GossipCommand: AsyncParsableCommand {
         experiment.blockedMilliseconds = blocked
         experiment.pauseMilliseconds = pause
         experiment.lifeguard = variant.parts
-        experiment.seed = first
+        experiment.seed = options.first ?? 1
         show(
           "\(members) of 128 for \(blocked) of \(blocked + pause) ms, \(variant.name)", try experiment.runAnomalies())
       }

@@ -6,7 +6,6 @@ import Synchronization
 /// Many seeds on several threads, until the last one or the first failure.
 final class LogCampaign: Sendable {
   private struct Progress {
-    var next: UInt64
     var statistics = SimulationStatistics()
     var failure: SimulationFailure?
     var reported: ContinuousClock.Instant
@@ -14,13 +13,13 @@ final class LogCampaign: Sendable {
 
   private static let reportInterval = Duration.seconds(5)
 
-  private let last: UInt64?
+  private let supply: SeedSupply
   private let start = ContinuousClock.now
   private let progress: Mutex<Progress>
 
-  init(first: UInt64, seeds: UInt64?) {
-    last = seeds.map { first + $0 }
-    progress = Mutex(Progress(next: first, reported: start))
+  init(_ supply: SeedSupply) {
+    self.supply = supply
+    progress = Mutex(Progress(reported: start))
   }
 
   var failure: SimulationFailure? { progress.withLock { $0.failure } }
@@ -39,20 +38,12 @@ final class LogCampaign: Sendable {
   }
 
   private func runSeeds() {
-    while let seed = nextSeed() {
+    while failure == nil, let seed = supply.next() {
       do throws(SimulationFailure) {
         add(try LogSimulation.run(seed: seed))
       } catch {
         progress.withLock { $0.failure = $0.failure ?? error }
       }
-    }
-  }
-
-  private func nextSeed() -> UInt64? {
-    progress.withLock { progress in
-      guard progress.failure == nil, last.map({ progress.next < $0 }) ?? true else { return nil }
-      defer { progress.next += 1 }
-      return progress.next
     }
   }
 

@@ -8,31 +8,32 @@ struct MergeCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "merge",
     abstract: "Merges, compacts, archives and restores on replicas that lose power, files and volumes.")
-  /// Seeds between two lines of progress.
+  /// The most seeds between two lines of progress.
   private static let stride: UInt64 = 500
+  private static let defaultSeeds: UInt64 = 1000
 
-  @Option(help: "Seeds to run.")
-  var seeds: UInt64 = 1000
-
-  @Option(help: "The first seed.")
-  var first: UInt64 = 0
+  @OptionGroup
+  var options: CampaignOptions
 
   @Option(help: "Run this seed alone, with a transcript.")
   var seed: UInt64?
 
   func run() async throws {
+    if let seed { return try await runCampaign(SeedSupply(first: seed, count: 1, duration: nil)) }
+    try await options.run(defaultSeeds: Self.defaultSeeds) { try await runCampaign($0) }
+  }
+
+  private func runCampaign(_ supply: SeedSupply) async throws {
     let transcript = seed.map { _ in Transcript() }
-    var (counts, rest) = (MergeSimulation.Counts(), seed.map { $0..<$0 + 1 } ?? first..<first + seeds)
+    var counts = MergeSimulation.Counts()
     do {
-      while !rest.isEmpty {
-        let part = rest.prefix(Int(Self.stride))
+      while let part = supply.nextBatch(atMost: Self.stride, workers: 1) {
         try await withThrowingTaskGroup { tasks in
           for seed in part {
             tasks.addTask { Task.isCancelled ? [:] : try await MergeSimulation.run(seed: seed, transcript: transcript) }
           }
           for try await more in tasks { counts.merge(more, uniquingKeysWith: +) }
         }
-        rest = part.upperBound..<rest.upperBound
         transcript?.lines.forEach { print($0) }
         print(
           "up to seed \(part.upperBound - 1): "

@@ -72,5 +72,5 @@ struct SeedShrinker {
 
 extension String {
   /// For a shell.
-  fileprivate var quoted: String { isEmpty ? "''" : self }
+  var quoted: String { isEmpty || contains(" ") ? "'\(self)'" : self }
 }

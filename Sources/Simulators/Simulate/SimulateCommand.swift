@@ -24,11 +24,8 @@ struct LogCommand: AsyncParsableCommand {
       with a transcript of what happened.
       """)
 
-  @Option(help: "Seeds to run; without it until interrupted.")
-  var seeds: UInt64?
-
-  @Option(help: "The first seed.")
-  var first: UInt64 = 0
+  @OptionGroup
+  var options: CampaignOptions
 
   @Option(help: "Run this seed alone, with a transcript.")
   var seed: UInt64?
@@ -38,7 +35,11 @@ struct LogCommand: AsyncParsableCommand {
 
   func run() async throws {
     if let seed { return try replay(seed) }
-    let campaign = LogCampaign(first: first, seeds: seeds)
+    try await options.run { try await runCampaign($0) }
+  }
+
+  private func runCampaign(_ supply: SeedSupply) async throws {
+    let campaign = LogCampaign(supply)
     await campaign.run(threads: threads)
     print(campaign.report)
     guard let failure = campaign.failure else { return }
