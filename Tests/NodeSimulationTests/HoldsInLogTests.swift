@@ -10,25 +10,21 @@ import Testing
 
 @testable import NodeSimulation
 
-/// Holds and erasure in cluster version 4. `Simulate node --version4` runs more seeds.
+extension VersionPlan {
+  fileprivate static let three = VersionPlan(.version3)
+  fileprivate static let raisedToFour = VersionPlan(.version3, raisedTo: .version4)
+}
+
+/// Holds and erasure from cluster version 4 on. `NodeSimulationTests` meets them under random faults.
 @Suite struct HoldsInLogTests {
   private static let notePath = "\(Node.directory)/\(RetentionNote.fileName)"
-
-  /// These seeds meet their situations until a change of the code shifts the runs.
-  @Test(arguments: [
-    (5, false, "hold committed"), (9, false, "hold carried into the log"),
-    (12, true, "records leave the disks during a hold"),
-  ])
-  func `No promise is broken at version 4, or on the way to it`(seed: Int, isTiered: Bool, situation: String) throws {
-    #expect(try World.runWithVersion4(seed: UInt64(seed), isTiered: isTiered).coverage[situation] != nil)
-  }
 
   @Test func `A replica without version 4 refuses the upgrade, and a log that has it`() throws {
     try RetentionLab(.three, nodes: 1).use { lab in
       #expect(throws: Command.Failure.self) { try lab.raiseToVersion4() }
       #expect(lab.status(of: lab.cluster.leader)?.supportedVersion == .version3)
     }
-    try RetentionLab(.four, nodes: 1).use { lab in
+    try RetentionLab(VersionPlan(.version4), nodes: 1).use { lab in
       let released = RetentionLab(.three, nodes: 1).cluster
       released.nodes[0].disk = SimulatedDisk(seed: 0, image: try lab.leader().disk.image)
       released.start(released.nodes[0])
@@ -59,7 +55,7 @@ import Testing
   }
 
   @Test func `The end of a hold does not count before it is committed`() throws {
-    try RetentionLab(.four).use { lab in
+    try RetentionLab(.newest).use { lab in
       try lab.changeHold(to: .requested)
       _ = try lab.control { $0.changeHold(to: .resumed, until: 1) }
       let status = try #require(lab.status(of: lab.cluster.leader))
@@ -69,7 +65,7 @@ import Testing
   }
 
   @Test func `A new member gets the table with its snapshot`() throws {
-    try RetentionLab(.four).use { lab in
+    try RetentionLab(.newest).use { lab in
       try lab.changeHold(to: .resumed)
       let partition = try lab.createTopic().partition
       try lab.letRetentionRun()
@@ -86,7 +82,7 @@ import Testing
   }
 
   @Test func `A full member that is behind hears of a hold and of its end`() throws {
-    try RetentionLab(.four).use { lab in
+    try RetentionLab(.newest).use { lab in
       let partition = try lab.createTopic().partition
       let node = try lab.follower()
       node.disk.capacityBytes = node.disk.usedBytes
@@ -101,7 +97,7 @@ import Testing
 
   @Test(arguments: [1, 3])
   func `Full disks end a hold, and still commit another and its end`(nodes: Int) throws {
-    try RetentionLab(.four, nodes: nodes).use { lab in
+    try RetentionLab(.newest, nodes: nodes).use { lab in
       try lab.changeHold(to: .requested)
       let partition = try lab.createTopic().partition
       for node in lab.cluster.nodes { node.disk.capacityBytes = node.disk.usedBytes }
@@ -115,7 +111,7 @@ import Testing
   }
 
   @Test func `A restored log holds, though its table has the end of a hold`() throws {
-    try RetentionLab(.four, nodes: 1).use { lab in
+    try RetentionLab(.newest, nodes: 1).use { lab in
       try lab.changeHold(to: .resumed)
       let partition = try lab.createTopic().partition
       let node = try lab.leader()
@@ -137,7 +133,7 @@ import Testing
 
   @Test(arguments: [false, true])
   func `The next leader finishes an erasure, and spares a topic deleted since`(isUpgraded: Bool) throws {
-    try RetentionLab(isUpgraded ? .raisedToFour : .four).use { lab in
+    try RetentionLab(isUpgraded ? .raisedToFour : .newest).use { lab in
       let earlier = try lab.createTopic(1).id
       let later = try lab.createTopic(2).id
       // The hold keeps the first leader from finishing.

@@ -13,30 +13,11 @@ import Testing
 struct NodeSimulationTests {
   /// Few enough for the clients to fill the table of producers.
   private static let fewProducerPairs = 8
-
-  /// Seeds that find each fault. A change of the server changes every run, so the search goes on from there.
-  private static let plantedFaults: [(fault: PlantedNodeFault, seed: UInt64)] = [
-    (.retryOfAbortedBatch, 27), (.producerNotRemembered, 6), (.staleSettings, 5), (.epochWithoutLeader, 1),
-    (.offsetsOfCommittedRecords, 0), (.writesToDeletedTopics, 51), (.retriesOfCommittedBatchesOnly, 0),
-    (.leaderKnowsCommittedOnly, 0), (.startWithoutState, 0), (.archiveHistoryUnchecked, 10), (.fullDiskFreesNothing, 6),
-    (.assignedBeforeRelease, 5), (.newLeaderReassigns, 5), (.rightsOfLogin, 29), (.conditionOnCommitted, 7),
-    (.tailTrustedAfterPowerLoss, 80),
-  ]
-
-  /// The same for tiering. The search keeps to the seed's drill.
-  private static let plantedTierFaults: [PlantedTierFault: UInt64] = [
-    .evictedBeforeCommit: 21, .baseWithoutRemoteFiles: 40, .missingObjectIsAHole: 1, .deletesBorrowedObject: 21,
-    .mergeSkipsRemoteInput: 1, .folderTakenOnTrust: 207, .holdStopsTiering: 4, .evictedUnverified: 66,
-  ]
-  private static let slowLeaderSeed: UInt64 = 6
-
-  /// These meet the rare situations of tiering, until a change of the code shifts the runs.
-  private static let tieredSeeds: [UInt64] = [19, 26, 31, 49, 68, 75, 78]
-  /// The same for the other rare situations.
-  private static let rareSeeds: [UInt64] = [10, 15, 19, 46, 47, 54]
+  /// `StaleMemberTests` finds the other one.
+  private static let plantedFaults = PlantedNodeFault.allCases.filter { $0 != .compactedReadsUnconfirmed }
 
   @Test("no promise to a client is broken, and the runs meet the situations that could break one")
-  func promises() throws {
+  func promises() async throws {
     let situations: Set = [
       "kill", "power loss", "graceful stop", "crash in the middle of a write", "crash during recovery", "fault: pause",
       "fault: one-way partition", "fault: leadership transfer", "log truncated", "member replaced",
@@ -55,88 +36,83 @@ struct NodeSimulationTests {
       "bit flipped in the last write at a loss of power", "last write dropped at a loss of power",
       "a record is found by its timestamp", "fault: stalled disk", "clients go on during a lasting fault",
       "a greedy client is answered", "a producer is throttled", "a mirror is promoted",
+      "a fetch session leaves out a partition", "hold committed", "hold carried into the log", "cluster version: 2",
     ]
-    let least: UInt64 = TestLength.isFull ? 200 : 8
-    try meet(situations, running: Self.rareSeeds + (0..<least), searching: least..<least + 100)
+    try await SoundRun.meet(situations, in: "node", from: RunPlan(seed: 0))
   }
 
   /// The seeds of the other tests are known to pass. A failure here names its seed, and is a fault of the server.
   @Test("no promise is broken by seeds that have never run")
   func freshSeeds() throws {
-    let first = UInt64.random(in: 1 << 32..<1 << 48)
-    for seed in first..<first + (TestLength.isFull ? 200 : 8) {
-      // A failed precondition would not name it.
-      print("node simulation: seed \(seed)")
-      fflush(nil)
-      _ = try World.run(seed: seed)
-    }
+    let first = UInt64.random(in: SeedSupply.freshSeeds)
+    for seed in first..<first + (TestLength.isFull ? 400 : 8) { try runFresh(RunPlan(seed: seed)) }
+    guard TestLength.isFull else { return }
+    for seed in first..<first + 100 { try runFresh(RunPlan(seed: seed, isTiered: true)) }
+    for seed in first..<first + 10 { try runFresh(RunPlan(seed: seed, producerPairs: Self.fewProducerPairs)) }
   }
 
-  @Test("consumers in fetch sessions get what full requests promise")
-  func fetchSessions() throws {
-    var missing: Set = ["a fetch session leaves out a partition"]
-    let least: UInt64 = TestLength.isFull ? 50 : 1
-    for run in 0..<least + 20 where run < least || !missing.isEmpty {
-      missing.subtract(try World.run(seed: World.firstSeedWithFetchSessions + 10 + 2 * run).coverage.keys)
-    }
-    #expect(missing.isEmpty)
+  private func runFresh(_ plan: RunPlan) throws {
+    // A failed precondition would not name it.
+    print("node simulation: seed \(plan)")
+    fflush(nil)
+    _ = try World.run(plan)
   }
 
   @Test("a leader that stays when its disk has stalled is found")
-  func slowLeader() throws {
-    for seed in Self.slowLeaderSeed..<Self.slowLeaderSeed + 200 {
-      do { _ = try World.run(seed: seed, plantingInRaft: .slowLeaderStays) } catch {
-        print("slowLeaderStays is found by \(error)")
-        #expect(error.check == "clients go on while a quorum is sound")
-        try SoundRun(seed: seed).check()
-        return
-      }
+  func slowLeader() async throws {
+    try await PlantedRun.find(
+      "slowLeaderStays", in: "node fault", by: "clients go on while a quorum is sound", from: RunPlan(seed: 0)
+    ) {
+      try World.run($0, planting: .slowLeaderStays)
     }
-    Issue.record("no seed finds it")
   }
 
-  @Test(
-    "a full table of producers breaks no promise", arguments: TestLength.sample(100..<110 as Range<UInt64>, oneOf: 10))
-  func fullProducerTable(seed: UInt64) throws {
-    _ = try World.run(seed: seed, planting: nil, producerPairs: Self.fewProducerPairs)
-  }
-
-  @Test("an open transaction stays hidden when the start of its partition moves past it during a read")
-  func startPassesOpenTransaction() throws {
-    _ = try World.run(seed: 4722)
+  @Test("a full table of producers breaks no promise")
+  func fullProducerTable() async throws {
+    try await SoundRun.meet(
+      ["a producer gives up while the producer table is small"], in: "node",
+      from: RunPlan(seed: 0, producerPairs: Self.fewProducerPairs))
   }
 
   @Test("a seed replays exactly, with or without a transcript, and another seed is another run")
   func replay() throws {
     let (first, second) = (Transcript(), Transcript())
-    let outcome = try World.run(seed: 7, transcript: first)
-    #expect(try World.run(seed: 7, transcript: second) == outcome)
-    #expect(try SoundRun(seed: 7).check() == outcome)
+    let outcome = try World.run(RunPlan(seed: 7), transcript: first)
+    #expect(try World.run(RunPlan(seed: 7), transcript: second) == outcome)
+    #expect(try SoundRun.check(RunPlan(seed: 7)) == outcome)
     #expect(first.lines == second.lines && first.lines.count > 20)
-    #expect(try SoundRun(seed: 1).check().fingerprint != outcome.fingerprint)
+    #expect(try SoundRun.check(RunPlan(seed: 1)).fingerprint != outcome.fingerprint)
   }
 
   @Test("a fault planted in the server is found", arguments: plantedFaults)
-  func planted(fault: PlantedNodeFault, from first: UInt64) async throws {
-    // In a child process, for a fault may also be found by a precondition of the server.
-    let search = try await #require(processExitsWith: .failure, observing: [\.standardOutputContent]) {
-      [name = fault.rawValue as String, first = first as UInt64] in
-      let fault = PlantedNodeFault(rawValue: name)
-      for seed in first..<first + 200 {
-        print("seed \(seed)")
-        fflush(nil)
-        _ = try World.run(seed: seed, planting: fault, producerPairs: Self.producerPairs(toFind: fault))
-      }
+  func planted(fault: PlantedNodeFault) async throws {
+    let start = RunPlan(seed: 0, producerPairs: fault == .producerNotRemembered ? Self.fewProducerPairs : nil)
+    let plan = try await PinnedSeeds.shared.find(fault.rawValue, in: "node fault", from: start) {
+      try await isFound(fault, by: $0)
     }
-    let lines = String(decoding: search.standardOutputContent, as: UTF8.self).split(separator: "\n")
-    let seed = try #require(lines.last { $0.hasPrefix("seed ") }.flatMap { UInt64($0.dropFirst(5)) })
-    print("\(fault) is found after \(seed - first + 1) seeds, by seed \(seed)")
     // Otherwise the failure says nothing about the fault.
-    try SoundRun(seed: seed, producerPairs: Self.producerPairs(toFind: fault)).check()
+    try SoundRun.check(plan)
+  }
+
+  /// The run is made in a child process, because a precondition of the server may also find the fault.
+  private func isFound(_ fault: PlantedNodeFault, by plan: RunPlan) async throws -> Bool {
+    // An exit test must name the status in advance, so the child always fails, and prints how far it has come.
+    let child = try await #require(processExitsWith: .failure, observing: [\.standardOutputContent]) {
+      [name = fault.rawValue as String, text = plan.description as String] in
+      if let plan = RunPlan(text) {
+        print("began")
+        fflush(nil)
+        let outcome = PlantedNodeFault.$planted.withValue(PlantedNodeFault(rawValue: name)) { try? World.run(plan) }
+        if outcome != nil { print("passed") }
+      }
+      exit(EXIT_FAILURE)
+    }
+    let lines = String(decoding: child.standardOutputContent, as: UTF8.self).split(separator: "\n")
+    return lines.contains("began") && !lines.contains("passed")
   }
 
   @Test("no promise is broken while old records leave the disks")
-  func tiering() throws {
+  func tiering() async throws {
     let situations: Set = [
       "records are read from object storage", "index of stored files fetched", "a stored file is written again",
       "producers go on without the store", "a stored object is lost", "a stored object is flipped",
@@ -145,41 +121,13 @@ struct NodeSimulationTests {
       "a copy runs beside its original",
       "a restore borrows stored files", "a restore reads run indexes",
     ]
-    let least: UInt64 = TestLength.isFull ? 100 : 4
-    try meet(situations, running: Self.tieredSeeds + (0..<least), searching: least..<least + 200, isTiered: true)
+    try await SoundRun.meet(situations, in: "tiering", from: RunPlan(seed: 0, isTiered: true))
   }
 
   @Test("a fault planted in tiering is found", arguments: PlantedTierFault.allCases)
-  func planted(fault: PlantedTierFault) throws {
-    let first = try #require(Self.plantedTierFaults[fault])
-    for seed in (first..<first + 800).lazy.filter({ TieredDrill(seed: $0) == TieredDrill(seed: first) }) {
-      do { _ = try World.run(seed: seed, plantingInTiers: fault) } catch {
-        print("\(fault) is found by \(error)")
-        // Otherwise the failure says nothing about the fault.
-        try SoundRun(seed: seed, isTiered: true).check()
-        return
-      }
+  func planted(fault: PlantedTierFault) async throws {
+    try await PlantedRun.find(fault.rawValue, in: "tiering fault", from: RunPlan(seed: 0, isTiered: true)) { plan in
+      try PlantedTierFault.$planted.withValue(fault) { try World.run(plan) }
     }
-    Issue.record("no seed finds it")
-  }
-
-  /// Runs all of `seeds`, and as many of `others` as it takes to meet every situation.
-  private func meet(
-    _ situations: Set<String>, running seeds: [UInt64], searching others: Range<UInt64>, isTiered: Bool = false
-  ) throws {
-    var missing = situations
-    for seed in seeds { missing.subtract(try SoundRun(seed: seed, isTiered: isTiered).check().coverage.keys) }
-    for seed in others where !missing.isEmpty {
-      let met = missing.intersection(try SoundRun(seed: seed, isTiered: isTiered).check().coverage.keys)
-      if !met.isEmpty {
-        print("to save time, add \(seed) to \(isTiered ? "tieredSeeds" : "rareSeeds"): it meets \(met)")
-      }
-      missing.subtract(met)
-    }
-    #expect(missing.isEmpty)
-  }
-
-  private static func producerPairs(toFind fault: PlantedNodeFault?) -> Int? {
-    fault == .producerNotRemembered ? fewProducerPairs : nil
   }
 }

@@ -8,26 +8,23 @@ import Testing
 /// `make simulate WHAT=queues` runs seeds by the ten thousand.
 @Suite("A simulated queue")
 struct QueueSimulationTests {
-  /// These meet the rare situations, until a change of the code shifts the runs.
-  private static let rareSeeds: [UInt64] = [2, 3, 4, 5, 17, 127, 1005, 2665, 6913, 20238]
-  /// A change of the server changes every run, so a search goes on for so many seeds.
-  private static let searchedSeeds: UInt64 = 1000
+  private static let start = RunPlan(seed: 0, runsQueue: true)
 
-  private static func evidence(of fault: PlantedQueueFault) -> (invariant: QueueInvariant, seed: UInt64) {
+  private static func invariant(brokenBy fault: PlantedQueueFault) -> QueueInvariant {
     switch fault {
-    case .keysForgotten: (.oneWorker, 2)
-    case .answeredBeforeCommit: (.acknowledgementsLast, 3)
-    case .deadLetterInSecondEntry: (.oneEnding, 32)
-    case .resultWithoutLock: (.resultsNeedLocks, 2)
-    case .holeStopsQueue: (.neverStops, 0)
-    case .compactedStaysOnOffer: (.neverStops, 26)
-    case .expiredStaysOnOffer: (.neverStops, 99)
-    case .startOffsetOnly: (.acknowledgementsLast, 0)
-    case .addedPartitionStartsLate: (.oneEnding, 12)
+    case .keysForgotten: .oneWorker
+    case .answeredBeforeCommit: .acknowledgementsLast
+    case .deadLetterInSecondEntry: .oneEnding
+    case .resultWithoutLock: .resultsNeedLocks
+    case .holeStopsQueue: .neverStops
+    case .compactedStaysOnOffer: .neverStops
+    case .expiredStaysOnOffer: .neverStops
+    case .startOffsetOnly: .acknowledgementsLast
+    case .addedPartitionStartsLate: .oneEnding
     }
   }
 
-  @Test func `No invariant is broken, and the runs meet the situations that could break one`() throws {
+  @Test func `No invariant is broken, and the runs meet the situations that could break one`() async throws {
     let ofQueue = [
       "redelivery to the other kind of worker", "redelivery after a change of leader", "a late verdict is refused",
       "a verdict of another term is refused", "a renewal keeps a lock", "a worker vanishes", "a delay is checked",
@@ -39,43 +36,35 @@ struct QueueSimulationTests {
       "delivery from a compressed batch", "delivery from an added partition", "a topic is undeleted",
       "a total is checked exactly",
     ]
-    var missing = Set(ofQueue.map { "queue: \($0)" })
-    missing.formUnion(["version raised under load", "fault: full disk", "a transaction aborts"])
-    for seed in Self.rareSeeds { missing.subtract(try World.runQueue(seed: seed).coverage.keys) }
-    for seed in 0..<Self.searchedSeeds where !missing.isEmpty {
-      let met = missing.intersection(try World.runQueue(seed: seed).coverage.keys)
-      if !met.isEmpty { print("to save time, add \(seed) to rareSeeds: it meets \(met)") }
-      missing.subtract(met)
-    }
-    #expect(missing.isEmpty)
+    let ofNodes: Set = ["version raised under load", "fault: full disk", "a transaction aborts"]
+    try await SoundRun.meet(ofNodes.union(ofQueue.map { "queue: \($0)" }), in: "queue", from: Self.start)
+  }
+
+  /// In such runs a queue has delivered a record early, and has left removed records out of its report.
+  @Test(arguments: ["queue: an unfinished record is compacted, with a delay", "queue: records expire, with a delay"])
+  func `No invariant is broken when a queue with a delay loses records`(situation: String) async throws {
+    try await SoundRun.meet([situation], in: "queue", from: Self.start)
   }
 
   @Test func `No invariant is broken by seeds that have never run`() throws {
-    let first = UInt64.random(in: 1 << 32..<1 << 48)
+    let first = UInt64.random(in: SeedSupply.freshSeeds)
     for seed in first..<first + (TestLength.isFull ? 500 : 4) {
       // A failed precondition would not name it.
       print("Simulate node --queues --seed \(seed)")
       fflush(nil)
-      _ = try World.runQueue(seed: seed)
+      _ = try World.run(RunPlan(seed: seed, runsQueue: true))
     }
   }
 
   @Test func `A seed replays exactly, with or without a transcript`() throws {
-    #expect(try World.runQueue(seed: 1, transcript: Transcript()) == World.runQueue(seed: 1))
+    #expect(try World.run(Self.start, transcript: Transcript()) == World.run(Self.start))
   }
 
   @Test(arguments: PlantedQueueFault.allCases)
-  func `A planted fault is found by the invariant that it breaks`(fault: PlantedQueueFault) throws {
-    let (invariant, first) = Self.evidence(of: fault)
-    for seed in first..<first + Self.searchedSeeds {
-      do { _ = try World.runQueue(seed: seed, planting: fault) } catch let failure as World.Failure {
-        guard failure.check == invariant.rawValue else { continue }
-        print("\(fault) is found by \(failure)")
-        // Otherwise the failure says nothing about the fault.
-        _ = try World.runQueue(seed: seed)
-        return
-      }
+  func `A planted fault is found by the invariant that it breaks`(fault: PlantedQueueFault) async throws {
+    let check = Self.invariant(brokenBy: fault).rawValue
+    try await PlantedRun.find(fault.rawValue, in: "queue fault", by: check, from: Self.start) { plan in
+      try PlantedQueueFault.$planted.withValue(fault) { try World.run(plan) }
     }
-    Issue.record("no seed finds it")
   }
 }

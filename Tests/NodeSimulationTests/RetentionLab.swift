@@ -19,7 +19,7 @@ final class RetentionLab {
   let members: MemberAdministrator
   private let services: FileServices
 
-  init(_ versions: NodeSettings.Versions, nodes: Int = 3) {
+  init(_ versions: VersionPlan, nodes: Int = 3) {
     var settings = NodeSettings(&scheduler.dice)
     settings.nodes = nodes
     settings.versions = versions
@@ -94,7 +94,7 @@ final class RetentionLab {
     try run(line: line) { status(of: cluster.leader)?.retention.shared?.hold == hold }
   }
 
-  private func ask<Answer>(_ request: (Replica, @escaping (Answer) -> Void) -> Void) throws -> Answer {
+  func ask<Answer>(_ request: (Replica, @escaping (Answer) -> Void) -> Void) throws -> Answer {
     let server = try #require(try leader().server)
     var answer: Answer?
     server.process.loop.enter { request(server.replica) { answer = $0 } }

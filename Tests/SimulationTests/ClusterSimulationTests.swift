@@ -10,12 +10,6 @@ struct ClusterSimulationTests {
   private static let events = 500
   private static let seedsOfOneTask: UInt64 = 100
   private static let tasks: UInt64 = 20
-  /// Seeds that find the rarer bugs. A change of the core changes every run, so the search goes on from there.
-  private static let firstSeeds: [PlantedBug: UInt64] = [
-    .nonVoterCounts: 14, .earlierTermCommittedByCounting: 10, .staleVoteInRaisedTerm: 5, .idleWithoutSpace: 10,
-    .lossIgnored: 39, .matchNeverLowered: 51,
-  ]
-  private static let absentMemberSeed: UInt64 = 154
 
   @Test("nothing acknowledged is lost or doubled, whatever fails, and a quorum makes progress in all but a few runs")
   func safetyAndLiveness() async throws {
@@ -83,16 +77,13 @@ struct ClusterSimulationTests {
 
   /// Longer runs, because the wait has to outlast its timeout.
   @Test("after a loss of power there is progress without a member that stays away")
-  func absentMember() throws {
-    let plans = (Self.absentMemberSeed..<Self.absentMemberSeed + 300).lazy.map {
-      ClusterPlan(seed: $0, events: Self.events * 6)
+  func absentMember() async throws {
+    let situation = "a vote without a member"
+    try await PinnedSeeds.shared.meet([situation], in: "cluster", from: UInt64(0)) { seed in
+      let plan = ClusterPlan(seed: seed, events: Self.events * 6)
+      guard plan.crashesLosePower else { return [] }
+      return try ClusterSimulation.run(plan).coverage[.membersSkipped] > 0 ? [situation] : []
     }
-    for plan in plans where plan.crashesLosePower {
-      if try ClusterSimulation.run(plan).coverage[.membersSkipped] > 0 {
-        return print("seed \(plan.seed) has a vote without a member")
-      }
-    }
-    Issue.record("no node votes without a member")
   }
 
   /// Seeds that found them; those whose bug the core's own invariants find first, by ending the process, are left to
@@ -104,38 +95,30 @@ struct ClusterSimulationTests {
       .leaderCountsUnflushed, .stalePreVoteCounts, .earlierTermCommittedByCounting, .staleVoteInRaisedTerm,
       .idleWithoutSpace,
     ])
-  func plantedBug(_ bug: PlantedBug) {
-    let plans = seeds(100, toFind: bug).lazy.map { seed in
+  func plantedBug(_ bug: PlantedBug) async throws {
+    try await find(bug) { seed in
       var plan = ClusterPlan(seed: seed, events: Self.events * 2)
       // These stop all nodes for seconds, which is most of a short run.
       plan.faults.removeAll { $0.kind == .shortenedLog || $0.kind == .rolledBackLog }
       return plan
     }
-    find(bug, in: plans)
   }
 
   /// Longer runs, and only those in which a disk loses entries: an election has to follow before everything heals.
   @Test(
     "a bug planted in what follows a loss of entries is found", arguments: [PlantedBug.lossIgnored, .matchNeverLowered])
-  func plantedLossBug(_ bug: PlantedBug) {
-    let plans = seeds(400, toFind: bug).lazy.map { ClusterPlan(seed: $0, events: Self.events * 6) }
-    find(bug, in: plans.filter { $0.voters >= 3 && $0.faults.contains { $0.kind == .shortenedLog } })
-  }
-
-  private func seeds(_ count: UInt64, toFind bug: PlantedBug) -> Range<UInt64> {
-    let first = Self.firstSeeds[bug, default: 0]
-    return first..<first + count
-  }
-
-  private func find(_ bug: PlantedBug, in plans: some Sequence<ClusterPlan>) {
-    for plan in plans {
-      do throws(ClusterFailure) {
-        _ = try ClusterSimulation.run(plan, planting: [bug])
-      } catch {
-        print("\(bug) is found by seed \(plan.seed): \(error.check.rawValue)")
-        return
-      }
+  func plantedLossBug(_ bug: PlantedBug) async throws {
+    try await find(bug) { seed in
+      let plan = ClusterPlan(seed: seed, events: Self.events * 6)
+      return plan.voters >= 3 && plan.faults.contains { $0.kind == .shortenedLog } ? plan : nil
     }
-    Issue.record("\(bug) is not found")
+  }
+
+  /// - Parameter makePlan: returns `nil` for a seed that cannot find the bug.
+  private func find(_ bug: PlantedBug, makePlan: (UInt64) -> ClusterPlan?) async throws {
+    try await PinnedSeeds.shared.find(bug.rawValue, in: "cluster fault", from: UInt64(0)) { seed in
+      guard let plan = makePlan(seed) else { return false }
+      return (try? ClusterSimulation.run(plan, planting: [bug])) == nil
+    }
   }
 }

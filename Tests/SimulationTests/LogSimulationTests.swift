@@ -33,17 +33,16 @@ struct LogSimulationTests {
   }
 
   @Test("a mistake made on purpose is found", arguments: PlantedDefect.allCases)
-  func plantedDefect(_ defect: PlantedDefect) throws {
+  func plantedDefect(_ defect: PlantedDefect) async throws {
     var options = Self.short
     // Crashes alone are to find it.
     options.flips = 0
     options.defect = defect
-    for seed in 0..<200 as Range<UInt64> {
-      do throws(SimulationFailure) { _ = try LogSimulation.run(seed: seed, options: options) } catch {
-        print("a log that \(defect.rawValue) is found after \(seed + 1) seeds: \(error)")
-        return
-      }
+    let seed = try await PinnedSeeds.shared.find("\(defect)", in: "log fault", from: UInt64(0)) {
+      (try? LogSimulation.run(seed: $0, options: options)) == nil
     }
-    Issue.record("a log that \(defect.rawValue) is not found")
+    // Otherwise the failure says nothing about the mistake.
+    options.defect = nil
+    _ = try LogSimulation.run(seed: seed, options: options)
   }
 }

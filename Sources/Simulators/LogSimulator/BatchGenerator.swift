@@ -12,12 +12,14 @@ struct BatchGenerator: Sendable {
   /// Next sequence of each producer and its epoch.
   private var producers: [UInt64: (epoch: UInt16, sequence: UInt64)] = [:]
   private let largestValue: Int
-  /// Whether the log gets topics at some time.
-  private let hasTopics: Bool
+  private let versions: VersionPlan
 
-  init(largestValue: Int, hasTopics: Bool) {
+  /// Whether the log gets topics at some time.
+  private var hasTopics: Bool { versions.supported >= .topics }
+
+  init(largestValue: Int, versions: VersionPlan) {
     self.largestValue = largestValue
-    self.hasTopics = hasTopics
+    self.versions = versions
   }
 
   /// - Parameter history: all batches before `end`.
@@ -44,7 +46,9 @@ struct BatchGenerator: Sendable {
     if Int.random(in: 0..<8, using: &random) == 0 { term = term.advanced(by: Int.random(in: 1...3, using: &random)) }
     term = max(term, end.lastTerm)
     let timestamp = Timestamp(microseconds: time)
-    let ofTopics = hasTopics && Bool.random(using: &random) ? topicEntry(after: state, timestamp, &random) : nil
+    let ofTopics =
+      versionEntry(after: state, &random)
+      ?? (Bool.random(using: &random) ? topicEntry(after: state, timestamp, &random) : nil)
     let batch: RecordBatch =
       if let ofTopics { ofTopics } else {
         switch Int.random(in: 0..<10, using: &random) {
@@ -60,14 +64,18 @@ struct BatchGenerator: Sendable {
     return batch.stamped(index: end.nextIndex, term: term, baseOffset: end.nextOffset, appendTime: timestamp)
   }
 
-  /// Generates an entry that enables topics, changes topics, groups or transactions, or holds records of several
-  /// topics.
+  /// The initial version begins with the first entry, and a raise follows at some time.
+  private func versionEntry(after state: DerivedState, _ random: inout SeededGenerator) -> RecordBatch? {
+    if state.clusterVersion < versions.initial { return RecordBatch(clusterVersion: versions.initial) }
+    guard state.clusterVersion < versions.supported, Int.random(in: 0..<8, using: &random) == 0 else { return nil }
+    return RecordBatch(clusterVersion: versions.supported)
+  }
+
+  /// Generates an entry that changes topics, groups or transactions, or holds records of several topics.
   private mutating func topicEntry(
     after state: DerivedState, _ timestamp: Timestamp, _ random: inout SeededGenerator
   ) -> RecordBatch? {
-    guard state.clusterVersion >= .topics else {
-      return Int.random(in: 0..<4, using: &random) == 0 ? RecordBatch(clusterVersion: .topics) : nil
-    }
+    guard state.clusterVersion >= .topics else { return nil }
     let partitions = state.topics.partitions.map(\.number)
     if Int.random(in: 0..<6, using: &random) == 0 {
       return .groupChanges(groupChanges(partitions, &random), timestamp: timestamp)

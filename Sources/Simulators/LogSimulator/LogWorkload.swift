@@ -38,18 +38,19 @@ struct LogWorkload {
     random = SeededGenerator(seed: seed)
     // Most segments are so small that a few batches fill one; some so large that an index has several entries.
     let isLarge = Int.random(in: 0..<4, using: &random) == 0
+    var reserveDice = Dice(seed: seed, stream: "reserve")
     configuration = Log.Configuration(
       maximumStoreBytes: isLarge ? 20 << 10 : Int.random(in: 1024...4096, using: &random),
       maximumIndexBytes: Int.random(in: 88...(isLarge ? 500 : 200), using: &random),
       preallocationBytes: Int.random(in: 1...(isLarge ? 10_000 : 3000), using: &random),
       zeroedAheadBytes: Bool.random(using: &random) ? 0 : Int.random(in: 1...(isLarge ? 20_000 : 4000), using: &random),
-      reserveBytes: Int(seed % 4) * 8192,
+      reserveBytes: reserveDice.within(0...3) * 8192,
       tailCacheBytes: Bool.random(using: &random) ? 0 : 8 << 10,
       initialOffset: Offset(Bool.random(using: &random) ? 0 : UInt64.random(in: 1...1 << 40, using: &random)))
     // A block has two sectors, so that a direct write can be torn within it.
     configuration.blockBytes = 1024
     generator = BatchGenerator(
-      largestValue: isLarge ? 3000 : 400, hasTopics: Bool.random(using: &random))
+      largestValue: isLarge ? 3000 : 400, versions: VersionPlan(seed: seed, oldest: .log))
     model = LogModel(initialOffset: configuration.initialOffset)
     modelDuringAction = model
     disk = SimulatedDisk(seed: seed, transcript: transcript)
@@ -187,8 +188,8 @@ struct LogWorkload {
     modelDuringAction = model
     statistics.actions += 1
     guard let log else { return try open() }
-    // Every second seed changes between both ways of writing, three quarters of the time directly.
-    log.writesDirectly = !seed.isMultiple(of: 2) && statistics.actions % 12 < 9
+    // Half of the seeds change between both ways of writing, three quarters of the time directly.
+    log.writesDirectly = Dice.draws("direct writes", percent: 50, seed: seed) && statistics.actions % 12 < 9
     if Int.random(in: 0..<10, using: &random) == 0 { disk.capacityBytes = nil }
     do throws(LogError) {
       try act(on: log)

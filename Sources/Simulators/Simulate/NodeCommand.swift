@@ -17,14 +17,12 @@ struct NodeCommand: AsyncParsableCommand {
       promise ends the run with status 1, and is printed with the command that replays it with a transcript.
       """)
   private static let seedsPerWorker: UInt64 = 250
+  private static let defaultSeeds: UInt64 = 1000
   /// Some minutes in a debug build.
   private static let workerTimeLimit = Duration.seconds(1200)
 
-  @Option(help: "Seeds to run.")
-  var seeds: UInt64 = 1000
-
-  @Option(help: "The first seed.")
-  var first: UInt64 = 0
+  @OptionGroup
+  var options: CampaignOptions
 
   @Option(help: "Run this seed alone, with a transcript.")
   var seed: UInt64?
@@ -38,8 +36,12 @@ struct NodeCommand: AsyncParsableCommand {
   @Flag(help: "Old records go to object storage in every run, instead of in one of five.")
   var tiered = false
 
-  @Flag(help: "The cluster begins with version 4, or is raised to it from version 3, in every run.")
-  var version4 = false
+  @Option(
+    name: .customLong("with"),
+    help:
+      "Choices that replace what each seed draws, such as 'versions=3-newest direct-writes=false': see docs/testing.md."
+  )
+  var choices: String?
 
   @Flag(help: "Short runs of one queue with its producers and workers, in place of the other clients.")
   var queues = false
@@ -67,14 +69,13 @@ struct NodeCommand: AsyncParsableCommand {
   func validate() throws {
     guard processes > 0 else { throw ValidationError("--processes must be at least 1") }
     guard producerPairs ?? 1 > 0 else { throw ValidationError("--producer-pairs must be at least 1") }
-    guard !version4 || debugArguments.isEmpty else {
-      throw ValidationError("--version4 cannot be combined with --producer-pairs or the options that plant faults")
-    }
-    guard !runsQueue || plant == nil && plantInTiers == nil && plantInRaft == nil && producerPairs == nil else {
+    let chosen = try plan(seed: 0)
+    guard !chosen.runsQueue || plant == nil && plantInTiers == nil && plantInRaft == nil && chosen.producerPairs == nil
+    else {
       throw ValidationError("--queues takes faults only from --plant-in-queues, and no --producer-pairs")
     }
     #if !PLANTED_BUGS
-    guard debugArguments.isEmpty else {
+    guard debugArguments.isEmpty, chosen.producerPairs == nil else {
       throw ValidationError("--producer-pairs and the options that plant faults need a debug build: see hack/quick")
     }
     #endif
@@ -83,20 +84,33 @@ struct NodeCommand: AsyncParsableCommand {
   func run() async throws {
     if let seed { return try replay(seed) }
     if worker { return work() }
-    let tally = try await runWorkers()
+    try await options.run(defaultSeeds: Self.defaultSeeds) { try await runCampaign($0) }
+  }
+
+  private func runCampaign(_ supply: SeedSupply) async throws {
+    let tally = try await runWorkers(supply)
     print(tally.report)
-    if !runsQueue { print(tally.pairs.report) }
+    if try !plan(seed: 0).runsQueue { print(tally.pairs.report) }
     for (seed, text) in tally.failures.sorted(by: { $0.seed < $1.seed }) {
-      let command = [CommandLine.arguments[0], "node", "--seed", "\(seed)"] + runArguments
+      let command = [CommandLine.arguments[0], "node", "--seed", "\(seed)"] + runArguments.map(\.quoted)
       print("FAILED: \(text)\nreplay with: \(command.joined(separator: " "))")
     }
     if !tally.failures.isEmpty { throw ExitCode.failure }
   }
 
-  private var runsQueue: Bool { queues || plantInQueues != nil }
+  private func plan(seed: UInt64) throws -> RunPlan {
+    guard var plan = RunPlan("\(seed) \(choices ?? "")") else {
+      throw ValidationError("--with has an unknown choice or value; docs/testing.md lists them")
+    }
+    if queues || plantInQueues != nil { plan.runsQueue = true }
+    if tiered || plantInTiers != nil { plan.isTiered = true }
+    if let producerPairs { plan.producerPairs = producerPairs }
+    return plan
+  }
 
   private var runArguments: [String] {
-    (tiered ? ["--tiered"] : []) + (version4 ? ["--version4"] : []) + (queues ? ["--queues"] : []) + debugArguments
+    let chosen: [String] = choices.map { ["--with", $0] } ?? []
+    return (tiered ? ["--tiered"] : []) + (queues ? ["--queues"] : []) + chosen + debugArguments
   }
 
   private var debugArguments: [String] {
@@ -110,19 +124,15 @@ struct NodeCommand: AsyncParsableCommand {
 
   private func run(seed: UInt64, transcript: Transcript? = nil) throws -> World.Outcome {
     #if PLANTED_BUGS
-    if let plantInQueues {
-      return try World.runQueue(seed: seed, isTiered: tiered, planting: plantInQueues, transcript: transcript)
+    try PlantedNodeFault.$planted.withValue(plant) {
+      try PlantedTierFault.$planted.withValue(plantInTiers) {
+        try PlantedQueueFault.$planted.withValue(plantInQueues) {
+          try World.run(plan(seed: seed), planting: plantInRaft, transcript: transcript)
+        }
+      }
     }
-    #endif
-    if queues { return try World.runQueue(seed: seed, isTiered: tiered, transcript: transcript) }
-    if version4 { return try World.runWithVersion4(seed: seed, isTiered: tiered, transcript: transcript) }
-    #if PLANTED_BUGS
-    if let plantInRaft { return try World.run(seed: seed, plantingInRaft: plantInRaft, transcript: transcript) }
-    if let plantInTiers { return try World.run(seed: seed, plantingInTiers: plantInTiers, transcript: transcript) }
-    return try World.run(
-      seed: seed, isTiered: tiered, planting: plant, producerPairs: producerPairs, transcript: transcript)
     #else
-    return try World.run(seed: seed, isTiered: tiered, transcript: transcript)
+    try World.run(plan(seed: seed), transcript: transcript)
     #endif
   }
 
@@ -139,7 +149,8 @@ struct NodeCommand: AsyncParsableCommand {
   }
 
   private func work() {
-    for seed in first..<first + seeds {
+    let supply = SeedSupply(first: options.first ?? 0, count: options.seeds, duration: nil)
+    while let seed = supply.next() {
       print("begin \(seed)")
       // The parent must know the seed if this process ends in it.
       fflush(nil)
@@ -150,14 +161,13 @@ struct NodeCommand: AsyncParsableCommand {
     }
   }
 
-  private func runWorkers() async throws -> NodeTally {
-    let share = min(Self.seedsPerWorker, max(1, seeds / UInt64(processes)))
-    var (tally, rest) = (NodeTally(), first..<first + seeds)
+  private func runWorkers(_ supply: SeedSupply) async throws -> NodeTally {
+    var tally = NodeTally()
     try await withThrowingTaskGroup(of: String.self) { workers in
       func startWorker() {
-        guard !rest.isEmpty, keepGoing || tally.failures.isEmpty else { return }
-        let part = rest.prefix(Int(share))
-        rest = part.upperBound..<rest.upperBound
+        guard keepGoing || tally.failures.isEmpty,
+          let part = supply.nextBatch(atMost: Self.seedsPerWorker, workers: processes)
+        else { return }
         workers.addTask { try await output(of: part) }
       }
       for _ in 0..<processes { startWorker() }

@@ -8,6 +8,19 @@ package struct Dice: Sendable {
     generator = SeededGenerator(seed: seed)
   }
 
+  /// Makes one of a seed's independent streams. A feature that has its own stream can be added, or get another share,
+  /// without changing what else the seed draws.
+  package init(seed: UInt64, stream: String) {
+    self.init(seed: seed)
+    for byte in stream.utf8 { generator = SeededGenerator(seed: generator.next() ^ UInt64(byte)) }
+  }
+
+  /// Draws whether the seed has a feature, from the stream of that name.
+  package static func draws(_ feature: String, percent: Int, seed: UInt64) -> Bool {
+    var dice = Dice(seed: seed, stream: feature)
+    return dice.below(100) < percent
+  }
+
   package mutating func next() -> UInt64 { generator.next() }
 
   /// 0 when the bound is 0.

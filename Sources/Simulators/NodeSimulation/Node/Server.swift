@@ -11,6 +11,7 @@ import PlantedFaults
 import Raft
 import ReplicaInterface
 import Replication
+import SimulatorCore
 import Transport
 
 /// The real server in a simulated process: what `NodeService` wires, without gRPC, HTTP, gossip and TLS.

@@ -14,7 +14,7 @@ package enum SimulatedFeature: String, CaseIterable, Sendable {
   /// A run has had the feature only if it has reached this situation. That the seed has drawn it is not enough.
   package var evidence: String {
     switch self {
-    case .holds: "hold stored by a quorum"
+    case .holds: "hold committed"
     case .erasure: "erasure requested"
     case .undelete: "a deleted topic is restored"
     case .tiering: "files are stored during the faults"

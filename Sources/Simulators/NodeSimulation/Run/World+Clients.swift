@@ -12,6 +12,7 @@ extension World: ClientWorld {
   var bootstrapServers: [String] { cluster.nodes.map { Server.kafkaAddress(of: $0.host) } }
 
   var checksAccess: Bool { cluster.settings.checksAccess }
+  var hasFetchSessions: Bool { cluster.settings.hasFetchSessions }
   var isTiered: Bool { cluster.settings.localBytes > 0 }
 
   var lastinglyFaulty: [String] { lastingFault.victims.map { Server.kafkaAddress(of: $0.host) } }

@@ -1,13 +1,9 @@
 import LogFormat
 import NIOCore
+package import Raft
 import RaftSimulator
 import ReplicatedState
 package import SimulatorCore
-
-#if PLANTED_BUGS
-package import PlantedFaults
-package import Raft
-#endif
 
 /// One run: real nodes and simulated clients under faults, all on the calling thread and all from one seed.
 ///
@@ -15,12 +11,12 @@ package import Raft
 package final class World {
   /// A broken promise.
   package struct Failure: Error, CustomStringConvertible {
-    package let seed: UInt64
+    package let plan: RunPlan
     package let check: String
     package let what: String
     package let time: VirtualTime
 
-    package var description: String { "seed \(seed) at \(time) s: \(check): \(what)" }
+    package var description: String { "seed \(plan) at \(time) s: \(check): \(what)" }
   }
 
   package struct Outcome: Equatable, Sendable {
@@ -36,20 +32,16 @@ package final class World {
   /// A record takes seconds to be merged, uploaded and evicted.
   private static let tieredFaultMilliseconds = 5000...7000
   private static let queueFaultMilliseconds = 1000...2000
+  /// Many clients start only after version 2, and they have to meet faults too.
+  private static let earlyRaiseMilliseconds = 0...1500
   /// From the end of the faults. Longer than the server's own timeouts for members, transactions and repairs.
   private static let progressTimeout = TimeAmount.seconds(90)
   /// Far more than a run needs: it ends one in which virtual time stands still.
   private static let maximumEvents = 2_000_000
   private static let lastingFaultPercent = 35
   private static let pollInterval = TimeAmount.milliseconds(20)
-  /// From this seed on, every other one has fetch sessions. It is not drawn, so that the seeds that tests name keep their runs.
-  package static let firstSeedWithFetchSessions: UInt64 = 10_000
-  /// Lower seeds replay as they did before followers had that mode.
-  private static let firstSeedWithWriteOnlyMode: UInt64 = 20_000
-  /// From this seed on, three of five have version 4. Five shares no factor with the other remainders that choose something.
-  private static let firstSeedWithVersion4: UInt64 = 15_000
 
-  let hasFetchSessions: Bool
+  private let plan: RunPlan
   let scheduler: Scheduler
   let recorder: Recorder
   let cluster: Cluster
@@ -63,92 +55,42 @@ package final class World {
   private var unfinished: () -> String? = { "the cluster has not formed" }
   private var isComplete = false
 
-  private init(seed: UInt64, isTiered: Bool, transcript: Transcript?, adjust: (inout NodeSettings) -> Void) {
-    hasFetchSessions = seed >= Self.firstSeedWithFetchSessions && seed.isMultiple(of: 2)
-    scheduler = Scheduler(seed: seed)
+  private init(_ plan: RunPlan, bug: PlantedBug?, transcript: Transcript?) {
+    self.plan = plan
+    scheduler = Scheduler(seed: plan.seed)
     recorder = Recorder(scheduler, transcript: transcript)
-    var settings = NodeSettings(&scheduler.dice, isTiered: isTiered)
-    settings.allowsWriteOnlyMode = seed >= Self.firstSeedWithWriteOnlyMode
-    settings.sharesState = settings.allowsWriteOnlyMode && !seed.isMultiple(of: 3)
-    adjust(&settings)
-    if seed >= Self.firstSeedWithVersion4, seed % 5 < 3 { settings.useVersion4() }
+    #if PLANTED_BUGS
+    var settings = NodeSettings(&scheduler.dice, plan: plan)
+    if let bug { settings.raft.plantedBugs = [bug] }
+    #else
+    let settings = NodeSettings(&scheduler.dice, plan: plan)
+    #endif
     cluster = Cluster(settings, scheduler, recorder)
-    files = FilesScenario(cluster, drill: TieredDrill(seed: seed))
+    files = FilesScenario(cluster, drill: settings.drill)
     scenarios = [files]
     members = MemberAdministrator(cluster)
     nemesis = Nemesis(cluster, members: members, scenarios: scenarios)
     lastingFault = LastingFault(cluster, nemesis: nemesis, members: members)
   }
 
-  /// - Parameter isTiered: old records go to object storage, whatever the seed says.
+  /// - Parameter bug: is planted in Raft, in builds that can do so. The other faults are planted through their task-local values.
+  /// - Throws: a ``Failure``.
   package static func run(
-    seed: UInt64, isTiered: Bool = false, transcript: Transcript? = nil
-  ) throws(Failure) -> Outcome {
-    try run(World(seed: seed, isTiered: isTiered, transcript: transcript) { _ in }, seed: seed)
-  }
-
-  /// Runs a cluster that begins with version 4, or is raised to it from version 3, whatever the seed says.
-  package static func runWithVersion4(
-    seed: UInt64, isTiered: Bool = false, transcript: Transcript? = nil
-  ) throws(Failure) -> Outcome {
-    try run(World(seed: seed, isTiered: isTiered, transcript: transcript) { $0.useVersion4() }, seed: seed)
-  }
-
-  /// Runs a queue with its producers and workers, in place of the other clients.
-  package static func runQueue(
-    seed: UInt64, isTiered: Bool = false, transcript: Transcript? = nil
-  ) throws(Failure) -> Outcome {
-    let world = World(seed: seed, isTiered: isTiered, transcript: transcript) {
-      // A run with tiering takes several times as long as the others.
-      $0.useQueue(keepsTiering: isTiered || seed.isMultiple(of: 7))
-      $0.allowsWriteOnlyMode = true
-      $0.sharesState = !seed.isMultiple(of: 3)
-    }
-    return try run(world, seed: seed)
-  }
-
-  private static func run(_ world: World, seed: UInt64) throws(Failure) -> Outcome {
-    defer { world.takeApart() }
-    let outcome = world.run()
-    guard let found = world.recorder.violation else { return outcome }
-    throw Failure(seed: seed, check: found.check, what: found.what, time: found.time)
-  }
-
-  #if PLANTED_BUGS
-  /// - Parameter producerPairs: lowers the bound of the table of producers, so that a few clients fill it.
-  package static func run(
-    seed: UInt64, isTiered: Bool = false, planting fault: PlantedNodeFault?, producerPairs: Int? = nil,
-    transcript: Transcript? = nil
+    _ plan: RunPlan, planting bug: PlantedBug? = nil, transcript: Transcript? = nil
   ) throws -> Outcome {
-    try PlantedNodeFault.$planted.withValue(fault) {
-      try TopicProducers.$simulatedLimit.withValue(producerPairs) {
-        try run(seed: seed, isTiered: isTiered, transcript: transcript)
-      }
+    func play() throws -> Outcome {
+      let world = World(plan, bug: bug, transcript: transcript)
+      defer { world.takeApart() }
+      let outcome = world.run()
+      guard let found = world.recorder.violation else { return outcome }
+      throw Failure(plan: plan, check: found.check, what: found.what, time: found.time)
     }
+    #if PLANTED_BUGS
+    return try TopicProducers.$simulatedLimit.withValue(plan.producerPairs) { try play() }
+    #else
+    return try play()
+    #endif
   }
-
-  package static func runQueue(
-    seed: UInt64, isTiered: Bool = false, planting fault: PlantedQueueFault, transcript: Transcript? = nil
-  ) throws -> Outcome {
-    try PlantedQueueFault.$planted.withValue(fault) {
-      try runQueue(seed: seed, isTiered: isTiered, transcript: transcript)
-    }
-  }
-
-  package static func run(
-    seed: UInt64, plantingInTiers fault: PlantedTierFault, transcript: Transcript? = nil
-  ) throws -> Outcome {
-    try PlantedTierFault.$planted.withValue(fault) { try run(seed: seed, isTiered: true, transcript: transcript) }
-  }
-  #endif
-
-  #if PLANTED_BUGS
-  package static func run(
-    seed: UInt64, plantingInRaft bug: PlantedBug, transcript: Transcript? = nil
-  ) throws(Failure) -> Outcome {
-    try run(World(seed: seed, isTiered: false, transcript: transcript) { $0.raft.plantedBugs = [bug] }, seed: seed)
-  }
-  #endif
 
   private var faultMilliseconds: ClosedRange<Int> {
     isTiered
@@ -180,26 +122,30 @@ package final class World {
     guard cluster.settings.runsQueue else { return beginFaults(beside: KafkaWorkload(world: self)) {} }
     let workload = QueueWorkload(world: self)
     unfinished = { workload.unfinished }
-    workload.prepare(hasQueues: cluster.settings.versions == .four) { [self] in
-      beginFaults(beside: workload, onVersion4: workload.version4Began)
+    let hasQueues = cluster.settings.versions.initial.has(.queues)
+    workload.prepare(hasQueues: hasQueues) { [self] in
+      beginFaults(beside: workload) { if !hasQueues { workload.version4Began() } }
     }
   }
 
-  /// - Parameter onVersion4: runs if the version is raised to 4.
-  private func beginFaults(beside workload: any ClientWorkload, onVersion4: @escaping () -> Void) {
+  /// - Parameter onRaise: runs if the cluster's version is raised.
+  private func beginFaults(beside workload: any ClientWorkload, onRaise: @escaping () -> Void) {
+    if plan.variation > 0 { scheduler.dice = Dice(seed: plan.seed, stream: "variation \(plan.variation)") }
     self.workload = workload
     unfinished = { workload.unfinished }
     workload.start()
     nemesis.start()
-    switch cluster.settings.versions {
-    case .two: recorder.cover("the cluster stays at version 2")
-    case .three, .four: workload.version3Began()
-    case .raised: members.raiseVersion(in: scheduler.duration(milliseconds: 0...1500), then: workload.version3Began)
-    case .raisedToFour:
-      workload.version3Began()
+    let versions = cluster.settings.versions
+    recorder.cover("cluster version: \(versions)")
+    if versions.initial.has(.kafka4) { workload.version3Began() }
+    if versions.isRaised {
       // A queue needs most of the run for its workers.
       let latest = faultMilliseconds.lowerBound / (cluster.settings.runsQueue ? 3 : 1)
-      members.raiseVersion(in: scheduler.duration(milliseconds: 0...latest), then: onVersion4)
+      let window = versions.initial.has(.kafka4) ? 0...latest : Self.earlyRaiseMilliseconds
+      members.raiseVersion(in: scheduler.duration(milliseconds: window)) {
+        if !versions.initial.has(.kafka4) { workload.version3Began() }
+        onRaise()
+      }
     }
     scheduler.schedule(in: scheduler.duration(milliseconds: faultMilliseconds)) { [self] in
       nemesis.heal()

@@ -74,6 +74,7 @@ struct EndingChecker {
     if sum > 0, bounds.finished.least == bounds.finished.most { world.cover("queue: a total is checked exactly") }
     if totals.dropped > 0 { world.cover("queue: records are dropped") }
     if totals.expired > 0 { world.cover("queue: records expire") }
+    if totals.expired > 0, plan.delay > .zero { world.cover("queue: records expire, with a delay") }
   }
 
   private func checkRecords(of scan: KafkaClient.Scan, from start: Int64) -> Bounds {
@@ -112,7 +113,10 @@ struct EndingChecker {
       let wasJob = !isCompacted && history.context.records.record(at: offset, of: scan.partition)?.isCommitted == true
       bounds.finished.least += isJob == true || wasJob || known == .accept || letter != nil ? 1 : 0
       bounds.finished.most += 1
-      if isCompacted, verdicts.isEmpty, letter == nil { world.cover("queue: an unfinished record is compacted") }
+      if isCompacted, verdicts.isEmpty, letter == nil {
+        world.cover("queue: an unfinished record is compacted")
+        if plan.delay > .zero { world.cover("queue: an unfinished record is compacted, with a delay") }
+      }
     }
     return bounds
   }
