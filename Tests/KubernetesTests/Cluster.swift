@@ -1,7 +1,7 @@
 import Foundation
 import TestSupport
 
-/// The real cluster that `make test` starts, through kubectl and Helm as a person would use it.
+/// The real cluster that `make test-system` starts, through kubectl and Helm as a person would use it.
 enum Cluster {
   private static let environment = ProcessInfo.processInfo.environment
   static let root = URL(fileURLWithPath: #filePath)
@@ -9,7 +9,7 @@ enum Cluster {
 
   /// Set by hack/test once the cluster runs and holds the images.
   static let isAvailable = environment["PROGLOG_KUBERNETES_TESTS"] == "1"
-  static let reason = "needs the cluster that `make test` starts"
+  static let reason = "needs the cluster that `make test-system` starts"
   /// The API server's audit log, where the cluster keeps one that the test can read.
   static let auditLog = environment["PROGLOG_AUDIT_LOG"]
   /// Servers of an earlier release, as hack/test-upgrade packs them.

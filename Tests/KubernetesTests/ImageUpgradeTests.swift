@@ -1,3 +1,4 @@
+import LogFormat
 import TestSupport
 import Testing
 
@@ -29,10 +30,11 @@ struct ImageUpgradeTests {
       try await load.goes(through: "to this release again", restarting: .all) {
         try await log.patch(#"{"spec":{"image":null}}"#)
       }
-      try await load.goes(through: "to version 4", restarting: .none) {
+      try await load.goes(through: "to the newest version", restarting: .none) {
         try await log.patch(#"{"spec":{"versionDelay":"1s"}}"#)
         try await Cluster.kubectl(
-          "wait", "proglog", "--all", "--namespace", namespace, "--for=jsonpath={.status.clusterVersion.present}=4",
+          "wait", "proglog", "--all", "--namespace", namespace,
+          "--for=jsonpath={.status.clusterVersion.present}=\(ClusterVersion.newest)",
           "--timeout=110s")
       }
       let flags = try await log.clientFlags() + ["--timeout", "60"]

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// Tests user-facing output: kubectl's columns and explanations, and the refusals of wrong input.
-@Suite(.serialized, .enabled(if: Cluster.isAvailable, "needs the cluster that `make test` starts"))
+@Suite(.serialized, .enabled(if: Cluster.isAvailable, "needs the cluster that `make test-system` starts"))
 struct InterfaceTests {
   struct WrongSpec: Sendable, CustomTestStringConvertible {
     var spec: String

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// Beginnings and ends of ProgLogs on a real cluster; TransitionTests have what is between.
-@Suite(.serialized, .enabled(if: Cluster.isAvailable, "needs the cluster that `make test` starts"))
+@Suite(.serialized, .enabled(if: Cluster.isAvailable, "needs the cluster that `make test-system` starts"))
 struct LifecycleTests {
   @Test(
     "deleting a ProgLog leaves its claims, or nothing, as spec.storage.retention says", arguments: ["Retain", "Delete"])

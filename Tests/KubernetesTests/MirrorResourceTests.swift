@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-@Suite(.enabled(if: Cluster.isAvailable))
+@Suite(.enabled(if: Cluster.isAvailable, "\(Cluster.reason)"))
 struct MirrorResourceTests {
   @Test("a ProgLogMirror copies a topic of a plain log into one with TLS and a closed network policy")
   func copies() async throws {

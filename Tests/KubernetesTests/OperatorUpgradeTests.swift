@@ -1,4 +1,5 @@
 import Foundation
+import LogFormat
 import TestSupport
 import Testing
 
@@ -51,7 +52,8 @@ struct OperatorUpgradeTests {
 
         try await upgrade(versionDelay: "0s")
         try await Cluster.kubectl(
-          "wait", "proglog", log.name, "-n", home, "--for=jsonpath={.status.clusterVersion.present}=4", "--timeout=110s"
+          "wait", "proglog", log.name, "-n", home,
+          "--for=jsonpath={.status.clusterVersion.present}=\(ClusterVersion.newest)", "--timeout=110s"
         )
         try await progresses(load)
 

@@ -66,9 +66,6 @@ struct TopicOwner: Sendable, Hashable {
   private static let kind = "\(ResourceType.progLogTopic.kind) "
   private static let policy = ", whenDeleted: "
 
-  /// The same resource, without the wish to delete the topic.
-  var retaining: TopicOwner { TopicOwner(resource, whenDeleted: .retain) }
-
   var text: String { "\(Self.kind)\(resource)\(Self.policy)\(whenDeleted.rawValue)" }
 
   init(_ resource: ObjectKey, whenDeleted: ProgLogSpec.Retention) {

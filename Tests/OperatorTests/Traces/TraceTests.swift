@@ -53,7 +53,7 @@ import Testing
   /// The seeds that find the rarer mistakes. A change of the plan may shift the runs, so the search goes on from there.
   private static let firstSeeds: [TraceMistake: UInt64] = [
     .triesNoPod: 138, .trustsRestoredOwners: 94, .deletesTopicsByCache: 25, .deletesUndeletedTopic: 37,
-    .ignoresMirrors: 19,
+    .ignoresMirrors: 19, .deletesQueuesByCache: 52, .trustsRestoredQueues: 13, .ignoresKeptQueues: 25,
   ]
 
   @Test("each planted mistake is found", arguments: TestLength.sample(wideMistakes + narrowMistakes, oneOf: 3))
