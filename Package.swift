@@ -138,7 +138,9 @@ let traceTargets: [Target] =
   ? [
     .executableTarget(
       name: "OperatorTraces",
-      dependencies: ["Operator", "KubernetesClient", "ProgLogClient", "TestSupport", argumentParser],
+      dependencies: [
+        "GroupProtocols", "LogFormat", "Operator", "KubernetesClient", "ProgLogClient", "TestSupport", argumentParser,
+      ],
       path: "Tests/OperatorTests/Traces", exclude: ["TraceTests.swift"],
       swiftSettings: swiftSettings + [.define("TRACE_PROGRAM")])
   ] : []
@@ -472,7 +474,7 @@ let allTargets: [Target] =
       dependencies: [
         "Archive", "Authorization", "Basics", "Broker", "Certificates", "CommitLog", "GroupProtocols", "KafkaProtocol",
         "KafkaServer", "LogFormat", "MergeSimulator", "PlantedFaults", "Raft", "RaftSimulator", "ReplicaInterface",
-        "ReplicatedState", "Replication", "SimulatorCore", "TestSupport", nioCore, collections, logging,
+        "ReplicatedState", "Replication", "SimulatorCore", "TestSupport", "Transport", nioCore, collections, logging,
       ], path: "Sources/Simulators/NodeSimulation", swiftSettings: swiftSettings),
     .executableTarget(
       name: "Simulate",

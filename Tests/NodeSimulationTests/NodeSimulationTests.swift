@@ -37,6 +37,7 @@ struct NodeSimulationTests {
       "a record is found by its timestamp", "fault: stalled disk", "clients go on during a lasting fault",
       "a greedy client is answered", "a producer is throttled", "a mirror is promoted",
       "a fetch session leaves out a partition", "hold committed", "hold carried into the log", "cluster version: 2",
+      "a request waits for an overloaded event loop",
     ]
     try await SoundRun.meet(situations, in: "node", from: RunPlan(seed: 0))
   }
