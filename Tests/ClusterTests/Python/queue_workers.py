@@ -357,6 +357,14 @@ class WithOtherFeatures(Case):
         self.assertEqual(values(queue.take()), ["e"])
         self.await_counts(queue, expired=4, unfinished=1, locked=1)
 
+    def test_deleted_records_are_in_a_count_before_the_leader_has_seen_them(self):
+        queue = self.queue(*"abcde")
+        # The leader looks every two seconds, so it cannot come first each time.
+        for before in range(1, 5):
+            self.node.admin("Topics/DeleteRecords", name=queue.name, before={"0": before})
+            counts = queue.counts()
+            self.assertEqual(counts["unfinished"] + counts.get("expired", 0), 5)
+
     def test_a_deleted_record_in_backoff_does_not_hold_up_its_key(self):
         queue = self.queue(settings={"proglog.key.order.enable": True})
         for value in ("a1", "b1", "a2", "b2"):

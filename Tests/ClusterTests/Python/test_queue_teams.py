@@ -70,7 +70,9 @@ class Teams(unittest.TestCase):
         self.assertEqual(web(BOB, "PUT", f"/queues/{self.name}", dict(topics=[self.payments]))[0], DENIED)
         self.assertEqual(self.subscribe(BOB, self.payments).error_code, TOPIC_DENIED)
         self.assertEqual(self.fetch(BOB, self.payments), TOPIC_DENIED)
-        self.assertEqual(self.kafka(BOB, "AlterShareGroupOffsets", 0, topic_name=self.payments).error_code, TOPIC_DENIED)
+        self.assertEqual(
+            self.kafka(BOB, "AlterShareGroupOffsets", 0, topic_name=self.payments).error_code, TOPIC_DENIED
+        )
 
     def test_a_topic_does_not_join_a_queue_with_another_teams_dead_letters(self):
         self.assertEqual(self.create(ANN, self.emails, **{DEAD_LETTERS: self.dead}), "OK")
@@ -88,7 +90,9 @@ class Teams(unittest.TestCase):
         add_acls(acl(BOB, "All", "topic", self.dead))
         self.assert_bank_cannot_join()
         command = logctl_command(BOB, "queues", "create", self.name, "--topic", self.payments)
-        self.assertIn("chosen by a user who may not read them", subprocess.run(command, capture_output=True, text=True).stderr)
+        self.assertIn(
+            "chosen by a user who may not read them", subprocess.run(command, capture_output=True, text=True).stderr
+        )
         self.assertEqual(self.create(BOB, self.payments, **{DEAD_LETTERS: self.dead}), "OK")
 
     def test_a_worker_needs_no_right_to_its_own_teams_dead_letters(self):
