@@ -119,7 +119,8 @@ struct RedriveSender {
       try await Task.sleep(for: Redrive.wait)
       try await self.write(items, call)
     } catch ProgLogError.server(let refusal) where refusal.code == "UNIMPLEMENTED" {
-      throw CommandFailure("the leader's release can only append jobs to their topic: upgrade it, or add --append")
+      let alternative = self.compactedTopics.isEmpty ? ", or add --append" : ""
+      throw CommandFailure("the leader's release can only append jobs to their topic: upgrade it\(alternative)")
     } catch ProgLogError.server(let refusal) where refusal.code == "INVALID_ARGUMENT" {
       guard items.count > 1 else { return try await self.refuse(Array(items), "\(refusal.message): change that") }
       // The batch is too large, or one of its letters is invalid.
