@@ -125,13 +125,13 @@ package struct ScrapeSamples {
   private mutating func add(_ name: String, _ dimensions: [(String, String)], _ value: Double, kind: MetricKind) {
     let name = MetricName.sanitized(name)
     let labels = MetricLabels.rendered(dimensions, valueLimit: self.limits.labelValueBytes)
-    var family = self.families[name] ?? Family(kind: kind)
-    guard
-      family.kind == kind,
-      family.samples[labels] != nil || family.samples.count < self.limits.seriesPerFamily,
-      self.families[name] != nil || self.families.count < self.limits.families
-    else { return }
-    family.samples[labels] = value
-    self.families[name] = family
+    guard self.admits(name, labels, kind: kind) else { return }
+    // The family changes in place, because a copy of it would copy all of its samples.
+    self.families[name, default: Family(kind: kind)].samples[labels] = value
+  }
+
+  private func admits(_ name: String, _ labels: String, kind: MetricKind) -> Bool {
+    guard let family = self.families[name] else { return self.families.count < self.limits.families }
+    return family.kind == kind && (family.samples[labels] != nil || family.samples.count < self.limits.seriesPerFamily)
   }
 }

@@ -97,15 +97,9 @@ package final class PrometheusRegistry: Sendable {
     let labels = MetricLabels.rendered(dimensions, valueLimit: self.limits.labelValueBytes)
     let identity = MetricIdentity(name: name, labels: labels)
     return self.state.withLock { state in
-      var family: MetricFamily
-      if let existing = state.families[name] {
-        if let metric = existing.series[labels] as? Metric { return metric }
-        family = existing
-      } else {
-        let buckets = state.descriptions[name]?.buckets ?? defaultBuckets
-        family = MetricFamily(kind: Metric.kind, buckets: buckets)
-      }
-      let metric = make(identity, family.buckets)
+      if let metric = state.families[name]?.series[labels] as? Metric { return metric }
+      let buckets = state.families[name]?.buckets ?? state.descriptions[name]?.buckets ?? defaultBuckets
+      let metric = make(identity, buckets)
       if let reason = self.refusal(of: identity, kind: Metric.kind, in: state) {
         let key = MetricLabels.rendered([("metric", name), ("reason", reason.rawValue)], valueLimit: .max)
         // The names here are as unbounded as the ones refused, so they share the bound.
@@ -114,8 +108,8 @@ package final class PrometheusRegistry: Sendable {
         }
         return metric
       }
-      family.series[labels] = metric
-      state.families[name] = family
+      // The family changes in place, because a copy of it would copy all of its series.
+      state.families[name, default: MetricFamily(kind: Metric.kind, buckets: buckets)].series[labels] = metric
       return metric
     }
   }
