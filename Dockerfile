@@ -7,13 +7,13 @@ ARG SWIFT_IMAGE=docker.io/library/swift:6.3-bookworm
 FROM ${SWIFT_IMAGE} AS toolchain
 RUN apt-get update -qq \
   && DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends \
-    binutils ca-certificates liblz4-dev libre2-dev libsnappy-dev libzstd-dev python3 zlib1g-dev \
+    binutils ca-certificates liblz4-dev libmimalloc2.0 libre2-dev libsnappy-dev libzstd-dev python3 zlib1g-dev \
   && rm -rf /var/lib/apt/lists/*
 WORKDIR /src
 
 FROM toolchain AS build
 COPY Package.swift ./
-COPY hack/build hack/common.sh hack/release.ld hack/release.order.gz hack/
+COPY hack/build hack/common.sh hack/precompiled.h hack/release.ld hack/release.order.gz hack/toolchain.sh hack/
 COPY Sources Sources
 # .build outlives this step, so an edit rebuilds only the modules that it touches. A tag of the base image moves to each patch
 # release, whose compiler refuses the modules of the one before.

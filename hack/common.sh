@@ -5,7 +5,8 @@
 
 case $0 in /*) script=$0 ;; *) script=$PWD/$0 ;; esac # for usage, after the change of folder
 cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit
-export PATH="$PATH:$PWD/.venv/bin" # where hack/deps puts Helm if the host has none
+# hack/deps puts Helm there if the host has none. It is added only once, because SwiftPM plans again when PATH changes.
+case $PATH in *":$PWD/.venv/bin") ;; *) export PATH="$PATH:$PWD/.venv/bin" ;; esac
 
 # shellcheck disable=SC2034  # for the sourcing script
 first_build_minutes=10 # of the quick build on two cores: see docs/development-clusters.md

@@ -1,4 +1,4 @@
-// The standard headers that nearly every file of BoringSSL includes. hack/quick compiles them once.
+// The standard headers that nearly every file of BoringSSL includes. hack/toolchain.sh compiles them once.
 #include <algorithm>
 #include <array>
 #include <atomic>

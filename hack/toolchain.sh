@@ -1,0 +1,47 @@
+# shellcheck shell=bash
+# Ways to save compile time that hack/build and hack/quick share. They do not change the compiled code. Sourced, never run.
+
+# toolchain_program NAME: prints the path of the toolchain's own program. PATH may have another, or only a launcher.
+toolchain_program() { echo "$(swiftc -print-target-info | sed -n 's/.*"runtimeResourcePath": "\(.*\)\/lib\/swift".*/\1/p')/bin/$1"; }
+
+# precompile_headers FILE OPTIMISATION: adds a precompiled header to the caller's array `flags`.
+#
+# Two libraries each bring a copy of BoringSSL, whose 529 files of C++ would all parse the same standard headers.
+precompile_headers() {
+  local header=$PWD/$1 optimisation=$2 compiler
+  # The header suits only the toolchain's own clang, with the options that SwiftPM gives it on Linux.
+  [ -z "${CC:-}" ] && [ "$(uname)" = Linux ] || return 0
+  compiler=$(toolchain_program clang)
+  [ -x "$compiler" ] || return 0
+  # clang refuses it after an upgrade of the toolchain or of the system's headers.
+  if ! "$compiler" -verify-pch "$optimisation" "$header" 2>/dev/null; then
+    mkdir -p "${header%/*}"
+    "$compiler" -std=c++17 -fblocks -fPIC -fpch-instantiate-templates "$optimisation" -x c++-header hack/precompiled.h -o "$header"
+  fi
+  flags+=(-Xcxx -include-pch -Xcxx "$header")
+}
+
+# with_quick_allocator COMMAND...: runs a build.
+#
+# The compiler makes many small allocations. With mimalloc and huge pages it takes about a quarter less time than with glibc's
+# allocator. LD_PRELOAD= in the environment turns this off.
+with_quick_allocator() {
+  local library=libmimalloc.so.2
+  # The loader complains if the library is missing.
+  if [ -z "${LD_PRELOAD+set}" ] && [ -z "$(LD_PRELOAD=$library env true 2>&1)" ]; then
+    LD_PRELOAD=$library MIMALLOC_LARGE_OS_PAGES=1 "$@"
+  else
+    "$@"
+  fi
+}
+
+# swift_build ARGUMENT...: runs `swift build`.
+swift_build() {
+  # SwiftPM evaluates all manifests again when any variable changes, such as those that make and these scripts set.
+  local name options=()
+  for name in BASE BYTES DEPENDENTS FILTER LC_CTYPE MAKEFLAGS MAKELEVEL MAKEOVERRIDES MAKE_TERMERR MAKE_TERMOUT MFLAGS MINUTES \
+    NO_COLOR OLDPWD PARTS PROGLOG_PROGRAMS SHLVL STAGES STRICT_SKIPS; do
+    options+=(-u "$name")
+  done
+  with_quick_allocator env "${options[@]}" swift build "$@"
+}
