@@ -1,12 +1,13 @@
-"""Rolls three nodes with a backup from an earlier release to this one, back and again, under Kafka load, and raises the version.
-The earlier release must then refuse the data, and must not become a voter.
+"""Rolls three nodes with a backup from an earlier release to this one, back and again, under Kafka load. If this release has a newer
+cluster version, it is then raised. The earlier release must refuse that data, and must not become a voter.
 
-    rolling_upgrade.py EARLIER_LOGD [EARLIER_LOGCTL]     a release with cluster version 3; its logctl must refuse the archive
+    rolling_upgrade.py EARLIER_LOGD [EARLIER_LOGCTL]     a release with cluster version 3 or later; its logctl must refuse a raised archive
 
 LOGD and LOGCTL name today's programs."""
 
 import datetime
 import os
+import re
 import subprocess
 import sys
 import tempfile
@@ -16,6 +17,7 @@ from mirror_clusters import LOGD, ProgLog, Site
 from stored_queues import SCRIPTS, logctl, start_s3
 
 EARLIER = sys.argv[1]
+FIRST_VERSION_WITH_QUEUES = 4
 ARCHIVE = "s3://backups/logs"
 # Small segments, so that each release reads checkpoints of the other.
 FLAGS = [SMALL_FILES, "--max-store-bytes=8KiB", "--max-record-bytes=2KiB", "--max-batch-bytes=2KiB", f"--archive-url={ARCHIVE}",
@@ -38,12 +40,27 @@ def replace(node, program):
     node.await_ready()
 
 
-def roll(cluster, load, program):
+def version_in(status):
+    return int(re.search(r"^version (\d+)", status, re.MULTILINE)[1])
+
+
+def newest_version(site):
+    node = Logd(LOGD, site.folder, "newest", "--bootstrap", SMALL_FILES)
+    site.callback(node.kill)
+    node.start()
+    address = node.await_serving()["rpc"]
+    node.await_ready()
+    version = version_in(logctl(f"cluster status --addr {address} --timeout 60"))
+    assert node.stop() == 0
+    return version
+
+
+def roll(cluster, load, program, check_mixed_cluster):
     for node in cluster.nodes.values():
         replace(node, program)
         await_progress(load)
         if len({other.command[0] for other in cluster.nodes.values()}) > 1:
-            assert "the cluster keeps version 3" in cluster.attempt("cluster", "upgrade", "--yes").stderr
+            check_mixed_cluster()
     assert "on hold" in cluster.logctl("cluster", "status")
     print(f"rolled to {program}", flush=True)
 
@@ -88,24 +105,41 @@ def main(site):
     load = site.start("load", sys.executable, "-B", SCRIPTS / "kafka_steady.py", "orders", "readers",
                       f"bootstrap.servers={cluster.brokers}", "batch.size=1500")
     await_progress(load)
-    roll(cluster, load, LOGD)
-    for command in "queues create packers --topic orders", "topics alter orders --config errors.deadletterqueue.group.enable=true":
-        refusal = cluster.attempt(*command.split()).stderr
-        assert "cluster version 4" in refusal, refusal
-    roll(cluster, load, EARLIER)
+    version = version_in(cluster.logctl("cluster", "status"))
+    can_raise = version < newest_version(site)
+    has_queues = version >= FIRST_VERSION_WITH_QUEUES
+    create_queue = "queues create packers --topic orders"
+    work = f"queues work packers --concurrency 8 {' '.join(cluster.access)}"
+    done = []
+
+    def check_mixed_cluster():
+        if can_raise:
+            assert f"the cluster keeps version {version}" in cluster.attempt("cluster", "upgrade", "--yes").stderr
+        if has_queues:
+            done.extend(logctl(f"{work} --limit 10 -- xargs").split())
+
+    if has_queues:
+        cluster.logctl(*create_queue.split())
+    roll(cluster, load, LOGD, check_mixed_cluster)
+    if not has_queues:
+        for command in create_queue, "topics alter orders --config errors.deadletterqueue.group.enable=true":
+            refusal = cluster.attempt(*command.split()).stderr
+            assert f"cluster version {FIRST_VERSION_WITH_QUEUES}" in refusal, refusal
+    roll(cluster, load, EARLIER, check_mixed_cluster)
     before_raising = datetime.datetime.now(datetime.timezone.utc).strftime("%FT%TZ")
-    roll(cluster, load, LOGD)
+    roll(cluster, load, LOGD, check_mixed_cluster)
     assert "the cluster has version" in cluster.logctl("cluster", "upgrade", "--yes")
     assert cluster.logctl("cluster", "upgrade").endswith("the newest that its members support\n")
-    cluster.logctl("queues", "create", "packers", "--topic", "orders")
-    work = f"queues work packers --concurrency 8 {' '.join(cluster.access)}"
-    done = logctl(f"{work} --limit 50 -- xargs").split()
+    if not has_queues:
+        cluster.logctl(*create_queue.split())
+    done += logctl(f"{work} --limit 50 -- xargs").split()
 
-    for node, end in zip(cluster.nodes.values(), [Logd.stop, Logd.kill]):
-        end(node)
-        expect_refusal_of_data(site, node)
-        await_progress(load)
-    expect_refusal_to_follow(site, cluster, load, s3)
+    if can_raise:
+        for node, end in zip(cluster.nodes.values(), [Logd.stop, Logd.kill]):
+            end(node)
+            expect_refusal_of_data(site, node)
+            await_progress(load)
+        expect_refusal_to_follow(site, cluster, load, s3)
     assert "on hold" in cluster.logctl("cluster", "status")
     assert load.stop() == 0, load.output()[-4000:]
     summary = load.output().splitlines()[-1]
@@ -118,12 +152,16 @@ def main(site):
     site.callback(restored.kill)
     restored.start()
     assert logctl(f"consume --topic orders --addr {restored.await_serving()['rpc']} --timeout 60")
-    print("the earlier release serves a restore to a time before the version was raised")
+    print("the earlier release serves a restore to a time before the last roll")
     for program in sys.argv[2:]:
-        result = subprocess.run([program, "restore", ARCHIVE, "--data-dir", site.folder / "refused"], env=os.environ | s3,
+        result = subprocess.run([program, "restore", ARCHIVE, "--data-dir", site.folder / "restored-by-earlier"], env=os.environ | s3,
                                 capture_output=True, text=True, timeout=TIMEOUT)
-        assert result.returncode > 0 and ("not a batch" in result.stderr or "newer version" in result.stderr), result
-        print(f"the earlier release refuses the archive: {result.stderr}")
+        if can_raise:
+            assert result.returncode > 0 and ("not a batch" in result.stderr or "newer version" in result.stderr), result
+            print(f"the earlier release refuses the archive: {result.stderr}")
+        else:
+            assert result.returncode == 0, result
+            print("the earlier release restores the archive")
 
 
 with tempfile.TemporaryDirectory() as temporary, Site(temporary) as own:
