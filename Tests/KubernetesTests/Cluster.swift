@@ -36,7 +36,9 @@ enum Cluster {
   static func tryKubectl(
     _ arguments: [String], input: String? = nil
   ) async throws -> (status: Int32, output: String, errors: String) {
-    try await run("/usr/bin/env", ["kubectl"] + arguments, input: input.map { Data($0.utf8) }, within: .seconds(120))
+    // A kubectl ends too soon to need its garbage collected.
+    try await run(
+      "/usr/bin/env", ["GOGC=off", "kubectl"] + arguments, input: input.map { Data($0.utf8) }, within: .seconds(120))
   }
 
   /// An object as JSON; nil when there is none.
@@ -116,8 +118,12 @@ enum Cluster {
   private static let places = Turn(places: 4)
 
   /// A namespace of a test's own, removed when `body` has ended.
-  static func withNamespace<Result>(_ name: String, _ body: (String) async throws -> Result) async throws -> Result {
-    try await places.whileMine { try await withExtraNamespace(name, body) }
+  ///
+  /// - Parameter isLong: the test takes the next free place. If it began last, it would run alone for minutes.
+  static func withNamespace<Result>(
+    _ name: String, isLong: Bool = false, _ body: (String) async throws -> Result
+  ) async throws -> Result {
+    try await places.whileMine(goesFirst: isLong) { try await withExtraNamespace(name, body) }
   }
 
   /// For a test that has a namespace already, and must not queue for a second place while it holds one.

@@ -27,7 +27,7 @@ struct TransitionTests {
 
   private func log(_ name: String, _ body: (inout LoadedLog) async throws -> Void) async throws {
     try await Cluster.installOperator()
-    try await Cluster.withNamespace(name) { namespace in
+    try await Cluster.withNamespace(name, isLong: true) { namespace in
       let log = try ProgLogResource(namespace: namespace)
       try await log.apply(spec: ["replicas": 3, "tls": ["trustGracePeriod": "0s"]])
       try await log.converges()

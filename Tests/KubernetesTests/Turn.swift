@@ -5,9 +5,10 @@ actor Turn {
 
   init(places: Int = 1) { self.places = places }
 
+  /// - Parameter goesFirst: whether the caller passes those that wait already.
   @discardableResult
-  nonisolated func whileMine<Result>(_ body: () async throws -> Result) async throws -> Result {
-    await take()
+  nonisolated func whileMine<Result>(goesFirst: Bool = false, _ body: () async throws -> Result) async throws -> Result {
+    await take(goesFirst: goesFirst)
     do {
       let result = try await body()
       await give()
@@ -18,12 +19,12 @@ actor Turn {
     }
   }
 
-  private func take() async {
+  private func take(goesFirst: Bool) async {
     guard places == 0 else {
       places -= 1
       return
     }
-    await withCheckedContinuation { waiting.append($0) }
+    await withCheckedContinuation { waiting.insert($0, at: goesFirst ? 0 : waiting.count) }
   }
 
   private func give() {
