@@ -76,7 +76,8 @@ extension ChildProcess {
   }
 }
 
-@Suite struct QueueClientTests {
+@Suite(.enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"))
+struct QueueClientTests {
   @Test func `A Swift worker releases, renews, rejects, and accepts with one result`() async throws {
     try await QueueSite.with("--backoff 1h --lock 10m", jobs: "a") { site in
       let client = site.client
@@ -142,6 +143,15 @@ extension ChildProcess {
         if result.key == large.key, result.value == large.value { copies += 1 }
       }
       #expect(copies == 1)
+    }
+  }
+
+  @Test func `A result has the output of a child that outlives its command`() async throws {
+    try await QueueSite.with("--deliveries 1", jobs: "a") { site in
+      // A filter such as bash's `exec > >(gzip)` writes only after the command has exited.
+      let script = "printf early; (while grep -qs '^State:.[^Z]' /proc/$$/status; do :; done; printf ' late') &"
+      try await site.work("-n 1 --result-topic results", script).succeeds()
+      #expect(try await site.values("results") == ["early late"])
     }
   }
 
