@@ -2,7 +2,7 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help deps dev build package run stop check test test-system test-kind test-install test-release test-long test-package test-upgrade test-openapi test-schemas crash cluster-faults kafka-faults disk-faults power-faults greedy-test mirror-test tier-test test-monitoring scale simulate fuzz sanitize bench bench-plot proto manifests format lint image build-docker kube-up kube-down clean
+.PHONY: help deps dev build package run stop check test test-system test-kind test-install test-release release-check test-long test-package test-upgrade test-openapi test-schemas crash cluster-faults kafka-faults disk-faults power-faults greedy-test mirror-test tier-test test-monitoring scale simulate fuzz sanitize bench bench-plot proto manifests format lint image build-docker kube-up kube-down clean
 
 # Inputs to each target of `make fuzz`.
 RUNS ?= 10000000
@@ -49,7 +49,10 @@ test-install: ## Install the packages of 'make package' on a minimal Debian, and
 test-release: ## Run the tests of real processes and pods against the programs of 'make build'; PARTS="programs kube"
 	@CONFIGURATION=release hack/test $(or $(filter-out scripts,$(PARTS:unit=programs)),programs kube)
 
-test-long: ## Run all that a release has to pass; needs root and KAFKA_HOME; STAGES="mirror tier" chooses (hack/test-long --list)
+release-check: ## Check a release: one build, packages, Kind, the upgrade, simulations and fuzzers; resumes; needs root; STAGES="kind fuzz"
+	@hack/release-check $(STAGES)
+
+test-long: ## Run every test at full length, for a day or more; needs root and KAFKA_HOME; STAGES="mirror tier" chooses (hack/test-long --list)
 	@hack/test-long $(STAGES)
 
 test-package: ## Run the README's Swift example from a package that depends on this one by URL, and build the DocC pages

@@ -10,8 +10,15 @@ import Testing
     ProcessInfo.processInfo.environment[variable].flatMap { UInt64($0) }
   }
 
-  private func run(_ count: UInt64, from first: UInt64 = 0, isWide: Bool = false) {
+  /// Runs `count` seeds, or fewer if `seconds` pass first.
+  private func run(_ count: UInt64, from first: UInt64 = 0, isWide: Bool = false, seconds: UInt64? = nil) {
+    let deadline = seconds.map { ContinuousClock.now + .seconds($0) }
     for seed in first..<first + count {
+      if let deadline {
+        guard ContinuousClock.now < deadline else { return }
+        // This is not buffered, so that it names the seed of a crash.
+        FileHandle.standardError.write(Data("seeds \(first) to \(seed)\n".utf8))
+      }
       let world = Trace(seed: seed, isWide: isWide).run()
       #expect(
         world.violations == [],
@@ -23,7 +30,11 @@ import Testing
   }
 
   @Test("whatever happens, the plan costs the log nothing, and comes to its end once all is well")
-  func traces() { run(Self.number("PROGLOG_TRACE_SEEDS") ?? 40, from: Self.number("PROGLOG_TRACE_FIRST") ?? 0) }
+  func traces() {
+    let seconds = Self.number("PROGLOG_TRACE_SECONDS")
+    let count = Self.number("PROGLOG_TRACE_SEEDS") ?? (seconds == nil ? 40 : UInt64(UInt32.max))
+    run(count, from: Self.number("PROGLOG_TRACE_FIRST") ?? 0, seconds: seconds)
+  }
 
   @Test(
     "an undeleted topic stays",
@@ -56,7 +67,9 @@ import Testing
     .ignoresMirrors: 19, .deletesQueuesByCache: 52, .trustsRestoredQueues: 13, .ignoresKeptQueues: 25,
   ]
 
-  @Test("each planted mistake is found", arguments: TestLength.sample(wideMistakes + narrowMistakes, oneOf: 3))
+  @Test(
+    "each planted mistake is found", .enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"),
+    arguments: TestLength.sample(wideMistakes + narrowMistakes, oneOf: 3))
   func planted(mistake: TraceMistake) {
     let isWide = Self.wideMistakes.contains(mistake)
     let found = (Self.firstSeeds[mistake, default: 0]..<300).first {
@@ -67,6 +80,7 @@ import Testing
 
   @Test(
     "a mistake that endangers records is found by what it does",
+    .enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"),
     arguments: [
       (TraceMistake.trustsRestoredOwners, "no resource has asked this log"), (.deletesTopicsByCache, "topic shop."),
       (.trustsStorageClass, "gives no volumes"), (.deletesUndeletedTopic, "no resource has asked this log"),
